@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -102,6 +103,7 @@ type guardedLog struct {
 	*checkedStore
 	history history
 	cfg     Config
+	running context.Context // ends before the store is closed
 	warn    sync.Once
 }
 
@@ -110,6 +112,9 @@ type guardedLog struct {
 func (l *guardedLog) GetLog(index uint64, into *raft.Log) error {
 	err := l.checkedStore.GetLog(index, into)
 	if !errors.Is(err, logstore.ErrDamaged) {
+		if err != nil && !errors.Is(err, raft.ErrLogNotFound) && l.running.Err() == nil {
+			l.cfg.fatal(fmt.Errorf("%s cannot be read: %w; check the disk, and start the node again", l.file, err))
+		}
 		return err
 	}
 	if snap, _ := l.history.snapshot(); index > snap.Index { // 0 if none can be read

@@ -43,6 +43,9 @@ type Config struct {
 	// Dir holds the log (see package logstore) and the snapshots (snapshots/). It is made with mode 0700.
 	Dir string
 
+	// StateDir is where FSM keeps its files. Its disk is probed like that of Dir, unless it is empty.
+	StateDir string
+
 	// ServerID is this member's name and address in Raft, as "330102-3".
 	ServerID string
 
@@ -74,6 +77,14 @@ type Config struct {
 	// Ask returns how another member says that it is. Without it there is no [Raft.Health].
 	Ask func(ctx context.Context, serverID string) (Condition, error)
 
+	// Diverged reports whether FSM's state is known to be wrong. Such a member follows and votes, but neither leads nor sends a snapshot.
+	// It must not block. Nil means never.
+	Diverged func() bool
+
+	// VetSnapshot returns an error if a snapshot from this sender, with these members, must not be installed. It may take long, and
+	// is called once at a time. Nil accepts every one.
+	VetSnapshot func(ctx context.Context, sender string, servers []Server) error
+
 	// Timing defaults to [WAN].
 	Timing Timing
 
@@ -96,6 +107,11 @@ type Config struct {
 
 	// disk stands between Raft and the log store, in tests of a disk that is slow or fails.
 	disk func(raft.LogStore) raft.LogStore
+
+	// Tests replace these too: the store of term and vote, [probeDisk], and the second by which the disk is watched.
+	stable func(raft.StableStore) raft.StableStore
+	probe  func(dir string) error
+	tick   time.Duration
 
 	// fatal is called when a running member needs an entry that is damaged. It ends the process, except in tests.
 	fatal func(error)
@@ -127,6 +143,15 @@ func (c Config) withDefaults() (Config, error) {
 	}
 	if c.SnapshotInterval == 0 {
 		c.SnapshotInterval = 10 * time.Minute
+	}
+	if c.Diverged == nil {
+		c.Diverged = func() bool { return false }
+	}
+	if c.probe == nil {
+		c.probe = probeDisk
+	}
+	if c.tick == 0 {
+		c.tick = time.Second
 	}
 	if c.fatal == nil {
 		c.fatal = exit
@@ -170,6 +195,9 @@ type Raft struct {
 	snaps   raft.SnapshotStore
 	trans   *transport
 	streams *streams
+	disk    *diskWatch
+	commits commitWatch
+	vetted  vetted
 
 	stop     chan struct{} // ends the watchers
 	wg       sync.WaitGroup
@@ -193,7 +221,7 @@ func Start(cfg Config) (*Raft, error) {
 		}
 		return nil, err
 	}
-	r := &Raft{cfg: cfg, stop: make(chan struct{}), voters: newVoters()}
+	r := &Raft{cfg: cfg, stop: make(chan struct{}), voters: newVoters(), disk: newDiskWatch(cfg)}
 	r.streams = newStreams(cfg)
 	if err := r.open(); err != nil {
 		return nil, errors.Join(fmt.Errorf("start consensus in %s: %w", cfg.Dir, err), r.release())
@@ -238,7 +266,7 @@ func (r *Raft) open() (err error) {
 	if err := checkReadable(cfg, store, snaps); err != nil {
 		return err
 	}
-	metered, err := newMeteredLog(cfg, &guardedLog{checkedStore: store, history: r.history(), cfg: cfg})
+	metered, err := newMeteredLog(cfg, &guardedLog{checkedStore: store, history: r.history(), cfg: cfg, running: r.streams.ctx})
 	if err != nil {
 		return err
 	}
@@ -248,21 +276,30 @@ func (r *Raft) open() (err error) {
 	if cfg.disk != nil {
 		r.logs = cfg.disk(r.logs)
 	}
+	r.logs = watchedLog{r.logs, r.disk}
+	var stable raft.StableStore = store
+	if cfg.stable != nil {
+		stable = cfg.stable(stable)
+	}
+	if stable, err = newWatchedStable(r, stable); err != nil {
+		return err
+	}
 	r.trans = newTransport(&raft.NetworkTransportConfig{
 		Stream: r.streams, MaxPool: 4, Timeout: cfg.Timing.Transport, Logger: logger,
 		// Raft's pipeline can lock itself up when a follower refuses an entry or knows a newer term (hashicorp/raft#612): the follower
 		// gets nothing more until the leader is restarted, and the leader does not stop.
 		MaxRPCsInFlight: 1,
-	}, cfg.Accept, r.stop)
+	}, r)
 	r.wg.Go(r.trans.relay)
 	r.fsm = newCountingFSM(cfg.FSM, cfg.Applied)
 	notify := make(chan bool, 16)
 	rc := cfg.raftConfig(logger, notify)
 	rc.NoSnapshotRestoreOnStart = keep
-	if r.raft, err = raft.NewRaft(rc, r.fsm, r.logs, store, snaps, r.trans); err != nil {
+	if r.raft, err = raft.NewRaft(rc, watchedFSM{r.fsm, r.disk}, r.logs, stable, snaps, r.trans); err != nil {
 		return err
 	}
 	r.trans.member.Store(r.raft)
+	r.watchDisk()
 	r.wg.Go(func() { r.boundLog(metered) })
 	if cfg.Ask != nil {
 		r.overseer = &overseer{r: r, led: make(chan struct{}, 1), members: map[string]*watched{}}
@@ -355,16 +392,16 @@ func (r *Raft) Abort() error {
 
 // handOver tries until it leads no more: one attempt gives up after an election's time, and the heir may just be busy.
 func (r *Raft) handOver() {
-	end := time.Now().Add(closeTimeout)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
+	defer cancel()
 	for r.IsLeader() && r.otherVoters() {
-		left := time.Until(end)
-		if left <= 0 {
+		if ctx.Err() != nil {
 			r.cfg.Logger.Warn("leadership was not handed over before closing", "centre", r.cfg.ServerID)
 			return
 		}
 		started := time.Now()
-		if err := waitFuture(r.raft.LeadershipTransfer(), left); err != nil && time.Since(started) < handOverPause {
-			time.Sleep(min(handOverPause, left)) // refused at once: the heir is not caught up, say
+		if err := r.TransferLeadership(ctx, ""); err != nil && time.Since(started) < handOverPause {
+			time.Sleep(handOverPause) // refused at once: the heir is not caught up, say
 		}
 	}
 }

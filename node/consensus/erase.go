@@ -67,5 +67,5 @@ func (r *Raft) erase(ctx context.Context, before uint64) error {
 	if err != nil {
 		return err
 	}
-	return r.store.Erase()
+	return r.disk.compact(r.store.Erase)
 }

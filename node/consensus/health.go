@@ -15,6 +15,7 @@ type Condition struct {
 	LastTerm    uint64        // of the newest entry in its log
 	LastIndex   uint64        // of that entry
 	CanVote     bool          // it has what a voter needs
+	Fault       Fault         // empty if it has none
 }
 
 // Health is how the leader finds the group. The terms are those of Raft autopilot.
@@ -29,7 +30,7 @@ type MemberHealth struct {
 	Server
 	Condition
 	Leader  bool
-	Healthy bool      // it heard from the leader lately, and lacks few entries
+	Healthy bool      // it heard from the leader lately, lacks few entries and has no fault
 	Since   time.Time // Healthy has been so since then, as long as this leader knows
 	Stable  bool      // it has been healthy for long enough to become a voter
 	Behind  uint64    // entries that it lacks
@@ -40,8 +41,15 @@ const maxBehind = 256
 
 // Condition returns how this member is, but for CanVote, which is not Raft's to know.
 func (r *Raft) Condition() Condition {
-	c := Condition{LastIndex: r.raft.LastIndex(), LastContact: -1}
-	c.LastTerm, _ = strconv.ParseUint(r.raft.Stats()["last_log_term"], 10, 64) // a number that Raft has printed
+	stats := r.raft.Stats()
+	number := func(name string) uint64 {
+		n, _ := strconv.ParseUint(stats[name], 10, 64) // Raft has printed it
+		return n
+	}
+	c := Condition{LastIndex: number("last_log_index"), LastTerm: number("last_log_term"), LastContact: -1, Fault: r.fault()}
+	if index := number("last_snapshot_index"); index > c.LastIndex {
+		c.LastIndex, c.LastTerm = index, number("last_snapshot_term")
+	}
 	if heard := r.LastContact(); !heard.IsZero() {
 		c.LastContact = max(time.Since(heard), 0)
 	}
@@ -149,7 +157,7 @@ func (o *overseer) look() {
 			m.Condition, m.answered = *answers[i], now
 		}
 		contact := m.contact(now)
-		healthy := contact >= 0 && contact <= o.patience() && m.LastTerm == own.LastTerm && m.LastIndex+maxBehind >= own.LastIndex
+		healthy := m.Fault == "" && contact >= 0 && contact <= o.patience() && m.LastTerm == own.LastTerm && m.LastIndex+maxBehind >= own.LastIndex
 		if !known || healthy != m.healthy {
 			m.healthy, m.since = healthy, now
 		}

@@ -94,32 +94,15 @@ func (r *Raft) Servers() ([]Server, error) {
 	return serversOf(f.Configuration()), nil
 }
 
-// TransferLeadership hands leadership to serverID, or to the voter that is furthest if serverID is empty.
-func (r *Raft) TransferLeadership(ctx context.Context, serverID string) error {
-	if r.isClosed() {
-		return fmt.Errorf("transfer leadership: %w", ErrClosed)
-	}
-	if !r.IsLeader() {
-		return fmt.Errorf("transfer leadership: %w", ErrNotLeader)
-	}
-	var f raft.Future
-	if serverID == "" {
-		f = r.raft.LeadershipTransfer()
-	} else {
-		f = r.raft.LeadershipTransferToServer(raft.ServerID(serverID), raft.ServerAddress(serverID))
-	}
-	if err := r.wait(ctx, f); err != nil {
-		return fmt.Errorf("transfer leadership to %q: %w", serverID, err)
-	}
-	return nil
-}
-
 // IsLeader reports whether this node believes that it leads; only [Raft.ReadIndex] asks the others.
-func (r *Raft) IsLeader() bool { return r.raft.State() == raft.Leader }
+func (r *Raft) IsLeader() bool { return r.raft.State() == raft.Leader && !r.resigned() }
 
 // Leader returns the server ID of the leader as far as this node knows, or "".
 func (r *Raft) Leader() string {
 	_, id := r.raft.LeaderWithID()
+	if string(id) == r.cfg.ServerID && r.resigned() {
+		return ""
+	}
 	return string(id)
 }
 

@@ -43,6 +43,9 @@ func (l *lines) put(id raft.ServerID, now line) {
 // was away and has a thin line would be sent the same beginning for ever. Here they go in pieces that the line can carry, and after a break
 // from where they were. The answer is that to the last piece, or to the first that was not taken.
 func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
+	if err := t.unfit(); err != nil {
+		return err
+	}
 	if len(req.Entries) == 0 {
 		return t.NetworkTransport.AppendEntries(id, target, req, resp)
 	}

@@ -33,6 +33,8 @@ func (r *Raft) Begin(ctx context.Context, data []byte) func() (result any, index
 		refused = ctx.Err()
 	case r.isClosed():
 		refused = fmt.Errorf("propose: %w", ErrClosed)
+	case r.resigned():
+		refused = fmt.Errorf("propose: %w", ErrNotLeader)
 	}
 	if refused != nil {
 		return func() (any, uint64, error) { return nil, 0, refused }

@@ -72,7 +72,7 @@ func (r *Raft) answerReads() {
 func (r *Raft) readIndex() (uint64, error) {
 	ctx := context.Background() // a round serves many readers; Close ends it
 	term := r.raft.CurrentTerm()
-	if r.raft.State() != raft.Leader {
+	if !r.IsLeader() {
 		return 0, fmt.Errorf("read index: %w", ErrNotLeader)
 	}
 	// A new leader does not know what its predecessors committed until an entry of its own term is.
@@ -100,7 +100,7 @@ func (r *Raft) readIndex() (uint64, error) {
 func (r *Raft) LeaderIndex() (index uint64, ok bool, err error) {
 	term := r.raft.CurrentTerm()
 	index = r.raft.CommitIndex()
-	if r.raft.State() != raft.Leader || r.readyTerm.Load() != term || r.raft.CurrentTerm() != term {
+	if !r.IsLeader() || r.readyTerm.Load() != term || r.raft.CurrentTerm() != term {
 		return 0, false, nil
 	}
 	index, err = r.visible(index)

@@ -14,7 +14,10 @@ import (
 // entry).)
 type transport struct {
 	*raft.NetworkTransport
-	accept    func(entry []byte) error // see Config.Accept
+	accept    func(entry []byte) error                     // see Config.Accept
+	unfit     func() error                                 // see Raft.unfit
+	logFault  func() error                                 // see diskWatch.logFault
+	snapshot  func(raft.RPC, *raft.InstallSnapshotRequest) // takes one that arrives
 	lines     lines
 	committed committed
 	timeout   time.Duration // of a call
@@ -23,9 +26,10 @@ type transport struct {
 	member    atomic.Pointer[raft.Raft] // whom they ask; nil until it runs
 }
 
-func newTransport(cfg *raft.NetworkTransportConfig, accept func([]byte) error, stop <-chan struct{}) *transport {
-	return &transport{NetworkTransport: raft.NewNetworkTransportWithConfig(cfg), accept: accept, timeout: cfg.Timeout,
-		lines: lines{to: map[raft.ServerID]line{}}, committed: committed{noted: make(chan struct{}, 1)}, asked: make(chan raft.RPC), stop: stop}
+func newTransport(cfg *raft.NetworkTransportConfig, r *Raft) *transport {
+	return &transport{NetworkTransport: raft.NewNetworkTransportWithConfig(cfg), accept: r.cfg.Accept, timeout: cfg.Timeout,
+		unfit: r.unfit, logFault: r.disk.logFault, snapshot: r.receiveSnapshot,
+		lines: lines{to: map[raft.ServerID]line{}}, committed: committed{noted: make(chan struct{}, 1)}, asked: make(chan raft.RPC), stop: r.stop}
 }
 
 // SetHeartbeatHandler implements [raft.Transport]. Raft's own handler is not used: it changes term and role beside Raft's loop. A leader that
@@ -35,7 +39,7 @@ func newTransport(cfg *raft.NetworkTransportConfig, accept func([]byte) error, s
 func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		a, ok := rpc.Command.(*raft.AppendEntriesRequest)
-		if m := t.member.Load(); ok && m != nil && m.State() == raft.Follower && m.CurrentTerm() == a.Term {
+		if m := t.member.Load(); ok && m != nil && m.State() == raft.Follower && m.CurrentTerm() == a.Term && t.logFault() == nil {
 			rpc.Respond(&raft.AppendEntriesResponse{Term: a.Term, Success: true}, nil)
 			rpc.RespChan = make(chan raft.RPCResponse, 1) // what the loop answers, nobody reads
 			select {
@@ -44,11 +48,41 @@ func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {
 			}
 			return
 		}
+		t.deliver(rpc)
+	})
+}
+
+// deliver hands Raft's loop a request, or refuses it once the log's disk has failed. So a leader loses its lease when most voters cannot
+// write, and no connections pile up behind a loop that hangs.
+func (t *transport) deliver(rpc raft.RPC) {
+	objection := t.logFault
+	if _, handover := rpc.Command.(*raft.TimeoutNowRequest); handover {
+		objection = t.unfit
+	}
+	for {
+		if err := objection(); err != nil {
+			refuse(rpc, err)
+			return
+		}
 		select {
 		case t.asked <- rpc:
+			return
 		case <-t.stop:
+			return
+		case <-time.After(time.Second):
 		}
-	})
+	}
+}
+
+// refuse answers a request of any kind with an error.
+func refuse(rpc raft.RPC, err error) { rpc.Respond(struct{}{}, err) }
+
+// term returns the member's term, 0 until it runs.
+func (t *transport) term() uint64 {
+	if m := t.member.Load(); m != nil {
+		return m.CurrentTerm()
+	}
+	return 0
 }
 
 // refusal returns why a leader's entries are not appended, nil if they are.
@@ -101,13 +135,10 @@ func (t *transport) relay() {
 		case <-t.stop:
 			return
 		}
-		if rpc.Command == nil {
-			continue
-		}
-		select {
-		case t.asked <- rpc:
-		case <-t.stop:
-			return
+		if req, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
+			t.snapshot(rpc, req)
+		} else if rpc.Command != nil {
+			t.deliver(rpc)
 		}
 	}
 }

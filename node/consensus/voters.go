@@ -69,7 +69,7 @@ func (r *Raft) confirmLeader(term uint64) error {
 		if enough {
 			return nil
 		}
-		if r.raft.State() != raft.Leader || r.raft.CurrentTerm() != term {
+		if !r.IsLeader() || r.raft.CurrentTerm() != term {
 			return raft.ErrNotLeader
 		}
 		if ask {

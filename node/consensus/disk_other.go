@@ -1,0 +1,7 @@
+//go:build !linux
+
+package consensus
+
+import "os"
+
+const syncFlag = os.O_SYNC
