@@ -17,7 +17,9 @@ import (
 // Condition tells the leader how this node keeps up, and whether it could vote.
 func (s PeeringServer) Condition(context.Context, *nodepb.ConditionRequest) (*nodepb.ConditionReply, error) {
 	c := s.raft.Condition()
-	return &nodepb.ConditionReply{LastContactMillis: contactMillis(c.LastContact), LastTerm: c.LastTerm, LastIndex: c.LastIndex, CanVote: s.CanVote()}, nil
+	return &nodepb.ConditionReply{
+		LastContactMillis: contactMillis(c.LastContact), LastTerm: c.LastTerm, LastIndex: c.LastIndex, CanVote: s.CanVote(), Fault: string(c.Fault),
+	}, nil
 }
 
 // contactMillis keeps a negative duration, which stands for never, from becoming 0.
@@ -37,6 +39,7 @@ func AskCondition(ctx context.Context, peers *rpc.Peers, serverID string) (conse
 	r, err := client.Condition(ctx, &nodepb.ConditionRequest{})
 	return consensus.Condition{
 		LastContact: time.Duration(r.GetLastContactMillis()) * time.Millisecond, LastTerm: r.GetLastTerm(), LastIndex: r.GetLastIndex(), CanVote: r.GetCanVote(),
+		Fault: consensus.Fault(r.GetFault()),
 	}, err
 }
 
@@ -90,6 +93,7 @@ func (s *Service) ownHealth() (*nodepb.HealthReply, error) {
 		reply.Members = append(reply.Members, &nodepb.MemberHealth{
 			ServerId: x.ID, RaftRole: raftRole(x.Server, s.serverID), Healthy: x.Healthy, SinceMillis: x.Since.UnixMilli(),
 			LastContactMillis: contactMillis(x.LastContact), Behind: x.Behind, Level: registry.LevelOf(m), Draining: m.GetDrainingSinceMillis() != 0,
+			Fault: string(x.Fault),
 		})
 	}
 	return reply, nil
@@ -126,26 +130,26 @@ func (s *Service) handOver(ctx context.Context, code string) (*nodepb.TransferLe
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", rpc.ErrNoLeader, err)
 	}
-	next := ""
 	if code == "" {
-		if next, err = Heir(state, health); err != nil {
+		next, err := handToHeir(ctx, s.raft, state, health, s.log)
+		if err != nil {
 			return nil, fmt.Errorf("%w: %w", rpc.ErrState, err)
 		}
-	} else {
-		m, err := state.Member(code)
-		if errors.Is(err, registry.ErrNotFound) || err == nil && !s.members.counts(registry.MemberID(m)) {
-			return nil, fmt.Errorf("centre %.12q has no vote, and cannot lead: %w", code, registry.ErrNotMember)
-		}
-		if err != nil {
-			return nil, err
-		}
-		next = registry.MemberID(m)
-		if next == s.serverID {
-			return &nodepb.TransferLeadershipReply{Leader: next}, nil
-		}
-		if m.GetDrainingSinceMillis() != 0 {
-			return nil, fmt.Errorf("%s: %w", next, registry.ErrDraining)
-		}
+		return &nodepb.TransferLeadershipReply{Leader: next}, nil
+	}
+	m, err := state.Member(code)
+	if errors.Is(err, registry.ErrNotFound) || err == nil && !s.members.counts(registry.MemberID(m)) {
+		return nil, fmt.Errorf("centre %.12q has no vote, and cannot lead: %w", code, registry.ErrNotMember)
+	}
+	if err != nil {
+		return nil, err
+	}
+	next := registry.MemberID(m)
+	if next == s.serverID {
+		return &nodepb.TransferLeadershipReply{Leader: next}, nil
+	}
+	if m.GetDrainingSinceMillis() != 0 {
+		return nil, fmt.Errorf("%s: %w", next, registry.ErrDraining)
 	}
 	s.log.Info("leadership is handed over", "centre", next)
 	if err := s.raft.TransferLeadership(ctx, next); err != nil {

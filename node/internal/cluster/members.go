@@ -66,9 +66,9 @@ func raftRole(s consensus.Server, leader string) string {
 // contactLimit is how long ago this node may have heard from the leader for the quorum to count as there.
 const contactLimit = 10 * time.Second
 
-// HasQuorum reports whether this node has heard from a leader lately.
+// HasQuorum reports whether this node has heard from a leader lately, and knows of nothing that keeps entries from being committed.
 func (s *Service) HasQuorum() bool {
-	return s.raft.Leader() != "" && time.Since(s.raft.LastContact()) < contactLimit
+	return s.raft.Leader() != "" && time.Since(s.raft.LastContact()) < contactLimit && !s.raft.Stalled()
 }
 
 // AccountSubject returns the subject of a credential for an account at the centre with this server ID.

@@ -134,7 +134,7 @@ func (s PeeringServer) Position(ctx context.Context, _ *nodepb.PositionRequest) 
 	if err != nil {
 		return nil, err
 	}
-	reply.Quorum = s.HasQuorum()
+	reply.Quorum, reply.Diverged = s.HasQuorum(), s.raft.Condition().Fault == consensus.FaultDiverged
 	if s.divergence.Refused(rpc.CallerOf(ctx).Subject.ServerID()) {
 		reply.KeptOut = otherHistory
 	}

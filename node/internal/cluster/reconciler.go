@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"dengbei/node/consensus"
@@ -105,15 +107,11 @@ func (r *reconciler) settle(ctx context.Context, m *registrypb.Member, s consens
 	id, votes := registry.MemberID(m), registry.Active(m) && m.GetVoter()
 	switch {
 	case in && s.Leader && (!votes || m.GetDrainingSinceMillis() != 0):
-		next, err := Heir(r.ledger.State(), health)
+		_, err := handToHeir(ctx, r.raft, r.ledger.State(), health, r.log)
 		if errors.Is(err, ErrNoHeir) && votes {
 			return false, nil // it goes on until there is somebody
 		}
-		if err != nil {
-			return false, err
-		}
-		r.log.Info("leadership is handed over", "centre", next)
-		return true, r.raft.TransferLeadership(ctx, next)
+		return !errors.Is(err, ErrNoHeir), err
 	case in && s.Voter && !votes && !MajorityWithout(health, id):
 		return false, fmt.Errorf("%s still votes: without it no majority of the voters would be healthy", id)
 	case in && !registry.Active(m):
@@ -130,6 +128,23 @@ func (r *reconciler) settle(ctx context.Context, m *registrypb.Member, s consens
 		return true, r.raft.Demote(ctx, id)
 	}
 	return false, nil
+}
+
+// handToHeir hands leadership to the first heir that takes it: one may have failed since its health was measured.
+func handToHeir(ctx context.Context, raft *consensus.Raft, state *registry.State, health *consensus.Health, log *slog.Logger) (string, error) {
+	untried := &consensus.Health{Members: slices.Clone(health.Members)}
+	var failed error
+	for {
+		next, err := Heir(state, untried)
+		if err != nil {
+			return "", cmp.Or(failed, err)
+		}
+		log.Info("leadership is handed over", "centre", next)
+		if failed = raft.TransferLeadership(ctx, next); failed == nil {
+			return next, nil
+		}
+		untried.Members = slices.DeleteFunc(untried.Members, func(m consensus.MemberHealth) bool { return m.ID == next })
+	}
 }
 
 // Heir returns a voter that may lead in the present leader's place.

@@ -265,6 +265,7 @@ type memberHealthView struct {
 	Behind      uint64 `json:"behind"`
 	Level       uint32 `json:"level"`
 	Draining    bool   `json:"draining"`
+	Fault       string `json:"fault,omitempty"`
 }
 
 // healthOf asks how the members are; nil while nobody leads.
@@ -279,7 +280,7 @@ func healthOf(ctx context.Context, c *rpc.Client) (*healthView, error) {
 	v := &healthView{r.GetHealthy(), r.GetFailureTolerance(), []memberHealthView{}}
 	for _, m := range r.GetMembers() {
 		x := memberHealthView{ServerID: m.GetServerId(), Role: m.GetRaftRole(), Healthy: m.GetHealthy(), Since: term.Instant(m.GetSinceMillis()),
-			Behind: m.GetBehind(), Level: m.GetLevel(), Draining: m.GetDraining()}
+			Behind: m.GetBehind(), Level: m.GetLevel(), Draining: m.GetDraining(), Fault: m.GetFault()}
 		if ms := m.GetLastContactMillis(); ms >= 0 {
 			x.LastContact = &ms
 		}
@@ -298,6 +299,9 @@ func (v *healthView) text(w io.Writer) {
 		state := "healthy"
 		if !m.Healthy {
 			state = "NOT HEALTHY"
+		}
+		if m.Fault != "" {
+			state += " (" + m.Fault + ")"
 		}
 		contact := "never heard from the leader"
 		if m.LastContact != nil {
