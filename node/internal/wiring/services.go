@@ -142,7 +142,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	}
 	s.Comparer = replica.NewComparer(replica.Config{
 		ServerID: c.ServerID, Every: c.Config.CompareEvery, Level: cluster.BuildLevel(c.Config), Raft: c.Raft, State: c.Ledger.State,
-		Peers: p.Peers, Incidents: c.Incidents,
+		Peers: p.Peers, Verdict: &s.Verdict, Incidents: c.Incidents, Log: c.Log,
 	})
 	l.BuildStorage(c, s.Pipeline)
 	s.Volumes = volumes.NewService(l.VolumeSet, l.Storage)

@@ -118,6 +118,7 @@ type Services struct {
 	// Set by BuildServices, in this order.
 	Superior       *superior.Service
 	Comparer       *replica.Comparer
+	Verdict        replica.Verdict // loaded by the caller, before Raft starts
 	Volumes        *volumes.Service
 	Checkpoint     *checkpoint.Service
 	Lister         *itemlist.Lister
