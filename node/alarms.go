@@ -59,6 +59,12 @@ func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
 	if !n.services.Cluster.HasQuorum() {
 		add(alarm.Quorum, message.New("network.no_quorum"))
 	}
+	if err := n.raft.DiskFault(); err != nil {
+		add(alarm.Disk, message.New("registry.disk_failed").Wrap(err))
+	}
+	if err := n.services.Verdict.Err(); err != nil {
+		add(alarm.Diverged, err)
+	}
 	if recovering, err := n.base.Repos.Recovering(); known(err) && recovering {
 		add(alarm.Recovering, message.New("recovery.pending"))
 	}
