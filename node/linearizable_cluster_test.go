@@ -27,6 +27,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/replica"
 	"dengbei/node/nodepb"
 	"dengbei/node/review"
 	"dengbei/node/rpc"
@@ -75,6 +76,7 @@ type voter struct {
 
 	applying sync.RWMutex // held by a fault, the state machine stands still
 	damaged  bool         // by the test: what its state machine answers is no measure
+	vets     bool         // snapshots, which takes long while wires are cut
 
 	mu sync.Mutex // guards up, held for an instant
 	up *running   // nil while the centre is down
@@ -254,6 +256,12 @@ func (v *voter) start() {
 	if v.index == slow {
 		pulse = c.mood.slowest
 	}
+	r.peers = rpc.NewPeers(v.cred, c.trust, "", resolve)
+	must(r.services.Verdict.Load(r.cfg))
+	var vet func(context.Context, string, []consensus.Server) error
+	if v.vets {
+		vet = replica.NewVetter(v.id, r.peers, &r.services.Verdict, r.incidents).Vet
+	}
 	r.raft, err = consensus.Start(consensus.Config{
 		Dir: r.cfg.Path("raft"), ServerID: v.id, FSM: &recorder{r.fsm, v}, Listener: r.mux.Listener(identity.ProtoRaft),
 		Dial: func(ctx context.Context, serverID string) (net.Conn, error) {
@@ -268,10 +276,10 @@ func (v *voter) start() {
 			return conn, nil
 		},
 		Applied: r.fsm.AppliedIndex, SnapshotApplied: r.snapshotApplied, TrailingLogs: 32,
+		Diverged: r.services.Verdict.Diverged, VetSnapshot: vet,
 		Timing: consensus.Timing{Heartbeat: pulse, Election: pulse, LeaderLease: pulse, Commit: c.mood.commit, Transport: time.Second},
 	})
 	must(err)
-	r.peers = rpc.NewPeers(v.cred, c.trust, "", resolve)
 	r.ledger = ledger.New(r.raft, r.fsm, r.peers, v.id, nil, r.log)
 	r.reviews, err = review.Open(r.cfg.Path("reviews"), time.Hour)
 	must(err)

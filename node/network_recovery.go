@@ -45,6 +45,8 @@ type Survivor struct {
 	Silence  error                 // why not
 }
 
+func (s Survivor) canLead() bool { return s.Voter && !s.Position.GetDiverged() }
+
 // Survey is what is left of a network.
 type Survey struct {
 	Here   Survivor
@@ -220,11 +222,11 @@ func (r *rescue) answered(f func(Survivor)) {
 }
 
 // chooseLog finds the centre without a vote that has most, if that is more than is here. It cannot go on itself, but give its log. A voter
-// that has more goes on in this one's place.
+// that has more goes on in this one's place, unless its state has diverged: its log is as good as any.
 func (r *rescue) chooseLog(ctx context.Context) {
 	most := r.here
 	r.answered(func(x Survivor) {
-		if p := cluster.PlaceOf(x.Position); !x.Voter && p.Ahead(most) {
+		if p := cluster.PlaceOf(x.Position); !x.canLead() && p.Ahead(most) {
 			most, r.survey.From = p, x.ServerID
 		}
 	})
@@ -310,8 +312,12 @@ func (r *rescue) judge(state *registry.State) error {
 	if !r.survey.Here.Voter {
 		r.block("this centre has no vote: run this at a voter, %s", strings.Join(r.voters, " or "))
 	}
+	if r.services.Verdict.Diverged() {
+		r.block("a majority of the voters has contradicted this centre's registry: run this at another voter; or take an export at another centre " +
+			"(`dengbei network snapshot export`), keep raft and state of this node's data directory aside, import it here, and run this again")
+	}
 	if code, _, ok := strings.Cut(r.survey.From, "-"); ok && r.options.Act && code != r.options.From {
-		r.block("centre %s, which has no vote, has the end of the log: %d entries; if you trust that centre, take them over with --log-from %s",
+		r.block("centre %s, which cannot lead, has the end of the log: %d entries; if you trust that centre, take them over with --log-from %s",
 			r.survey.From, r.survey.Taken, code)
 	}
 	policy, err := state.Policy()
@@ -342,7 +348,9 @@ func (r *rescue) judgeOthers(state *registry.State) error {
 		voting++
 	}
 	r.answered(func(x Survivor) {
-		if slices.Contains(r.voters, x.ServerID) {
+		// A diverged voter does not stand for election, and votes for no shorter log than its own.
+		abstains := x.Position.GetDiverged() && cluster.PlaceOf(x.Position).Ahead(r.here)
+		if slices.Contains(r.voters, x.ServerID) && !abstains {
 			voting++
 		}
 		if x.Position.GetQuorum() {
@@ -362,7 +370,7 @@ func (r *rescue) judgeOthers(state *registry.State) error {
 	r.answered(func(x Survivor) {
 		p := cluster.PlaceOf(x.Position)
 		clocks = append(clocks, time.Until(time.UnixMilli(x.Position.GetNowMillis())))
-		if x.Voter && p.Ahead(r.here) {
+		if x.canLead() && p.Ahead(r.here) {
 			r.block("voter %s has more of the log, up to entry %d: run this there", x.ServerID, p.Last)
 			return
 		}

@@ -36,6 +36,7 @@ import (
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/papercheck"
+	"dengbei/node/internal/replica"
 	"dengbei/node/internal/reserve"
 	"dengbei/node/internal/rollback"
 	"dengbei/node/internal/storage"
@@ -307,6 +308,9 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if err := n.openAccounts(); err != nil {
 		return err
 	}
+	if err := n.services.Verdict.Load(n.cfg); err != nil {
+		return err
+	}
 	n.fsm, err = registry.NewFSM(n.cfg.Path("state"), registry.Options{
 		CacheBytes:     n.cfg.StateCacheBytes,
 		Level:          n.cfg.Level,
@@ -314,6 +318,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 		Damaged:        func(damage *registry.DamageError) { n.damaged(damage) },
 		AwaitRoom:      n.awaitRoom,
 		Unwritable:     exitUnwritable,
+		Halted:         exit,
 		CheckNote:      func(c *registrypb.PublishCheckpoint) error { return checkpoint.CheckNote(n.fsm.State(), c) },
 		CheckTimestamp: func(c *registrypb.Timestamp) error { return checkpoint.CheckTimestamp(n.fsm.State(), c) },
 	})
@@ -351,7 +356,7 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 	}
 	dialer := &identity.Dialer{Proxy: n.cfg.ProxyURL()}
 	r, err := consensus.Start(consensus.Config{
-		Dir: n.cfg.Path("raft"), ServerID: n.serverID, FSM: n.fsm, Listener: n.mux.Listener(identity.ProtoRaft),
+		Dir: n.cfg.Path("raft"), StateDir: n.cfg.Path("state"), ServerID: n.serverID, FSM: n.fsm, Listener: n.mux.Listener(identity.ProtoRaft),
 		Dial: func(ctx context.Context, serverID string) (net.Conn, error) {
 			address, err := n.members.Resolve(serverID)
 			if err != nil {
@@ -367,6 +372,8 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 		SnapshotApplied: n.snapshotApplied,
 		Readable:        func(entry []byte) error { return n.fsm.State().Readable(entry) },
 		Accept:          n.accept,
+		Diverged:        n.services.Verdict.Diverged,
+		VetSnapshot:     replica.NewVetter(n.serverID, n.peers, &n.services.Verdict, n.incidents).Vet,
 		Ask: func(ctx context.Context, serverID string) (consensus.Condition, error) {
 			return cluster.AskCondition(ctx, n.peers, serverID)
 		},

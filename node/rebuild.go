@@ -81,7 +81,7 @@ func run(ctx context.Context, cfg config.Config, web net.Listener, log *slog.Log
 		if rebuilds == maxRebuilds {
 			return fmt.Errorf("%w; it was rebuilt %d times in a row: move the data directory to a sound disk and start the node", damage, rebuilds)
 		}
-		if err := replica.Rebuild(cfg, damage.Applied, registry.Options{Level: cfg.Level, AwaitRoom: n.awaitRoom, Unwritable: exitUnwritable}); err != nil {
+		if err := replica.Rebuild(cfg, damage.Applied, registry.Options{Level: cfg.Level, AwaitRoom: n.awaitRoom, Unwritable: exitUnwritable, Halted: exit}); err != nil {
 			return fmt.Errorf("%w; it cannot be rebuilt here: %w; if the cause is not a full disk, %s", damage, err, replica.Remedy)
 		}
 		repaired, cfg = damage, withConsoleChanges(n.cfg.Current())

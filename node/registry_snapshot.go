@@ -81,6 +81,9 @@ func (d *RegistrySnapshot) point() consensus.Point {
 
 // export sends the registry as it is at one moment. point gives an entry's place in Raft's log.
 func (n *Node) export(point func(applied uint64) (consensus.Point, error), send func(*nodepb.ExportReply) error) (err error) {
+	if err := n.services.Verdict.Err(); err != nil {
+		return fmt.Errorf("%w: %w", err, rpc.ErrDiverged)
+	}
 	view, err := n.fsm.State().View()
 	if err != nil {
 		return err

@@ -69,8 +69,12 @@ func (n *Node) awaitRoom(err error) {
 	}
 }
 
-// exitUnwritable ends the process as a crash would, which loses nothing, but with the reason in place of a stack trace.
 func exitUnwritable(err error) {
-	fmt.Fprintf(os.Stderr, "dengbei: the registry's state cannot be written: %v; check the disk for space and errors, and start the node again\n", err)
+	exit(fmt.Errorf("the registry's state cannot be written: %w; check the disk for space and errors, and start the node again", err))
+}
+
+// exit ends the process as a crash would, which loses nothing, but with the reason in place of a stack trace.
+func exit(err error) {
+	fmt.Fprintln(os.Stderr, "dengbei:", err)
 	os.Exit(3)
 }

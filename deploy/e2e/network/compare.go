@@ -53,7 +53,7 @@ func AwaitComparison(t testing.TB, centres ...*Centre) {
 			return err
 		})
 		s, err := c.Status(t.Context())
-		if alarms := strings.Join(s.GetAlarms(), "\n"); err != nil || strings.Contains(alarms, "the content of state/") {
+		if alarms := strings.Join(s.GetAlarms(), "\n"); err != nil || strings.Contains(alarms, "the content of state/") || strings.Contains(alarms, "which registry is right") {
 			t.Errorf("%s: %v, alarms: %s", c.Code, err, alarms)
 		}
 	}
