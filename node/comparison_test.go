@@ -90,9 +90,7 @@ func TestDisputedSnapshotIsRefused(t *testing.T) {
 	late.kill()
 	changed.diverge(t)
 	for _, v := range []*voter{sound, changed} {
-		for range 3 {
-			w.published(t)
-		}
+		w.published(t)
 		c.until("the log is cut", func() bool { return v.now().raft.Erase(t.Context(), v.now().fsm.AppliedIndex()) == nil })
 		c.until("a dispute", func() bool {
 			_, _ = v.now().services.Comparer.Job().Run(t.Context())

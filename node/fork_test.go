@@ -27,6 +27,9 @@ func (w *clients) published(t *testing.T) (size uint64) {
 	size = w.c.awaitLeader().ledger.State().Size()
 	w.c.until("a checkpoint everywhere", func() bool {
 		return !slices.ContainsFunc(w.c.voters, func(v *voter) bool {
+			if v.now() == nil {
+				return false
+			}
 			cp, err := v.now().ledger.State().LatestCheckpoint()
 			return !v.damaged && (err != nil || cp.GetSize() < size)
 		})
