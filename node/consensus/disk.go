@@ -1,7 +1,6 @@
 package consensus
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -91,10 +90,19 @@ func newDiskWatch(cfg Config) *diskWatch {
 }
 
 // logFault returns why this member can store neither an entry nor a vote. A failed append is no such reason: the next may succeed.
-func (d *diskWatch) logFault() error { return cmp.Or(d.logProbe.fault(), d.log.hung()) }
+func (d *diskWatch) logFault() error { return firstFault(d.logProbe.fault, d.log.hung) }
 
 func (d *diskWatch) fault() error {
-	return cmp.Or(d.logProbe.fault(), d.log.fault(), d.stateProbe.fault(), d.apply.hung())
+	return firstFault(d.logProbe.fault, d.log.fault, d.stateProbe.fault, d.apply.hung)
+}
+
+func firstFault(checks ...func() error) error {
+	for _, check := range checks {
+		if err := check(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (d *diskWatch) compact(call func() error) error {
@@ -156,7 +164,7 @@ func probeDisk(dir string) error {
 	f, err := os.OpenFile(filepath.Join(dir, probeFile), os.O_WRONLY|os.O_CREATE|syncFlag, 0o600)
 	if err == nil {
 		_, err = f.Write(make([]byte, 4<<10))
-		err = cmp.Or(err, f.Close())
+		err = errors.Join(err, f.Close())
 	}
 	harmless := []error{syscall.ENOSPC, syscall.EDQUOT, syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM, fs.ErrPermission, fs.ErrNotExist}
 	if slices.ContainsFunc(harmless, func(h error) bool { return errors.Is(err, h) }) {
