@@ -49,7 +49,7 @@ func fileKinds() []fileKind {
 		{name: "held copy", patterns: "held/*/config held/*/*/* held/*/data/*/*", fixed: true},
 		{name: "notes in repositories", patterns: "repositories/*/* held/*/*"},
 		{name: "manifests and reports", patterns: "documents/*/*/*", fixed: true},
-		{name: "caches", patterns: "sets/* tables/* tables/*/*", tolerated: allFaults()}, // checked when read, and made again when needed
+		{name: "caches", patterns: "sets/* tables/* tables/*/* raft/probe state/probe", tolerated: allFaults()}, // checked when read, and made again when needed
 		{name: "lock files", patterns: "quarantine/lock logbooks/*/lock state/*/LOCK", fixed: true},
 		{name: "quarantine", patterns: "quarantine/*/* quarantine/*/*/*/*/* quarantine/*/*/*/*/*/*", inPlace: true},
 		{name: "outbox", patterns: "events/*", tolerated: lost}, // an event is a note about work that is done
