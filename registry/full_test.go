@@ -44,7 +44,7 @@ func TestHaltGivesItsReasonBeforeThePanic(t *testing.T) {
 	s := must(openOn(vfs.NewMem(), "state", opts))(t)
 	defer s.Close()
 	for want, stop := range map[string]func(){
-		"entry 1":     func() { s.Apply([]LogEntry{{Index: 1, Data: []byte("no entry")}}) },
+		"entry 1":     func() { s.Apply([]LogEntry{{Index: 1, Data: []byte{0x0a, 0x03, 0xfa, 0x7c, 0x00}}}) }, // an unknown kind
 		"sync failed": func() { haltLogger{opts.Halted}.Fatalf("sync failed") },
 	} {
 		func() {
