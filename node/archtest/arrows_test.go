@@ -238,6 +238,7 @@ func arrows() map[string][]string {
 	maps.Copy(table, nodeArrows())
 	// These import nothing of ours, and are open to their whole tree.
 	leaves := []string{"registry/internal/beijing", "registry/internal/checkbox", "registry/internal/clip", "node/internal/beijing", "node/internal/clip",
+		"node/internal/stall",
 		"node/internal/weburl"}
 	for name, allowed := range table {
 		table[name] = slices.Concat(allowed, leaves)
