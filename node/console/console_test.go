@@ -49,7 +49,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"find":    "items audit pages",
 		"part":    "proof items transfer digests backup inspection lists report list certificate kit sheet",
 		"suspect": "empty collapsed reload-failed",
-		"target":  "reached open missed", "volume.state": "new ready draining drained unreachable",
+		"target":  "reached open missed", "volume.state": "new ready draining drained unreachable read-only",
 		"problem": "unsupported damaged encrypted limit no-page", "note": "text-only truncated font-missing incomplete",
 	} {
 		for _, code := range strings.Fields(codes) {
