@@ -323,8 +323,8 @@ type Volume struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Name           string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	Location       string                 `protobuf:"bytes,2,opt,name=location,proto3" json:"location,omitempty"`                     // a directory, or a bucket as restic names it
-	State          string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`                           // new, ready, draining, drained or unreachable
-	Problem        string                 `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`                       // why it is unreachable, in English
+	State          string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`                           // new, ready, draining, drained, read-only or unreachable
+	Problem        string                 `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`                       // why it is read-only or unreachable, in English
 	FreeBytes      uint64                 `protobuf:"varint,5,opt,name=free_bytes,json=freeBytes,proto3" json:"free_bytes,omitempty"` // this and the next as last seen, if it is unreachable
 	UsedBytes      uint64                 `protobuf:"varint,6,opt,name=used_bytes,json=usedBytes,proto3" json:"used_bytes,omitempty"`
 	FullAtMillis   int64                  `protobuf:"varint,7,opt,name=full_at_millis,json=fullAtMillis,proto3" json:"full_at_millis,omitempty"`       // at the growth of the last 30 days; 0 = it does not grow, or was watched for less than a day
