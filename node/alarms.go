@@ -13,7 +13,9 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/internal/call"
+	"dengbei/node/internal/incident"
 	"dengbei/node/internal/job"
+	"dengbei/node/internal/stall"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/notify"
@@ -44,98 +46,116 @@ const mostLag = 24 * time.Hour
 
 // allAlarms returns incidents and conditions. What cannot be found out is a condition too, and hides no other.
 func (n *Node) allAlarms(now time.Time) []alarm.Alarm {
-	var all []alarm.Alarm
-	add := func(kind alarm.Kind, conditions ...error) {
-		for _, what := range conditions {
-			all = append(all, alarm.New(kind, what))
+	return n.alarms.With(n.conditions.Poll(n.alarmSources(now)), now)
+}
+
+// alarmSources lists who knows of conditions. It asks none of them, since any may hang.
+func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
+	s := &n.services
+	try := func(kind alarm.Kind, check func() ([]error, error)) {
+		all = append(all, incident.Source{Kind: kind, Check: check})
+	}
+	add := func(kind alarm.Kind, check func() []error) {
+		try(kind, func() ([]error, error) { return check(), nil })
+	}
+	addAt := func(kind alarm.Kind, check func(time.Time) []error) {
+		add(kind, func() []error { return check(now) })
+	}
+	add(alarm.Quorum, func() []error { return condition(!s.Cluster.HasQuorum(), message.New("network.no_quorum")) })
+	add(alarm.Disk, func() []error {
+		if err := n.raft.DiskFault(); err != nil {
+			return []error{message.New("registry.disk_failed").Wrap(err)}
 		}
-	}
-	known := func(err error) bool {
-		if err != nil {
-			add(alarm.Failure, message.New("alarms.unchecked").Wrap(err))
+		return nil
+	})
+	add(alarm.Diverged, func() []error {
+		err := s.Verdict.Err()
+		return condition(err != nil, err)
+	})
+	try(alarm.Recovering, func() ([]error, error) {
+		recovering, err := n.base.Repos.Recovering()
+		return condition(recovering, message.New("recovery.pending")), err
+	})
+	add(alarm.Draining, func() []error {
+		own, err := n.ledger.State().MemberByServerID(n.serverID)
+		return condition(err == nil && own.GetDrainingSinceMillis() != 0, message.New("network.draining", "centre", n.cfg.Centre))
+	})
+	add(alarm.Paused, func() (found []error) {
+		for _, p := range s.Links.Pauses() {
+			found = append(found, message.New("link.paused", "centre", p.Centre))
 		}
-		return err == nil
-	}
-	if !n.services.Cluster.HasQuorum() {
-		add(alarm.Quorum, message.New("network.no_quorum"))
-	}
-	if err := n.raft.DiskFault(); err != nil {
-		add(alarm.Disk, message.New("registry.disk_failed").Wrap(err))
-	}
-	if err := n.services.Verdict.Err(); err != nil {
-		add(alarm.Diverged, err)
-	}
-	if recovering, err := n.base.Repos.Recovering(); known(err) && recovering {
-		add(alarm.Recovering, message.New("recovery.pending"))
-	}
-	if own, err := n.ledger.State().MemberByServerID(n.serverID); err == nil && own.GetDrainingSinceMillis() != 0 {
-		add(alarm.Draining, message.New("network.draining", "centre", n.cfg.Centre))
-	}
-	for _, p := range n.services.Links.Pauses() {
-		add(alarm.Paused, message.New("link.paused", "centre", p.Centre))
-	}
-	if exposed, err := n.services.Recovery.NotEscrowed(); known(err) {
+		return found
+	})
+	try(alarm.Escrow, func() (found []error, _ error) {
+		exposed, err := s.Recovery.NotEscrowed()
 		for _, what := range exposed {
-			add(alarm.Escrow, fmt.Errorf("%w; %w", what, message.New("escrow.split")))
+			found = append(found, fmt.Errorf("%w; %w", what, message.New("escrow.split")))
 		}
-	}
-	if unheld, err := n.services.Recovery.ShareAlarms(); known(err) {
-		add(alarm.Escrow, unheld...)
-	}
-	if waiting, err := n.services.Cluster.AwaitedForLogKey(now); known(err) {
-		add(alarm.Keys, waiting...)
-	}
-	add(alarm.Keys, n.services.Cluster.SurplusCA()...)
-	if duties, err := n.services.Cluster.CAAlarms(); known(err) {
-		add(alarm.Keys, duties...)
-	}
-	add(alarm.Keys, n.services.Cluster.EndingCredentials(now)...)
-	add(alarm.Keys, n.keys.NotInDevice()...)
-	add(alarm.Signer, n.keys.SignerFaults()...)
-	add(alarm.KeyFile, n.services.Integrity.Faults()...)
-	add(alarm.Web, n.webCertificate.Alarms(now)...)
-	add(alarm.Collector, n.services.Syslog.Alarms(now)...)
-	unregistered, unreachable := n.services.Reach.Alarms()
-	add(alarm.Address, unregistered...)
-	add(alarm.Unreachable, unreachable...)
-	for id, err := range n.quarantine.Damaged() {
-		add(alarm.Stuck, message.New("submission.unreadable", "id", id.Hex()).Wrap(err))
-	}
-	add(alarm.Stuck, n.services.Pipeline.Stuck()...)
-	add(alarm.Secrecy, n.services.Pipeline.OverdueQuestions(now)...)
-	add(alarm.Import, n.services.Imports.Alarms(now)...)
-	add(alarm.StandIn, n.services.Superior.Alarms(now)...)
-	add(alarm.Rollback, n.services.Rollbacks.Alarms()...)
-	add(alarm.Lost, n.losses.Alarms()...)
-	if suspects, err := n.services.Preservation.SuspectAlarms(); known(err) {
-		add(alarm.Version, suspects...)
-	}
-	if short, err := n.services.Offsite.FallShort(); known(err) {
-		add(alarm.Shortfall, short...)
-	}
-	if n.services.Offsite.Lag() > mostLag {
-		add(alarm.Lag, message.New("copy.lagging"))
-	}
-	for _, centre := range n.breaks.Unsteady(now) {
-		add(alarm.Line, message.New("link.unsteady", "centre", centre))
-	}
-	for _, x := range n.base.Replicator.Status() {
-		if x.State == replication.StateFull {
-			add(alarm.Lag, message.New("copy.no_room", "repository", x.Repository))
+		return found, err
+	})
+	try(alarm.Escrow, s.Recovery.ShareAlarms)
+	try(alarm.Keys, func() ([]error, error) { return s.Cluster.AwaitedForLogKey(now) })
+	add(alarm.Keys, s.Cluster.SurplusCA)
+	try(alarm.Keys, s.Cluster.CAAlarms)
+	addAt(alarm.Keys, s.Cluster.EndingCredentials)
+	add(alarm.Keys, n.keys.NotInDevice)
+	add(alarm.Signer, n.keys.SignerFaults)
+	add(alarm.KeyFile, s.Integrity.Faults)
+	addAt(alarm.Web, n.webCertificate.Alarms)
+	addAt(alarm.Collector, s.Syslog.Alarms)
+	add(alarm.Address, s.Reach.Unregistered)
+	add(alarm.Unreachable, s.Reach.Unreachable)
+	add(alarm.Stuck, func() (found []error) {
+		for id, err := range n.quarantine.Damaged() {
+			found = append(found, message.New("submission.unreadable", "id", id.Hex()).Wrap(err))
 		}
-	}
-	faults, full := n.services.Volumes.Alarms()
-	add(alarm.Volume, faults...)
-	add(alarm.Space, full...)
-	if free, err := space.Free(n.cfg.DataDir); known(err) && free < n.cfg.ReserveBytes {
-		add(alarm.Space, message.New("disk.reserve", "path", n.cfg.DataDir))
-	}
-	for _, o := range n.notifier.Load().Outcomes() {
-		if o.Err != nil {
-			add(alarm.Undelivered, message.New("alarms.undelivered", "rule", o.Rule))
+		return found
+	})
+	add(alarm.Stuck, s.Pipeline.Stuck)
+	addAt(alarm.Secrecy, s.Pipeline.OverdueQuestions)
+	addAt(alarm.Import, s.Imports.Alarms)
+	addAt(alarm.StandIn, s.Superior.Alarms)
+	add(alarm.Rollback, s.Rollbacks.Alarms)
+	add(alarm.Lost, n.losses.Alarms)
+	try(alarm.Version, s.Preservation.SuspectAlarms)
+	try(alarm.Shortfall, s.Offsite.FallShort)
+	add(alarm.Lag, func() []error { return condition(s.Offsite.Lag() > mostLag, message.New("copy.lagging")) })
+	add(alarm.Line, func() (found []error) {
+		for _, centre := range n.breaks.Unsteady(now) {
+			found = append(found, message.New("link.unsteady", "centre", centre))
 		}
+		return found
+	})
+	add(alarm.Lag, func() (found []error) {
+		for _, x := range n.base.Replicator.Status() {
+			if x.State == replication.StateFull {
+				found = append(found, message.New("copy.no_room", "repository", x.Repository))
+			}
+		}
+		return found
+	})
+	add(alarm.Volume, s.Volumes.Alarms)
+	add(alarm.Space, s.Volumes.SpaceAlarms)
+	try(alarm.Space, func() ([]error, error) {
+		free, err := space.Free(n.cfg.DataDir)
+		return condition(free < n.cfg.ReserveBytes, message.New("disk.reserve", "path", n.cfg.DataDir)), err
+	})
+	add(alarm.Undelivered, func() (found []error) {
+		for _, o := range n.notifier.Load().Outcomes() {
+			if o.Err != nil {
+				found = append(found, message.New("alarms.undelivered", "rule", o.Rule))
+			}
+		}
+		return found
+	})
+	return all
+}
+
+func condition(holds bool, what error) []error {
+	if !holds {
+		return nil
 	}
-	return n.alarms.With(all, now)
+	return []error{what}
 }
 
 // alarmsJob brings incidents to the disk within a second.
@@ -163,7 +183,8 @@ func (n *Node) useNotifications(c config.Notifications) {
 }
 
 func (n *Node) facts(ctx context.Context) notify.Facts {
-	s, err := n.services.Offsite.Safety(ctx)
+	safety := func() (*nodepb.SafetyReply, error) { return n.services.Offsite.Safety(ctx) }
+	s, err := stall.Call(&n.lastBackup, stall.After(incident.SourceTimeout), safety, nil)
 	if err != nil && ctx.Err() == nil {
 		n.log.Warn("notifications cannot say when the last backup was", "err", err)
 	}

@@ -39,6 +39,7 @@ import (
 	"dengbei/node/internal/replica"
 	"dengbei/node/internal/reserve"
 	"dengbei/node/internal/rollback"
+	"dengbei/node/internal/stall"
 	"dengbei/node/internal/storage"
 	"dengbei/node/internal/volumes"
 	"dengbei/node/internal/webcert"
@@ -130,6 +131,9 @@ type Node struct {
 	notifier  atomic.Pointer[notify.Notifier]
 	metrics   *metrics.Metrics
 	tracer    tracing.Tracer
+
+	conditions incident.Conditions
+	lastBackup stall.Guard // of the dates in notifications
 }
 
 // newNode returns a node with nothing opened yet.

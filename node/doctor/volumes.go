@@ -21,6 +21,9 @@ func (e *examination) volumes(all []*nodepb.Volume, now time.Time) {
 		case v.GetState() == "unreachable":
 			e.find("volumes", Bad, "mount it or start its object store; if it is lost, run `dengbei backup volume give-up "+name+"`", "%s is unreachable", name)
 			e.findings[len(e.findings)-1].Detail = v.GetProblem()
+		case v.GetState() == "read-only":
+			e.find("volumes", Bad, "check the disk and mount it for writing, or run `dengbei backup volume drain "+name+"`", "%s takes no writes", name)
+			e.findings[len(e.findings)-1].Detail = v.GetProblem()
 		case v.GetState() == "new":
 			e.find("volumes", Look, "run `dengbei backup volume add "+name+"`", "%s is configured and not in use", name)
 		case v.GetState() != "ready":

@@ -19,3 +19,11 @@ func TestVolumeThatFillsSoonNeedsALook(t *testing.T) {
 		}
 	}
 }
+
+func TestReadOnlyVolumeIsBad(t *testing.T) {
+	var e examination
+	e.volumes([]*nodepb.Volume{{Name: "disk2", State: "read-only", Problem: "read-only file system"}}, time.Now())
+	if f := e.findings[0]; f.Verdict != Bad || f.Detail != "read-only file system" {
+		t.Errorf("finding %+v; want it bad, with the cause", f)
+	}
+}

@@ -19,6 +19,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/stall"
 )
 
 const (
@@ -61,6 +62,10 @@ type Notifier struct {
 	log    *slog.Logger
 	memory []memory // by rule
 
+	// A file on a hung disk must not hold up other rules, or later rounds.
+	sending []stall.Guard // by rule
+	saving  stall.Guard
+
 	mu       sync.Mutex // guards outcomes
 	outcomes []Outcome
 }
@@ -72,7 +77,7 @@ func Open(cfg config.Notifications, path string, log *slog.Logger) *Notifier {
 	if _, err := file.Load(&kept); err != nil {
 		log.Warn("notifications may be repeated", "err", err)
 	}
-	n := &Notifier{cfg: cfg, file: file, log: log}
+	n := &Notifier{cfg: cfg, file: file, log: log, sending: make([]stall.Guard, len(cfg.Rules))}
 	for _, r := range cfg.Rules {
 		m := memory{map[string]time.Time{}, map[alarm.Kind]time.Time{}, kept[r.Name].Digest}
 		maps.Copy(m.Told, kept[r.Name].Told)
@@ -116,9 +121,10 @@ func (n *Notifier) Round(ctx context.Context, f Facts) {
 	}
 	kept := map[string]memory{}
 	for i, r := range n.cfg.Rules {
-		kept[r.Name] = n.memory[i]
+		m := n.memory[i]
+		kept[r.Name] = memory{maps.Clone(m.Told), maps.Clone(m.Last), m.Digest}
 	}
-	if err := n.file.Save(kept); err != nil {
+	if err := n.saving.Do(stall.After(timeout), func() error { return n.file.Save(kept) }); err != nil {
 		n.log.Warn("notifications may be repeated", "err", err)
 	}
 }
@@ -166,20 +172,23 @@ func (n *Notifier) follow(ctx context.Context, i int, f Facts) (changed bool) {
 	return changed
 }
 
-func (n *Notifier) deliver(ctx context.Context, i int, m Message) (ok bool) {
+func (n *Notifier) send(ctx context.Context, r config.Rule, m Message) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	var err error
-	switch r := n.cfg.Rules[i]; {
+	switch {
 	case r.ChatRobot() != "":
-		err = sendToRobot(ctx, r, m, time.Now())
+		return sendToRobot(ctx, r, m, time.Now())
 	case r.Webhook != "":
-		err = sendToWebhook(ctx, r.Webhook, m)
+		return sendToWebhook(ctx, r.Webhook, m)
 	case r.File != "":
-		err = appendTo(r.File, m)
+		return appendTo(r.File, m)
 	default:
-		err = sendMail(ctx, n.cfg.SMTP, r.Mail, m)
+		return sendMail(ctx, n.cfg.SMTP, r.Mail, m)
 	}
+}
+
+func (n *Notifier) deliver(ctx context.Context, i int, m Message) (ok bool) {
+	err := n.sending[i].Do(stall.After(timeout+5*time.Second), func() error { return n.send(ctx, n.cfg.Rules[i], m) })
 	if err != nil {
 		err = fmt.Errorf("rule %s: %w", n.cfg.Rules[i].Name, err)
 		n.log.Warn("notification not delivered", "err", err)

@@ -66,20 +66,24 @@ func (b *bucket) ReadMark(ctx context.Context) ([]byte, error) {
 
 // WriteMark first tries what deletion needs, so that a missing permission shows now and not at the first disposal.
 func (b *bucket) WriteMark(ctx context.Context, mark []byte) error {
+	if err := b.TryWrite(ctx); err != nil {
+		return err
+	}
+	return b.putBytes(ctx, b.prefix+volumes.MarkName, mark)
+}
+
+func (b *bucket) TryWrite(ctx context.Context) error {
 	trial := b.prefix + volumes.MarkName + ".trial"
 	days, err := b.LockDays(ctx)
 	if days > 0 { // an object would have to stay
 		err = b.hide(ctx, trial)
 	} else if err == nil {
-		err = b.putBytes(ctx, trial, mark)
-	}
-	if err == nil {
-		err = b.remove(ctx, trial, false)
+		err = b.putBytes(ctx, trial, []byte(trial))
 	}
 	if err != nil {
 		return err
 	}
-	return b.putBytes(ctx, b.prefix+volumes.MarkName, mark)
+	return b.remove(ctx, trial, false)
 }
 
 func (b *bucket) files(o chunkstore.Owner) *files {

@@ -91,10 +91,11 @@ func (s *Service) Jobs() []job.Job {
 	}
 }
 
-// Alarms returns why this centre's address is not registered, and which running members it cannot connect with.
-func (s *Service) Alarms() (unregistered, unreachable []error) {
-	return s.unregistered.get(), s.unreachable.get()
-}
+// Unregistered returns why this centre's address is not registered.
+func (s *Service) Unregistered() []error { return s.unregistered.get() }
+
+// Unreachable returns which running members this centre cannot connect with.
+func (s *Service) Unreachable() []error { return s.unreachable.get() }
 
 // others returns the active members but this one.
 func (s *Service) others() []*registrypb.Member {

@@ -382,7 +382,9 @@ func (k *Repositories) openRegistered(ctx context.Context, id, class string) (*R
 	}
 	files, err := k.openFiles(id)
 	if err == nil && gap == nil {
-		err = k.finishDeletions(ctx, id, files, set, nil)
+		if err = k.finishDeletions(ctx, id, files, set, nil); errors.Is(err, volumes.ErrReadOnly) {
+			err = nil // its records can be read, and each backup finishes the deletions first
+		}
 	}
 	if err != nil {
 		return nil, message.New("about.repository", "repository", id).Wrap(err)

@@ -24,6 +24,8 @@ type Backend interface {
 	ReadMark(ctx context.Context) ([]byte, error)
 	// WriteMark prepares an unused volume, durably.
 	WriteMark(ctx context.Context, mark []byte) error
+	// TryWrite stores a few bytes durably and deletes them. A full volume gives [chunkstore.ErrFull].
+	TryWrite(ctx context.Context) error
 	// Open opens a repository. Without create, one that is not there gives [chunkstore.ErrNotRepository].
 	Open(ctx context.Context, o chunkstore.Owner, create bool) (Files, error)
 	// Remove deletes a repository with all that belongs to it, the config first. One that is not there is no error. It may give a

@@ -53,6 +53,45 @@ func (d directory) WriteMark(_ context.Context, mark []byte) error {
 	return durable.WriteFile(filepath.Join(d.root, MarkName), mark, 0o600, true)
 }
 
+// trialName is the file of a trial write. It lies in [OwnDir], which a bare mount point lacks.
+const trialName = ".write-test"
+
+func (d directory) TryWrite(context.Context) error {
+	path := filepath.Join(d.root, OwnDir, trialName)
+	file, err := d.disk.OpenFile(path, os.O_WRONLY|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
+	if err == nil {
+		if _, err = file.Write([]byte(trialName)); err == nil {
+			err = file.Sync()
+		}
+		err = errors.Join(err, file.Close(), d.disk.Remove(path))
+	}
+	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
+		return chunkstore.ErrFull
+	}
+	return err
+}
+
+// openUnchanged opens a repository without writing to it.
+func (d directory) openUnchanged(o chunkstore.Owner) (Files, error) {
+	disk := &openingDisk{Disk: d.disk}
+	files, err := chunkstore.OpenOn(disk, filepath.Join(d.root, Path(o)))
+	disk.opened = true
+	return files, err
+}
+
+// openingDisk removes nothing until its repository is open.
+type openingDisk struct {
+	chunkstore.Disk
+	opened bool
+}
+
+func (d *openingDisk) Remove(path string) error {
+	if !d.opened {
+		return ErrReadOnly
+	}
+	return d.Disk.Remove(path)
+}
+
 func (d directory) Open(_ context.Context, o chunkstore.Owner, create bool) (Files, error) {
 	dir := filepath.Join(d.root, Path(o))
 	var files *chunkstore.Files

@@ -25,3 +25,10 @@ func Unreachable(what string, cause error) error {
 	}
 	return fmt.Errorf("%w: %s: %v", ErrUnreachable, what, cause)
 }
+
+// ErrReadOnly is returned when writes to a volume fail or hang. Its files can still be read.
+var ErrReadOnly = fmt.Errorf("%w for writing", rpc.ErrVolume)
+
+func readOnly(name string, cause error) error {
+	return fmt.Errorf("%w: %s: %w", ErrReadOnly, name, cause)
+}

@@ -2,7 +2,7 @@
 //
 // A volume is the data directory, another directory, or a prefix in an object store. A repository lies on one volume as a whole. Every
 // volume but the data directory carries a mark. Without the mark, each operation fails with [ErrUnreachable]: nothing is reported as
-// missing, and nothing is written.
+// missing, and nothing is written. The same holds for a volume that hangs. One that only takes no writes gives [ErrReadOnly].
 package volumes
 
 import (

@@ -117,7 +117,11 @@ func (s *Set) keepFree(p place) error {
 	if p.isBucket() {
 		return KeepFree(s.cfg.DataDir, s.cfg.ReserveBytes/2)
 	}
-	return KeepFree(p.files.Dir(), s.cfg.ReserveBytes/2)
+	dir, keep := p.files.Dir(), s.cfg.ReserveBytes/2
+	if p.isData() {
+		return KeepFree(dir, keep)
+	}
+	return p.read(func() error { return KeepFree(dir, keep) })
 }
 
 // Dir implements [Files].

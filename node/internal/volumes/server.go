@@ -117,11 +117,14 @@ func (s *Service) Status(ctx context.Context) (*nodepb.VolumesReply, error) {
 		}
 		size, err := set.space(v, "")
 		x.FreeBytes, x.UsedBytes = uint64(size.FreeBytes), uint64(size.UsedBytes)
+		refusal := v.writeFault()
 		switch draining := set.state.Load().Volumes[v.Name].Draining; {
 		case draining && used[v.Name] == 0:
 			x.State = "drained"
 		case err != nil:
 			x.State, x.Problem = "unreachable", strings.ToValidUTF8(err.Error(), "?")
+		case refusal != nil:
+			x.State, x.Problem = "read-only", strings.ToValidUTF8(refusal.Error(), "?")
 		case draining:
 			x.State = "draining"
 		default:
@@ -131,16 +134,18 @@ func (s *Service) Status(ctx context.Context) (*nodepb.VolumesReply, error) {
 	return reply, nil
 }
 
-// Alarms returns what is wrong with volumes, and which are full while no other has room.
-func (s *Service) Alarms() (faults, full []error) {
+// Alarms returns what is wrong with volumes, without contacting any.
+func (s *Service) Alarms() (faults []error) {
 	set, st := s.set, s.set.state.Load()
-	all := set.all()
-	for _, v := range all[1:] {
-		switch err := v.lastFault(); {
+	for _, v := range set.all()[1:] {
+		switch {
 		case !v.added():
 			faults = append(faults, message.New("volume.unused", "volume", v.Name))
-		case err != nil && (st.uses(v.Name) || !st.Volumes[v.Name].Draining):
+		case st.drained(v.Name):
+		case v.lastFault() != nil:
 			faults = append(faults, message.New("volume.unreachable", "volume", v.Name))
+		case v.writeFault() != nil:
+			faults = append(faults, message.New("volume.read_only", "volume", v.Name))
 		}
 	}
 	s.mu.Lock()
@@ -155,10 +160,15 @@ func (s *Service) Alarms() (faults, full []error) {
 		faults = append(faults, message.New("volume.second_copy", "location", location))
 	}
 	set.mu.Unlock()
-	if len(all) > 1 {
-		if room, err := set.total(OwnDir, true); err == nil && room < growthBytes {
-			full = append(full, message.New("volume.all_full"))
+	return faults
+}
+
+// SpaceAlarms returns one if all volumes are full.
+func (s *Service) SpaceAlarms() []error {
+	if len(s.set.all()) > 1 {
+		if room, err := s.set.total(OwnDir, true); err == nil && room < growthBytes {
+			return []error{message.New("volume.all_full")}
 		}
 	}
-	return faults, full
+	return nil
 }

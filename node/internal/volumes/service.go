@@ -65,7 +65,7 @@ func (s *Service) probe(ctx context.Context) {
 	for ctx.Err() == nil {
 		for _, v := range s.set.all() {
 			if v.id != "" {
-				v.probe(&running)
+				v.probe(&running, !s.set.state.Load().drained(v.Name), s.set.log)
 			}
 		}
 		job.Sleep(ctx, probeEvery)
@@ -98,7 +98,7 @@ func (s *Set) sample(ctx context.Context, v *volume) error {
 	if days, err := v.backend.LockDays(ctx); err == nil {
 		v.lockDays.Store(days)
 	}
-	_, err := s.space(v, "") // which adds to the history
+	_, err := s.measure(v, "")
 	return err
 }
 

@@ -83,6 +83,9 @@ func (s *Set) newVolume(c config.Volume, id string) *volume {
 		root := filepath.Clean(c.Path)
 		v.backend = directory{root, mountedDisk{root: root}}
 	}
+	if v.broken == nil {
+		v.backend = guardedBackend{v.backend, v}
+	}
 	return v
 }
 

@@ -1,6 +1,8 @@
 package volumes
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
@@ -12,26 +14,38 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/node/config"
 	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/stall"
 )
 
-// space returns the size of a volume below dir; of one that is unreachable the last that was known, and why.
+// space returns the size of a volume below dir. Of one that is slow it returns the last that was known; if it is unreachable, also why.
 func (s *Set) space(v *volume, dir string) (Space, error) {
-	var now Space
+	if v.isData() {
+		return s.measure(v, dir)
+	}
 	err := v.lastFault()
 	if err == nil {
-		err = v.do(false, func() (err error) {
-			now, err = v.backend.Space(dir)
-			return err
-		})
-	}
-	if err == nil {
-		if dir == "" || !v.isData() { // parts of the data directory may be other disks
-			s.history.add(v.Name, sample{time.Now(), now.FreeBytes, now.UsedBytes})
+		var now Space
+		if now, err = stall.Call(&v.sizing, stall.After(spaceTimeout), func() (Space, error) { return s.measure(v, dir) }, nil); err == nil {
+			return now, nil
 		}
-		return now, nil
+	}
+	if errors.Is(err, stall.ErrStalled) {
+		err = nil
 	}
 	last := s.history.last(v.Name)
 	return Space{FreeBytes: last.FreeBytes, UsedBytes: last.UsedBytes}, err
+}
+
+// measure asks a volume for its size, and adds that to the history.
+func (s *Set) measure(v *volume, dir string) (now Space, err error) {
+	err = v.do(false, func() (err error) {
+		now, err = v.backend.Space(dir)
+		return err
+	})
+	if err == nil && (dir == "" || !v.isData()) { // parts of the data directory may be other disks
+		s.history.add(v.Name, sample{time.Now(), now.FreeBytes, now.UsedBytes})
+	}
+	return now, err
 }
 
 // room returns how much of a volume's free space repositories may take.
@@ -49,14 +63,14 @@ func (s *Set) accepting() []*volume {
 }
 
 // total adds up the room of the accepting volumes, each file system once.
-func (s *Set) total(dir string, withUnreachable bool) (bytes int64, err error) {
+func (s *Set) total(dir string, withUnusable bool) (bytes int64, err error) {
 	counted := map[uint64]bool{}
 	for _, v := range s.accepting() {
 		now, err := s.space(v, dir)
 		if err != nil && v.isData() {
 			return 0, err
 		}
-		if (err == nil || withUnreachable) && !counted[now.Device] {
+		if (err == nil && v.writeFault() == nil || withUnusable) && !counted[now.Device] {
 			bytes += s.room(v, now)
 			counted[now.Device] = now.Device != 0
 		}
@@ -64,14 +78,14 @@ func (s *Set) total(dir string, withUnreachable bool) (bytes int64, err error) {
 	return bytes, nil
 }
 
-// RoomForCopies returns how many bytes of other centres' repositories the reachable volumes can take.
+// RoomForCopies returns how many bytes of other centres' repositories the writable volumes can take.
 func (s *Set) RoomForCopies() (int64, error) { return s.total(HeldDir, false) }
 
 // RoomForOwn is [Set.RoomForCopies] for this centre's repositories.
 func (s *Set) RoomForOwn() (int64, error) { return s.total(OwnDir, false) }
 
 // LimitAdmission lowers the free space of the quarantine's disk to what the volumes could store, with the reserve that admission
-// subtracts. An unreachable volume counts as it was last seen: submissions wait for it in the quarantine.
+// subtracts. An unreachable or read-only volume counts as last seen: submissions wait for it in the quarantine.
 func (s *Set) LimitAdmission(freeBytes int64) (int64, error) {
 	if len(s.all()) == 1 {
 		return freeBytes, nil
@@ -89,7 +103,7 @@ func (s *Set) choose(o chunkstore.Owner, except string, needBytes int64) (best *
 			continue
 		}
 		now, fault := s.space(v, dirOf(o))
-		if fault != nil {
+		if fault = cmp.Or(fault, v.writeFault()); fault != nil {
 			err = fault
 		} else if room := s.room(v, now); room > most {
 			best, most = v, room

@@ -50,6 +50,9 @@ func (st *state) uses(name string) bool {
 	return false
 }
 
+// drained reports whether a volume was emptied, and may be taken away.
+func (st *state) drained(name string) bool { return st.Volumes[name].Draining && !st.uses(name) }
+
 // on returns e with the repository on another volume.
 func (e entry) on(name string) entry {
 	e.Volume, e.Others = name, without(e.Others, name)

@@ -13,10 +13,8 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/config"
+	"dengbei/node/internal/stall"
 )
-
-// markTimeout is how long a volume may take to show its mark.
-const markTimeout = 30 * time.Second
 
 // mark is the content of [MarkName].
 type mark struct {
@@ -38,9 +36,15 @@ type volume struct {
 
 	lockDays atomic.Uint32 // as last seen
 
+	reads, writes stall.Guard // apart, so that a volume whose writes hang still serves reads
+	sizing        stall.Guard
+	suspect       atomic.Bool // a call has failed or is slow, so a trial write is due
+	probing       atomic.Bool
+	tried         time.Time // of the last trial write; only the probe uses it
+
 	mu       sync.Mutex // guards the rest, held for an instant
 	fault    error      // of the last look at the mark
-	asked    time.Time  // when a probe began that has not ended
+	refusal  error      // of the last trial write
 	scanned  bool       // its repositories were compared with the state
 	recounts time.Time  // when its usage is counted next
 }
@@ -63,7 +67,7 @@ func (v *volume) readMark() (m mark, err error) {
 	if v.broken != nil {
 		return m, v.broken
 	}
-	ctx, cancel := context.WithTimeout(v.ctx, markTimeout)
+	ctx, cancel := context.WithTimeout(v.ctx, probeTimeout)
 	defer cancel()
 	text, err := v.backend.ReadMark(ctx)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -94,37 +98,6 @@ func (v *volume) verify() error {
 	defer v.mu.Unlock()
 	v.fault = err
 	return err
-}
-
-// lastFault returns why the volume was unreachable when it was last asked, without asking it.
-func (v *volume) lastFault() error {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	switch {
-	case v.fault != nil:
-		return v.fault
-	case v.broken != nil:
-		return Unreachable(v.Name, v.broken)
-	case !v.asked.IsZero() && time.Since(v.asked) > markTimeout: // a hung mount never returns an error
-		return Unreachable(v.Name, errors.New("it does not answer"))
-	}
-	return nil
-}
-
-// probe is verify in the background. It does not wait for an earlier probe that hangs.
-func (v *volume) probe(running *sync.WaitGroup) {
-	v.mu.Lock()
-	defer v.mu.Unlock()
-	if !v.asked.IsZero() {
-		return
-	}
-	v.asked = time.Now()
-	running.Go(func() {
-		_ = v.verify() // kept in v.fault
-		v.mu.Lock()
-		defer v.mu.Unlock()
-		v.asked = time.Time{}
-	})
 }
 
 // do runs an operation on the volume. A failure counts only if the volume is still there afterwards, and with confirm so does a

@@ -117,7 +117,7 @@ func unmount(t *testing.T, path string) (mount func()) {
 // useDisk has a volume write through disk.
 func (c *centre) useDisk(name string, disk chunkstore.Disk) {
 	v := c.set.volumes[name]
-	v.backend = directory{v.Path, disk}
+	v.backend = guardedBackend{directory{v.Path, disk}, v}
 }
 
 func TestConformance(t *testing.T) {
@@ -134,7 +134,7 @@ func TestConformance(t *testing.T) {
 		New:   func(t *testing.T) repository.Files { return create(t, mountedDisk{root: c.cfg.Volumes[0].Path}) },
 		Small: func(t *testing.T) repository.Files { return create(t, &chunktest.SmallDisk{Room: 512 << 10}) },
 		Rot: func(t *testing.T, files repository.Files, name chunkstore.Name) {
-			chunktest.Rot(t, files.(*Repository).at.Load().files.(*chunkstore.Files), name, 1000)
+			chunktest.Rot(t, files.(*Repository).at.Load().files.(guardedFiles).inner.(*chunkstore.Files), name, 1000)
 		},
 		Leftovers: func(t *testing.T, files repository.Files) []string {
 			left, err := filepath.Glob(filepath.Join(files.(Files).Dir(), "tmp", "*"))
@@ -157,7 +157,7 @@ func TestUnmountedVolumeIsNotEmpty(t *testing.T) {
 	for _, err := range files.List(ctx, chunkstore.Index) {
 		errs["List"] = err
 	}
-	if faults, _ := c.Alarms(); len(faults) != 1 || !strings.Contains(faults[0].Error(), "volume a is not mounted") {
+	if faults := c.Alarms(); len(faults) != 1 || !strings.Contains(faults[0].Error(), "volume a is not mounted") {
 		t.Errorf("alarms %q; want one about a", faults)
 	}
 	c.restart(t)
@@ -172,7 +172,7 @@ func TestUnmountedVolumeIsNotEmpty(t *testing.T) {
 	}
 	mount()
 	c.wantOn(t, 0, names)
-	if faults, _ := c.Alarms(); len(faults) > 0 {
+	if faults := c.Alarms(); len(faults) > 0 {
 		t.Errorf("alarms %q; want none", faults)
 	}
 }
@@ -415,7 +415,7 @@ func TestRoom(t *testing.T) {
 			t.Errorf("b on device %d: room %d, admitted %d, %v; want %d", device, room, admitted, err, want)
 		}
 	}
-	if _, full := c.Alarms(); len(full) != 1 {
+	if full := c.SpaceAlarms(); len(full) != 1 {
 		t.Errorf("alarms %q; want that all volumes are full", full)
 	}
 	resize("b", 1<<30, 2)

@@ -27,7 +27,8 @@ func listVolumes(r *Request) error {
 	r.page.Actions = r.links("", "volumes/add")
 	s := r.table("", "", "volume.name", "field.volume_path", "volume.state", "volumes.used", "volume.free", "volume.full", "people.action")
 	for _, v := range all.GetVolumes() {
-		state := Cell{Text: r.word("volume.state", v.GetState()), Code: v.GetProblem(), Mood: cmp.Or(map[string]Mood{"ready": good, "unreachable": bad}[v.GetState()], look)}
+		mood := cmp.Or(map[string]Mood{"ready": good, "unreachable": bad, "read-only": bad}[v.GetState()], look)
+		state := Cell{Text: r.word("volume.state", v.GetState()), Code: v.GetProblem(), Mood: mood}
 		s.row(r.volumeName(v.GetName()), Cell{Code: v.GetLocation()}, state, text(r.Size(v.GetUsedBytes())), text(r.Size(v.GetFreeBytes())),
 			text(day(v.GetFullAtMillis())), Cell{Links: r.links(v.GetName(), "volumes/change")})
 	}
@@ -70,10 +71,10 @@ func changeVolume(r *Request) error {
 	r.section("").Facts = []Fact{{r.Text("field.volume_path"), v.GetLocation(), true}, {r.Text("volume.state"), r.word("volume.state", v.GetState()), false}}
 	f, key := r.form(), "volumes.resume"
 	step := func() error {
-		return failure(r.Volumes.Drain(r.Ctx, &nodepb.DrainVolumeRequest{Name: r.id(), Undo: v.GetState() != "ready"}))
+		return failure(r.Volumes.Drain(r.Ctx, &nodepb.DrainVolumeRequest{Name: r.id(), Undo: key != "volumes.drain"}))
 	}
 	switch v.GetState() {
-	case "ready":
+	case "ready", "read-only":
 		key = "volumes.drain"
 	case "new":
 		step = func() error { return failure(r.Volumes.Add(r.Ctx, &nodepb.AddVolumeRequest{Name: r.id()})) }
