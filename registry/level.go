@@ -155,12 +155,13 @@ func (s *State) acceptable(entry []byte, latest int64) ([]*registrypb.Command, e
 	return commands, s.readable(commands...)
 }
 
-// AdmitLevel refuses what some member's build cannot read: that node would stop. Once the log has commands of a level, nobody is below it.
+// AdmitLevel refuses what some member's build cannot read, which would stop that node, or would not admit as the leader.
+// Once the log has commands of a level, nobody is below it.
 func (s *State) AdmitLevel(c *registrypb.Command) error {
 	if err := s.readable(c); err != nil {
 		return err
 	}
-	level := levelOf(c)
+	level := max(levelOf(c), s.leaderLevel(c))
 	if level == 1 {
 		return nil
 	}
@@ -171,7 +172,9 @@ func (s *State) AdmitLevel(c *registrypb.Command) error {
 	if err != nil {
 		return err
 	}
-	older, err := s.members(func(m *registrypb.Member) bool { return Active(m) && LevelOf(m) < level })
+	older, err := s.members(func(m *registrypb.Member) bool {
+		return Active(m) && LevelOf(m) < level && MemberID(m) != c.GetInviteMember().GetReplaces() // a lost machine cannot be upgraded
+	})
 	if err != nil || len(older) == 0 {
 		return err
 	}

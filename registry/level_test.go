@@ -7,6 +7,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
+	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
 
@@ -85,5 +86,31 @@ func TestOlderBuildDoesNotStart(t *testing.T) {
 	}
 	if s, err := open(1); !errors.Is(err, ErrUnknownKind) {
 		t.Errorf("Open = %v, %v; want ErrUnknownKind", s, err)
+	}
+}
+
+func (l *log) reportLevel(level uint32, codes ...string) {
+	for _, code := range codes {
+		l.done(cmd(started, &registrypb.ReportLevel{Code: code, Serial: l.member(code).GetSerial(), Level: level}))
+	}
+}
+
+func TestNewEventsWaitWithoutRaisingTheLog(t *testing.T) {
+	for kind, level := range map[life.Event]uint32{life.OpeningDecided: 5, life.MarkReviewed: 6} {
+		l := newLog(t, append(testNetwork(), cmd(started, testSubmission("s", 1, 1)))...)
+		event := cmd(started, about(0, testEvent(kind, 1)))
+		l.reportLevel(level, hangzhou, shangcheng, wenzhou)
+		upgraded := l.s.Admit(event)
+		l.reportLevel(level-1, wenzhou)
+		if mixed := l.s.Admit(event); upgraded != nil || !errors.Is(mixed, ErrLevel) {
+			t.Errorf("Admit(%s) = %v, and beside an older member %v; want only the second refused", kind, upgraded, mixed)
+		}
+		l.done(event) // as a released leader let it in
+		if got := must(l.s.Network())(t).GetLevel(); got > 1 {
+			t.Errorf("%s raises the log to level %d", kind, got)
+		}
+		if err := l.s.Admit(event); (err == nil) != (kind == life.OpeningDecided) {
+			t.Errorf("Admit of a second %s = %v; want only a possible withdrawal admitted", kind, err)
+		}
 	}
 }

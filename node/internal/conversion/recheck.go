@@ -191,12 +191,11 @@ func (s *Service) mark(ctx context.Context, rec *registrypb.Record, original ite
 	if err := s.c.Outbox.Fill(event, life.ConversionDiffers, map[string]string{ledger.EventNote: note}); err != nil {
 		return err
 	}
-	// A leader of release 0.2 refuses this kind of event, and the outbox would then drop it.
-	outcomes, err := s.c.Ledger.Propose(ctx, &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: event}})
-	if err != nil {
-		return err
+	_, err := s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: event}})
+	if errors.Is(err, registry.ErrLevel) { // the other conversions are compared meanwhile
+		return s.c.Outbox.Keep(event)
 	}
-	return ledger.OutcomeError(outcomes[0])
+	return err
 }
 
 // compareRecord compares each file of a conversion with the original that its note names.

@@ -134,7 +134,7 @@ func (l *Ledger) proposePart(ctx context.Context, commands []*registrypb.Command
 	defer cancel()
 	outcomes, index, err := l.ProposeHere(ctx, commands)
 	if errors.Is(err, consensus.ErrNotLeader) {
-		return l.forward(ctx, commands)
+		return l.forwardReady(ctx, commands)
 	}
 	return outcomes, index, err
 }

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"dengbei/node/internal/keyring"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/registry"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
@@ -68,7 +70,7 @@ func AboutRepository(m *registrypb.Manifest) *registrypb.Event {
 // Note keeps an event. It happened whether it can be kept or not, so there is nothing for the caller to undo: a failure goes to
 // the log.
 func (j *Outbox) Note(kind life.Event, about *registrypb.Event, by, note string) {
-	if err := j.keep(kind, about, by, note); err != nil {
+	if err := j.fillAndKeep(kind, about, by, note); err != nil {
 		j.log.Error(message.New("logged.event_unsaved").Text, "event", string(kind), "centre", j.centre, "seq", about.GetSeq(), "repository", about.GetRepository(), "err", err)
 		return
 	}
@@ -89,10 +91,15 @@ func (j *Outbox) Fill(e *registrypb.Event, kind life.Event, fields map[string]st
 	return err
 }
 
-func (j *Outbox) keep(kind life.Event, e *registrypb.Event, by, note string) error {
+func (j *Outbox) fillAndKeep(kind life.Event, e *registrypb.Event, by, note string) error {
 	if err := j.Fill(e, kind, map[string]string{EventBy: by, EventNote: note}); err != nil {
 		return err
 	}
+	return j.Keep(e)
+}
+
+// Keep stores a filled event durably, for the next run of the job.
+func (j *Outbox) Keep(e *registrypb.Event) error {
 	b, err := proto.Marshal(e)
 	if err != nil {
 		return fmt.Errorf("encode event: %w", err)
@@ -159,10 +166,11 @@ func (j *Outbox) Job() job.Job {
 	return job.Job{
 		Name: "events", Changed: func() <-chan struct{} { return j.wake }, Retry: job.Backoff{First: 5 * time.Second},
 		Failure: job.Warn("events of records wait for the registry"), Run: job.Batches(j.Some),
+		Every: time.Minute, // for those that wait for an upgrade
 	}
 }
 
-// Some registers the oldest events and returns how many were there.
+// Some registers the oldest events and returns how many were there. Those that wait for an upgrade stay, and do not count.
 func (j *Outbox) Some(ctx context.Context) (int, error) {
 	entries, err := os.ReadDir(j.dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -193,6 +201,9 @@ func (j *Outbox) Some(ctx context.Context) (int, error) {
 			}
 			continue
 		}
+		if j.ledger.awaitsUpgrade(command) {
+			continue
+		}
 		paths = append(paths, path)
 		commands = append(commands, command)
 	}
@@ -203,15 +214,25 @@ func (j *Outbox) Some(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	if slices.ContainsFunc(outcomes, func(o *nodepb.Outcome) bool { return o.GetReason() != "" }) {
+		if err := j.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil { // the cause may be an older member that is not known here yet
+			return 0, err
+		}
+	}
+	done := len(paths)
 	for i, path := range paths {
 		if err := OutcomeError(outcomes[i]); err != nil {
+			if errors.Is(err, registry.ErrLevel) || j.ledger.awaitsUpgrade(commands[i]) {
+				done--
+				continue
+			}
 			j.log.Error(message.New("logged.event_refused").Text, "event", filepath.Base(path), "err", err)
 		}
 		if err := os.Remove(path); err != nil {
 			return 0, fmt.Errorf("event: %w", err)
 		}
 	}
-	return len(paths), nil
+	return done, nil
 }
 
 // EventOf shows what k opens of an event.
