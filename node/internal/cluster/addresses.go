@@ -5,6 +5,8 @@ import (
 	"net"
 	"slices"
 
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/node/config"
 	"dengbei/node/gossip"
 	"dengbei/node/rpc"
@@ -80,4 +82,27 @@ func (m *Membership) checkAnswers(c *registrypb.ChangeAddress) error {
 		err = fmt.Errorf("the leader has not reached %s at %.80q: %w", c.GetCode(), c.GetPeerAddress(), rpc.ErrState)
 	}
 	return err
+}
+
+// membersAsDialled returns the active members with the peer addresses in use, for a new member. A change may not be registered yet.
+func (s *Service) membersAsDialled() (all []*registrypb.Member, _ error) {
+	members, err := s.members.state().Members()
+	for _, x := range members {
+		x = proto.CloneOf(x)
+		x.PeerAddress = s.members.peerAddress(x)
+		if registry.MemberID(x) == s.serverID && config.ValidAddress(s.cfg.Peer.Advertise) {
+			x.PeerAddress = s.cfg.Peer.Advertise
+		}
+		all = append(all, x)
+	}
+	return all, err
+}
+
+// invitingAddresses returns where an invited centre finds this node: now, and after the restart that a changed address waits for.
+func (s *Service) invitingAddresses() []string {
+	all := []string{s.cfg.Peer.Advertise}
+	if next, err := config.Load(s.cfg.File()); err == nil && config.ValidAddress(next.Peer.Advertise) {
+		all = append(all, next.Peer.Advertise)
+	}
+	return slices.Compact(all)
 }

@@ -100,7 +100,7 @@ func (s EnrolmentServer) Enrol(ctx context.Context, req *nodepb.EnrolRequest) (*
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
-	if reply.Members, err = s.ledger.State().Members(); err != nil {
+	if reply.Members, err = s.membersAsDialled(); err != nil {
 		return nil, err
 	}
 	s.log.Info("centre enrolled", "centre", registry.MemberID(enrolled), "voter", enrolled.GetVoter())
@@ -203,7 +203,7 @@ func (s NetworkServer) Invite(ctx context.Context, req *nodepb.InviteRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	token, err := identity.NewToken(s.network.GetNetwork(), req.GetCode(), ca.Fingerprint(), s.cfg.Peer.Advertise)
+	token, err := identity.NewToken(s.network.GetNetwork(), req.GetCode(), ca.Fingerprint(), s.invitingAddresses()...)
 	if err != nil {
 		return nil, err
 	}

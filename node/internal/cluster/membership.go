@@ -36,7 +36,11 @@ type Membership struct {
 
 // NewMembership returns the members as state has them; initial are those that enrolment named.
 func NewMembership(initial []*registrypb.Member, state func() *registry.State) *Membership {
-	return &Membership{initial: initial, state: state, provisional: map[string]provisional{}}
+	m := &Membership{initial: initial, state: state, provisional: map[string]provisional{}}
+	for _, x := range initial {
+		m.UseAddress(x, x.GetPeerAddress()) // it may be newer than the registered one
+	}
+	return m
 }
 
 // In returns the membership as another state has it.
