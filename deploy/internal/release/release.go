@@ -51,16 +51,23 @@ func (r Release) Build(repository, dir string) (sources, programs string, err er
 	if sources, err = filepath.EvalSymlinks(sources); err != nil { // go list wants the real directory
 		return "", "", err
 	}
-	args := []string{"build", "-buildvcs=false", "-o", programs + "/"}
+	args := r.BuildArgs(programs + "/")
 	if r == Newest() {
 		args = append(args, "./cmd/dengbei-pack") // no test runs an older one
-	} else { // few of its own packages are in the cache, and they compile a fifth faster without optimisation
-		args = append(args, "-gcflags=dengbei/...=-N -l -dwarf=false")
 	}
 	if err := run(sources, "go", append(args, "./cmd/dengbei", "./cmd/dengbei-verify")...); err != nil {
 		return "", "", fmt.Errorf("build release %s: %w", r.Version, err)
 	}
 	return sources, programs, nil
+}
+
+// BuildArgs returns the arguments of the go command, up to the packages, with which the release is built.
+func (r Release) BuildArgs(output string) []string {
+	args := []string{"build", "-buildvcs=false", "-o", output}
+	if r != Newest() { // few of its own packages are in the cache, and they compile a fifth faster without optimisation
+		args = append(args, "-gcflags=dengbei/...=-N -l -dwarf=false")
+	}
+	return args
 }
 
 // export writes the release's files to dir, unless an earlier run has.
