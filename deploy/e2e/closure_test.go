@@ -72,6 +72,7 @@ func (m *mixedItems) closeOwner(t *testing.T) {
 	var d struct{ ID string }
 	must(t, m.cli(ctx, &d, "disposal", "appraise", m.dueList(t, due), "--archive", "甲/区档案馆", "--unit", "乙/某局", "--opinion", "期满"))
 	must(t, m.asDeputy(ctx, "disposal", "approve", d.ID))
+	var unconfirmed string
 	network.Until(t, 2*time.Minute, "the disposal at the successor and both holders", func(ctx context.Context) error {
 		errRelease := m.cli(ctx, nil, "disposal", "release", d.ID, "--witness", "丙", "--witness", "丁")
 		shown, err := m.owner.Registrar.Disposals.Show(ctx, &nodepb.ShowDisposalRequest{Id: d.ID})
@@ -86,8 +87,14 @@ func (m *mixedItems) closeOwner(t *testing.T) {
 		if deleted != 3 || len(away) != 1 || !strings.HasPrefix(away[0], closed) { // not its machine that was lost before the record came
 			return fmt.Errorf("%v: %v", shown, errors.Join(errRelease, err))
 		}
+		unconfirmed = away[0]
 		return nil
 	})
+	paper := m.Path("destruction.html")
+	must(t, m.cli(ctx, nil, "disposal", "print", d.ID, "-o", paper))
+	if text := textOf(t, paper); !strings.Contains(text, unconfirmed) {
+		t.Errorf("the certificate of destruction does not name %s: %s", unconfirmed, text)
+	}
 	m.restoreAll(t)
 	m.requestAsNewUnit(t)
 
