@@ -24,7 +24,7 @@ type Backend interface {
 	ReadMark(ctx context.Context) ([]byte, error)
 	// WriteMark prepares an unused volume, durably.
 	WriteMark(ctx context.Context, mark []byte) error
-	// TryWrite stores a few bytes durably and deletes them. A full volume gives [chunkstore.ErrFull].
+	// TryWrite stores a few bytes durably, outside all repositories. A full volume gives [chunkstore.ErrFull].
 	TryWrite(ctx context.Context) error
 	// Open opens a repository. Without create, one that is not there gives [chunkstore.ErrNotRepository].
 	Open(ctx context.Context, o chunkstore.Owner, create bool) (Files, error)

@@ -53,17 +53,20 @@ func (d directory) WriteMark(_ context.Context, mark []byte) error {
 	return durable.WriteFile(filepath.Join(d.root, MarkName), mark, 0o600, true)
 }
 
-// trialName is the file of a trial write. It lies in [OwnDir], which a bare mount point lacks.
+// trialName is the file of a trial write. It stays, since a creation that hangs would lock its directory against readers.
 const trialName = ".write-test"
 
 func (d directory) TryWrite(context.Context) error {
-	path := filepath.Join(d.root, OwnDir, trialName)
-	file, err := d.disk.OpenFile(path, os.O_WRONLY|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)
+	path := filepath.Join(d.root, OwnDir) + "/../" + trialName // by way of a directory that a bare mount point lacks
+	file, err := d.disk.OpenFile(path, os.O_WRONLY|syscall.O_NOFOLLOW, 0)
+	if errors.Is(err, fs.ErrNotExist) {
+		file, err = d.disk.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	}
 	if err == nil {
 		if _, err = file.Write([]byte(trialName)); err == nil {
 			err = file.Sync()
 		}
-		err = errors.Join(err, file.Close(), d.disk.Remove(path))
+		err = errors.Join(err, file.Close())
 	}
 	if errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT) {
 		return chunkstore.ErrFull

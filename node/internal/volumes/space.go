@@ -1,7 +1,6 @@
 package volumes
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -103,7 +102,10 @@ func (s *Set) choose(o chunkstore.Owner, except string, needBytes int64) (best *
 			continue
 		}
 		now, fault := s.space(v, dirOf(o))
-		if fault = cmp.Or(fault, v.writeFault()); fault != nil {
+		if fault == nil {
+			fault = v.writeFault()
+		}
+		if fault != nil {
 			err = fault
 		} else if room := s.room(v, now); room > most {
 			best, most = v, room

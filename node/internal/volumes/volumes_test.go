@@ -153,6 +153,9 @@ func TestUnmountedVolumeIsNotEmpty(t *testing.T) {
 	_, errs["Stage"] = files.Stage(chunkstore.Pack)
 	_, errs["Receive"] = Receive(files, names[0], 1, false)
 	_, errs["a creation that races with the unmount"] = c.set.volumes["a"].backend.Open(ctx, OwnerOf(id, true), true)
+	if c.set.volumes["a"].backend.TryWrite(ctx) == nil {
+		t.Error("a trial write goes into the bare mount point")
+	}
 	errs["List"] = nil
 	for _, err := range files.List(ctx, chunkstore.Index) {
 		errs["List"] = err
