@@ -25,7 +25,8 @@ const (
 
 type CountersignRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Order         []byte                 `protobuf:"bytes,1,opt,name=order,proto3" json:"order,omitempty"` // an encoded ReleaseRecords, signed by its authority
+	Order         []byte                 `protobuf:"bytes,1,opt,name=order,proto3" json:"order,omitempty"`       // an encoded ReleaseRecords, signed by its authority
+	Document      []byte                 `protobuf:"bytes,2,opt,name=document,proto3" json:"document,omitempty"` // of its manifest, if a person has to agree
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -67,9 +68,18 @@ func (x *CountersignRequest) GetOrder() []byte {
 	return nil
 }
 
+func (x *CountersignRequest) GetDocument() []byte {
+	if x != nil {
+		return x.Document
+	}
+	return nil
+}
+
 type CountersignReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Signature     string                 `protobuf:"bytes,1,opt,name=signature,proto3" json:"signature,omitempty"` // base64 of this authority's signature over the countersignature statement
+	Signature     string                 `protobuf:"bytes,1,opt,name=signature,proto3" json:"signature,omitempty"`               // base64 of this authority's signature over the countersignature statement
+	AgreedBy      string                 `protobuf:"bytes,2,opt,name=agreed_by,json=agreedBy,proto3" json:"agreed_by,omitempty"` // account of the person who has agreed
+	Waits         bool                   `protobuf:"varint,3,opt,name=waits,proto3" json:"waits,omitempty"`                      // for such a person; there is no signature yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -111,15 +121,32 @@ func (x *CountersignReply) GetSignature() string {
 	return ""
 }
 
+func (x *CountersignReply) GetAgreedBy() string {
+	if x != nil {
+		return x.AgreedBy
+	}
+	return ""
+}
+
+func (x *CountersignReply) GetWaits() bool {
+	if x != nil {
+		return x.Waits
+	}
+	return false
+}
+
 var File_node_nodepb_order_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_order_proto_rawDesc = "" +
 	"\n" +
-	"\x17node/nodepb/order.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"*\n" +
+	"\x17node/nodepb/order.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"F\n" +
 	"\x12CountersignRequest\x12\x14\n" +
-	"\x05order\x18\x01 \x01(\fR\x05order\"0\n" +
+	"\x05order\x18\x01 \x01(\fR\x05order\x12\x1a\n" +
+	"\bdocument\x18\x02 \x01(\fR\bdocument\"c\n" +
 	"\x10CountersignReply\x12\x1c\n" +
-	"\tsignature\x18\x01 \x01(\tR\tsignature2j\n" +
+	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x1b\n" +
+	"\tagreed_by\x18\x02 \x01(\tR\bagreedBy\x12\x14\n" +
+	"\x05waits\x18\x03 \x01(\bR\x05waits2j\n" +
 	"\x06Orders\x12`\n" +
 	"\vCountersign\x12#.dengbei.node.v1.CountersignRequest\x1a!.dengbei.node.v1.CountersignReply\"\t\u0083\x1c\x05\n" +
 	"\x01\v\x18\x03B\x15Z\x13dengbei/node/nodepbb\x06proto3"

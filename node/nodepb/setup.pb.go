@@ -298,7 +298,7 @@ func (x *ChecklistReply) GetLinkUses() []*Occurrence {
 
 type ChecklistStep struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // officers, recovery, sheet, escrow, ca, address, unit, record, copies or notifications
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // officers, recovery, sheet, escrow, ca, address, unit, record, copies, guard or notifications
 	Done          bool                   `protobuf:"varint,2,opt,name=done,proto3" json:"done,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

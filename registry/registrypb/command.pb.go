@@ -117,6 +117,7 @@ type Command struct {
 	//	*Command_RewriteBackup
 	//	*Command_ReleaseRecords
 	//	*Command_PutDeletion
+	//	*Command_PutGuardStep
 	//	*Command_PutDrill
 	//	*Command_PutPlan
 	//	*Command_PutLogbookHead
@@ -570,6 +571,15 @@ func (x *Command) GetPutDeletion() *Deletion {
 	return nil
 }
 
+func (x *Command) GetPutGuardStep() *GuardStep {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutGuardStep); ok {
+			return x.PutGuardStep
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPutDrill() *Drill {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_PutDrill); ok {
@@ -976,6 +986,10 @@ type Command_PutDeletion struct {
 	PutDeletion *Deletion `protobuf:"bytes,102,opt,name=put_deletion,json=putDeletion,proto3,oneof"`
 }
 
+type Command_PutGuardStep struct {
+	PutGuardStep *GuardStep `protobuf:"bytes,240,opt,name=put_guard_step,json=putGuardStep,proto3,oneof"`
+}
+
 type Command_PutDrill struct {
 	PutDrill *Drill `protobuf:"bytes,112,opt,name=put_drill,json=putDrill,proto3,oneof"`
 }
@@ -1163,6 +1177,8 @@ func (*Command_RewriteBackup) isCommand_Kind() {}
 func (*Command_ReleaseRecords) isCommand_Kind() {}
 
 func (*Command_PutDeletion) isCommand_Kind() {}
+
+func (*Command_PutGuardStep) isCommand_Kind() {}
 
 func (*Command_PutDrill) isCommand_Kind() {}
 
@@ -6663,9 +6679,9 @@ var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
-	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
+	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xc7'\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x90(\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -6715,7 +6731,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\tlift_hold\x18c \x01(\v2\x1d.dengbei.registry.v1.LiftHoldH\x00R\bliftHold\x12K\n" +
 	"\x0erewrite_backup\x18d \x01(\v2\".dengbei.registry.v1.RewriteBackupH\x00R\rrewriteBackup\x12N\n" +
 	"\x0frelease_records\x18e \x01(\v2#.dengbei.registry.v1.ReleaseRecordsH\x00R\x0ereleaseRecords\x12B\n" +
-	"\fput_deletion\x18f \x01(\v2\x1d.dengbei.registry.v1.DeletionH\x00R\vputDeletion\x129\n" +
+	"\fput_deletion\x18f \x01(\v2\x1d.dengbei.registry.v1.DeletionH\x00R\vputDeletion\x12G\n" +
+	"\x0eput_guard_step\x18\xf0\x01 \x01(\v2\x1e.dengbei.registry.v1.GuardStepH\x00R\fputGuardStep\x129\n" +
 	"\tput_drill\x18p \x01(\v2\x1a.dengbei.registry.v1.DrillH\x00R\bputDrill\x126\n" +
 	"\bput_plan\x18q \x01(\v2\x19.dengbei.registry.v1.PlanH\x00R\aputPlan\x12L\n" +
 	"\x10put_logbook_head\x18x \x01(\v2 .dengbei.registry.v1.LogbookHeadH\x00R\x0eputLogbookHead\x12@\n" +
@@ -7371,37 +7388,38 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*HoldRecord)(nil),          // 70: dengbei.registry.v1.HoldRecord
 	(*LiftHold)(nil),            // 71: dengbei.registry.v1.LiftHold
 	(*Deletion)(nil),            // 72: dengbei.registry.v1.Deletion
-	(*Drill)(nil),               // 73: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 74: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 75: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 76: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 77: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 78: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 79: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 80: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 81: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 82: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 83: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 84: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 85: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 86: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 87: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 88: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 89: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 90: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 91: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 92: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 93: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 94: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 95: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 96: dengbei.registry.v1.Browser
-	(*ItemRoot)(nil),            // 97: dengbei.registry.v1.ItemRoot
-	(*RecordAssignment)(nil),    // 98: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 99: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 100: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 101: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 102: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 103: dengbei.registry.v1.OrderTerms
+	(*GuardStep)(nil),           // 73: dengbei.registry.v1.GuardStep
+	(*Drill)(nil),               // 74: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 75: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 76: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 77: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 78: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 79: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 80: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 81: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 82: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 83: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 84: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 85: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 86: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 87: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 88: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 89: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 90: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 91: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 92: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 93: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 94: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 95: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 96: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 97: dengbei.registry.v1.Browser
+	(*ItemRoot)(nil),            // 98: dengbei.registry.v1.ItemRoot
+	(*RecordAssignment)(nil),    // 99: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 100: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 101: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 102: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 103: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 104: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -7447,76 +7465,77 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	60,  // 40: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
 	61,  // 41: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
 	72,  // 42: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	73,  // 43: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	74,  // 44: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	75,  // 45: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	76,  // 46: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	77,  // 47: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 48: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	62,  // 49: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	78,  // 50: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	79,  // 51: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	80,  // 52: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	81,  // 53: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	82,  // 54: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	83,  // 55: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 56: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	84,  // 57: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	85,  // 58: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	86,  // 59: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	29,  // 60: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	87,  // 61: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	88,  // 62: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	89,  // 63: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	90,  // 64: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	91,  // 65: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	92,  // 66: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	93,  // 67: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	94,  // 68: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 69: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	95,  // 70: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 71: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 72: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 73: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	96,  // 74: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 75: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 76: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	37,  // 77: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 78: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 79: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 80: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 81: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 82: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	28,  // 83: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 84: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26,  // 85: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	24,  // 86: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	30,  // 87: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	97,  // 88: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 89: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	28,  // 90: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	31,  // 91: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	32,  // 92: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	98,  // 93: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	26,  // 94: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	70,  // 95: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	99,  // 96: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	37,  // 97: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	42,  // 98: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 99: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	56,  // 100: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 101: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 102: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	100, // 103: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	101, // 104: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 105: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	102, // 106: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	103, // 107: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	108, // [108:108] is the sub-list for method output_type
-	108, // [108:108] is the sub-list for method input_type
-	108, // [108:108] is the sub-list for extension type_name
-	108, // [108:108] is the sub-list for extension extendee
-	0,   // [0:108] is the sub-list for field type_name
+	73,  // 43: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
+	74,  // 44: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	75,  // 45: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	76,  // 46: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	77,  // 47: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	78,  // 48: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 49: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	62,  // 50: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	79,  // 51: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	80,  // 52: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	81,  // 53: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	82,  // 54: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	83,  // 55: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	84,  // 56: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 57: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	85,  // 58: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	86,  // 59: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	87,  // 60: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	29,  // 61: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	88,  // 62: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	89,  // 63: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	90,  // 64: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	91,  // 65: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	92,  // 66: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	93,  // 67: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	94,  // 68: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	95,  // 69: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 70: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	96,  // 71: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 72: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 73: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 74: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	97,  // 75: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 76: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 77: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	37,  // 78: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 79: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 80: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 81: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 82: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 83: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	28,  // 84: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 85: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26,  // 86: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	24,  // 87: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	30,  // 88: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	98,  // 89: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 90: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	28,  // 91: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	31,  // 92: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	32,  // 93: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	99,  // 94: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	26,  // 95: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	70,  // 96: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	100, // 97: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	37,  // 98: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	42,  // 99: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 100: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	56,  // 101: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 102: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 103: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	101, // 104: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	102, // 105: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 106: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	103, // 107: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	104, // 108: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	109, // [109:109] is the sub-list for method output_type
+	109, // [109:109] is the sub-list for method input_type
+	109, // [109:109] is the sub-list for extension type_name
+	109, // [109:109] is the sub-list for extension extendee
+	0,   // [0:109] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -7530,6 +7549,7 @@ func file_registry_registrypb_command_proto_init() {
 	file_registry_registrypb_credential_proto_init()
 	file_registry_registrypb_division_proto_init()
 	file_registry_registrypb_drill_proto_init()
+	file_registry_registrypb_guard_proto_init()
 	file_registry_registrypb_item_proto_init()
 	file_registry_registrypb_logbook_proto_init()
 	file_registry_registrypb_profile_proto_init()
@@ -7581,6 +7601,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_RewriteBackup)(nil),
 		(*Command_ReleaseRecords)(nil),
 		(*Command_PutDeletion)(nil),
+		(*Command_PutGuardStep)(nil),
 		(*Command_PutDrill)(nil),
 		(*Command_PutPlan)(nil),
 		(*Command_PutLogbookHead)(nil),

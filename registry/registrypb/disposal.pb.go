@@ -890,6 +890,7 @@ type OrderTerms struct {
 	Purge            *PurgeTerms            `protobuf:"bytes,70,opt,name=purge,proto3" json:"purge,omitempty"`                                           // of a purge
 	Countersigner    string                 `protobuf:"bytes,4,opt,name=countersigner,proto3" json:"countersigner,omitempty"`                            // code of the centre that has countersigned; empty = none has
 	Countersignature string                 `protobuf:"bytes,5,opt,name=countersignature,proto3" json:"countersignature,omitempty"`                      // base64 of its authority's signature over the countersignature statement
+	AgreedBy         string                 `protobuf:"bytes,6,opt,name=agreed_by,json=agreedBy,proto3" json:"agreed_by,omitempty"`                      // account of the person at the countersigner who has agreed; level 6
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -962,6 +963,13 @@ func (x *OrderTerms) GetCountersigner() string {
 func (x *OrderTerms) GetCountersignature() string {
 	if x != nil {
 		return x.Countersignature
+	}
+	return ""
+}
+
+func (x *OrderTerms) GetAgreedBy() string {
+	if x != nil {
+		return x.AgreedBy
 	}
 	return ""
 }
@@ -1262,7 +1270,7 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"whole_copy\x18\n" +
 	" \x01(\bR\twholeCopy\x12\x16\n" +
 	"\x06locked\x18\v \x01(\bR\x06locked\x12.\n" +
-	"\x13locked_until_millis\x18\f \x01(\x03R\x11lockedUntilMillis\"\x91\x02\n" +
+	"\x13locked_until_millis\x18\f \x01(\x03R\x11lockedUntilMillis\"\xae\x02\n" +
 	"\n" +
 	"OrderTerms\x128\n" +
 	"\x06reason\x18\x01 \x01(\x0e2 .dengbei.registry.v1.OrderReasonR\x06reason\x12(\n" +
@@ -1270,7 +1278,8 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\x06holder\x18\x03 \x01(\tR\x06holder\x125\n" +
 	"\x05purge\x18F \x01(\v2\x1f.dengbei.registry.v1.PurgeTermsR\x05purge\x12$\n" +
 	"\rcountersigner\x18\x04 \x01(\tR\rcountersigner\x12*\n" +
-	"\x10countersignature\x18\x05 \x01(\tR\x10countersignature\"\xde\x02\n" +
+	"\x10countersignature\x18\x05 \x01(\tR\x10countersignature\x12\x1b\n" +
+	"\tagreed_by\x18\x06 \x01(\tR\bagreedBy\"\xde\x02\n" +
 	"\bDisposal\x12<\n" +
 	"\tappraisal\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AppraisalR\tappraisal\x12@\n" +
 	"\bapproval\x18\x02 \x01(\v2$.dengbei.registry.v1.DecideAppraisalR\bapproval\x12,\n" +
