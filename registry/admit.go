@@ -138,6 +138,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return s.admitRelease(k.ReleaseRecords, now)
 	case *registrypb.Command_PutDeletion:
 		return s.admitCode(k.PutDeletion.GetHolder())
+	case *registrypb.Command_PutGuardStep:
+		return nil // Apply checks all of it
 	case *registrypb.Command_BlockRecord:
 		return first(s.admitCode(k.BlockRecord.GetAuthority()), admitSealed(k.BlockRecord.GetSealed()))
 	case *registrypb.Command_DecidePurge:

@@ -187,6 +187,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.putOrder(k.ReleaseRecords)
 	case *registrypb.Command_PutDeletion:
 		return t.putDeletion(k.PutDeletion)
+	case *registrypb.Command_PutGuardStep:
+		return t.putGuardStep(k.PutGuardStep)
 	case *registrypb.Command_BlockRecord:
 		return t.blockRecord(k.BlockRecord)
 	case *registrypb.Command_DecidePurge:

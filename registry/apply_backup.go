@@ -109,6 +109,7 @@ func (t *tx) addManifest(m *registrypb.Manifest) uint64 {
 	m = proto.CloneOf(m)
 	m.Sequence = sequence
 	t.store(manifestKey(m.GetRepository(), sequence), m)
+	t.noteUndo(&registrypb.Undo{Repository: m.GetRepository(), ManifestSequence: sequence})
 	at := binary.BigEndian.AppendUint64(nil, sequence)
 	t.setValue(key(keyDocument, m.GetDigest()), append(bytes.Clone(at), m.GetRepository()...))
 	t.setValue(key(keyHead, m.GetRepository()), append(bytes.Clone(at), m.GetDigest()...))

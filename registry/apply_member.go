@@ -212,6 +212,7 @@ func (t *tx) revoke(m *registrypb.Member, reason string) {
 	m.RevokedAtMillis, m.RevokedReason = max(t.meta.now, 1), reason // 0 would mean active
 	t.store(memberKey(m.GetCode(), m.GetSerial()), m)
 	t.setValue(key(keyPlace, m.GetCode()), placeValue(m.GetSerial(), false))
+	t.noteRevocation(m.GetCode())
 }
 
 func (t *tx) moveCA(c *registrypb.MoveCA) Result {

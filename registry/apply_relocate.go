@@ -52,6 +52,7 @@ func (t *tx) relocateSubmission(c *registrypb.RelocateSubmission) Result {
 		o.sequence = t.addManifest(manifest)
 	}
 	for _, r := range records {
+		t.notePlace(r)
 		r.Repository, r.ManifestSequence, r.Snapshot, r.RelocatedAtMillis = repository.GetId(), o.sequence, m.GetSnapshot(), t.meta.now
 		t.set(seqKey(keyRecord, r.GetSeq()), marshal(r))
 		if k := seqKey(keyItemRootOf, r.GetSeq()); t.has(k) { // its item list was lost with it; the new snapshot has another

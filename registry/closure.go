@@ -102,6 +102,7 @@ func (t *tx) closeCentre(c *registrypb.ClosureStep) Result {
 		next.Offer, next.Acceptance, next.AcceptedBy, next.ClosedAtMillis = known.GetOffer(), c, MemberID(by), t.meta.now
 		m = proto.CloneOf(m)
 		m.RemovedBy = c.GetBy()
+		t.passGuard(c.GetCode(), c.GetBy())
 		t.revoke(m, "closed")
 		t.passRepositories(c.GetCode(), c.GetBy())
 		t.passAgreements(c.GetCode(), c.GetBy())

@@ -163,6 +163,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 			unknownInEach(r.GetRecords()), unknownInEach(r.GetMoved()))
 	case *registrypb.Command_PutDeletion:
 		return unknownIn(k.PutDeletion)
+	case *registrypb.Command_PutGuardStep:
+		return unknownIn(k.PutGuardStep)
 	case *registrypb.Command_BlockRecord:
 		return unknownIn(k.BlockRecord)
 	case *registrypb.Command_DecidePurge:

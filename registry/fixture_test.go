@@ -177,6 +177,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_RotateGossipKey{RotateGossipKey: k}
 	case *registrypb.LogbookHead:
 		c.Kind = &registrypb.Command_PutLogbookHead{PutLogbookHead: k}
+	case *registrypb.GuardStep:
+		c.Kind = &registrypb.Command_PutGuardStep{PutGuardStep: k}
 	case *registrypb.Profile:
 		c.Kind = &registrypb.Command_PutProfile{PutProfile: k}
 	case *registrypb.AuthorityChain:

@@ -53,6 +53,9 @@ func (t *tx) putItemRoots(c *registrypb.PutItemRoots) Result {
 	}
 	for _, x := range fresh {
 		rec := t.record(x.GetRecord())
+		if m != nil || x.GetReplaces() != 0 {
+			t.notePlace(rec)
+		}
 		stored := &registrypb.ItemRoot{
 			Record: x.GetRecord(), Root: x.GetRoot(), Signature: x.GetSignature(), Replaces: x.GetReplaces(),
 			Repository: rec.GetRepository(), Snapshot: rec.GetSnapshot(), Seq: t.meta.size, RegisteredAtMillis: t.meta.now,

@@ -76,6 +76,12 @@ const (
 	keyDeletion        = '7'  // repository, 0, number of the manifest, holder → Deletion
 	keyCopyOrder       = 0xa8 // holder, repository → Release of a surplus copy, until the holder has answered
 
+	keyGuard         = 0xa9 // centre → Guard
+	keyGuardDecision = 0xaa // centre, ID of an appraisal or block, scope → GuardStep that agrees; without a scope, that refuses
+	keyUndo          = 0xab // centre, time, number → Undo
+	keyUndoCount     = 0xac // one value: the next such number
+	keyFormerProfile = 0xad // centre, day since 1970 → the first Profile that was replaced on it
+
 	keyPurge             = 0xb8 // seq of a record → Purge
 	keyPurgeConfirmation = 0xb9 // seq of a record, code, serial → ConfirmPurge
 

@@ -29,6 +29,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if d := c.GetPutDeletion(); d.GetLocked() || d.GetLockedUntilMillis() != 0 {
 		return deferralLevel
 	}
+	if c.GetPutGuardStep() != nil || c.GetReleaseRecords().GetTerms().GetAgreedBy() != "" {
+		return guardLevel
+	}
 	if usesOrderTerms(c) {
 		return ordersLevel
 	}

@@ -25,7 +25,7 @@ func StateOf(r *registrypb.Record) life.State {
 	switch tlog.LeafKind(r.GetEnded().GetKind()) {
 	case tlog.LeafCancellation:
 		return life.Cancelled
-	case tlog.LeafSupersession:
+	case tlog.LeafSupersession, tlog.LeafDestruction: // the latter of a version whose expiry was reverted
 		return life.Superseded
 	default:
 		return life.Registered

@@ -184,6 +184,9 @@ func (t *tx) putOrder(c *registrypb.ReleaseRecords) Result {
 	if o.manifest.GetSequence() != 0 { // a retry after a lost reply
 		return Result{Existing: true, Sequence: o.manifest.GetSequence()}
 	}
+	if refused := t.checkGuard(c); refused.Reject != RejectNone {
+		return refused
+	}
 	if refused := t.checkCountersignature(c); refused.Reject != RejectNone {
 		return refused
 	}
@@ -207,6 +210,7 @@ func (t *tx) putOrder(c *registrypb.ReleaseRecords) Result {
 	for i, r := range o.records {
 		release.Records = append(release.Records, r.GetSeq())
 		if reason != purgeReason {
+			t.notePlace(r)
 			r.Expired = reason == registrypb.OrderReason_ORDER_REASON_EXPIRY
 			t.destroy(c.GetId(), r, c.GetRecords()[i].GetSignature(), hidden)
 		}
@@ -255,7 +259,7 @@ func (s *State) CheckOrder(c *registrypb.ReleaseRecords, atMillis int64) (err er
 	t = newTx(s)
 	t.meta.now = max(t.meta.now, atMillis)
 	_, refused := t.checkOrder(proto.CloneOf(c))
-	return refused.Err()
+	return first(refused.Err(), t.checkGuard(c).Err())
 }
 
 // ReleasesAfter returns the orders about a repository whose manifests have numbers above after, oldest first.

@@ -52,7 +52,11 @@ func orderStatementV2(origin string, c *registrypb.ReleaseRecords) []byte {
 // CountersignatureStatement is what the authority of the centre by signs under another authority's order: see docs/formats/order.md.
 func CountersignatureStatement(origin, by string, c *registrypb.ReleaseRecords) []byte {
 	sum := sha256.Sum256(OrderStatement(origin, c))
-	return Lines("dengbei/countersignature/v1", [2]string{"network", origin}, [2]string{"by", by}, [2]string{"order", hex.EncodeToString(sum[:])})
+	b := Lines("dengbei/countersignature/v1", [2]string{"network", origin}, [2]string{"by", by}, [2]string{"order", hex.EncodeToString(sum[:])})
+	if person := c.GetTerms().GetAgreedBy(); person != "" {
+		b = appendLine(b, "agreed", person)
+	}
+	return b
 }
 
 // countersigners returns the members of which one countersigns an authority's orders: the nearest above it, else the other voters. One
@@ -101,6 +105,9 @@ func (r *Reader) Countersigners(authority string, reason registrypb.OrderReason)
 
 func (t *tx) checkCountersignature(c *registrypb.ReleaseRecords) Result {
 	terms := c.GetTerms()
+	if destroys(terms.GetReason()) && Guarded(t.guard(c.GetAuthority())) {
+		return t.checkAgreed(c)
+	}
 	by := terms.GetCountersigner()
 	needed := needsCountersignature(t.net, terms.GetReason(), t.meta.now)
 	if !needed && by == "" {
@@ -163,7 +170,12 @@ func (r *Reader) verifyOrder(x *registrypb.Release) error {
 	if !r.everOwned(owner, repository) {
 		return fmt.Errorf("it is not the owner's: %w", ErrSignature)
 	}
-	needed := needsCountersignature(n, terms.GetReason(), x.GetReleasedAtMillis()-1)
+	g, err := r.Guard(owner)
+	if err != nil {
+		return err
+	}
+	needsPerson := destroys(terms.GetReason()) && GuardedAt(g, x.GetReleasedAtMillis())
+	needed := needsPerson || needsCountersignature(n, terms.GetReason(), x.GetReleasedAtMillis()-1)
 	if terms == nil { // of such an order the state keeps only the signature under its appraisal
 		d, err := r.Disposal(owner, x.GetId())
 		if err != nil && !errors.Is(err, ErrNotFound) {
@@ -186,6 +198,9 @@ func (r *Reader) verifyOrder(x *registrypb.Release) error {
 		return fmt.Errorf("authority %s has not signed it: %w", owner, ErrSignature)
 	}
 	if by := terms.GetCountersigner(); by != "" {
+		if needsPerson && terms.GetAgreedBy() == "" {
+			return fmt.Errorf("nobody at centre %.12q has agreed to it: %w", by, ErrSignature)
+		}
 		if by == owner || !everSigned(keys, by, CountersignatureStatement(n.GetOrigin(), by, c), terms.GetCountersignature()) {
 			return fmt.Errorf("centre %.12q has not countersigned it: %w", by, ErrSignature)
 		}

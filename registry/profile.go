@@ -17,9 +17,11 @@ func (t *tx) putProfile(c *registrypb.Profile) Result {
 		return refused
 	}
 	k, value := key(keyProfile, c.GetCode(), c.GetSerial()), marshal(c)
-	if before, _ := t.get(k); bytes.Equal(before, value) {
+	before, _ := t.get(k)
+	if bytes.Equal(before, value) {
 		return Result{Existing: true}
 	}
+	t.keepProfile(c.GetCode(), before)
 	t.set(k, value)
 	return Result{}
 }

@@ -100,6 +100,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	}
 	add(entry(cmd(started+20, testUnit(ArchiveUnit(shangcheng))),
 		cmd(started+20, testImport("import", shangcheng, 1, max(1, g.next(RepositoryID(shangcheng, "standard", 1)))))))
+	add(entry(cmd(started+20, g.guard(shangcheng, registrypb.GuardStep_ON))))
 	for most := 100 * n; n > 0 || len(reached) < outcomes; {
 		if n < -most {
 			g.t.Fatalf("%d commands reached only the outcomes %v", most, reached)
@@ -152,6 +153,9 @@ func (g *scribe) kind() proto.Message {
 	}
 	if g.seldom(100) {
 		return &registrypb.RefundRestore{Centre: code, Id: testRestore(g.random.IntN(50), 0).GetId()}
+	}
+	if g.seldom(50) {
+		return g.guard(code, registrypb.GuardStep_Kind(g.random.IntN(8)))
 	}
 	if g.seldom(1000) {
 		return g.recovery()
