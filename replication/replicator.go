@@ -286,7 +286,9 @@ func (r *Replicator) forget(holdings []Holding) {
 	assigned := make(map[string]bool, len(holdings))
 	for _, h := range holdings {
 		assigned[h.Repository] = true
-		if r.repos[h.Repository] == nil {
+		last, _ := h.last()
+		if p := r.repos[h.Repository]; p == nil || r.running[h.Repository] == nil && p.snapshot().Target > last.Sequence { // or the chain was cut
+			delete(r.received, h.Repository)
 			r.repos[h.Repository] = newProgress(h)
 		}
 		// A receipt that the registry shows is the registry's to take back.

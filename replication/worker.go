@@ -119,6 +119,12 @@ func (w *worker) open(ctx context.Context, j *job) (bool, error) {
 		return false, nil
 	}
 	if ok {
+		// A file that hashes to its name is sound, and no manifest may have it moved aside.
+		if _, err := leafRoot(ctx, w.c.Store, j.file.Name); err == nil {
+			return false, fmt.Errorf("%w: it has %d bytes, registered are %d", ErrInconsistent, size, j.file.SizeBytes)
+		} else if ctx.Err() != nil {
+			return false, ctx.Err()
+		}
 		w.c.Logger.WarnContext(ctx, "stored file has a wrong size, fetching it again", "chunk", j.file.Name, "bytes", size)
 		if err := w.c.Store.Quarantine(ctx, j.file.Name); err != nil {
 			return false, err
