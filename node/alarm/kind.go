@@ -51,6 +51,8 @@ const (
 	Collector   Kind = "collector"
 	Signer      Kind = "signer"
 	Secrecy     Kind = "secrecy"
+	Deletion    Kind = "deletion"
+	Purge       Kind = "purge"
 	StandIn     Kind = "stand-in"
 	Import      Kind = "import"
 	Classified  Kind = "classified"
@@ -105,6 +107,8 @@ var kinds = map[Kind]struct {
 	Collector:   {Warning, Security},
 	Signer:      {Critical, Node},
 	Secrecy:     {Critical, Security},
+	Deletion:    {Warning, Security},
+	Purge:       {Critical, Security},
 	StandIn:     {Warning, Security},
 	Import:      {Warning, Records},
 	Classified:  {Critical, Security},

@@ -85,6 +85,7 @@ type Client struct {
 	Custody       nodepb.CustodyClient
 	Centres       nodepb.CentresClient
 	Dossiers      nodepb.DossiersClient
+	Guards        nodepb.GuardsClient
 	Purges        nodepb.PurgesClient
 	Readers       nodepb.ReadersClient
 	Inbox         nodepb.InboxClient
@@ -224,6 +225,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Dossiers:      nodepb.NewDossiersClient(conn),
 		Readers:       nodepb.NewReadersClient(conn),
 		Inbox:         nodepb.NewInboxClient(conn),
+		Guards:        nodepb.NewGuardsClient(conn),
 		Purges:        nodepb.NewPurgesClient(conn),
 		Suspects:      nodepb.NewSuspectVersionsClient(conn),
 		Rollbacks:     nodepb.NewRollbacksClient(conn),
