@@ -52,6 +52,8 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.ReleaseRecords.GetAuthority()
 	case *registrypb.Command_PutDeletion:
 		code = k.PutDeletion.GetHolder()
+	case *registrypb.Command_PutGuardStep:
+		code = k.PutGuardStep.GetBy()
 	case *registrypb.Command_BlockRecord:
 		code = k.BlockRecord.GetAuthority()
 	case *registrypb.Command_DecidePurge:

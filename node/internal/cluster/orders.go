@@ -71,6 +71,9 @@ func (s *Service) gone(ctx context.Context, m *registrypb.Member) error {
 	if id == s.serverID {
 		return nil // it has the CA, and the registry refuses
 	}
+	if g, err := s.ledger.State().Guard(m.GetCode()); err != nil || len(g.GetStops()) > 0 {
+		return err // a server that was taken over may well answer
+	}
 	answer := s.greet(ctx, id)
 	for end := time.Now().Add(missedWithin); ; job.Sleep(ctx, time.Second) {
 		h, err := s.health(ctx)

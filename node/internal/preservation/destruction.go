@@ -140,6 +140,9 @@ func (d *Destruction) run(ctx context.Context) (waits []string, err error) {
 	if err := d.Service.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, err
 	}
+	if err := d.Service.storage.Objection(d.Service.cfg.Centre, d.ID); err != nil {
+		return nil, err
+	}
 	if err := d.cutItems(ctx); err != nil || len(d.Records)+len(d.cuts) == 0 {
 		return nil, err
 	}
@@ -193,10 +196,16 @@ func (d *Destruction) run(ctx context.Context) (waits []string, err error) {
 		rank := map[bool]int{true: 1}
 		return rank[home(a)] - rank[home(b)]
 	})
-	for _, r := range open {
-		if err := d.release(ctx, r); err != nil {
+	var asked error // the guardian gets all requests together, as far as that order allows
+	for i, r := range open {
+		if asked != nil && home(r) && !home(open[i-1]) {
+			break
+		}
+		if err := d.release(ctx, r); errors.Is(err, storage.ErrAwaitsPerson) {
+			asked = err
+		} else if err != nil {
 			return nil, err
 		}
 	}
-	return nil, nil
+	return nil, asked
 }

@@ -47,7 +47,7 @@ func (s *Service) Reclaim(ctx context.Context) (waits bool, err error) {
 	if recovering, err := s.repos.Recovering(); err != nil || recovering {
 		return false, err
 	}
-	if err := s.storage.CanIssue(); errors.Is(err, registry.ErrLevel) {
+	if err := errors.Join(s.storage.CanIssue(), s.storage.Objection(s.cfg.Centre, nil)); errors.Is(err, registry.ErrLevel) || errors.Is(err, rpc.ErrState) {
 		return false, nil
 	} else if err != nil {
 		return false, err

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/itemlist"
 	"dengbei/node/internal/storage"
@@ -45,11 +47,15 @@ func (s *Service) orderAll(ctx context.Context) (next time.Duration, _ error) {
 			s.noteWait(rec.GetSeq(), registry.ErrHeld)
 			continue
 		}
+		if err := s.c.Storage.Objection(s.c.Node.Centre, p.GetBlock().GetId()); err != nil {
+			s.noteWait(rec.GetSeq(), err)
+			continue
+		}
 		if err = busy[rec.GetRepository()]; err == nil {
-			err = s.order(ctx, p, rec)
+			err = s.orderUnlessAsked(ctx, p, rec)
 		}
 		s.noteWait(rec.GetSeq(), err)
-		if busy[rec.GetRepository()] = err; errors.Is(err, errWaits) {
+		if busy[rec.GetRepository()] = err; errors.Is(err, errWaits) || errors.Is(err, storage.ErrAwaitsPerson) {
 			next = lookAgain
 		} else if err != nil {
 			failed = append(failed, message.New("about.record", "record", rec.GetNumber()).Wrap(err))
@@ -59,6 +65,32 @@ func (s *Service) orderAll(ctx context.Context) (next time.Duration, _ error) {
 		return 0, err
 	}
 	return next, nil
+}
+
+// askAgain is how soon an unanswered request is repeated: it may be lost, or be the next guardian's turn.
+const askAgain = 10 * time.Minute
+
+// request is an attempt that has ended with a guardian's answer that a person has to agree.
+type request struct {
+	at     time.Time
+	guard  *registrypb.Guard // before it; every decision changes it
+	answer error
+}
+
+// orderUnlessAsked spares the attempts while a person decides, for each pauses registration.
+func (s *Service) orderUnlessAsked(ctx context.Context, p *registrypb.Purge, rec *registrypb.Record) error {
+	g, err := s.c.Ledger.State().Guard(s.c.Node.Centre)
+	if err != nil {
+		return err
+	}
+	if last, ok := s.asked[idOf(p)]; ok && proto.Equal(last.guard, g) && s.c.Ledger.Now().Sub(last.at).Abs() < askAgain {
+		return last.answer
+	}
+	delete(s.asked, idOf(p))
+	if err = s.order(ctx, p, rec); errors.Is(err, storage.ErrAwaitsPerson) {
+		s.asked[idOf(p)] = request{s.c.Ledger.Now(), g, err}
+	}
+	return err
 }
 
 func (s *Service) noteWait(seq uint64, why error) {

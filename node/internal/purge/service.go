@@ -58,14 +58,17 @@ type Config struct {
 type Service struct {
 	approved registry.Memo[[]*registrypb.Purge]
 
-	c Config
+	c     Config
+	asked map[string]request // by block; only the job that orders uses it
 
 	mu    sync.Mutex       // guards waits, held for an instant
 	waits map[uint64]error // why an approved purge is not ordered yet, by the record's position
 }
 
 // New returns the service. Nothing runs before its jobs are started.
-func New(c Config) *Service { return &Service{c: c, waits: map[uint64]error{}} }
+func New(c Config) *Service {
+	return &Service{c: c, asked: map[string]request{}, waits: map[uint64]error{}}
+}
 
 // lookAgain is how soon a job looks again at what it waits for.
 const lookAgain = time.Second

@@ -90,6 +90,20 @@ func (r *Session) Files(ctx context.Context, repo *registrypb.Repository) error 
 	return nil
 }
 
+// noteReverted notes that a revert has cut off the manifest of a record. Its repository is closed, or the next backup would get the same
+// number, and its receipts would seem to cover the record.
+func (r *Session) noteReverted(rec *registrypb.Record) error {
+	id, sequence := rec.GetRepository(), rec.GetManifestSequence()
+	if from := r.LostFrom[id]; from > 0 && sequence >= from {
+		return nil
+	}
+	if _, err := r.service.ledger.State().Manifest(id, sequence); !errors.Is(err, registry.ErrNotFound) {
+		return err
+	}
+	r.LostFrom[id] = sequence
+	return r.service.repos.Close(id, "it was reverted to before a break-in")
+}
+
 // dropUnregistered removes what carriers have brought and no manifest names: it may be of records that were destroyed since, and the next backup
 // would take it for its own. While a repository comes back nothing else writes into it.
 func (r *Session) dropUnregistered(ctx context.Context, id string, files volumes.Files) error {

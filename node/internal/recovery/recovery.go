@@ -427,6 +427,9 @@ func (r *Session) verifyUnits(ctx context.Context, scopes scheduling.Priority, p
 				s.losses.Mark(rec, true)
 				continue
 			}
+			if err := r.noteReverted(rec); err != nil {
+				return err
+			}
 			if from := r.LostFrom[rec.GetRepository()]; from > 0 && rec.GetManifestSequence() >= from {
 				r.lose(rec, rec.GetNumber()+": registered, but no centre has its copy; ask "+rec.GetRegistrant()+" for the originals")
 				s.losses.Mark(rec, true)

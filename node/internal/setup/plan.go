@@ -18,6 +18,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/guard"
 )
 
 const (
@@ -100,6 +101,9 @@ func (p plan) carryOut(ctx context.Context, dir string) error {
 		return err
 	}
 	if err := removeInitialCredentials(c); err != nil {
+		return err
+	}
+	if err := guard.Want(c); err != nil {
 		return err
 	}
 	begun := progress{Archive: p.Form.Archive}

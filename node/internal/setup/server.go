@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/weburl"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -84,6 +85,13 @@ func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nod
 	add("record", hasRecord)
 	add("unit", slices.ContainsFunc(units, func(u *registrypb.Unit) bool { return u.GetId() != s.c.Node.Centre+"/"+archiveUnit }))
 	add("copies", sufficient)
+	guard, err := s.c.Ledger.State().Guard(s.c.Node.Centre)
+	if err != nil {
+		return nil, err
+	}
+	if !registry.Guarded(guard) || !Staffed(s.c.Accounts) { // the set-up pages turn it on
+		add("guard", registry.Guarded(guard))
+	}
 	add("notifications", s.c.Notifies())
 	if s.c.Superior.NeedsStandIn() {
 		add("stand_in", s.c.Superior.StandIn() != "")

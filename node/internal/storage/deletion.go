@@ -286,7 +286,7 @@ func (s *Service) followOrders(ctx context.Context, r *registrypb.Repository, co
 	}
 	var failed []error
 	var settled *registrypb.Release // the last of those that are done without a gap
-	gap := false
+	gap, lingers := false, false    // an earlier order is not done; its files are gone at the owner, and still here
 	for i, x := range open {
 		done := false
 		switch d := s.repos.deferrals.get(keyOf(x)); {
@@ -295,7 +295,10 @@ func (s *Service) followOrders(ctx context.Context, r *registrypb.Repository, co
 		case r.GetOwner() == s.cfg.Centre:
 			done, err = s.followOwn(ctx, x)
 		default:
-			done, err = s.followHeld(ctx, r, x, open[i+1:], counts)
+			done, err = s.followHeld(ctx, r, x, open[i+1:], counts, lingers)
+			if !done && !lingers && err == nil && !IsDestruction(x) {
+				lingers, err = s.ownerHasDeleted(x)
+			}
 		}
 		done = done && s.repos.deferrals.get(keyOf(x)).Lock == nil
 		if gap = gap || !done || err != nil; !gap {
@@ -328,8 +331,8 @@ func (s *Service) followOwn(ctx context.Context, x *registrypb.Release) (done bo
 }
 
 // mayDelete reports whether the time of an order has come at a holder. A disposal has waited before it was ordered, a purge does not
-// wait, and any other order waits here.
-func (s *Service) mayDelete(x *registrypb.Release, later []*registrypb.Release) (bool, error) {
+// wait, and any other order waits here. Under a guard nothing ends that wait.
+func (s *Service) mayDelete(g *registrypb.Guard, x *registrypb.Release, later []*registrypb.Release) (bool, error) {
 	endsWait := func(y *registrypb.Release) bool { // what a later order destroys may lie in these files too
 		if !IsDestruction(y) || s.ledger.State().VerifyOrder(y) != nil {
 			return false
@@ -337,7 +340,7 @@ func (s *Service) mayDelete(x *registrypb.Release, later []*registrypb.Release) 
 		confirmed, err := s.ownerHasDeleted(y)
 		return confirmed && err == nil
 	}
-	if !IsDestruction(x) && !s.hasWaited(x) && !slices.ContainsFunc(later, endsWait) {
+	if isStopped(g, x) || !IsDestruction(x) && !s.hasWaited(x) && (isGuarded(g, x) || !slices.ContainsFunc(later, endsWait)) {
 		return false, nil
 	}
 	return s.ownerHasDeleted(x)
@@ -372,8 +375,11 @@ func (s *Service) ownerHasDeleted(x *registrypb.Release) (bool, error) {
 
 // hasWaited reports whether this centre's disposal_wait has passed since an order, by the registry's time and by its own clock.
 func (s *Service) hasWaited(x *registrypb.Release) bool {
-	from := max(x.GetReleasedAtMillis(), x.GetTerms().GetIssuedAtMillis()) + s.cfg.DisposalWait.Milliseconds()
-	return min(s.ledger.State().NowMillis(), s.ledger.Now().UnixMilli()) >= from
+	return min(s.ledger.State().NowMillis(), s.ledger.Now().UnixMilli()) >= s.waitEnds(x)
+}
+
+func (s *Service) waitEnds(x *registrypb.Release) int64 {
+	return max(x.GetReleasedAtMillis(), x.GetTerms().GetIssuedAtMillis()) + s.cfg.DisposalWait.Milliseconds()
 }
 
 func isDisposal(x *registrypb.Release) bool {
@@ -388,13 +394,22 @@ func isPurge(x *registrypb.Release) bool {
 func IsDestruction(x *registrypb.Release) bool { return isDisposal(x) || isPurge(x) }
 
 // followHeld obeys an order about another centre's repository, if its time has come here. A copy that counts first needs the set
-// without the files.
-func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *registrypb.Release, later []*registrypb.Release, counts bool) (done bool, err error) {
-	if may, err := s.mayDelete(x, later); err != nil || !may {
-		return false, err
-	}
+// without the files. While those of an earlier order linger, they may have the same content, so a destruction is not confirmed yet.
+func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *registrypb.Release, later []*registrypb.Release, counts, lingers bool) (
+	done bool, err error) {
 	if done, err := deletedBy(s.ledger.State(), x, s.cfg.Centre); err != nil || done {
 		return done, err
+	}
+	g, err := s.guardOf(x)
+	if err != nil {
+		return false, err
+	}
+	withhold := lingers && IsDestruction(x) && g != nil
+	if _, obeyed := s.unsigned.Load(keyOf(x)); obeyed && withhold {
+		return false, nil
+	}
+	if may, err := s.mayDelete(g, x, later); err != nil || !may {
+		return false, err
 	}
 	sequence := x.GetManifestSequence()
 	if counts {
@@ -414,6 +429,11 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 	if err = errors.Join(err, gap); err != nil {
 		return false, err
 	}
+	if isGuarded(g, x) {
+		if err := s.checkAmounts(ctx, x); err != nil {
+			return false, err
+		}
+	}
 	store, err := s.holdings.Store(r.GetId(), false)
 	if err != nil {
 		return false, err
@@ -422,6 +442,11 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 	if err != nil {
 		return false, err
 	}
+	if withhold {
+		s.unsigned.Store(keyOf(x), true)
+		return false, nil
+	}
+	s.unsigned.Delete(keyOf(x))
 	return true, s.signDeletion(ctx, x, doc)
 }
 

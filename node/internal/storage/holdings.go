@@ -177,7 +177,7 @@ func (h *Holdings) Manifests(_ context.Context, repository string) ([]replicatio
 	receipts, err := state.Receipts(repository) // an ended agreement leaves it what it has
 	for _, x := range receipts {
 		if x.GetHolder() == h.cfg.Centre {
-			all = all[:x.GetManifestSequence():x.GetManifestSequence()]
+			all = slices.Clip(all[:min(x.GetManifestSequence(), uint64(len(all)))])
 		}
 	}
 	return all, err
@@ -212,8 +212,12 @@ func (h *Holdings) chain(state *registry.State, id string) ([]replication.Manife
 	h.chainMu.Lock()
 	defer h.chainMu.Unlock()
 	var known []replication.ManifestRef
-	if c := h.chains[id]; c.state == state { // another state may have another history
-		known = c.refs
+	if c := h.chains[id]; c.state == state && len(c.refs) > 0 { // another state may have another history
+		if tip, err := state.Manifest(id, uint64(len(c.refs))); err == nil && slices.Equal(tip.GetDigest(), c.refs[len(c.refs)-1].Digest.Bytes()) {
+			known = c.refs
+		} else { // a revert has cut it
+			delete(h.promised, id)
+		}
 	}
 	more, err := state.Manifests(id, uint64(len(known)), 0)
 	if err != nil {

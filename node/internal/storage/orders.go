@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -63,35 +65,44 @@ func (s *Service) Issue(ctx context.Context, c *registrypb.ReleaseRecords) (err 
 
 // countersign adds the countersignature to an order that needs one.
 func (s *Service) countersign(ctx context.Context, c *registrypb.ReleaseRecords) error {
-	able, err := s.ledger.State().Countersigners(s.cfg.Centre, c.GetTerms().GetReason())
+	able, person, err := s.countersigners(c)
 	if err != nil || len(able) == 0 {
 		return err
 	}
-	order, err := proto.Marshal(c)
+	req := &nodepb.CountersignRequest{}
+	if req.Order, err = proto.Marshal(c); err == nil && person {
+		req.Document, err = s.repos.Document(ctx, c.GetManifest().GetRepository(), c.GetManifest().GetDigest())
+	}
 	if err != nil {
 		return err
 	}
 	var failed []error
+	var deciding []string
 	for _, m := range able {
-		signature, err := s.askCountersignature(ctx, registry.MemberID(m), order)
-		if err == nil {
-			c.Terms.Countersigner, c.Terms.Countersignature = m.GetCode(), signature
+		switch reply, err := s.askCountersignature(ctx, registry.MemberID(m), req); {
+		case err != nil:
+			failed = append(failed, fmt.Errorf("centre %s has not countersigned the order (会签): %w", m.GetCode(), err))
+		case reply.GetWaits():
+			deciding = append(deciding, m.GetCode())
+		default:
+			c.Terms.Countersigner, c.Terms.Countersignature, c.Terms.AgreedBy = m.GetCode(), reply.GetSignature(), reply.GetAgreedBy()
 			return nil
 		}
-		failed = append(failed, fmt.Errorf("centre %s has not countersigned the order (会签): %w", m.GetCode(), err))
+	}
+	if len(deciding) > 0 {
+		return message.New("deletion.awaits_person", "centres", strings.Join(deciding, " or ")).Wrap(ErrAwaitsPerson)
 	}
 	return errors.Join(failed...)
 }
 
-func (s *Service) askCountersignature(ctx context.Context, serverID string, order []byte) (string, error) {
+func (s *Service) askCountersignature(ctx context.Context, serverID string, req *nodepb.CountersignRequest) (*nodepb.CountersignReply, error) {
 	conn, err := s.holdings.Conn(serverID)
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, countersignTimeout)
 	defer cancel()
-	reply, err := nodepb.NewOrdersClient(conn).Countersign(ctx, &nodepb.CountersignRequest{Order: order})
-	return reply.GetSignature(), err
+	return nodepb.NewOrdersClient(conn).Countersign(ctx, req)
 }
 
 // Has reports whether the repository's registered set has a file.
@@ -119,7 +130,7 @@ func (s OrdersServer) Countersign(ctx context.Context, req *nodepb.CountersignRe
 		return nil, err
 	}
 	state := s.ledger.State()
-	able, err := state.Countersigners(c.GetAuthority(), c.GetTerms().GetReason())
+	able, person, err := s.countersigners(c)
 	if err != nil {
 		return nil, err
 	}
@@ -129,10 +140,18 @@ func (s OrdersServer) Countersign(ctx context.Context, req *nodepb.CountersignRe
 	if err := state.CheckOrder(c, s.ledger.Now().UnixMilli()); err != nil {
 		return nil, err
 	}
+	c.Terms.AgreedBy = "" // that is not for the caller to say
+	if person {
+		if c.Terms.AgreedBy, err = s.agreedBy(c, req.GetDocument()); err != nil {
+			return nil, err
+		} else if c.GetTerms().GetAgreedBy() == "" {
+			return &nodepb.CountersignReply{Waits: true}, nil
+		}
+	}
 	signature, err := s.keys.SignNow(state, func(origin string) []byte { return registry.CountersignatureStatement(origin, s.cfg.Centre, c) })
 	if err != nil {
 		return nil, err
 	}
 	s.log.Info("deletion order countersigned", "centre", c.GetAuthority(), "repository", c.GetManifest().GetRepository())
-	return &nodepb.CountersignReply{Signature: signature}, nil
+	return &nodepb.CountersignReply{Signature: signature, AgreedBy: c.GetTerms().GetAgreedBy()}, nil
 }

@@ -15,6 +15,7 @@ import (
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/registry"
+	"dengbei/registry/registrypb"
 	"dengbei/replication"
 )
 
@@ -50,6 +51,10 @@ type Service struct {
 	settled  registry.Memo[bool] // by repository: no order about it is open
 	suspects chan suspect
 	fetching sync.Map // by CopyOf, a *fetching
+
+	unobeyed   registry.Memo[[]*registrypb.Release] // by held repository
+	unsigned   sync.Map                             // by deferralKey: destructions that were obeyed, and whose confirmation waits for earlier orders
+	requesting sync.Mutex                           // held while the file of requests is changed
 }
 
 // New returns the service. Nothing runs before its jobs are started.

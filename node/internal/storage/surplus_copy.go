@@ -154,6 +154,9 @@ func (s *Service) surplusHere(x *registrypb.Release) (*registrypb.Receipt, error
 	if err != nil || receipt.GetManifestSequence() != x.GetManifestSequence() || !s.hasWaited(x) {
 		return nil, err
 	}
+	if g, err := s.guardOf(x); err != nil || isStopped(g, x) {
+		return nil, err
+	}
 	if err := state.VerifyOrder(x); err != nil {
 		return nil, err
 	}
