@@ -115,6 +115,8 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	addAt(alarm.Secrecy, s.Pipeline.OverdueQuestions)
 	addAt(alarm.Import, s.Imports.Alarms)
 	addAt(alarm.StandIn, s.Superior.Alarms)
+	try(alarm.Deletion, s.Guard.Alarms)
+	try(alarm.Purge, s.Guard.PurgeAlarms)
 	add(alarm.Rollback, s.Rollbacks.Alarms)
 	add(alarm.Lost, n.losses.Alarms)
 	try(alarm.Version, s.Preservation.SuspectAlarms)

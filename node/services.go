@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/dualcontrol"
+	"dengbei/node/internal/guard"
 	"dengbei/node/internal/importer"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/matters"
@@ -149,6 +150,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterTransportServer(s, offsite.TransportServer{Service: n.services.Offsite})
 	nodepb.RegisterVolumesServer(s, volumes.Server{Service: n.services.Volumes})
 	nodepb.RegisterDisposalsServer(s, preservation.DisposalsServer{Service: n.services.Preservation})
+	nodepb.RegisterGuardsServer(s, guard.Server{Service: n.services.Guard})
 	nodepb.RegisterPurgesServer(s, purge.Server{Service: n.services.Purge})
 	nodepb.RegisterSuccessionsServer(s, succession.SuccessionsServer{Service: n.services.Successions})
 	nodepb.RegisterCustodyServer(s, transfer.Server{Service: n.services.Transfers})

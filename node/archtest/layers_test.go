@@ -19,7 +19,7 @@ func nodeLayers() []string {
 		"storage", "payload", "scheduling", "checkpoint", "recordinfo", "certificates", "itemlist", "importreport", "filelist", "series", "ingest",
 		"cluster", "integrity", "offsite", "browserkey", "records", "units", "matters", "verification", "succession", "itemindex", "search",
 		"papercheck", "retrieval", "viewer", "conversion", "importer", "preservation", "recovery", "transfer", "opening", "offline",
-		"setup", "rollback", "replica", "purge", "dualcontrol", "settings", "reinstate", "centres", "dossier", "wiring/base", "wiring",
+		"guard", "setup", "rollback", "replica", "purge", "dualcontrol", "settings", "reinstate", "centres", "dossier", "wiring/base", "wiring",
 		"fixture", "fixture/storagetest", "fixture/servicetest", "integration", // last, for only tests use them
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/conversion"
 	"dengbei/node/internal/dossier"
 	"dengbei/node/internal/filelist"
+	"dengbei/node/internal/guard"
 	"dengbei/node/internal/importer"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/inspection"
@@ -240,6 +241,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Repositories: l.Repos, Catalogue: s.Catalogue, Pipeline: s.Pipeline, Storage: l.Storage, Offsite: s.Offsite, Records: s.Records,
 		Files: s.FileLists, Units: s.Units, Lists: s.Lists,
 	})
+	s.Guard = guard.New(guard.Config{Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage})
 	s.Purge = purge.New(purge.Config{
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Raft: c.Raft, Ledger: c.Ledger, Outbox: l.Outbox,
 		Losses: p.Losses, Repositories: l.Repos, Storage: l.Storage, Catalogue: s.Catalogue, Index: s.ItemIndex, Lists: s.Lists,

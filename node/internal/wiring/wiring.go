@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/dossier"
 	"dengbei/node/internal/features"
 	"dengbei/node/internal/filelist"
+	"dengbei/node/internal/guard"
 	"dengbei/node/internal/importer"
 	"dengbei/node/internal/ingest"
 	"dengbei/node/internal/integrity"
@@ -143,6 +144,7 @@ type Services struct {
 	Imports        *importer.Service
 	Rollbacks      *rollback.Service
 	Preservation   *preservation.Service
+	Guard          *guard.Service
 	Purge          *purge.Service
 	Settings       *settings.Server
 	Administration settings.Administration
