@@ -38,7 +38,7 @@ func (c *console) checklist(g *gathering) checklist {
 		"officers": {"people", "Accounts/List"}, "escrow": {"escrow", "Backups/Split"}, "ca": {"escrow", "Shares/Split"},
 		"unit": {"units/add", "Registrants/Change"}, "address": {"settings/change", "Settings/Change"},
 		"copies": {"copies", "Network/PutAgreement"}, "notifications": {"recipients", "Settings/ChangeNotifications"},
-		"stand_in": {"people/appoint", "Appointments/Appoint"},
+		"stand_in": {"people/appoint", "Appointments/Appoint"}, "guard": {"copies/guard-on", "Guards/TurnOn"},
 	}
 	l := checklist{ShareDue: reply.GetShare() == "ready" || reply.GetShare() == "wanted"}
 	for _, s := range reply.GetSteps() {

@@ -79,7 +79,7 @@ func (c *console) copies(v *visit) error {
 			p.Lacks = append(p.Lacks, v.l.text("lack."+x.GetLack(), x.GetHave(), x.GetWant()))
 		}
 	}
-	p.Rows, p.Actions = c.copyRows(v, repositories, p.GetSets()), c.jobLinks(v, "", []string{"agreements/propose", "copies/place"})
+	p.Rows, p.Actions = c.copyRows(v, repositories, p.GetSets()), c.jobLinks(v, "", []string{"agreements/propose", "copies/place", "copies/guard"})
 	for _, n := range verdict.DriveNotices(jobConsole{c, v}, c.me.GetCode(), p.GetDrives()) {
 		p.Notices = append(p.Notices, driveNotice{n.Text, c.jobLinks(v, n.ID, n.Jobs)})
 	}

@@ -34,7 +34,8 @@ witnesses, here and at every centre that holds a copy. Number, certificate and h
 record, until then.`,
 	}
 	cmd.AddCommand(disposalDueCommand(a), disposalAppraiseCommand(a), disposalListCommand(a), disposalShowCommand(a), disposalApproveCommand(a),
-		disposalStopCommand(a), disposalReleaseCommand(a), disposalHoldCommand(a, false), disposalHoldCommand(a, true), disposalPrintCommand(a))
+		disposalStopCommand(a), disposalReleaseCommand(a), disposalHoldCommand(a, false), disposalHoldCommand(a, true), disposalPrintCommand(a),
+		disposalGuardCommand(a))
 	return cmd
 }
 
@@ -355,6 +356,7 @@ func disposalReleaseCommand(a *cli.App) *cobra.Command {
 		Long: `Destroy the content of the records on the list, after the waiting time. What is held is left out. Files that other
 records share are written anew first, and every centre that holds a copy has to fetch them: until it has, nothing is destroyed, the command
 names it, and is given again. Then each centre deletes its copy and signs for that; "disposal show" tells which have.
+Under the deletion guard the command first asks the countersigning centre, and is given again once a person there has agreed.
 
 Exit status 0: it is destroyed here; 1: other centres have to fetch something first.`,
 		Args: cobra.ExactArgs(1),

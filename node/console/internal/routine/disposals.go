@@ -43,7 +43,7 @@ func disposals(r *Request) error {
 	if err == nil && r.May("Disposals/Due") {
 		err = r.endingTerms()
 	}
-	r.page.Actions = r.links("", "disposals/appraise", "disposals/terms")
+	r.page.Actions = r.links("", "disposals/appraise", "disposals/terms", guardPage)
 	s := r.table("disposals.appraisals", "disposals.none", "job.disposals/show", "column.state", "disposal.to_destroy", "disposal.destroyed")
 	for _, d := range all.GetDisposals() {
 		s.row(Cell{Text: r.Text("disposal.title", moment(d.GetPreparedAtMillis())), Href: href("disposals/show", d.GetId())}, r.disposalState(d),

@@ -3,8 +3,11 @@ package routine
 import (
 	"io"
 	"slices"
+	"strings"
 
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry"
 )
 
@@ -61,8 +64,18 @@ func (r *Request) purge() (*nodepb.RecordPurge, error) {
 	if p.GetCountersigner() != "" {
 		r.fact(s, "purge.countersigner", r.Centre(p.GetCountersigner()))
 	}
-	r.fact(s, "purge.waits_for", p.GetWaitsFor())
+	if why := p.GetWaitsFor(); why != "" {
+		r.fact(s, "purge.waits_for", r.purgeWait(why))
+	}
 	return p, nil
+}
+
+// purgeWait translates the reasons that are in the catalogue of messages.
+func (r *Request) purgeWait(why string) string {
+	if why = strings.TrimSuffix(why, ": "+rpc.ErrState.Error()); r.Lang == "en" {
+		return why
+	}
+	return message.Translator{Word: func(_, code string) string { return r.Centre(code) }}.Note(why)
 }
 
 func approvePurge(r *Request) error {

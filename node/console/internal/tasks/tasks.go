@@ -61,6 +61,8 @@ func Kinds() map[string]Kind {
 		"term":           {"Disposals/Appraise", "disposals", "", "", InBatches | Merged},
 		"retention":      {"Disposals/Appraise", "disposals/appraise", "", "", InBatches | Merged},
 		"disposal":       {"Disposals/Release", "disposals/show?id={}", "", "", 0},
+		"countersign":    {"Guards/Decide", "copies/guard", "copies/countersign?id={}", "", 0},
+		"guard":          {"Guards/TurnOff", "copies/guard", "", "", 0},
 		"offline_copies": {"OfflineSets/Destroy", "media", "", "", Explained | Merged},
 
 		"application":    {"Registrants/Decide", "units/decide?id={}", "", "", 0},
@@ -115,6 +117,7 @@ func AlarmPage(k alarm.Kind) string {
 		alarm.Stuck: "submissions", alarm.Secrecy: "submissions", alarm.Import: "imports", alarm.Classified: "imports",
 		alarm.Line: "members/connections", alarm.Quorum: "members/connections", alarm.Unreachable: "members/connections",
 		alarm.Diverged: "network", alarm.LeftOut: "network", alarm.Keys: "keys", alarm.Address: "addresses", alarm.Web: "addresses",
+		alarm.Deletion: "copies/guard", alarm.Purge: "copies/guard",
 		alarm.Undelivered: "recipients", alarm.Forged: "audit", alarm.Logbook: "audit", alarm.Strangers: "audit",
 	}[k]
 }
