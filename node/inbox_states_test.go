@@ -55,6 +55,11 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.waits("correction", registrars)
 			o.waits("own_correction", "unit", id.Hex(), "社保办件")
 		},
+		"countersign guard": func(_ *testing.T, o *office) {
+			o.injected = []*nodepb.DueItem{{Kind: "countersign", Subject: "330102", SinceMillis: 1}, {Kind: "guard", Subject: "330102", SinceMillis: 1}}
+			o.waits("countersign", staff, "上城区")
+			o.waits("guard", staff, "/copies/guard")
+		},
 		"secrecy parts own_parts": func(t *testing.T, o *office) {
 			fixture.Must(t, o.Pipeline.Inspect(t.Context(), o.Received(t, "机密★10年\n一\n")))
 			o.waits("secrecy", staff, "/questions")

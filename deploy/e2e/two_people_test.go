@@ -31,7 +31,8 @@ import (
 
 // smallJobs are the forms that [TestTwoPeopleRunACounty] submits.
 var smallJobs = []string{"escrow/among", "people/invite", "people/lost", "people/roles", "people/staffing", "people/appoint", "people/read-decision", "reviews/refer",
-	"escrow/lower-collect", "escrow/lower-try", "escrow/lower-present"}
+	"escrow/lower-collect", "escrow/lower-try", "escrow/lower-present", "copies/guard-on", "copies/guard-off", "copies/countersign",
+	"copies/refuse-deletion", "copies/stop-deletions", "copies/resume-deletions", "copies/revert"}
 
 // The roles under which the walk knows the people. Both of the county have all duties.
 const (
@@ -53,7 +54,7 @@ func TestTwoPeopleRunACounty(t *testing.T) {
 		name string
 		do   func(*testing.T)
 	}{
-		{"City", s.foundCity}, {"FirstCertificate", s.firstCertificate}, {"Superior", s.appoint}, {"Reader", s.serveReader}, {"Disposal", s.dispose},
+		{"City", s.foundCity}, {"FirstCertificate", s.firstCertificate}, {"Superior", s.appoint}, {"Reader", s.serveReader}, {"Disposal", s.dispose}, {"Guard", s.keepGuard},
 		{"Password", s.forgetPassword}, {"Colleague", s.replaceColleague}, {"Shares", s.splitAgain}, {"Recovery", s.recover}, {"Staffing", s.shrinkCity},
 	} {
 		began := time.Now() // no subtests, whose end would stop the nodes that they start
@@ -254,18 +255,42 @@ func (s *smallCounty) dispose(t *testing.T) {
 	s.shot("approve-own")
 	s.as(c, leaves, "due")
 	s.shot("due").click("#due [href*='disposals/show']").click("[href*='disposals/approve']").click("#job .main")
-	network.Until(t, 2*time.Minute, "the record is destroyed", func(context.Context) error { // the city may first have to fetch something
-		s.as(c, stays, about("disposals/destroy", id)).fill("[name=witness_one]", "李强", "[name=witness_two]", "陈静").press("[name=final]").click("#job .main")
-		if refusal := s.b.text(`document.querySelector("[role=alert]")?.innerText ?? ""`); refusal != "" {
-			return fmt.Errorf("refused: %s", refusal)
+	destroy := func() *browser {
+		return s.as(c, stays, about("disposals/destroy", id)).fill("[name=witness_one]", "李强", "[name=witness_two]", "陈静").press("[name=final]").click("#job .main")
+	}
+	network.Until(t, 2*time.Minute, "the city is asked", func(context.Context) error { // it may first have to fetch something
+		if said := destroy().text("document.body.innerText"); !strings.Contains(said, "的人员同意") {
+			return fmt.Errorf("refused: %s", said)
 		}
 		return nil
 	})
+	s.shot("guard-waits")
+	s.as(s.city, cityHolder, "due")
+	s.shot("guard-due").click("#due [href*='copies/countersign']").sees(s.destroyed)
+	s.shot("guard-agree").press("[name=telephoned]").click("#job .main").sees("已办结")
+	destroy().sees("已办结")
 	s.reload(c, stays, about("disposals/show", id), `[...document.querySelectorAll("tr")].some(r => /长沙市[^]*已销毁/.test(r.innerText))`)
 	s.shot("disposed")
 	s.as(c, stays, about("disposals/print", id)).sees("销毁证明").sees("张敏").sees("李强")
 	s.shot("disposal-papers")
 	s.as(c, stays, "records/"+s.destroyed).sees("已销毁")
+}
+
+// keepGuard has the city refuse a purge and the end of the guard, and stop the county's deletions.
+func (s *smallCounty) keepGuard(*testing.T) {
+	c := s.county
+	s.as(c, stays, "copies/guard").click("[href*=guard-off]").click("#job .main").sees("尚未同意")
+	s.as(c, stays, about("records/purge", s.destroyed)).fill("[name=reason]", "保密局通知").click("#job .main")
+	s.as(c, leaves, about("records/approve-purge", s.destroyed)).press("[name=final]").click("#job .main")
+	s.reload(c, stays, about("records/purge-progress", s.destroyed), `document.body.innerText.includes("长沙市的人员同意")`)
+	s.shot("guard-purge")
+	s.as(s.city, cityHolder, "due").click("#due [data-kind=guard] a.button")
+	s.shot("guard").click("[href*=refuse-deletion]").click("#job .main").click("[href*=guard-on]").click("#job .main").
+		click("[href*=stop-deletions]").click("#job .main").sees("删除已被长沙市叫停")
+	s.as(s.city, cityStandIn, about("copies/resume-deletions", c.code))
+	s.byTwo(s.city, cityHolder)
+	s.as(c, stays, about("records/unblock", s.destroyed)).fill("[name=reason]", "不涉密")
+	s.byTwo(c, leaves)
 }
 
 // openAsStranger opens a link in a browser where nobody is signed in.
@@ -360,7 +385,11 @@ func (s *smallCounty) recover(t *testing.T) {
 	must(t, os.RemoveAll(lost.dir))
 	c := s.startAt(lost.code, lost.name, lost.ports)
 	s.county = c
-	s.setUpTwo(c, "recover", s.invite(s.city, "members/reinvite?id="+c.code, "[name=lost]", ""), "刘洋", "liuyang")
+	invitation := s.invite(s.city, "members/reinvite?id="+c.code, "[name=lost]", "")
+	s.as(s.city, cityStandIn, "copies/guard").click("[href*='copies/revert']").fill("[name=break_in]", "2001-01-01 00:00").press("[name=final]").
+		click("#job .main").sees("开启删除保护之后")
+	s.shot("guard-revert")
+	s.setUpTwo(c, "recover", invitation, "刘洋", "liuyang")
 	present := func(file string) *browser {
 		s.reload(c, leaves, "share", `document.querySelector("[name=share]")`)
 		return s.b.chooseShare(file).click("#share button")
