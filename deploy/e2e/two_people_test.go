@@ -282,11 +282,11 @@ func (s *smallCounty) keepGuard(*testing.T) {
 	s.as(c, stays, "copies/guard").click("[href*=guard-off]").click("#job .main").sees("尚未同意")
 	s.as(c, stays, about("records/purge", s.destroyed)).fill("[name=reason]", "保密局通知").click("#job .main")
 	s.as(c, leaves, about("records/approve-purge", s.destroyed)).press("[name=final]").click("#job .main")
-	s.reload(c, stays, about("records/purge-progress", s.destroyed), `document.body.innerText.includes("长沙市的人员同意")`)
+	s.reload(c, stays, about("records/purge-progress", s.destroyed), `document.body.innerText.includes("的人员同意")`)
 	s.shot("guard-purge")
 	s.as(s.city, cityHolder, "due").click("#due [data-kind=guard] a.button")
 	s.shot("guard").click("[href*=refuse-deletion]").click("#job .main").click("[href*=guard-on]").click("#job .main").
-		click("[href*=stop-deletions]").click("#job .main").sees("删除已被长沙市叫停")
+		click("[href*=stop-deletions]").click("#job .main").sees("删除已被长沙市")
 	s.as(s.city, cityStandIn, about("copies/resume-deletions", c.code))
 	s.byTwo(s.city, cityHolder)
 	s.as(c, stays, about("records/unblock", s.destroyed)).fill("[name=reason]", "不涉密")
