@@ -148,10 +148,11 @@ func arrows() map[string][]string {
 		"node/console/internal/picture": {"registry"},
 		"node/console/internal/tasks":   {"node/alarm"},
 		"node/console/internal/verdict": {"node/alarm", "node/nodepb", "registry/page"},
+		"node/console/internal/widget":  {"registry/typed"},
 		"node/console/internal/routine": {
 			"node/account", // for its test of similar names
 			"node/config", "node/rpc", "node/access", "node/escrow", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",
-			"node/internal/areacode", "node/console/internal/verdict",
+			"node/internal/areacode", "node/console/internal/verdict", "node/console/internal/widget",
 		},
 		"node/rpc": {
 			"node/access", "node/identity", "node/logbook", "node/nodepb", "chunkstore", "chunkstore/digest", "registry", "registry/...", "replication",

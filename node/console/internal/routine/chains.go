@@ -33,7 +33,7 @@ func showAuthority(r *Request) error {
 		s.row(text(c.GetName()), text(c.GetIssuer()), text(day(c.GetUntilMillis())), text(r.Text(key)))
 	}
 	if len(v.GetChain()) > 0 {
-		s.Files = []File{{certificate.ChainFileName, v.GetChain()}}
+		s.Files = []File{{Name: certificate.ChainFileName, Content: v.GetChain()}}
 	}
 	if v.GetSm2Vkey() != "" {
 		s.Actions = r.links("", "keys/request", "keys/install")
@@ -49,7 +49,7 @@ func requestCertification(r *Request) error {
 	}
 	reply, err := r.AuthorityChains.Request(r.Ctx, req)
 	if err == nil {
-		r.result(good, r.Text("chain.requested")).Files = []File{{r.Me.GetCode() + ".csr", reply.GetRequest()}}
+		r.result(good, r.Text("chain.requested")).Files = []File{{Name: r.Me.GetCode() + ".csr", Content: reply.GetRequest()}}
 	}
 	return err
 }

@@ -57,7 +57,7 @@ func issueCredential(r *Request) error {
 		return err
 	}
 	forget()
-	r.result(good, r.Text("credential.made", unitName(e), day(credential.NotAfter().UnixMilli())), r.Text("credential.secret")).Files = []File{{name + ".zip", archive}}
+	r.result(good, r.Text("credential.made", unitName(e), day(credential.NotAfter().UnixMilli())), r.Text("credential.secret")).Files = []File{{Name: name + ".zip", Content: archive}}
 	return nil
 }
 

@@ -87,7 +87,7 @@ func makeOfficerKey(r *Request) error {
 	recipient, file, err := identity.NewOfficerKey()
 	if err == nil {
 		s := r.result(good, r.Text("escrow.key_made"))
-		s.Secret, s.Files = recipient, []File{{"escrow-key-" + r.Me.GetAccount() + ".txt", file}}
+		s.Secret, s.Files = recipient, []File{{Name: "escrow-key-" + r.Me.GetAccount() + ".txt", Content: file}}
 	}
 	return err
 }
@@ -114,7 +114,7 @@ func showShares(r *Request, req *nodepb.SplitRequest) error {
 	s := r.result(look, r.Text("escrow.shares_made"))
 	for i, share := range reply.GetShares() {
 		name := fmt.Sprintf("share-%d.age", i+1)
-		s.Files, s.Facts = append(s.Files, File{name, share}), append(s.Facts, Fact{Name: name, Value: req.GetOfficers()[i], Code: true})
+		s.Files, s.Facts = append(s.Files, File{Name: name, Content: share}), append(s.Facts, Fact{Name: name, Value: req.GetOfficers()[i], Code: true})
 	}
 	r.section("").Actions = r.buttons(reply.GetSplit(), "escrow/confirm")
 	return nil
@@ -132,7 +132,7 @@ func confirmSplit(r *Request) error {
 
 func presentShare(r *Request) error {
 	f := r.form()
-	upload := f.shareUpload(true)
+	upload := shareUpload(f, true)
 	if !f.Accepted() {
 		return nil
 	}

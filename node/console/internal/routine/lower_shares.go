@@ -37,7 +37,7 @@ func tryLowerShare(r *Request) error {
 
 func presentLowerShare(r *Request) error {
 	f := r.lowerShareForm()
-	upload := f.shareUpload(false)
+	upload := shareUpload(f, false)
 	if !f.Accepted() {
 		return nil
 	}

@@ -155,7 +155,7 @@ func sendCarriers(r *Request) error {
 	}
 	s := r.result(good, r.Text("media.lists_made"))
 	for _, repository := range slices.Sorted(maps.Keys(reply.GetLists())) {
-		s.Files = append(s.Files, File{repository + ".list", reply.GetLists()[repository]})
+		s.Files = append(s.Files, File{Name: repository + ".list", Content: reply.GetLists()[repository]})
 	}
 	return nil
 }

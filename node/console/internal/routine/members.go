@@ -139,7 +139,7 @@ func showInvitation(r *Request, req *nodepb.InviteRequest) error {
 		return err
 	}
 	s := r.result(good, r.Text("invitation.made", cmp.Or(req.GetName(), r.Centre(req.GetCode())), moment(reply.GetExpiresAtMillis())), r.Text("invitation.secret"))
-	s.Secret, s.Files = reply.GetToken(), []File{{"invitation-" + req.GetCode() + ".txt", []byte(reply.GetToken() + "\n")}}
+	s.Secret, s.Files = reply.GetToken(), []File{{Name: "invitation-" + req.GetCode() + ".txt", Content: []byte(reply.GetToken() + "\n")}}
 	return nil
 }
 

@@ -93,7 +93,7 @@ func planSet(r *Request) error {
 	f, query := r.form(), url.Values{"id": {set}}
 	query.Set("set_kind", f.Select("set_kind", kinds[0], required, words(r, "set_kind", kinds...)))
 	query.Set("set_medium", f.Select("set_medium", "", required, words(r, "medium", media...)))
-	query.Set("set_folder", folderField(f, folders.GetTargets(), slices.Contains(media, "bd25"), query.Get("set_medium")))
+	query.Set("set_folder", r.folderField(f, folders.GetTargets(), slices.Contains(media, "bd25"), query.Get("set_medium")))
 	query.Set("set_limit", fmt.Sprint(f.Count("set_limit", 100_000_000)))
 	if f.Submit = r.Text("offline.estimate"); f.Accepted() {
 		r.page.Redirect = "media/write?" + query.Encode()
@@ -102,18 +102,18 @@ func planSet(r *Request) error {
 }
 
 // folderField offers places on the server's own disk only for disc images, and refuses one for a drive or a tape at once.
-func folderField(f *Form, targets []*nodepb.OfflineFolder, discs bool, medium string) string {
+func (r *Request) folderField(f *Form, targets []*nodepb.OfflineFolder, discs bool, medium string) string {
 	var mounted, own []Choice
 	for _, t := range targets {
-		if free := f.r.Size(t.GetFreeBytes()); !t.GetOwnDisk() {
-			mounted = append(mounted, Choice{Value: t.GetPath(), Text: f.r.Text("offline.target", t.GetPath(), free)})
+		if free := r.Size(t.GetFreeBytes()); !t.GetOwnDisk() {
+			mounted = append(mounted, Choice{Value: t.GetPath(), Text: r.Text("offline.target", t.GetPath(), free)})
 		} else if discs {
-			own = append(own, Choice{Value: t.GetPath(), Text: f.r.Text("offline.own_target", t.GetPath(), free)})
+			own = append(own, Choice{Value: t.GetPath(), Text: r.Text("offline.own_target", t.GetPath(), free)})
 		}
 	}
 	folder := f.Select("set_folder", "", required, slices.Concat(mounted, own))
 	if len(mounted) == 0 {
-		f.Label(f.r.Text("field.set_folder"), f.r.Text("offline.none_mounted"))
+		f.Label(r.Text("field.set_folder"), r.Text("offline.none_mounted"))
 	}
 	onOwnDisk := slices.ContainsFunc(own, func(c Choice) bool { return c.Value == folder })
 	f.Want(!onOwnDisk || medium != "drive" && medium != "ltfs", "offline.own_disk")
@@ -224,7 +224,7 @@ func showRun(r *Request) error {
 	}
 	if r.fact(s, "offline.omitted_numbers", r.list(run.GetOmittedNumbers())); run.GetFailure() != "" {
 		detail := r.section("")
-		detail.Folded, detail.Facts = true, []Fact{{r.Text("field.reason"), run.GetFailure(), true}}
+		detail.Folded, detail.Facts = true, []Fact{{Name: r.Text("field.reason"), Value: run.GetFailure(), Code: true}}
 	}
 	return nil
 }

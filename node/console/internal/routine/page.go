@@ -1,6 +1,26 @@
 package routine
 
-import "io"
+import (
+	"io"
+
+	"dengbei/node/access"
+	"dengbei/node/console/internal/widget"
+)
+
+// The parts of a page.
+type (
+	Form     = widget.Form
+	Field    = widget.Field
+	Choice   = widget.Choice
+	Mood     = widget.Mood
+	Progress = widget.Progress
+	Fact     = widget.Fact
+	Cell     = widget.Cell
+	Link     = widget.Link
+	File     = widget.File
+)
+
+const required, optional = widget.Required, widget.Optional
 
 // Page is what a job shows. All texts are in the reader's language.
 type Page struct {
@@ -16,9 +36,6 @@ type Page struct {
 	File     *File                 // a download
 	Paper    func(io.Writer) error // a page for printing; Back stands above it, and the first of Actions, which gives it as a file
 }
-
-// Mood colours a text or a section.
-type Mood string
 
 // The moods, as the style sheet names them.
 const (
@@ -45,42 +62,25 @@ type Section struct {
 	Progress *Progress // makes it follow the node; at most one on a page
 }
 
-// Progress is how far something is that goes on in the background.
-type Progress struct {
-	Stage       string // the page is loaded again when it changes
-	Done, Total uint64
-	Ended       bool
-}
-
-// Fact is a named value.
-type Fact struct {
-	Name, Value string
-	Code        bool // the value is an identifier
-}
-
-// Cell is one of a table.
-type Cell struct {
-	Text, Note string
-	Code       string // an address or a digest, after the text
-	Href       string
-	Mood       Mood
-	Links      []Link
-}
-
-// Link leads to another page; with Post it submits that page's form at once.
-type Link struct {
-	Text, Href string
-	Post       bool
-	Plain      bool // it is not the page's main action, wherever it stands
-}
-
-// File is a download or an upload.
-type File struct {
-	Name    string
-	Content []byte
-}
-
 // text returns a cell with nothing but a text.
 func text(s string) Cell { return Cell{Text: s} }
 
 func (s *Section) row(cells ...Cell) { s.Rows = append(s.Rows, cells) }
+
+func (r *Request) form() *Form {
+	f := widget.NewForm(widget.Input{Text: r.Text, Post: r.Post, Values: r.Values, Files: r.Files, Problem: &r.page.Problem})
+	f.Submit = r.page.Title
+	if review := access.Of(access.Full(r.job.Method)).Review; review != nil && review.When == "" {
+		f.Submit = r.Text("form.prepare")
+	}
+	r.page.Form = f
+	return f
+}
+
+// words returns codes of a family as choices.
+func words[T ~string](r *Request, family string, codes ...T) (choices []Choice) {
+	for _, code := range codes {
+		choices = append(choices, Choice{Value: string(code), Text: r.word(family, string(code))})
+	}
+	return choices
+}

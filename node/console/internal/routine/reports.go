@@ -100,7 +100,7 @@ func (r *Request) giveTable(name string, s *Section) error {
 	}
 	var b bytes.Buffer
 	_, err := t.XLSX(&b)
-	r.page.File = &File{name, b.Bytes()}
+	r.page.File = &File{Name: name, Content: b.Bytes()}
 	return err
 }
 

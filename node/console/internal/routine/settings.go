@@ -59,7 +59,7 @@ func changeSettings(r *Request) error {
 
 // SettingsFacts returns the everyday settings under the labels of their forms. v may be nil.
 func SettingsFacts(c Console, names *nodepb.InstitutionNames, v *nodepb.EverydaySettings) (facts []Fact) {
-	f := &Form{r: &Request{Console: c}}
+	f := (&Request{Console: c, page: &Page{}}).form()
 	if nameFields(f, names); v != nil {
 		everydayFields(f, v)
 	}
@@ -68,7 +68,7 @@ func SettingsFacts(c Console, names *nodepb.InstitutionNames, v *nodepb.Everyday
 			x.Value = c.Text(map[bool]string{true: "settings.yes", false: "settings.no"}[x.Checked])
 		}
 		if x.Kind != "heading" {
-			facts = append(facts, Fact{Name: x.Label, Value: f.r.list(strings.Split(x.Value, "\n"))})
+			facts = append(facts, Fact{Name: x.Label, Value: strings.ReplaceAll(x.Value, "\n", c.Text("list.separator"))})
 		}
 	}
 	return facts

@@ -21,7 +21,7 @@ type ShareUpload struct {
 }
 
 // shareUpload adds the fields for a share file to a form.
-func (f *Form) shareUpload(withEnvelope bool) ShareUpload {
+func shareUpload(f *Form, withEnvelope bool) ShareUpload {
 	u := ShareUpload{File: f.File("share", required).Content, Passphrase: f.Password("passphrase"), Key: f.File("share_key", optional).Content}
 	if withEnvelope {
 		f.Heading("escrow.with_envelope")
@@ -90,7 +90,7 @@ func tryOwnShare(r *Request) error {
 
 // tryShares asks for a holder's file, and gives try its shares.
 func (r *Request) tryShares(f *Form, try func(shares [][]byte) (*nodepb.TryShareReply, error)) error {
-	upload := f.shareUpload(false)
+	upload := shareUpload(f, false)
 	if !f.Accepted() {
 		return nil
 	}

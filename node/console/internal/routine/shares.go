@@ -164,7 +164,7 @@ func presentCA(r *Request) error {
 		r.page.Actions = r.links("", "escrow/replace-ca")
 	}
 	f := r.form()
-	upload := f.shareUpload(true)
+	upload := shareUpload(f, true)
 	if f.Submit = r.Text("share.present"); !f.Accepted() {
 		return nil
 	}

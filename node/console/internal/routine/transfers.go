@@ -119,7 +119,7 @@ func openTransfer(r *Request) error {
 		return err
 	}
 	f := r.form()
-	req := &nodepb.OpenTransferRequest{Unit: r.id(), Numbers: f.Lines("transfer_numbers", nil, need(due.GetTotal() == 0))}
+	req := &nodepb.OpenTransferRequest{Unit: r.id(), Numbers: f.Lines("transfer_numbers", nil, due.GetTotal() == 0)}
 	if !f.Accepted() {
 		return nil
 	}

@@ -335,7 +335,7 @@ func proposeToUnit(r *Request) error {
 	daily := f.Fields[len(f.Fields)-1]
 	keep.Weekly, keep.Monthly = f.Count("keep_weekly", registry.MaxKeepWeeks), f.Count("keep_monthly", registry.MaxKeepMonths)
 	keep.Yearly = f.Count("keep_yearly", registry.MaxKeepYears)
-	if f.check(daily, keep.GetDaily() > 0 || keep.GetWeekly()+keep.GetMonthly()+keep.GetYearly() == 0, "form.required"); !f.Accepted() {
+	if f.Mark(daily, keep.GetDaily() > 0 || keep.GetWeekly()+keep.GetMonthly()+keep.GetYearly() == 0, "form.required"); !f.Accepted() {
 		return nil
 	}
 	if keep.GetDaily() > 0 {

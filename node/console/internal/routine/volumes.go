@@ -68,7 +68,7 @@ func changeVolume(r *Request) error {
 	if v == nil {
 		return r.failOrRefuse(err, "form.gone")
 	}
-	r.section("").Facts = []Fact{{r.Text("field.volume_path"), v.GetLocation(), true}, {r.Text("volume.state"), r.word("volume.state", v.GetState()), false}}
+	r.section("").Facts = []Fact{{Name: r.Text("field.volume_path"), Value: v.GetLocation(), Code: true}, {Name: r.Text("volume.state"), Value: r.word("volume.state", v.GetState())}}
 	f, key := r.form(), "volumes.resume"
 	step := func() error {
 		return failure(r.Volumes.Drain(r.Ctx, &nodepb.DrainVolumeRequest{Name: r.id(), Undo: key != "volumes.drain"}))

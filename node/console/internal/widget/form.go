@@ -1,14 +1,15 @@
-package routine
+// Package widget has the parts of which the routine jobs build their pages. It knows nothing of the node.
+package widget
 
 import (
 	"cmp"
 	"math"
+	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"dengbei/node/access"
 	"dengbei/node/internal/beijing"
 	"dengbei/registry/typed"
 )
@@ -21,7 +22,7 @@ type Form struct {
 	Danger bool // it cannot be undone
 	Upload bool // it has a field for a file
 
-	r       *Request
+	in      Input
 	invalid bool
 }
 
@@ -43,51 +44,58 @@ type Choice struct {
 	Note, Warning, Href string // of a check box
 }
 
-// need says whether a field may stay empty.
-type need bool
+// Need says whether a field may stay empty.
+type Need bool
 
+// The needs.
 const (
-	required need = true
-	optional need = false
+	Required Need = true
+	Optional Need = false
 )
 
-func (r *Request) form() *Form {
-	f := &Form{r: r, Submit: r.page.Title}
-	if review := access.Of(access.Full(r.job.Method)).Review; review != nil && review.When == "" {
-		f.Submit = r.Text("form.prepare")
-	}
-	r.page.Form = f
-	return f
+// Input is the request that a form answers.
+type Input struct {
+	Text    func(key string, values ...any) string // returns the key if it has no text
+	Post    bool
+	Values  url.Values
+	Files   map[string]File
+	Problem *string // is set if the form is not accepted
 }
+
+// NewForm returns a form without fields.
+func NewForm(in Input) *Form { return &Form{in: in} }
 
 // Accepted reports whether the form was submitted with every field in order.
 func (f *Form) Accepted() bool {
 	if f.invalid {
-		f.r.page.Problem = f.r.Text("form.invalid")
+		*f.in.Problem = f.in.Text("form.invalid")
 	}
-	return f.r.Post && !f.invalid
+	return f.in.Post && !f.invalid
 }
 
-func (f *Form) add(kind, name, initial string, n need) *Field {
-	x := &Field{Kind: kind, Name: name, Label: f.r.Text("field." + name), Hint: f.r.optional("hint." + name), Value: initial, Required: bool(n)}
+func (f *Form) add(kind, name, initial string, n Need) *Field {
+	x := &Field{Kind: kind, Name: name, Label: f.in.Text("field." + name), Hint: f.in.Text("hint." + name), Value: initial, Required: bool(n)}
+	if x.Hint == "hint."+name {
+		x.Hint = ""
+	}
 	f.Fields = append(f.Fields, x)
-	if f.r.Post {
-		x.Value = f.r.value(name)
-		f.check(x, x.Value != "" || !x.Required, "form.required")
+	if f.in.Post {
+		x.Value = strings.ToValidUTF8(strings.TrimSpace(f.in.Values.Get(name)), "?")
+		f.Mark(x, x.Value != "" || !x.Required, "form.required")
 	}
 	return x
 }
 
-// check marks a submitted field that is not in order. Its first problem stays.
-func (f *Form) check(x *Field, ok bool, key string, values ...any) {
-	if f.r.Post && !ok && x.Problem == "" {
-		x.Problem, f.invalid = f.r.Text(key, values...), true
+// Mark marks a submitted field that is not in order. Its first problem stays.
+func (f *Form) Mark(x *Field, ok bool, key string, values ...any) {
+	if f.in.Post && !ok && x.Problem == "" {
+		x.Problem, f.invalid = f.in.Text(key, values...), true
 	}
 }
 
 // Want marks the field that was added last unless a condition holds.
 func (f *Form) Want(ok bool, key string, values ...any) {
-	f.check(f.Fields[len(f.Fields)-1], ok, key, values...)
+	f.Mark(f.Fields[len(f.Fields)-1], ok, key, values...)
 }
 
 // Label names the field that was added last, for one whose name is no key.
@@ -98,25 +106,25 @@ func (f *Form) Label(label, hint string) {
 
 // Heading begins a group of fields.
 func (f *Form) Heading(key string) {
-	f.Fields = append(f.Fields, &Field{Kind: "heading", Label: f.r.Text(key)})
+	f.Fields = append(f.Fields, &Field{Kind: "heading", Label: f.in.Text(key)})
 }
 
 // Hidden carries what the person has seen, such as a revision, to the submission.
-func (f *Form) Hidden(name, value string) string { return f.add("hidden", name, value, optional).Value }
+func (f *Form) Hidden(name, value string) string { return f.add("hidden", name, value, Optional).Value }
 
 // Text is one line.
-func (f *Form) Text(name, initial string, n need) string {
+func (f *Form) Text(name, initial string, n Need) string {
 	return f.add("text", name, initial, n).Value
 }
 
 // Password is never sent back to the browser.
 func (f *Form) Password(name string) string {
-	f.add("password", name, "", optional).Value = ""
-	return f.r.Values.Get(name)
+	f.add("password", name, "", Optional).Value = ""
+	return f.in.Values.Get(name)
 }
 
 // Lines returns the lines that are not empty.
-func (f *Form) Lines(name string, initial []string, n need) (lines []string) {
+func (f *Form) Lines(name string, initial []string, n Need) (lines []string) {
 	for line := range strings.Lines(f.add("textarea", name, strings.Join(initial, "\n"), n).Value) {
 		if line = strings.TrimSpace(line); line != "" {
 			lines = append(lines, line)
@@ -127,33 +135,33 @@ func (f *Form) Lines(name string, initial []string, n need) (lines []string) {
 
 // Number is a whole number within limits.
 func (f *Form) Number(name string, initial, least, most int64) int64 {
-	x := f.add("number", name, strconv.FormatInt(initial, 10), required)
+	x := f.add("number", name, strconv.FormatInt(initial, 10), Required)
 	n, err := strconv.ParseInt(typed.Compact(x.Value), 10, 64)
-	f.check(x, err == nil && least <= n && n <= most, "form.range", least, most)
+	f.Mark(x, err == nil && least <= n && n <= most, "form.range", least, most)
 	return n
 }
 
 // Count is a whole number up to a limit that may be left empty, which is 0.
 func (f *Form) Count(name string, most int64) uint32 {
-	x := f.add("number", name, "", optional)
+	x := f.add("number", name, "", Optional)
 	n, err := strconv.ParseInt(cmp.Or(typed.Compact(x.Value), "0"), 10, 32)
-	f.check(x, err == nil && 0 <= n && n <= most, "form.range", 0, most)
+	f.Mark(x, err == nil && 0 <= n && n <= most, "form.range", 0, most)
 	return uint32(n)
 }
 
 // Decimal is a number within limits.
 func (f *Form) Decimal(name string, initial float64, least, most int64) float64 {
-	x := f.add("number", name, strconv.FormatFloat(initial, 'f', -1, 64), required)
+	x := f.add("number", name, strconv.FormatFloat(initial, 'f', -1, 64), Required)
 	n, err := strconv.ParseFloat(typed.Compact(x.Value), 64)
-	f.check(x, err == nil && !math.IsNaN(n) && float64(least) <= n && n <= float64(most), "form.range", least, most)
+	f.Mark(x, err == nil && !math.IsNaN(n) && float64(least) <= n && n <= float64(most), "form.range", least, most)
 	return n
 }
 
 // Day returns the first millisecond of a day, or 0 if the field is empty.
 func (f *Form) Day(name string) int64 {
-	x := f.add("date", name, "", optional)
+	x := f.add("date", name, "", Optional)
 	t, err := time.ParseInLocation(time.DateOnly, x.Value, beijing.Zone)
-	f.check(x, x.Value == "" || err == nil && t.UnixMilli() > 0, "form.day")
+	f.Mark(x, x.Value == "" || err == nil && t.UnixMilli() > 0, "form.day")
 	if err != nil {
 		return 0
 	}
@@ -173,25 +181,25 @@ func (f *Form) LastDay(name string) int64 {
 
 // Check is a check box.
 func (f *Form) Check(name string, initial bool) bool {
-	x := f.add("checkbox", name, "", optional)
-	x.Checked = x.Value != "" || initial && !f.r.Post
+	x := f.add("checkbox", name, "", Optional)
+	x.Checked = x.Value != "" || initial && !f.in.Post
 	return x.Checked
 }
 
 // Confirm is a check box that has to be ticked, for what cannot be undone.
 func (f *Form) Confirm(name string) {
-	x := f.add("checkbox", name, "", required)
+	x := f.add("checkbox", name, "", Required)
 	x.Checked, f.Danger = x.Value != "", true
 }
 
 // Select is one of some choices.
-func (f *Form) Select(name, initial string, n need, choices []Choice) string {
+func (f *Form) Select(name, initial string, n Need, choices []Choice) string {
 	x := f.add("select", name, initial, n)
-	if x.Choices = slices.Clone(choices); n == optional || initial == "" && len(choices) != 1 {
+	if x.Choices = slices.Clone(choices); n == Optional || initial == "" && len(choices) != 1 {
 		x.Choices = slices.Insert(x.Choices, 0, Choice{})
 	}
 	i := slices.IndexFunc(x.Choices, func(c Choice) bool { return c.Value == x.Value })
-	if f.check(x, i >= 0 || x.Value == "", "form.choice"); i >= 0 {
+	if f.Mark(x, i >= 0 || x.Value == "", "form.choice"); i >= 0 {
 		x.Choices[i].Chosen = true
 	}
 	return x.Value
@@ -199,39 +207,31 @@ func (f *Form) Select(name, initial string, n need, choices []Choice) string {
 
 // Several is any number of some choices, returned in their order.
 func (f *Form) Several(name string, initial []string, choices []Choice) (chosen []string) {
-	x := f.add("checkboxes", name, "", optional)
-	if x.Choices = slices.Clone(choices); f.r.Post {
-		initial = f.r.Values[name]
+	x := f.add("checkboxes", name, "", Optional)
+	if x.Choices = slices.Clone(choices); f.in.Post {
+		initial = f.in.Values[name]
 	}
 	for i, c := range x.Choices {
 		if x.Choices[i].Chosen = slices.Contains(initial, c.Value); x.Choices[i].Chosen {
 			chosen = append(chosen, c.Value)
 		}
 	}
-	f.check(x, len(chosen) == len(initial), "form.choice")
+	f.Mark(x, len(chosen) == len(initial), "form.choice")
 	return chosen
 }
 
 // File is an upload.
-func (f *Form) File(name string, n need) File {
-	x, file := f.add("file", name, "", optional), f.r.Files[name]
+func (f *Form) File(name string, n Need) File {
+	x, file := f.add("file", name, "", Optional), f.in.Files[name]
 	x.Required, f.Upload = bool(n), true
-	f.check(x, len(file.Content) > 0 || n == optional, "form.file")
+	f.Mark(x, len(file.Content) > 0 || n == Optional, "form.file")
 	return file
 }
 
 // Signature has the browser sign a statement with the unit's key, and returns the signature in base64.
 func (f *Form) Signature(statement []byte) string {
-	x := f.add("signature", "signature", "", required)
+	x := f.add("signature", "signature", "", Required)
 	signature := x.Value
 	x.Value = string(statement)
 	return signature
-}
-
-// words returns codes of a family as choices.
-func words[T ~string](r *Request, family string, codes ...T) (choices []Choice) {
-	for _, code := range codes {
-		choices = append(choices, Choice{Value: string(code), Text: r.word(family, string(code))})
-	}
-	return choices
 }
