@@ -356,6 +356,7 @@ func (s *shift) shown(t *testing.T, number string) *nodepb.Record {
 }
 
 func (s *shift) disposalJobs(t *testing.T) {
+	s.visit(identity.Registrar, "copies/guard").sees("未开启")
 	const registrar = identity.Registrar
 	s.byTwo(registrar, "policy/sign", "accept", "WARN")
 	s.visit(registrar, "policy").sees("全部登记单位")
