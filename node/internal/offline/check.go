@@ -29,7 +29,7 @@ func (s Server) Check(ctx context.Context, req *nodepb.CheckMediumRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
-	l, known := loaded[i], all.Find(loaded[i].Number)
+	l, known := loaded[i], all.Find(offsite.ListedNumber(all, loaded[i].Carrier))
 	run := &nodepb.OfflineRun{State: stateReading, Set: l.Set, Media: []string{l.Number}}
 	if known != nil {
 		run.TotalBytes = offsite.SizeWithParts(all, known)

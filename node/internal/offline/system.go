@@ -139,7 +139,7 @@ func (m *medium) lists(ctx context.Context) ([]intake.TagFile, error) {
 	with.Add(m.about.Written, carrier.Report{Carrier: m.about, Contents: &m.contents})
 	l, coverage := &setLists{}, with.Coverage()
 	for _, e := range with.Only(func(e *carrier.Entry) bool { return e.Kind != "" }).Entries() {
-		fmt.Fprintln(&l.expected, markers+e.Number)
+		fmt.Fprintln(&l.expected, markers+m.c.Offsite.AsLabelled(e).Number)
 	}
 	err = m.eachRecord(ctx, func(rec *registrypb.Record) error {
 		place := carrier.Proofs + shard(rec) + rec.GetNumber() + sealedProofsEnding

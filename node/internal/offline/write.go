@@ -155,7 +155,7 @@ func (s *Service) beginMedium(ctx context.Context, o order) (_ *medium, err erro
 	}
 	m.extras.Escrow = escrow.GetBundle()
 	for _, e := range m.there.Entries() {
-		m.extras.Others = append(m.extras.Others, e.Carrier)
+		m.extras.Others = append(m.extras.Others, s.c.Offsite.AsLabelled(e))
 	}
 	if err := s.unfinished().Save(unfinished{}); err != nil {
 		return nil, err

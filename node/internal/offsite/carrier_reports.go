@@ -48,6 +48,7 @@ func (s *Service) AllCarriers() (*carrier.Inventory, error) { return s.inventory
 // inventory applies each report on a medium to its parts too. So a part counts only once its medium is registered.
 func (s *Service) inventory(code string) (*carrier.Inventory, error) {
 	reports, err := s.reports(code)
+	qualifyShared(reports, code)
 	all, parts := &carrier.Inventory{}, map[string][]carrier.Report{}
 	reports = slices.DeleteFunc(reports, func(r datedReport) bool {
 		first := r.Contents != nil && r.Contents.PartOf != ""
@@ -113,6 +114,7 @@ func (s *Service) Register(ctx context.Context, reports ...carrier.Report) error
 		return err
 	}
 	for _, r := range reports {
+		r.Carrier.Number = ListedNumber(all, r.Carrier)
 		if err := all.Same(r.Carrier); err != nil {
 			return fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 		}

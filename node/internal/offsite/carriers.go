@@ -182,6 +182,7 @@ func (s CarriersServer) Report(ctx context.Context, req *nodepb.ReportCarrierReq
 	if len(req.GetDescription()) > 0 {
 		r.Carrier, err = carrier.Parse(req.GetDescription())
 		if err == nil {
+			r.Carrier.Number = ListedNumber(all, r.Carrier)
 			err = all.Same(r.Carrier)
 		}
 		if err != nil {
