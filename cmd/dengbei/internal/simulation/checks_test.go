@@ -8,16 +8,24 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
 )
 
+// lagPeriod is a little more than the time between two counts of what holders lack.
+const lagPeriod = 6 * time.Minute
+
 // check compares the network with the model, once it is quiet.
 func (w *world) check() {
-	for _, check := range []func(){w.quiet, w.checkStates, w.checkCopies, w.checkConfirmed, w.checkDeleted, w.checkRestores, w.checkRights, w.checkPapers, w.checkAlarms} {
+	for _, check := range []func(){
+		w.quiet, w.checkStates, w.checkCopies, w.checkConfirmed, w.checkDeleted, w.checkRemains, w.checkRestores, w.checkRights, w.checkPapers, w.checkCatalogues,
+	} {
 		w.eventually(check)
 	}
+	w.inTime(time.Minute, w.checkAnswers) // for the rate limit
+	w.inTime(lagPeriod, w.checkAlarms)
 }
 
 // quiet holds when all replicas have the same log and no job fails.
@@ -43,7 +51,7 @@ func (p *person) listRecords() []listedRecord {
 
 // checkStates compares each record's state, and notes the versions that have expired.
 func (w *world) checkStates() {
-	listed := w.centre(province).registrar.listRecords()
+	listed := w.superior().registrar.listRecords()
 	expect(len(listed) == len(w.records), "every record is listed", "%d of %d", len(listed), len(w.records))
 	for _, l := range listed {
 		r := w.record(l.Number)
@@ -67,25 +75,28 @@ func (w *world) checkCopies() {
 			}
 		}
 	}
-	want := 3
-	if !w.whole() {
-		want = 2
-	}
+	want := min(2, len(filter(w.holders(), func(c *centre) bool { return !c.draining })))
 	for _, r := range filter(w.records, func(r *record) bool { return r.kept() && !w.mayExpire(r) }) {
 		for _, f := range r.files {
-			expect(f.destroyed || len(at[f.mark]) >= want && slices.Contains(at[f.mark], r.centre), "what is kept has its copies", "%s of %s has %d", f.mark, r.number, len(at[f.mark]))
+			own, held := slices.Contains(at[f.mark], r.centre) || r.centre.remains[f.mark] != nil, len(filter(at[f.mark], (*centre).holds))
+			expect(f.destroyed || own && held >= want, "what is kept has its copies", "%s of %s: at its centre %t, and at %d holders", f.mark, r.number, own, held)
 		}
 	}
 	for _, c := range filter(w.centres, (*centre).hasUnits) {
-		for _, x := range decode[struct {
-			Copies []struct {
-				Repository, Centre string
-				Sequence, Newest   uint64
-			}
-		}](c.operator.do("backup holders")).Copies {
-			expect(x.Sequence == x.Newest || x.Centre == hangzhou && !w.whole(), "holders catch up", "%+v", x)
+		for _, x := range c.copies() {
+			expect(x.Sequence == x.Newest, "holders catch up", "%+v", x)
 		}
 	}
+}
+
+type heldCopy struct {
+	Repository, Centre string
+	Sequence, Newest   uint64
+}
+
+// copies returns those on which a centre counts.
+func (c *centre) copies() []heldCopy {
+	return decode[struct{ Copies []heldCopy }](c.operator.do("backup holders")).Copies
 }
 
 // checkConfirmed waits for all centres to confirm each purge and destruction, and keeps its paper.
@@ -98,53 +109,17 @@ func (w *world) checkConfirmed() {
 		expect(decode[struct{ State string }](out).State == "done", "a purge finishes", "%s", out)
 		w.keepPaper(purgeCommand, r.number, r)
 	}
-	type confirmation struct {
-		Centre    string
-		DeletedAt string `json:"deleted_at"`
-		Away      bool
-	}
 	for _, a := range filter(w.appraisals, func(a *appraisal) bool { return a.done && !w.hasPaper(destructionCommand, a.id) }) {
-		out := a.records[0].centre.registrar.do("disposal show", a.id)
-		orders := decode[struct {
-			Releases []struct {
-				Repository string
-				Copies     []confirmation
-			}
-		}](out).Releases
+		orders := a.orders()
 		for _, order := range orders {
 			for _, c := range order.Copies {
-				expect(c.DeletedAt != "" || c.Away && slices.Contains(w.wiped, c.Centre), "every centre confirms a destruction", "%s", out)
+				expect(c.DeletedAt != "" || c.Away && slices.Contains(w.retired, c.Centre), "every centre confirms a destruction", "%s: %+v", a.id, order)
 			}
 			ofFirstOwner := func(c confirmation) bool { return c.Centre[:len(county)] == order.Repository[:len(county)] }
-			expect(slices.ContainsFunc(order.Copies, ofFirstOwner), "a destruction names a centre that has closed", "%s", out)
+			expect(slices.ContainsFunc(order.Copies, ofFirstOwner), "a destruction names a centre that has closed", "%s: %+v", a.id, order)
 		}
 		if len(orders) > 0 {
 			w.keepPaper(destructionCommand, a.id, a.records...)
-		}
-	}
-}
-
-// checkDeleted searches the disks for destroyed content and purged titles.
-func (w *world) checkDeleted() {
-	gone := map[string]*record{}
-	var kept []string
-	for _, r := range w.records {
-		if r.purged {
-			gone[r.title] = r
-		}
-		for _, f := range r.files {
-			if f.destroyed || r.purged {
-				gone[f.mark] = r
-			} else {
-				kept = append(kept, f.mark)
-			}
-		}
-	}
-	for _, c := range filter(w.centres, func(c *centre) bool { return c.up() && len(gone) > 0 }) {
-		for mark, paths := range w.marksAt(c) {
-			if r := gone[mark]; r != nil {
-				expect(slices.Contains(kept, mark), "what was destroyed is at no centre", "%s of %s is in %v", mark, r.number, paths)
-			}
 		}
 	}
 }
@@ -153,7 +128,7 @@ func (w *world) checkRestores() {
 	for _, c := range filter(w.centres, (*centre).hasUnits) {
 		w.restore(c.registrar, filter(w.records, func(r *record) bool { return r.centre == c && w.stable(r) && !r.tradeSecret }))
 	}
-	for _, u := range filter(w.units, (*unit).active) {
+	for _, u := range filter(w.units, func(u *unit) bool { return u.active() && u.centre.up() }) {
 		w.restore(u.clerk, filter(w.records, func(r *record) bool { return r.unit == u && r.usable() && r.tradeSecret && !r.withheld }))
 	}
 }
@@ -163,6 +138,10 @@ func (w *world) restore(p *person, records []*record) {
 	if len(records) == 0 {
 		return
 	}
+	if i := slices.IndexFunc(records, func(r *record) bool { return r.policy != records[0].policy }); i > 0 {
+		w.restore(p, records[i:])
+		records = records[:i]
+	}
 	args, dir := append(numbers(records), "--purpose", "查阅"), filepath.Join(w.dir, "office", "restored")
 	receiver := p
 	if p == p.centre.registrar {
@@ -171,7 +150,7 @@ func (w *world) restore(p *person, records []*record) {
 	id := idOf(p.do("use request", args...))
 	p.centre.custodian.do("use approve", id)
 	must(os.RemoveAll(dir))
-	receiver.do("restore --layout records", "--use", id, "--target", dir, "--policy", w.policy)
+	receiver.do("restore --layout records", "--use", id, "--target", dir, "--policy", records[0].policy)
 	for _, r := range records {
 		for _, f := range r.files {
 			got, err := os.ReadFile(filepath.Join(dir, r.number, "data", f.name))
@@ -182,7 +161,7 @@ func (w *world) restore(p *person, records []*record) {
 
 // checkRights compares what units, superiors, other centres and revoked credentials see.
 func (w *world) checkRights() {
-	for _, u := range filter(w.units, func(u *unit) bool { return u.clerk != nil }) {
+	for _, u := range filter(w.units, func(u *unit) bool { return u.clerk != nil && u.centre.up() }) {
 		w.checkSees(u.id, u.clerk, func(r *record) bool { return r.unit == u }, "item list --limit 1000", "record list --limit 1000")
 	}
 	for _, c := range filter(w.centres, (*centre).up) {
@@ -196,11 +175,11 @@ func (w *world) checkRights() {
 		p.signedIn = today() // with the session that it has
 		_, err := p.try("record list")
 		if err != nil && p.password != "" {
-			_, err = p.target.SignIn(w.ctx, &nodepb.SignInRequest{Password: p.password})
+			_, err = p.node().SignIn(w.ctx, &nodepb.SignInRequest{Password: p.password})
 		}
 		expect(err != nil, "a credential that has ended opens nothing", "%s", p.target.CredentialDir)
 	}
-	w.revoked = nil
+	w.revoked = filter(w.revoked, func(p *person) bool { return p.centre.silent })
 }
 
 func (w *world) checkSees(who string, p *person, may func(*record) bool, commands ...string) {
@@ -232,7 +211,13 @@ func (c *centre) expectAlarm(all []raised, kind alarm.Kind) {
 	expect(slices.ContainsFunc(all, func(a raised) bool { return a.Kind == kind }), "a cause raises its alarm", "%s at %s", kind, c.Code)
 }
 
-// causes returns the conditions that a centre must report, and those that depend on how long their cause has lasted.
+func (c *centre) expectNoCondition(kind alarm.Kind) {
+	for _, a := range c.alarms() {
+		expect(a.Kind != kind || a.Times > 0, "an alarm ends with its cause", "%s at %s: %s", kind, c.Code, a.Text)
+	}
+}
+
+// causes returns the conditions that a centre must report, and those that the model cannot decide.
 func (w *world) causes(c *centre) (certain, possible []alarm.Kind) {
 	if c.draining {
 		certain = append(certain, alarm.Draining)
@@ -242,8 +227,12 @@ func (w *world) causes(c *centre) (certain, possible []alarm.Kind) {
 			certain = append(certain, alarm.Version)
 		}
 	}
-	if !w.whole() {
-		possible = append(possible, alarm.Shortfall, alarm.Lag, alarm.Holder)
+	switch {
+	case !w.hasRecords(c):
+	case len(filter(w.holders(), func(h *centre) bool { return !slices.Contains(h.lacks, c) })) < 2:
+		certain = append(certain, alarm.Shortfall)
+	case len(filter(w.holders(), func(h *centre) bool { return !h.draining })) < 2: // if the centre has begun another repository since
+		possible = append(possible, alarm.Shortfall)
 	}
 	return certain, possible
 }

@@ -74,7 +74,7 @@ func (w *world) release(a *appraisal) {
 		DestroyedAt string `json:"destroyed_at"`
 	}
 	registrar, waited := a.records[0].centre.registrar, today().Sub(a.approved)
-	waits := waited < disposalWait+time.Hour || !w.whole() || slices.ContainsFunc(a.records, func(r *record) bool { return r.kept() && (r.held || r.blocked) })
+	waits := waited < disposalWait+time.Hour || slices.ContainsFunc(a.records, func(r *record) bool { return r.kept() && (r.held || r.blocked) })
 	w.eventually(func() {
 		_, err := registrar.try("disposal release", a.id, "--witness", "甲", "--witness", "乙")
 		shown := decode[struct {
@@ -146,6 +146,9 @@ func (w *world) finish() {
 	}
 	w.eventually(w.checkExpired)
 	w.check()
+	for _, c := range filter(w.centres, (*centre).hasUnits) {
+		w.destroyOutdated(c)
+	}
 }
 
 // checkExpired wants the versions gone that a good one has replaced, where the unit's agreement still holds.

@@ -51,7 +51,7 @@ func (h history) steps(*world) iter.Seq[step] { return slices.Values(h) }
 // randomSteps draws steps until so many events have happened. They span a year for every ten.
 func randomSteps(seed uint64, count int) source {
 	var weighted []string
-	for _, e := range events() {
+	for _, e := range filter(events(), func(e event) bool { return !slices.Contains(strings.Split(*without, ","), e.name) }) {
 		weighted = append(weighted, slices.Repeat([]string{e.name}, e.weight)...)
 	}
 	return func(w *world) iter.Seq[step] {
@@ -102,5 +102,18 @@ func TestShrink(t *testing.T) {
 	})
 	if got.String() != "hold:3 purge:5" || tries > 30 {
 		t.Errorf("%d tries left %s", tries, got)
+	}
+}
+
+// until ends a source at an instant of [realTime].
+func (steps source) until(end time.Duration) source {
+	return func(w *world) iter.Seq[step] {
+		return func(yield func(step) bool) {
+			for s := range steps(w) {
+				if realTime() > end || !yield(s) {
+					return
+				}
+			}
+		}
 	}
 }

@@ -18,11 +18,19 @@ import (
 
 func institutionEvents() []event {
 	return []event{
-		{"add-unit", 2, (*world).addUnit}, {"rename-unit", 2, (*world).renameUnit}, {"merge-unit", 2, (*world).mergeUnit}, {"end-unit", 1, (*world).endUnit},
-		{"rename-county", 1, (*world).renameCounty}, {"merge-county", 2, (*world).mergeCounty}, {"close-county", 2, (*world).closeCounty},
+		{"add-unit", 2, withCA((*world).addUnit)}, {"rename-unit", 2, (*world).renameUnit}, {"merge-unit", 2, withCA((*world).mergeUnit)}, {"end-unit", 1, (*world).endUnit},
+		{"rename-county", 1, withCA((*world).renameCounty)}, {"merge-county", 2, withCA((*world).mergeCounty)}, {"close-county", 2, (*world).closeCounty},
 		{"assign-records", 9, (*world).assignRecords}, {"archive-records", 6, (*world).archiveRecords},
-		{"replace-officer", 2, (*world).replaceOfficer}, {"replace-credential", 1, (*world).replaceCredential},
-		{"rotate-keys", 3, (*world).rotateKeys}, {"rotate-ca", 1, (*world).rotateCA},
+		{"replace-officer", 2, withCA((*world).replaceOfficer)}, {"replace-credential", 1, withCA((*world).replaceCredential)},
+		{"rotate-keys", 3, (*world).rotateKeys}, {"rotate-ca", 1, withCA((*world).rotateCA)},
+	}
+}
+
+// withCA marks an event that needs the centre with the CA.
+func withCA(run func(*world)) func(*world) {
+	return func(w *world) {
+		need(w.ca.up())
+		run(w)
 	}
 }
 
@@ -34,9 +42,6 @@ func (w *world) addCentre(node *network.Centre) *centre {
 	if c.hasUnits() {
 		w.hire(c)
 	}
-	if c.Code == province {
-		w.splitKeys(c, "--ca")
-	}
 	return c
 }
 
@@ -45,11 +50,13 @@ var ageRecipient = regexp.MustCompile(`age1\w+`)
 func (w *world) split(c *centre) { c.shares = w.splitKeys(c) }
 
 func (w *world) splitKeys(c *centre, args ...string) (dir string) {
-	dir = w.path("shares")
 	for _, key := range w.shareKeys {
 		args = append(args, "--officer", ageRecipient.FindString(readFile(key)))
 	}
-	c.operator.do("escrow split --threshold 2 --shares 2", append(args, "--out", dir)...)
+	w.eventually(func() {
+		dir = w.path("shares") // a split that an election interrupts leaves its shares
+		c.operator.do("escrow split --threshold 2 --shares 2", append(args, "--out", dir)...)
+	})
 	return dir
 }
 
@@ -204,7 +211,7 @@ func (w *world) archiveRecords() {
 		expect(decode[struct{ State string }](out).State != "inspecting", "an inspection ends", "%s", out)
 	})
 	u.centre.registrar.do("record transfer accept", t.id)
-	w.keepPaper("record transfer form", t.id, t.records...)
+	w.accepted(t)
 	t.done = true
 	for _, r := range t.records {
 		r.unit = nobody
@@ -212,13 +219,13 @@ func (w *world) archiveRecords() {
 }
 
 func (w *world) renameCounty() {
-	w.centre(province).operator.do("network division set", oneOf(w, county, district), "--name", w.name("新")+"区")
+	w.ca.operator.do("network division set", oneOf(w, county, district), "--name", w.name("新")+"区")
 }
 
 func (w *world) mergeCounty() {
 	c := w.centre(county)
-	need(!c.merged)
-	w.centre(province).operator.do("network division set", county, "--until", strconv.Itoa(today().Year()), "--successor", district)
+	need(!c.merged && c.up())
+	w.ca.operator.do("network division set", county, "--until", strconv.Itoa(today().Year()), "--successor", district)
 	w.eventually(func() { c.operator.do("network division consent") })
 	c.merged = true
 }
@@ -229,14 +236,17 @@ func (w *world) closeCounty() {
 	need(c.merged && !c.closed && w.whole())
 	w.endTransfers(func(t *transfer) bool { return t.unit.centre == c })
 	w.check()
-	w.wiped = append(w.wiped, c.status().GetServerId())
+	c.lastID = c.status().GetServerId()
+	w.retired = append(w.retired, c.lastID)
 	c.operator.do("network division close")
 	w.present(successor, c.shares)
 	w.eventually(func() { successor.operator.do("network division take-over", county) })
-	w.wipe(c)
+	w.switchOff(c) // nobody wipes its disks
 	must(w.net.Remove(c.Centre))
 	w.split(successor) // it has new passwords
 	c.closed = true
+	successor.inheritCarriers(c)
+	w.verifyAgain(c)
 	for _, r := range w.records {
 		r.centre = successor
 	}
@@ -258,15 +268,20 @@ func (w *world) rotateKeys() {
 	command := oneOf(w, "key rotate", "key rotate", "key rotate-credential", "key rotate-log", "key rotate-gossip")
 	if command == "key rotate-log" || command == "key rotate-gossip" {
 		need(w.whole())
-		c = w.centre(province)
+		c = w.ca
 	}
+	need(command != "key rotate-credential" || w.ca.up())
 	c.operator.do(command)
 }
 
 func (w *world) rotateCA() {
-	c, offline := w.centre(province), w.path("ca")
-	c.operator.do("key rotate-ca")
-	must(exec.CommandContext(w.ctx, "cp", "-a", c.Config.Path("ca"), offline).Run()) // with its modes
-	c.operator.do("key rotate-ca --copy", offline)
-	w.eventually(func() { w.splitKeys(c, "--ca") })
+	w.ca.operator.do("key rotate-ca")
+	w.ca.operator.do("key rotate-ca --copy", w.copyCA())
+	w.caShares = w.splitKeys(w.ca, "--ca")
+}
+
+func (w *world) copyCA() (dir string) {
+	dir = w.path("ca")
+	must(exec.CommandContext(w.ctx, "cp", "-a", w.ca.Config.Path("ca"), dir).Run()) // with its modes
+	return dir
 }

@@ -16,9 +16,7 @@ import (
 
 func machineEvents() []event {
 	return []event{
-		{"kill", 3, (*world).kill}, {"lose-centre", 3, (*world).loseCentre},
-		{"add-holder", 1, (*world).addHolder}, {"drain-holder", 1, (*world).drainHolder}, {"silence-holder", 1, (*world).silenceHolder},
-		{"resume-holder", 8, (*world).resumeHolder},
+		{"kill", 3, (*world).kill}, {"add-holder", 1, (*world).addHolder}, {"drain-holder", 1, (*world).drainHolder},
 		{"add-volume", 1, (*world).addVolume}, {"add-bucket", 2, (*world).addBucket},
 		{"full-disk", 1, (*world).fullDisk}, {"full-bucket", 2, (*world).fullBucket}, {"rot", 3, (*world).rot},
 	}
@@ -44,63 +42,11 @@ func (w *world) kill() {
 	await()
 }
 
-func (w *world) wipe(c *centre) {
-	must(errors.Join(c.End(), os.RemoveAll(c.Config.DataDir), os.RemoveAll(w.volumesOf(c))))
-}
-
-// loseCentre destroys a centre's machine and volumes, enrols it again and recovers it.
-func (w *world) loseCentre() {
-	need(w.whole())
-	c := w.centre(oneOf(w, county, county, district, district, hangzhou, ningbo))
-	need(c.up())
-	w.pass(day)
-	w.wiped = append(w.wiped, c.status().GetServerId())
-	w.wipe(c)
-	before, _, _ := strings.Cut(readFile(c.File), "volumes:")
-	writeFile(c.File, before)
-	c.volumes, c.incidents = nil, nil
-	var token string
-	w.eventually(func() {
-		token = decode[struct{ Token string }](w.centre(province).operator.do("network invite --replace", c.Code, fmt.Sprint("--voter=", c.Voter))).Token
-	})
-	_, err := w.command(token, "node", "enrol", "--config", c.File, "--token", "-")
-	expect(err == nil, "a lost centre is enrolled again", "%v", err)
-	w.start(c)
-	w.firstOfficers(c)
-	w.eventually(func() { c.registrar.do("record list --level linearizable") })
-	c.registrar.do("due")
-	w.present(c, c.shares)
-	if len(c.carriers) > 0 && w.oneIn(2) {
-		c.operator.do("carrier recover", c.carriers...)
-	}
-	c.operator.do("recover")
-	w.split(c)
-	if c.hasUnits() {
-		w.reinstate(c)
-	}
-	w.revoked = filter(w.former, func(p *person) bool { return p.centre == c })
-}
-
-// reinstate confirms the second registrar of a recovered centre, and declines its lost volumes. No former officer may be proposed.
-func (w *world) reinstate(c *centre) {
-	args := []string{"officer:" + c.deputyAccount}
-	for _, p := range decode[struct{ Proposals []struct{ ID string } }](c.operator.do("node recovered")).Proposals {
-		if p.ID != args[0] {
-			expect(!strings.HasPrefix(p.ID, "officer:deputy"), "nothing revoked returns", "%s", p.ID)
-			args = append(args, "--decline", p.ID)
-		}
-	}
-	c.operator.do("node reinstate", args...)
-	w.revoke(c.deputy)
-	w.equipDeputy(c, "--replace")
-}
-
 func (w *world) addHolder() {
 	need(w.whole() && w.centre(wenzhou) == nil)
-	first := w.centre(province)
-	first.operator.signIn()
-	first.registrar.signIn()
-	node, err := w.net.Join(w.ctx, spec(len(w.centres)+1, wenzhou, 120.699, 27.994))
+	w.ca.operator.signIn()
+	w.ca.registrar.signIn()
+	node, err := w.net.Join(w.ctx, w.spec(len(w.centres)+1, wenzhou, 120.699, 27.994))
 	expect(err == nil, "a centre can join", "%v", err)
 	w.agree(w.addCentre(node))
 }
@@ -118,35 +64,7 @@ func (w *world) drainHolder() {
 	need(w.whole())
 	c := w.centre(hangzhou)
 	w.eventually(func() { c.operator.do("network drain", c.Code) })
-	c.draining = true
-}
-
-// silenceHolder switches a holder off until the network has given it up. It stays off during the next events.
-func (w *world) silenceHolder() {
-	need(w.whole())
-	c := w.centre(hangzhou)
-	must(c.End())
-	c.silent, c.silentAt = true, w.passed
-	w.pass(day)
-	w.pass(60 * day)
-}
-
-func (w *world) resumeHolder() {
-	need(!w.whole())
-	w.resume(w.centre(hangzhou))
-}
-
-func (w *world) resume(c *centre) {
-	if c.silent {
-		w.restart(c)
-		for _, owner := range filter(w.centres, (*centre).hasUnits) {
-			owner.tolerated = append(owner.tolerated, alarm.Holder)
-		}
-	}
-	if c.draining {
-		c.operator.do("network drain --undo", c.Code)
-	}
-	c.silent, c.draining = false, false
+	c.draining, c.lacks = true, filter(w.centres, func(o *centre) bool { return !w.hasRecords(o) })
 }
 
 // volumesOf is the directory of a centre's further disks, and its bucket.
@@ -154,8 +72,10 @@ func (w *world) volumesOf(c *centre) string { return filepath.Join(w.bucket.dir,
 
 func (c *centre) stores() bool { return c.up() && (c.hasUnits() || c.Code == province) }
 
-func (w *world) addVolume() {
-	c, name := pick(w, w.centres, (*centre).stores), w.name("disk")
+func (w *world) addVolume() { w.addDisk(pick(w, w.centres, (*centre).stores)) }
+
+func (w *world) addDisk(c *centre) {
+	name := w.name("disk")
 	path := filepath.Join(w.volumesOf(c), name)
 	must(os.MkdirAll(path, 0o700))
 	w.moveTo(c, name, fmt.Sprintf("path: %q", path))
@@ -222,7 +142,10 @@ func (w *world) fullBucket() {
 func (w *world) rot() {
 	r := pick(w, w.records, func(r *record) bool { return r.usable() && !r.version && !r.files[0].destroyed })
 	c := oneOf(w, r.centre, r.centre, w.centre(province))
-	path := pick(w, w.marksAt(c)[r.files[0].mark], packPath.MatchString)
+	need(c.up())
+	path := oneOf(w, filter(w.marksAt(c)[r.files[0].mark], packPath.MatchString)...)
+	inUse := func(x heldCopy) bool { return strings.Contains(path, "/"+x.Repository+"/") }
+	need(c == r.centre || w.relies(r.centre, c, inUse)) // nobody repairs a surplus copy
 	sound := readFile(path)
 	damaged := []byte(sound)
 	damaged[len(damaged)/3] ^= 1

@@ -48,6 +48,7 @@ func runTests(m *testing.M) error {
 	if err := errors.Join(f.Close(), os.Setenv(envClock, f.Name()), useClock(f.Name(), 0)); err != nil {
 		return err
 	}
+	useCheapHash() // commands on a stopped node check passwords too
 	m.Run()
 	return nil
 }
@@ -55,16 +56,23 @@ func runTests(m *testing.M) error {
 //go:linkname argon2Key golang.org/x/crypto/argon2.deriveKey
 func argon2Key(mode int, password, salt, secret, data []byte, passes, memory uint32, threads uint8, size uint32) []byte
 
-func runProgram() error {
-	slot, _ := strconv.Atoi(os.Getenv(envSlot)) // 0 for a command
-	if err := useClock(os.Getenv(envClock), slot); err != nil {
-		return err
-	}
-	// Officers sign in after every move of the clock, and Argon2 would take a sixth of the run.
+// useCheapHash replaces Argon2, which would take a sixth of the run: officers sign in after every move of the clock.
+func useCheapHash() {
 	patches.ApplyFunc(argon2Key, func(_ int, password, salt, _, _ []byte, _, _ uint32, _ uint8, _ uint32) []byte {
 		sum := sha256.Sum256(slices.Concat(salt, password))
 		return sum[:]
 	})
+}
+
+func runProgram() error {
+	if namespace := os.Getenv(envMounts); namespace != "" {
+		return execIn(namespace)
+	}
+	slot, _ := strconv.Atoi(os.Getenv(envSlot)) // 0 for a command
+	if err := useClock(os.Getenv(envClock), slot); err != nil {
+		return err
+	}
+	useCheapHash()
 	return execute(context.Background(), os.Args[1:], &term.Console{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Env: os.Getenv})
 }
 

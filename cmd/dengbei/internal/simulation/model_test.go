@@ -23,7 +23,9 @@ type model struct {
 	revoked    []*person // whose credentials have not been tried since they ended, or since a recovery
 	former     []*person // all whose credentials have ended
 	shareKeys  []string
-	wiped      []string // server IDs of the machines that were lost or closed
+	ca         *centre  // that has the CA
+	caShares   string   // directory
+	retired    []string // server IDs of the machines that were lost or closed
 }
 
 type centre struct {
@@ -34,20 +36,52 @@ type centre struct {
 	deputyAccount string
 	shares        string // directory
 	volumes       []string
-	carriers      []string
+	carriers      []*carrier
+	shredded      []string // the numbers of its destroyed carriers
 
 	silent   bool
 	silentAt time.Duration // world.passed
 	draining bool
+	lacks    []*centre // that had no records when it began to drain
 	merged   bool
 	closed   bool
+
+	lastID  string              // its server ID when it fell silent or closed
+	remains map[string][]string // the marks on its disks, while it is so
 
 	incidents []alarm.Kind // that must be raised
 	tolerated []alarm.Kind // that the last event may have caused, depending on timing
 }
 
 func (c *centre) up() bool       { return !c.silent && !c.closed }
-func (c *centre) hasUnits() bool { return !c.closed && (c.Code == county || c.Code == district) }
+func (c *centre) hasUnits() bool { return c.up() && (c.Code == county || c.Code == district) }
+func (c *centre) holds() bool    { return c.Code == province || c.Code == hangzhou || c.Code == wenzhou }
+func (c *centre) votes() bool    { return c.Voter }
+
+// located is what events happen to. They need its centre to run.
+type located interface{ place() *centre }
+
+func (c *centre) place() *centre    { return c }
+func (u *unit) place() *centre      { return u.centre }
+func (r *record) place() *centre    { return r.centre }
+func (a *appraisal) place() *centre { return a.records[0].centre }
+func (t *transfer) place() *centre  { return t.records[0].centre }
+
+func (m *model) holders() []*centre {
+	return filter(m.centres, func(c *centre) bool { return c.up() && c.holds() })
+}
+
+// superior returns a running centre that sees all records.
+func (m *model) superior() *centre {
+	if c := m.centre(province); c.up() {
+		return c
+	}
+	return m.centre(ningbo)
+}
+
+func (m *model) hasRecords(c *centre) bool {
+	return slices.ContainsFunc(m.records, func(r *record) bool { return r.centre == c })
+}
 
 func (m *model) centre(code string) *centre {
 	for _, c := range m.centres {
@@ -58,7 +92,7 @@ func (m *model) centre(code string) *centre {
 	return nil
 }
 
-// whole reports whether every holder is at work.
+// whole reports whether every centre is at work.
 func (m *model) whole() bool {
 	return !slices.ContainsFunc(m.centres, func(c *centre) bool { return c.silent || c.draining })
 }
@@ -81,6 +115,7 @@ type file struct {
 	name, content string
 	mark          string // a word that only this content has
 	expired       bool   // its retention term has ended
+	opened        bool
 	destroyed     bool
 }
 
@@ -91,7 +126,10 @@ type record struct {
 	unit               *unit // that has the rights to it; nobody once they have passed to the archive
 	files              []*file
 	registered         time.Time
+	policy             string // world.policy at that time
 	converted          time.Time
+	code               string // for /verify, from its first certificate
+	answered           answer // by /verify, when it was last asked
 
 	tradeSecret bool
 	withheld    bool  // a trade secret that was assigned without its own approval
@@ -104,6 +142,7 @@ type record struct {
 
 	held, blocked, superseded bool
 	appraised, inTransfer     bool
+	inCustody                 bool
 	destroyed, purged         bool
 }
 

@@ -45,7 +45,7 @@ func (w *world) print(p *paper) string {
 
 // checkPapers prints every paper again. Only a purge changes one: it takes the title out, and leaves the verdicts.
 func (w *world) checkPapers() {
-	for _, p := range w.papers {
+	for _, p := range filter(w.papers, func(p *paper) bool { return p.records[0].centre.up() }) {
 		purged := filter(p.records, func(r *record) bool { return r.purged })
 		if slices.ContainsFunc(p.records, func(r *record) bool { return r.blocked && !w.hasPaper(purgeCommand, r.number) }) {
 			w.checkWithheld(p)

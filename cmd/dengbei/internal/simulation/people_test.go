@@ -35,7 +35,7 @@ type person struct {
 
 // newPerson returns somebody whose credential is about to be written to target.CredentialDir.
 func (w *world) newPerson(c *centre) *person {
-	return &person{w: w, centre: c, issued: today(), target: rpc.Target{Address: c.Config.Peer.Listen, CredentialDir: w.path("credential"), Name: cli.ClientName}}
+	return &person{w: w, centre: c, issued: today(), target: rpc.Target{CredentialDir: w.path("credential"), Name: cli.ClientName}}
 }
 
 // firstOfficers notes the initial accounts of a centre, which have just signed in.
@@ -47,16 +47,32 @@ func (w *world) firstOfficers(c *centre) {
 	c.registrar, c.custodian = officer(identity.Registrar), officer(identity.Custodian)
 }
 
+// node is the target at the centre's present address.
+func (p *person) node() rpc.Target {
+	t := p.target
+	t.Address = p.centre.Config.Peer.Listen
+	return t
+}
+
+// endSessions has the centre's officers sign in again.
+func (c *centre) endSessions() {
+	for _, p := range []*person{c.operator, c.security, c.auditor, c.registrar, c.custodian, cmp.Or(c.deputy, c.operator)} {
+		p.signedIn = time.Time{}
+	}
+}
+
 // signIn opens a session before the last one can end, with a new password if the node asks for one.
 func (p *person) signIn() {
 	if p.password == "" || today().Sub(p.signedIn) < 100*time.Minute {
 		return
 	}
+	ctx, cancel := context.WithTimeout(p.w.ctx, *patience)
+	defer cancel()
 	request := &nodepb.SignInRequest{Password: p.password}
-	_, err := p.target.SignIn(p.w.ctx, request)
+	_, err := p.node().SignIn(ctx, request)
 	if rpc.Reason(err) == "NEW_PASSWORD" {
 		request.NewPassword = staff.NewPassword()
-		_, err = p.target.SignIn(p.w.ctx, request)
+		_, err = p.node().SignIn(ctx, request)
 	}
 	expect(err == nil, "officers can sign in", "%s at %s: %v", p.target.Name, p.centre.Code, err)
 	p.password, p.signedIn = cmp.Or(request.GetNewPassword(), p.password), today()
@@ -116,13 +132,31 @@ func decode[T any](out []byte) (v T) {
 
 func idOf(out []byte) string { return decode[struct{ ID string }](out).ID }
 
-func (c *centre) status() *nodepb.StatusReply {
-	p := c.operator
+// ask calls a node for what no command prints.
+func ask[T any](p *person, call func(context.Context, *rpc.Client) (T, error)) T {
 	p.signIn()
-	client, err := rpc.Dial(p.w.ctx, p.target)
+	ctx, cancel := context.WithTimeout(p.w.ctx, *patience)
+	defer cancel()
+	client, err := rpc.Dial(ctx, p.node())
 	must(err)
 	defer client.Close()
-	s, err := client.Network.Status(p.w.ctx, &nodepb.StatusRequest{})
-	expect(err == nil, "nodes answer", "%s: %v", c.Code, err)
-	return s
+	reply, err := call(ctx, client)
+	expect(err == nil, "nodes answer", "%s: %v", p.centre.Code, err)
+	return reply
+}
+
+func (c *centre) status() *nodepb.StatusReply {
+	return ask(c.operator, func(ctx context.Context, client *rpc.Client) (*nodepb.StatusReply, error) {
+		return client.Network.Status(ctx, &nodepb.StatusRequest{})
+	})
+}
+
+// healthOf returns what the centre's leader knows of a member.
+func (c *centre) healthOf(serverID string) *nodepb.MemberHealth {
+	members := ask(c.operator, func(ctx context.Context, client *rpc.Client) (*nodepb.HealthReply, error) {
+		return client.Network.Health(ctx, &nodepb.HealthRequest{})
+	}).GetMembers()
+	i := slices.IndexFunc(members, func(m *nodepb.MemberHealth) bool { return m.GetServerId() == serverID })
+	expect(i >= 0, "the leader knows every member", "%s", serverID)
+	return members[i]
 }

@@ -15,7 +15,7 @@ func recordEvents() []event {
 		{"submit", 9, (*world).submit}, {"version", 5, (*world).version}, {"failed-export", 3, (*world).failedExport},
 		{"confirm-version", 1, (*world).confirmVersion},
 		{"amend", 2, (*world).amend}, {"convert", 2, (*world).convert}, {"request", 3, (*world).request},
-		{"sign-transfer", 3, (*world).signTransfer}, {"accept-transfer", 9, (*world).acceptTransfer}, {"carrier", 2, (*world).carrier},
+		{"sign-transfer", 3, (*world).signTransfer}, {"accept-transfer", 9, (*world).acceptTransfer},
 	}
 }
 
@@ -70,7 +70,7 @@ type submitted struct {
 // handIn submits a record and has it accepted. The returned function waits for its certificate.
 func (w *world) handIn(r *record, dir string, flags ...string) (await func()) {
 	args := r.submitArgs(dir, flags...)
-	r.registered = today()
+	r.registered, r.policy = today(), w.policy
 	r.submission = decode[submitted](r.unit.clerk.do("submit", args...)).Submissions[0].ID
 	w.eventually(func() { r.centre.registrar.do("record accept", r.submission) })
 	return func() {
@@ -97,7 +97,7 @@ func (w *world) submit() {
 // firstUnit returns the unit whose series goes on, so that one series gets many versions.
 func (w *world) firstUnit() *unit {
 	active := filter(w.units, (*unit).active)
-	need(len(active) > 0)
+	need(len(active) > 0 && active[0].centre.up())
 	return active[0]
 }
 
@@ -195,7 +195,7 @@ func (w *world) endTransfer(t *transfer) {
 	overtaken := today().Sub(t.signed) > 91*day || slices.ContainsFunc(t.records, func(r *record) bool { return !r.current() || r.unit != t.unit })
 	if err == nil {
 		expect(!overtaken, "a transfer is accepted only as it was inspected", "%s", t.id)
-		w.keepPaper("record transfer form", t.id, t.records...)
+		w.accepted(t)
 		return
 	}
 	changed := today().Sub(t.signed) > 89*day || t.unit.ended || t.unit.clerk.issued.After(t.signed) ||
@@ -207,13 +207,9 @@ func (w *world) endTransfer(t *transfer) {
 	}
 }
 
-// carrier begins a new set of offline media, and checks the earlier ones.
-func (w *world) carrier() {
-	c := pick(w, w.records, (*record).usable).centre
-	for _, dir := range c.carriers {
-		c.custodian.do("carrier check", dir)
+func (w *world) accepted(t *transfer) {
+	w.keepPaper("record transfer form", t.id, t.records...)
+	for _, r := range t.records {
+		r.inCustody = true
 	}
-	dir := w.path("K")
-	c.custodian.do("carrier write", dir, "--set", w.name("set"))
-	c.carriers = append(c.carriers, dir)
 }

@@ -3,7 +3,6 @@
 package simulation
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -97,9 +96,7 @@ func (w *world) newYear() {
 // setClock sets one node's clock wrong, or right again. Its sessions end.
 func (w *world) setClock(c *centre, by time.Duration) {
 	clock.wrong[1+slices.Index(w.centres, c)].Store(int64(by))
-	for _, p := range []*person{c.operator, c.security, c.auditor, c.registrar, c.custodian, cmp.Or(c.deputy, c.operator)} {
-		p.signedIn = time.Time{}
-	}
+	c.endSessions()
 	c.tolerated = append(c.tolerated, alarm.Clock, alarm.Diverged) // a voter rejects entries that are ahead of its clock
 }
 

@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"time"
 
@@ -23,14 +24,18 @@ type world struct {
 	log    io.Writer
 	dir    string
 	net    *network.Network
-	policy string // the file with the keys of the first day
+	policy string // the file with the keys of the first day, or of the last recovery of the network
 	bucket *bucketServer
+	router *router
+	disk   *faultyDisk         // while one is mounted
 	packs  map[string][]string // the marks in each pack that was searched
 
 	random *rand.Rand    // of the present step
 	done   history       // the steps that happened
 	passed time.Duration // by events; unlike the clock, it is the same in every replay
 	serial int
+
+	skipped map[string]string // the events for which this machine lacks the means, and why
 }
 
 // violation ends a history. Events and checks panic with it, so that they read as procedures.
@@ -41,11 +46,14 @@ func (v *violation) String() string { return fmt.Sprintf("broken: %s: %s", v.rul
 // impossible ends an event that cannot happen now.
 var impossible = &violation{rule: "an event is possible"}
 
+// lacksMeans is the rule of what ends an event that this machine cannot bring about.
+const lacksMeans = "the machine has the means"
+
 func catch(f func()) (v *violation) {
 	defer func() {
 		if r := recover(); r != nil {
 			if v, _ = r.(*violation); v == nil {
-				panic(r)
+				v = &violation{"the simulation works", fmt.Sprintf("%v\n%s", r, debug.Stack())} // the next history can still run
 			}
 		}
 	}()
@@ -71,8 +79,10 @@ func filter[T any](all []T, fits func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(all), func(x T) bool { return !fits(x) })
 }
 
-// pick chooses one of those that fit. Without one the event is impossible.
-func pick[T any](w *world, all []T, fits func(T) bool) T { return oneOf(w, filter(all, fits)...) }
+// pick chooses one of those that fit, at a running centre. Without one the event is impossible.
+func pick[T located](w *world, all []T, fits func(T) bool) T {
+	return oneOf(w, filter(all, func(x T) bool { return x.place().up() && fits(x) })...)
+}
 
 func oneOf[T any](w *world, all ...T) T {
 	need(len(all) > 0)
@@ -106,11 +116,14 @@ func (w *world) try(s step) {
 	e, _ := eventNamed(s.event)
 	began := realTime()
 	w.random, w.done = rand.New(rand.NewPCG(s.seed, 0)), append(w.done, s)
-	if v := catch(func() { e.run(w) }); v == impossible {
+	if v := catch(func() { e.run(w) }); v != nil {
+		if v.rule == lacksMeans {
+			w.skipped[s.event] = v.detail
+		} else if v != impossible {
+			panic(v)
+		}
 		w.done = w.done[:len(w.done)-1]
 		return
-	} else if v != nil {
-		panic(v)
 	}
 	ran := realTime()
 	w.check()
@@ -121,13 +134,19 @@ func (w *world) try(s step) {
 // eventually repeats f until it holds. It steps the clock meanwhile, so that nobody waits for periodic jobs.
 func (w *world) eventually(f func()) {
 	end, skip := realTime()+*patience, 15*time.Second
-	for pause := 50 * time.Millisecond; ; pause = min(2*pause, time.Second) {
+	tell := realTime() + 10*time.Second
+	for pause, tries := 50*time.Millisecond, 1; ; pause, tries = min(2*pause, time.Second), tries+1 {
 		v := catch(f)
 		if v == nil {
 			return
 		}
-		if realTime() > end {
+		// On a busy machine the tries are few, and it takes 40 steps until an hourly job has run twice.
+		if realTime() > end && tries > 40 || realTime() > end+2**patience {
 			panic(v)
+		}
+		if realTime() > tell {
+			fmt.Fprintf(w.log, "    waiting until %s: %.200q\n", v.rule, v.detail)
+			tell = end + 2**patience
 		}
 		if pause >= 200*time.Millisecond {
 			clock.step(skip)
@@ -137,9 +156,21 @@ func (w *world) eventually(f func()) {
 	}
 }
 
+// inTime is eventually for what a node measures on the monotonic clock. Moving that disturbs calls, so it lets d pass only every few seconds.
+func (w *world) inTime(d time.Duration, f func()) {
+	last := realTime()
+	w.eventually(func() {
+		if realTime()-last > 4*time.Second {
+			clock.pass(d)
+			last = realTime()
+		}
+		f()
+	})
+}
+
 // The centres. The county and the district have units; the others vote and hold copies.
 const (
-	province = "330000" // has the CA
+	province = "330000" // has the CA at first
 	hangzhou = "330100"
 	ningbo   = "330200" // above the county and the district
 	county   = "330282"
@@ -147,11 +178,12 @@ const (
 	wenzhou  = "330300" // joins later
 )
 
-func spec(slot int, code string, longitude, latitude float64) network.Spec {
+func (w *world) spec(slot int, code string, longitude, latitude float64) network.Spec {
 	return network.Spec{
 		Code: code, Voter: slot <= 3, Longitude: longitude, Latitude: latitude, Bare: true,
-		Env:  []string{fmt.Sprint(envSlot, "=", slot), "GOMAXPROCS=1", "GOGC=300"},
-		More: "accounts: {idle: 2h, session: 24h, password_age: 8760h}\n",
+		Env: []string{fmt.Sprint(envSlot, "=", slot), "GOMAXPROCS=1", "GOGC=300"},
+		More: "accounts: {idle: 2h, session: 24h, password_age: 8760h}\n" +
+			fmt.Sprintf("proxy: %q\ncarriers: {folders: [%q]}\n", w.router.proxyFor(code), filepath.Join(w.dir, "media")),
 	}
 }
 
@@ -165,8 +197,8 @@ func (w *world) found() {
 	must(os.Mkdir(filepath.Join(w.dir, "office"), 0o700))
 	w.bucket, w.packs = newBucketServer(filepath.Join(w.dir, "volumes")), map[string][]string{}
 	w.net, err = network.Open(w.ctx, network.Programs{Dengbei: self}, []network.Spec{
-		spec(1, province, 120.153, 30.267), spec(2, hangzhou, 120.209, 30.246), spec(3, ningbo, 121.622, 29.860),
-		spec(4, county, 121.266, 30.170), spec(5, district, 121.555, 29.887),
+		w.spec(1, province, 120.153, 30.267), w.spec(2, hangzhou, 120.209, 30.246), w.spec(3, ningbo, 121.622, 29.860),
+		w.spec(4, county, 121.266, 30.170), w.spec(5, district, 121.555, 29.887),
 	}, w.dir)
 	must(err)
 	for range 2 {
@@ -178,22 +210,34 @@ func (w *world) found() {
 	for _, c := range w.net.Centres {
 		w.addCentre(c)
 	}
-	w.splitKeys(w.centre(province), "--ca")
+	w.ca = w.centre(province)
+	w.caShares = w.splitKeys(w.ca, "--ca")
 	w.agree(w.centre(province))
 	w.agree(w.centre(hangzhou))
 	for _, code := range []string{county, county, district} {
 		w.newUnit(w.centre(code))
 	}
+	w.fetchPolicy()
+}
+
+func (w *world) fetchPolicy() {
 	w.eventually(w.quiet)
 	w.policy = w.path("policy")
-	w.centre(province).registrar.do("policy get", "-o", w.policy)
+	w.ca.registrar.do("policy get", "-o", w.policy)
 }
 
 func (w *world) close(failed bool) (err error) {
 	defer clock.reset()
+	if w.disk != nil {
+		w.disk.set(noFault) // a process cannot end during a call that hangs
+	}
 	if w.net != nil {
 		err = w.net.Stop()
 	}
+	if w.disk != nil {
+		err = errors.Join(err, w.disk.close())
+	}
+	w.router.close()
 	if w.bucket != nil {
 		w.bucket.Close()
 	}

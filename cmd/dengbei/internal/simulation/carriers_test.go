@@ -1,0 +1,137 @@
+//go:build e2e && linux
+
+package simulation
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+func carrierEvents() []event {
+	return []event{{"carrier", 2, (*world).plainCarrier}, {"offline-set", 3, (*world).offlineSet}, {"destroy-carriers", 2, (*world).destroyCarriers}}
+}
+
+// The complete sets of each centre.
+const (
+	encryptedSet = "a"
+	readableSet  = "b"
+)
+
+type carrier struct {
+	number string // as its centre lists it
+	dir    string
+	set    string // empty for a plain carrier
+	marks  map[string][]string
+}
+
+func (w *world) addCarrier(c *centre, dir, set string) *carrier {
+	k := &carrier{filepath.Base(dir), dir, set, w.marksIn(dir)}
+	c.carriers = append(c.carriers, k)
+	return k
+}
+
+// inheritCarriers takes those of a closed centre. A number that both have given gets that centre's code.
+func (c *centre) inheritCarriers(closed *centre) {
+	for _, k := range closed.carriers {
+		if slices.ContainsFunc(c.carriers, func(own *carrier) bool { return own.number == k.number }) || slices.Contains(c.shredded, k.number) {
+			k.number += "_" + closed.Code
+		}
+	}
+	c.carriers, closed.carriers = append(c.carriers, closed.carriers...), nil
+}
+
+// plainCarrier begins a new set of plain carriers, and checks all earlier media.
+func (w *world) plainCarrier() {
+	c := pick(w, w.records, (*record).usable).centre
+	for _, k := range c.carriers {
+		if k.set == "" {
+			c.custodian.do("carrier check", k.dir)
+		} else {
+			c.custodian.do("carrier set check", k.dir)
+		}
+	}
+	dir := w.path("K")
+	c.custodian.do("carrier write", dir, "--set", w.name("set"))
+	w.addCarrier(c, dir, "")
+}
+
+func (w *world) offlineSet() {
+	w.writeSet(pick(w, w.records, func(r *record) bool { return r.usable() && !r.tradeSecret }).centre, oneOf(w, encryptedSet, readableSet))
+}
+
+// belongsOn reports whether a set must have the record. A readable set must have no other.
+func (r *record) belongsOn(set string) bool {
+	return r.usable() && (set != readableSet || !r.tradeSecret)
+}
+
+// writeSet brings a complete set up to date.
+func (w *world) writeSet(c *centre, set string) {
+	drive := filepath.Join(w.dir, "media", c.Code)
+	must(os.MkdirAll(drive, 0o700))
+	out := c.custodian.do("carrier set write --medium drive --own-disk", set, "--to", drive, fmt.Sprint("--readable=", set == readableSet))
+	for _, number := range decode[struct{ Media []string }](out).Media {
+		k := w.addCarrier(c, filepath.Join(drive, number), set)
+		for _, r := range w.records {
+			expect(set != readableSet || k.marks[r.title] == nil || r.centre == c && r.belongsOn(set), "a readable set has nothing secret", "%s in %v", r.number, k.marks[r.title])
+		}
+	}
+	w.checkSet(c, set)
+}
+
+// checkSet looks for every kept file on the media of a set that has just been written.
+func (w *world) checkSet(c *centre, set string) {
+	for _, r := range filter(w.records, func(r *record) bool { return r.centre == c && w.stable(r) && r.belongsOn(set) }) {
+		for _, f := range r.files {
+			has := func(k *carrier) bool { return k.set == set && k.marks[f.mark] != nil }
+			expect(f.destroyed || slices.ContainsFunc(c.carriers, has), "a complete set has what is kept", "set %s lacks %s of %s", set, f.name, r.number)
+		}
+	}
+}
+
+// outdated returns the carriers that a centre wants destroyed.
+func (c *centre) outdated() []*carrier {
+	if len(c.carriers) == 0 {
+		return nil
+	}
+	type listed struct {
+		Number   string
+		Outdated bool
+	}
+	all := decode[struct{ Carriers []listed }](c.custodian.do("carrier list")).Carriers
+	return filter(c.carriers, func(k *carrier) bool { return slices.Contains(all, listed{k.number, true}) })
+}
+
+func (w *world) destroyCarriers() {
+	w.destroyOutdated(pick(w, w.centres, func(c *centre) bool { return len(c.outdated()) > 0 }))
+}
+
+// destroyOutdated replaces and destroys the carriers that the centre lists. Nothing destroyed may be left on the others.
+func (w *world) destroyOutdated(c *centre) {
+	var written []string
+	for _, k := range c.outdated() {
+		if k.set != "" && !slices.Contains(written, k.set) {
+			w.writeSet(c, k.set)
+			written = append(written, k.set)
+		}
+		c.custodian.do("carrier destroy --witness 甲 --witness 乙 --method 粉碎", k.number, fmt.Sprint("--unreplaced=", k.set == ""))
+		must(os.RemoveAll(k.dir))
+		c.shredded = append(c.shredded, k.number)
+		c.carriers = filter(c.carriers, func(other *carrier) bool { return other != k })
+		for _, p := range filter(w.papers, func(p *paper) bool { return p.command == purgeCommand || p.command == destructionCommand }) {
+			if strings.Contains(p.text, k.number) {
+				p.text = "" // it said that the carrier is still to be destroyed
+			}
+		}
+	}
+	for _, set := range written {
+		w.checkSet(c, set)
+	}
+	for mark := range w.gone() {
+		for _, k := range c.carriers {
+			expect(k.marks[mark] == nil, "every carrier with destroyed content is listed for destruction", "%s is in %v", mark, k.marks[mark])
+		}
+	}
+}

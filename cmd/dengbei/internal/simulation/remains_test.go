@@ -1,0 +1,112 @@
+//go:build e2e && linux
+
+package simulation
+
+import (
+	"slices"
+	"strings"
+)
+
+// gone returns the destroyed content and the purged titles that no kept record has too, each with the records that had it.
+func (m *model) gone() map[string][]*record {
+	gone := map[string][]*record{}
+	var kept []string
+	for _, r := range m.records {
+		if r.purged {
+			gone[r.title] = []*record{r}
+		}
+		for _, f := range r.files {
+			if f.destroyed || r.purged {
+				gone[f.mark] = append(gone[f.mark], r)
+			} else {
+				kept = append(kept, f.mark)
+			}
+		}
+	}
+	for _, mark := range kept {
+		delete(gone, mark)
+	}
+	return gone
+}
+
+// checkDeleted searches the disks of the running centres.
+func (w *world) checkDeleted() {
+	gone := w.gone()
+	for _, c := range filter(w.centres, func(c *centre) bool { return c.up() && len(gone) > 0 }) {
+		for mark, paths := range w.marksAt(c) {
+			expect(gone[mark] == nil, "what was destroyed is at no centre", "%s of %v is in %v", mark, numbers(gone[mark]), paths)
+		}
+	}
+}
+
+// checkRemains searches what no order reaches: silent and closed centres, and carriers. The reports must name each one that has anything left.
+func (w *world) checkRemains() {
+	gone, named := w.gone(), map[*record][]string{}
+	search := func(place string, marks map[string][]string) {
+		names := func(r *record) bool {
+			if !r.centre.up() {
+				return true // until it can be asked again
+			}
+			if named[r] == nil {
+				named[r] = w.unconfirmed(r)
+			}
+			return slices.Contains(named[r], place)
+		}
+		for mark, records := range gone {
+			expect(marks[mark] == nil || slices.ContainsFunc(records, names), "what is left of a destroyed record is named as unconfirmed",
+				"%s has %s of %v in %v; named are %v", place, mark, numbers(records), marks[mark], named[records[0]])
+		}
+	}
+	for _, c := range w.centres {
+		search(c.lastID, c.remains)
+		for _, k := range c.carriers {
+			search(k.number, k.marks)
+		}
+	}
+}
+
+// confirmation is what a report says of one machine.
+type confirmation struct {
+	Centre    string
+	DeletedAt string `json:"deleted_at"`
+	ErasedAt  string `json:"erased_at"`
+	HadFiles  bool   `json:"had_files"`
+	Away      bool
+}
+
+type deletionOrder struct {
+	Repository string
+	Copies     []confirmation
+	Carriers   []string
+}
+
+func (a *appraisal) orders() []deletionOrder {
+	return decode[struct{ Releases []deletionOrder }](a.place().registrar.do("disposal show", a.id)).Releases
+}
+
+// unconfirmed returns the machines and carriers that a record's purge report, or else its certificates of destruction, leave open and print.
+func (w *world) unconfirmed(r *record) (places []string) {
+	add := func(p *paper, machines []confirmation, open []string) {
+		for _, c := range filter(machines, func(c confirmation) bool {
+			return c.DeletedAt == "" && (!r.purged || c.HadFiles) || r.purged && c.ErasedAt == ""
+		}) {
+			open = append(open, c.Centre)
+		}
+		text := w.print(p)
+		places = append(places, filter(open, func(place string) bool { return strings.Contains(text, place) })...)
+	}
+	if r.purged {
+		report := decode[struct {
+			Centres  []confirmation
+			Carriers []string
+		}](r.centre.registrar.do(purgeCommand, r.number))
+		add(&paper{command: purgeCommand, id: r.number, records: []*record{r}}, report.Centres, report.Carriers)
+		return places
+	}
+	for _, a := range filter(w.appraisals, func(a *appraisal) bool { return slices.Contains(a.records, r) }) {
+		for _, order := range a.orders() {
+			add(&paper{command: destructionCommand, id: a.id, records: a.records}, order.Copies, order.Carriers)
+		}
+	}
+	return places
+}
