@@ -67,6 +67,19 @@ func TestOwnerAloneEndsNeitherGuardNorStop(t *testing.T) {
 	}
 }
 
+func TestClosurePassesOnGuardAndStop(t *testing.T) {
+	l := newGuardedLog(t)
+	l.want("a stop", nil, started, l.guardStep(hangzhou, &registrypb.GuardStep{Kind: registrypb.GuardStep_STOP}))
+	merged := &registrypb.Division{Code: shangcheng, Name: "上城区", Level: 3, Parent: hangzhou, Successor: wenzhou}
+	l.want("the merger", nil, started, testDivisionChange(1, merged))
+	l.want("the consent", nil, started, testConsent(t, l.s, shangcheng))
+	l.want("the offer", nil, started, testClosure(shangcheng, wenzhou, shangcheng, 1))
+	l.want("its acceptance", nil, started, testClosure(shangcheng, wenzhou, wenzhou, 2))
+	if g := must(l.s.Guard(wenzhou))(t); !Guarded(g) || len(g.GetStops()) != 1 {
+		t.Errorf("the successor's guard is %v; want it on, and stopped", g)
+	}
+}
+
 func TestGuardedDestructionNeedsAPersonAtTheGuardian(t *testing.T) {
 	l := newGuardedLog(t)
 	r, a, b := must(l.s.RecordBySeq(0))(t), testAppraisal("old", 0, 0), testBlock(0, "old")
