@@ -53,7 +53,11 @@ func (s *Service) laterPapers(ctx context.Context, rec *registrypb.Record) (pape
 // addSystem ends a run with the system backup and the lists of the whole set. It is staged, because its size is not known before.
 func (m *medium) addSystem(ctx context.Context) error {
 	if m.isEmpty() && len(m.there.Entries()) == 0 {
-		return nil
+		// An outdated medium cannot be destroyed before its system backup is replaced, even if none of its records is left.
+		all, err := m.c.Offsite.AllCarriers()
+		if err != nil || !slices.ContainsFunc(all.Entries(), func(e *carrier.Entry) bool { return e.Set == m.GetSet() && !e.Gone }) {
+			return err
+		}
 	}
 	staged := m.scratch("system.age")
 	var logSize uint64
