@@ -87,9 +87,11 @@ func (f releasedFile) isOn(e *carrier.Entry) bool {
 // mediumHas reports whether a medium, apart from its parts, has something that an order destroys. The catalogue and the proofs of single
 // items outlive them. A registry export has the sealed title that a purge erases.
 func (s *Service) mediumHas(e *carrier.Entry, x *registrypb.Release) bool {
+	// A medium notes only its own centre's orders, so for those of a centre that was merged with it later, the time decides.
+	erased := e.Centre != x.GetAuthority() && e.Written.UnixMilli() > x.GetReleasedAtMillis()
 	has := func(seq uint64) bool {
 		rec, err := s.ledger.State().RecordBySeq(seq)
-		return err != nil || e.Contents.Has(rec.GetAuthority(), seq) || x.GetTerms().GetPurge() != nil && seq < e.Contents.System
+		return err != nil || e.Contents.Has(rec.GetAuthority(), seq) || x.GetTerms().GetPurge() != nil && seq < e.Contents.System && !erased
 	}
 	return e.Contents.Orders[x.GetRepository()] < x.GetManifestSequence() &&
 		(slices.ContainsFunc(x.GetRecords(), has) || e.Kind == carrier.Readable && slices.ContainsFunc(x.GetItemRecords(), has))
