@@ -29,18 +29,33 @@ type carrier struct {
 
 func (w *world) addCarrier(c *centre, dir, set string) *carrier {
 	k := &carrier{filepath.Base(dir), dir, set, w.marksIn(dir)}
-	c.carriers = append(c.carriers, k)
+	c.carriers, c.numbered = append(c.carriers, k), append(c.numbered, k.number)
 	return k
 }
 
-// inheritCarriers takes those of a closed centre. A number that both have given gets that centre's code.
-func (c *centre) inheritCarriers(closed *centre) {
+// inheritCarriers passes on those of a closed centre. A number that both have given gets that centre's code.
+func (w *world) inheritCarriers(c, closed *centre) {
 	for _, k := range closed.carriers {
-		if slices.ContainsFunc(c.carriers, func(own *carrier) bool { return own.number == k.number }) || slices.Contains(c.shredded, k.number) {
+		if slices.Contains(c.numbered, k.number) {
 			k.number += "_" + closed.Code
 		}
 	}
+	for _, number := range filter(closed.numbered, func(number string) bool { return slices.Contains(c.numbered, number) }) {
+		w.reprintWith(number)
+	}
+	for _, p := range filter(w.papers, func(p *paper) bool { return p.command == purgeCommand && p.records[0].exportedElsewhere }) {
+		p.text = "" // one centre now has both that medium and the key to the title on it
+	}
 	c.carriers, closed.carriers = append(c.carriers, closed.carriers...), nil
+}
+
+// reprintWith lets the papers change that list a carrier.
+func (w *world) reprintWith(number string) {
+	for _, p := range w.papers {
+		if (p.command == purgeCommand || p.command == destructionCommand) && strings.Contains(p.text, number) {
+			p.text = ""
+		}
+	}
 }
 
 // plainCarrier begins a new set of plain carriers, and checks all earlier media.
@@ -75,6 +90,7 @@ func (w *world) writeSet(c *centre, set string) {
 	for _, number := range decode[struct{ Media []string }](out).Media {
 		k := w.addCarrier(c, filepath.Join(drive, number), set)
 		for _, r := range w.records {
+			r.exportedElsewhere = r.exportedElsewhere || r.centre != c && !r.purged
 			expect(set != readableSet || k.marks[r.title] == nil || r.centre == c && r.belongsOn(set), "a readable set has nothing secret", "%s in %v", r.number, k.marks[r.title])
 		}
 	}
@@ -118,13 +134,8 @@ func (w *world) destroyOutdated(c *centre) {
 		}
 		c.custodian.do("carrier destroy --witness 甲 --witness 乙 --method 粉碎", k.number, fmt.Sprint("--unreplaced=", k.set == ""))
 		must(os.RemoveAll(k.dir))
-		c.shredded = append(c.shredded, k.number)
 		c.carriers = filter(c.carriers, func(other *carrier) bool { return other != k })
-		for _, p := range filter(w.papers, func(p *paper) bool { return p.command == purgeCommand || p.command == destructionCommand }) {
-			if strings.Contains(p.text, k.number) {
-				p.text = "" // it said that the carrier is still to be destroyed
-			}
-		}
+		w.reprintWith(k.number)
 	}
 	for _, set := range written {
 		w.checkSet(c, set)

@@ -245,7 +245,7 @@ func (w *world) closeCounty() {
 	must(w.net.Remove(c.Centre))
 	w.split(successor) // it has new passwords
 	c.closed = true
-	successor.inheritCarriers(c)
+	w.inheritCarriers(successor, c)
 	w.verifyAgain(c)
 	for _, r := range w.records {
 		r.centre = successor

@@ -37,7 +37,7 @@ type centre struct {
 	shares        string // directory
 	volumes       []string
 	carriers      []*carrier
-	shredded      []string // the numbers of its destroyed carriers
+	numbered      []string // the numbers of all carriers that it has written
 
 	silent   bool
 	silentAt time.Duration // world.passed
@@ -137,6 +137,8 @@ type record struct {
 	failed      bool  // a version that no officer has confirmed, and whose export failed
 	series      *unit // that submitted it
 	confirmed   bool  // a failed export that counts as good
+
+	exportedElsewhere bool // its sealed title is in the registry export on another centre's medium
 
 	linked bool // to an amendment or conversion, with which it is assigned
 
