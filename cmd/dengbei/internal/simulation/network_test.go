@@ -162,6 +162,7 @@ func (w *world) changeAddress() {
 func (w *world) moveAndInvite() {
 	need(w.whole() && w.centre(wenzhou) == nil)
 	w.move(w.ca)
+	w.eventually(func() { w.ca.registrar.do("record list --level linearizable") }) // an invitation needs a leader
 	w.addHolder()
 	w.awaitAddress(w.ca)
 }
