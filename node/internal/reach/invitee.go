@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -20,6 +21,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
 // An invited centre has no credential yet. It answers this greeting with a nonce, which shows that the address leads to it.
@@ -136,9 +138,26 @@ func (s Server) CallBack(ctx context.Context, req *nodepb.CallBackRequest) (*nod
 	})
 	reply := &nodepb.CallBackReply{Connection: found}
 	if connected(found) && req.GetListVoters() {
-		reply.Voters = slices.DeleteFunc(s.connectAll(ctx, s.otherVoters()), func(c *nodepb.Connection) bool { return !connected(c) })
+		reply.Voters = s.testableVoters(ctx)
 	}
 	return reply, nil
+}
+
+// testableVoters returns the other voters that answer with a credential of the present CA. A token names only that CA, so the invited centre
+// would take a voter that has not renewed its credential yet for an impostor.
+func (s *Service) testableVoters(ctx context.Context) []*nodepb.Connection {
+	all := each(s.otherVoters(), func(m *registrypb.Member) *nodepb.Connection {
+		found := &nodepb.Connection{ServerId: registry.MemberID(m), Address: s.addressOf(m)}
+		found.Result = dial(ctx, openerOf(s.c.Node), found.GetAddress(), func(c net.Conn) error {
+			conn := tls.Client(c, identity.ClientTLS(s.c.Credential, s.c.Trust, identity.ExpectServer(found.GetServerId()), identity.ProtoGRPC))
+			if err := conn.Handshake(); err != nil {
+				return err
+			}
+			return conn.ConnectionState().PeerCertificates[0].CheckSignatureFrom(s.c.Trust.CA())
+		})
+		return found
+	})
+	return slices.DeleteFunc(all, func(c *nodepb.Connection) bool { return !connected(c) })
 }
 
 func (s *Service) checkInvitation(ctx context.Context, hash []byte) error {
