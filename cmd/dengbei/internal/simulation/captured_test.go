@@ -23,7 +23,7 @@ func TestCopiesOutliveACapturedCounty(t *testing.T) {
 	needNodes(t)
 	c := &capture{world: &world{ctx: t.Context(), log: t.Output(), random: rand.New(rand.NewPCG(1, 0))}}
 	failure := catch(func() {
-		for _, step := range []func(){c.found, c.before, c.takeOver, c.askToDestroy, c.orderTheRest, c.stopAndRevert, c.recoverCounty} {
+		for _, step := range []func(){c.found, c.before, c.takeOver, c.askToDestroy, c.orderTheRest, c.replaceKeys, c.stopAndRevert, c.recoverCounty} {
 			step()
 		}
 	})
@@ -97,8 +97,12 @@ func (c *capture) takeOver() {
 	c.start(c.owner)
 	c.eventually(func() { c.owner.registrar.do("disposal guard off") })
 	c.awaitAlarm(c.guardian, alarm.Deletion)
+}
+
+// replaceKeys gives the county keys and shares that only the thief has.
+func (c *capture) replaceKeys() {
 	genuine := c.owner.shares
-	c.split(c.owner)
+	c.retire(c.owner)
 	c.owner.shares = genuine
 }
 
@@ -195,7 +199,7 @@ func (c *capture) recoverCounty() {
 	expect(len(report.Mismatches) == 0 && len(report.Lost) == len(junk), "only what came after the break-in is lost", "%v: %s", err, out)
 	o.registrar.do("record unblock", c.good[1].number, "--reason", "系入侵者所为")
 	o.registrar.do("disposal stop", c.appraisals[0].id, "--reason", "系入侵者所为")
-	c.split(o)
+	c.retire(o)
 	c.good[1].blocked = false
 	c.eventually(func() { c.restore(c.firstUnit().clerk, c.good) })
 

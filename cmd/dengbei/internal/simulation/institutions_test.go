@@ -22,7 +22,7 @@ func institutionEvents() []event {
 		{"rename-county", 1, withCA((*world).renameCounty)}, {"merge-county", 2, withCA((*world).mergeCounty)}, {"close-county", 2, (*world).closeCounty},
 		{"assign-records", 9, (*world).assignRecords}, {"archive-records", 6, (*world).archiveRecords},
 		{"replace-officer", 2, withCA((*world).replaceOfficer)}, {"replace-credential", 1, withCA((*world).replaceCredential)},
-		{"rotate-keys", 3, (*world).rotateKeys}, {"rotate-ca", 1, withCA((*world).rotateCA)},
+		{"rotate-keys", 3, (*world).rotateKeys}, {"retire-keys", 2, (*world).retireKeys}, {"rotate-ca", 1, withCA((*world).rotateCA)},
 	}
 }
 

@@ -17,9 +17,9 @@ import (
 
 var (
 	firstSeed = flag.Uint64("seed", 1, "of the first random history")
-	histories = flag.Int("histories", 1, "how many random histories, with consecutive seeds")
+	histories = flag.Int("histories", 2, "how many random histories, with consecutive seeds")
 	runFor    = flag.Duration("for", 0, "run random histories for so long in place of -histories, and shrink none; the last is cut short")
-	length    = flag.Int("events", 20, "in each random history; ten take a year")
+	length    = flag.Int("events", 25, "in each random history; ten take a year")
 	without   = flag.String("without", "", "events to leave out of random histories, separated by commas")
 	replay    = flag.String("history", "", "steps to replay in place of random histories")
 	shrinkFor = flag.Duration("shrink", 3*time.Minute, "how long a failing history is shrunk")
