@@ -136,6 +136,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterEndpointsServer(server, nodepb.UnimplementedEndpointsServer{})
 	nodepb.RegisterSharesServer(server, nodepb.UnimplementedSharesServer{})
 	nodepb.RegisterOfflineSetsServer(server, nodepb.UnimplementedOfflineSetsServer{})
+	nodepb.RegisterGuardsServer(server, nodepb.UnimplementedGuardsServer{})
 	nodepb.RegisterSeedingsServer(server, nodepb.UnimplementedSeedingsServer{})
 	nodepb.RegisterOpeningsServer(server, nodepb.UnimplementedOpeningsServer{})
 	nodepb.RegisterAdministrationServer(server, nodepb.UnimplementedAdministrationServer{})
