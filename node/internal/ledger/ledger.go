@@ -213,7 +213,9 @@ func (l *Ledger) ProposeHere(ctx context.Context, commands []*registrypb.Command
 	p := &pending{ctx: ctx, done: make(chan struct{})}
 	for i, c := range commands {
 		c.AtMillis = now
-		if err := state.Admit(c); err != nil {
+		if err := state.Admit(c); errors.Is(err, registry.ErrClosed) { // deposed meanwhile, and given a snapshot: no refusal of the command
+			return nil, 0, fmt.Errorf("%w: %v", rpc.ErrNoLeader, err)
+		} else if err != nil {
 			outcomes[i] = &nodepb.Outcome{Reason: rpc.ReasonOf(err), Detail: err.Error()}
 			continue
 		}
