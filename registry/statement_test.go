@@ -15,7 +15,7 @@ func TestEnrolmentStatementHoldsWhatAMemberSays(t *testing.T) {
 	assigned := map[protoreflect.Name]bool{ // by addMember; voter by the invitation
 		"serial": true, "voter": true, "enrolled_at_millis": true, "revoked_at_millis": true, "revoked_reason": true, "vote_changed_at_millis": true,
 		"draining_since_millis": true, "removal": true, "removed_by": true, "log_vkey": true, "former_receipt_keys": true,
-		"credential_generation": true, "next_credential_sha256": true, "address_generation": true,
+		"credential_generation": true, "next_credential_sha256": true, "address_generation": true, "retired_recipients": true, "keys_retired_at_millis": true,
 	}
 	enrolment := testEnrolment(wenzhou, 1)
 	enrolment.Member.Domain = &registrypb.FailureDomain{}
