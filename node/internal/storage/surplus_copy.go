@@ -37,6 +37,11 @@ func isSurplus(state *registry.State, r *registrypb.Repository, own *registrypb.
 	if i < 0 || situation.Candidates[i].Silent || plan.Of(own.GetHolder()) != placement.Spare { // a silent one counts again when it is back
 		return false, nil
 	}
+	if m, err := state.Member(own.GetHolder()); errors.Is(err, registry.ErrNotFound) || err == nil && m.GetSerial() != own.GetHolderSerial() {
+		return false, nil // no order reaches the machine that signed
+	} else if err != nil {
+		return false, err
+	}
 	receipts, err := state.Receipts(r.GetId())
 	if err != nil {
 		return false, err
