@@ -79,6 +79,7 @@ func (w *world) lose(lost ...*centre) {
 func (w *world) takeCA(c *centre, from ...string) {
 	_, err := w.command("", append([]string{"network", "take-ca", "--config", c.File}, from...)...)
 	expect(err == nil, "another voter can take the CA", "%s: %v", c.Code, err)
+	must(os.Chtimes(c.Config.Path("ca", "taken"), today(), today())) // the node compares that time with the CA's last move
 	w.ca = c
 	all, i := w.net.Centres, slices.Index(w.net.Centres, c.Centre)
 	all[0], all[i] = all[i], all[0] // the first one invites
