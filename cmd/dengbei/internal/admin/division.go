@@ -210,6 +210,10 @@ func divisionConsentCommand(a *cli.App) *cobra.Command {
 		Long: `Consent to the place that the waiting change gives this centre; "network division list" shows it. The new superiors gain rights over
 this centre's records, so a second officer approves.`,
 	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
+		// A replica that is behind would say that no change waits.
+		if _, err := c.Network.Members(ctx, &nodepb.MembersRequest{Level: nodepb.ReadLevel_LINEARIZABLE}); err != nil {
+			return fmt.Errorf("bring the registry up to date: %w", err)
+		}
 		list, err := c.Divisions.List(ctx, &nodepb.ListDivisionsRequest{RegisteredOnly: true})
 		if err != nil {
 			return fmt.Errorf("list divisions: %w", err)
