@@ -401,10 +401,6 @@ func TestCopyOnALostMachineGetsNoOrder(t *testing.T) {
 	w.addHolder(t, "330100", oneDay)
 	lost := w.addHolder(t, "330200", oneDay)
 	w.settle(t)
-	w.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{By: "330000",
-		Agreement: &registrypb.Agreement{Id: "330200", Owner: "330000", Holder: "330200", Ended: true}}}})
-	w.addHolder(t, "330300", oneDay)
-	w.settle(t)
 
 	ca, token := w.HeldCA(t), storage.NewOrderID()
 	invite := &registrypb.InviteMember{TokenSha256: token, Code: "330200", Replaces: lost.serverID, ExpiresAtMillis: w.ledger.Now().Add(oneDay).UnixMilli()}
@@ -413,6 +409,9 @@ func TestCopyOnALostMachineGetsNoOrder(t *testing.T) {
 	invite.Signature, _ = ca.Sign(registry.InvitationStatement(fixture.Origin, invite))
 	enrol.Signature, _ = ca.Sign(registry.EnrolmentStatement(fixture.Origin, enrol))
 	w.Propose(t, &registrypb.Command{Kind: &registrypb.Command_InviteMember{InviteMember: invite}})
+	w.holders = w.holders[:1]
+	w.addHolder(t, "330300", oneDay)
+	w.settle(t)
 	w.Propose(t, &registrypb.Command{Kind: &registrypb.Command_EnrolMember{EnrolMember: enrol}})
 	if _, err := w.services.Preservation.Reclaim(t.Context()); err != nil {
 		t.Errorf("Reclaim = %v; want the receipt of the lost machine passed over", err)
