@@ -85,10 +85,10 @@ func credentialArchive(dir string, c *identity.Credential, key, signing crypto.S
 	var b bytes.Buffer
 	archive := zip.NewWriter(&b)
 	for _, file := range []File{
-		{"client.crt", certificates(append([]*x509.Certificate{c.Leaf, c.CA}, c.Former...)...)},
-		{"client.key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})},
-		{"signing.key", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: signingDER})},
-		{"ca.crt", certificates(c.CA)},
+		{Name: "client.crt", Content: certificates(append([]*x509.Certificate{c.Leaf, c.CA}, c.Former...)...)},
+		{Name: "client.key", Content: pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})},
+		{Name: "signing.key", Content: pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: signingDER})},
+		{Name: "ca.crt", Content: certificates(c.CA)},
 	} {
 		header := &zip.FileHeader{Name: dir + "/" + file.Name, Modified: time.Now()}
 		header.SetMode(0o600)
