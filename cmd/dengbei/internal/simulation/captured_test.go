@@ -21,7 +21,7 @@ import (
 // deletion order. It then follows docs/operations/runbook/taken-over.md. It is in this package for the clock.
 func TestCopiesOutliveACapturedCounty(t *testing.T) {
 	needNodes(t)
-	c := &capture{world: &world{ctx: t.Context(), log: t.Output(), random: rand.New(rand.NewPCG(1, 0))}}
+	c := &capture{world: &world{ctx: t.Context(), log: t.Output(), router: newRouter(), random: rand.New(rand.NewPCG(1, 0))}}
 	failure := catch(func() {
 		for _, step := range []func(){c.found, c.before, c.takeOver, c.askToDestroy, c.orderTheRest, c.replaceKeys, c.stopAndRevert, c.recoverCounty} {
 			step()
