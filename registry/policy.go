@@ -205,15 +205,24 @@ func (r *Reader) PolicyHistory() (links []tlog.PolicyLink, err error) {
 		}); err != nil {
 			return err
 		}
+		var omitted *registrypb.PolicyNote // the note before, if it has no link
 		for i, note := range notes {
 			if i > 0 && i < len(notes)-1 && note.GetKeys() == notes[i-1].GetKeys() {
+				omitted = note
 				continue // only authorities came: the next link has them too
 			}
 			l, err := policyLink(db, k, note)
 			if err != nil {
 				return err
 			}
-			links = append(links, l)
+			if omitted != nil && isGap(links[len(links)-1], l) { // no verifier gets to l, so its authority keys need their own link
+				last, err := policyLink(db, k, omitted)
+				if err != nil {
+					return err
+				}
+				links = append(links, last)
+			}
+			links, omitted = append(links, l), nil
 		}
 		return nil
 	})
@@ -221,6 +230,12 @@ func (r *Reader) PolicyHistory() (links []tlog.PolicyLink, err error) {
 		return nil, fmt.Errorf("history of the policies: %w", err)
 	}
 	return links, nil
+}
+
+// isGap reports whether the voters of one link were lost before they could countersign the next.
+func isGap(before, next tlog.PolicyLink) bool {
+	_, err := before.Policy.Check(next.Checkpoint)
+	return err != nil
 }
 
 func policyLink(db keyReader, k keyring, note *registrypb.PolicyNote) (l tlog.PolicyLink, err error) {

@@ -230,6 +230,25 @@ func TestPolicyWhoseVotersAreGone(t *testing.T) {
 	}
 }
 
+func TestAuthorityKeysBeforeAGapStayProven(t *testing.T) {
+	l := voters(t)
+	publish := func() *tlog.Policy {
+		l.apply(cmd(started, &registrypb.NoteKeys{}))
+		l.publish()
+		return must(l.s.Policy())(t)
+	}
+	first := publish()
+	l.revoke(shangcheng, 1, false)
+	l.does(testEnrolment(shangcheng, 1))
+	want := publish()
+	l.revoke(wenzhou, 2, false)
+	l.revoke("330200", 2, false)
+	publish()
+	if trail := follow(t, l.s, first); !bytes.Equal(trail.Policies[0].Format(), want.Format()) || trail.Rest != 1 {
+		t.Errorf("the history leads to\n%s\nwith %d links left; want one, and\n%s", trail.Policies[0].Format(), trail.Rest, want.Format())
+	}
+}
+
 func TestRotateKeysRefusals(t *testing.T) {
 	l := newLog(t, testNetwork()...)
 	m := must(l.s.Member(shangcheng))(t)
