@@ -168,6 +168,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterStatementsServer(s, n.services.Statements)
 	nodepb.RegisterSharesServer(s, recovery.SharesServer{Service: n.services.Recovery})
 	nodepb.RegisterShareFilesServer(s, recovery.ShareFilesServer{Service: n.services.Recovery})
+	nodepb.RegisterSealingKeysServer(s, recovery.SealingKeysServer{Service: n.services.Recovery})
 	nodepb.RegisterAuthorityChainsServer(s, n.chains())
 	nodepb.RegisterSingleSignOnServer(s, n.services.SingleSignOn)
 	nodepb.RegisterStaffingServer(s, n.services.Staffing)

@@ -1058,21 +1058,22 @@ const file_node_nodepb_shares_proto_rawDesc = "" +
 	"\n" +
 	"Occurrence\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\x18\n" +
-	"\aaddress\x18\x02 \x01(\tR\aaddress2\xe7\x03\n" +
+	"\aaddress\x18\x02 \x01(\tR\aaddress2\x85\x03\n" +
 	"\x06Shares\x12Y\n" +
 	"\x04Show\x12\".dengbei.node.v1.ShowSharesRequest\x1a\x1c.dengbei.node.v1.SharesReply\"\x0f\u0083\x1c\b\n" +
 	"\x01\x02\x12\x01\x03\x18\x01\x90\x02\x01\x12_\n" +
 	"\x05Split\x12\".dengbei.node.v1.SplitAmongRequest\x1a\x1c.dengbei.node.v1.SharesReply\"\x14\u0083\x1c\x10\n" +
-	"\x01\x03\x12\x01\x04\x18\x032\x06\n" +
-	"\x02\x06\a\x10\x00\x12`\n" +
-	"\x06Retire\x12\".dengbei.node.v1.SplitAmongRequest\x1a\x1c.dengbei.node.v1.SharesReply\"\x14\u0083\x1c\x10\n" +
 	"\x01\x03\x12\x01\x04\x18\x032\x06\n" +
 	"\x02\x06\a\x10\x00\x12[\n" +
 	"\tPresentCA\x12!.dengbei.node.v1.PresentCARequest\x1a\x1c.dengbei.node.v1.SharesReply\"\r\u0083\x1c\t\n" +
 	"\x02\x03\x04\x12\x01\x04\x18\x03\x12b\n" +
 	"\tReplaceCA\x12\".dengbei.node.v1.SplitAmongRequest\x1a\x1c.dengbei.node.v1.SharesReply\"\x13\u0083\x1c\x0f\n" +
 	"\x01\x03\x12\x01\x04\x18\x032\x05\n" +
-	"\x01\x04\x10\x002\xa9\x02\n" +
+	"\x01\x04\x10\x002o\n" +
+	"\vSealingKeys\x12`\n" +
+	"\x06Retire\x12\".dengbei.node.v1.SplitAmongRequest\x1a\x1c.dengbei.node.v1.SharesReply\"\x14\u0083\x1c\x10\n" +
+	"\x01\x03\x12\x01\x04\x18\x032\x06\n" +
+	"\x02\x06\a\x10\x002\xa9\x02\n" +
 	"\n" +
 	"ShareFiles\x12c\n" +
 	"\x04List\x12&.dengbei.node.v1.ListShareFilesRequest\x1a$.dengbei.node.v1.ListShareFilesReply\"\r\u0083\x1c\t\n" +
@@ -1125,17 +1126,17 @@ var file_node_nodepb_shares_proto_depIdxs = []int32{
 	15, // 8: dengbei.node.v1.ShareHolder.downloads:type_name -> dengbei.node.v1.Occurrence
 	7,  // 9: dengbei.node.v1.Shares.Show:input_type -> dengbei.node.v1.ShowSharesRequest
 	8,  // 10: dengbei.node.v1.Shares.Split:input_type -> dengbei.node.v1.SplitAmongRequest
-	8,  // 11: dengbei.node.v1.Shares.Retire:input_type -> dengbei.node.v1.SplitAmongRequest
-	9,  // 12: dengbei.node.v1.Shares.PresentCA:input_type -> dengbei.node.v1.PresentCARequest
-	8,  // 13: dengbei.node.v1.Shares.ReplaceCA:input_type -> dengbei.node.v1.SplitAmongRequest
+	9,  // 11: dengbei.node.v1.Shares.PresentCA:input_type -> dengbei.node.v1.PresentCARequest
+	8,  // 12: dengbei.node.v1.Shares.ReplaceCA:input_type -> dengbei.node.v1.SplitAmongRequest
+	8,  // 13: dengbei.node.v1.SealingKeys.Retire:input_type -> dengbei.node.v1.SplitAmongRequest
 	0,  // 14: dengbei.node.v1.ShareFiles.List:input_type -> dengbei.node.v1.ListShareFilesRequest
 	2,  // 15: dengbei.node.v1.ShareFiles.Collect:input_type -> dengbei.node.v1.CollectShareFileRequest
 	4,  // 16: dengbei.node.v1.ShareFiles.Try:input_type -> dengbei.node.v1.TryShareRequest
 	10, // 17: dengbei.node.v1.Shares.Show:output_type -> dengbei.node.v1.SharesReply
 	10, // 18: dengbei.node.v1.Shares.Split:output_type -> dengbei.node.v1.SharesReply
-	10, // 19: dengbei.node.v1.Shares.Retire:output_type -> dengbei.node.v1.SharesReply
-	10, // 20: dengbei.node.v1.Shares.PresentCA:output_type -> dengbei.node.v1.SharesReply
-	10, // 21: dengbei.node.v1.Shares.ReplaceCA:output_type -> dengbei.node.v1.SharesReply
+	10, // 19: dengbei.node.v1.Shares.PresentCA:output_type -> dengbei.node.v1.SharesReply
+	10, // 20: dengbei.node.v1.Shares.ReplaceCA:output_type -> dengbei.node.v1.SharesReply
+	10, // 21: dengbei.node.v1.SealingKeys.Retire:output_type -> dengbei.node.v1.SharesReply
 	1,  // 22: dengbei.node.v1.ShareFiles.List:output_type -> dengbei.node.v1.ListShareFilesReply
 	3,  // 23: dengbei.node.v1.ShareFiles.Collect:output_type -> dengbei.node.v1.ShareFile
 	5,  // 24: dengbei.node.v1.ShareFiles.Try:output_type -> dengbei.node.v1.TryShareReply
@@ -1160,7 +1161,7 @@ func file_node_nodepb_shares_proto_init() {
 			NumEnums:      0,
 			NumMessages:   16,
 			NumExtensions: 0,
-			NumServices:   2,
+			NumServices:   3,
 		},
 		GoTypes:           file_node_nodepb_shares_proto_goTypes,
 		DependencyIndexes: file_node_nodepb_shares_proto_depIdxs,

@@ -23,7 +23,6 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Shares_Show_FullMethodName      = "/dengbei.node.v1.Shares/Show"
 	Shares_Split_FullMethodName     = "/dengbei.node.v1.Shares/Split"
-	Shares_Retire_FullMethodName    = "/dengbei.node.v1.Shares/Retire"
 	Shares_PresentCA_FullMethodName = "/dengbei.node.v1.Shares/PresentCA"
 	Shares_ReplaceCA_FullMethodName = "/dengbei.node.v1.Shares/ReplaceCA"
 )
@@ -38,9 +37,6 @@ type SharesClient interface {
 	Show(ctx context.Context, in *ShowSharesRequest, opts ...grpc.CallOption) (*SharesReply, error)
 	// Split splits the centre's keys and, under another secret, the network's CA if it is here.
 	Split(ctx context.Context, in *SplitAmongRequest, opts ...grpc.CallOption) (*SharesReply, error)
-	// Retire makes a new sealing key for all new data, and splits as Split does if holders are named. The key takes effect once enough
-	// shares of a split that holds it are collected.
-	Retire(ctx context.Context, in *SplitAmongRequest, opts ...grpc.CallOption) (*SharesReply, error)
 	// PresentCA takes a share of the CA for ReplaceCA. Its holder has no account here. It stays in memory, for twelve hours at most.
 	PresentCA(ctx context.Context, in *PresentCARequest, opts ...grpc.CallOption) (*SharesReply, error)
 	// ReplaceCA splits a successor of the CA, which takes over once enough of its shares are collected. A CA that is elsewhere is first
@@ -70,16 +66,6 @@ func (c *sharesClient) Split(ctx context.Context, in *SplitAmongRequest, opts ..
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(SharesReply)
 	err := c.cc.Invoke(ctx, Shares_Split_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *sharesClient) Retire(ctx context.Context, in *SplitAmongRequest, opts ...grpc.CallOption) (*SharesReply, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(SharesReply)
-	err := c.cc.Invoke(ctx, Shares_Retire_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -116,9 +102,6 @@ type SharesServer interface {
 	Show(context.Context, *ShowSharesRequest) (*SharesReply, error)
 	// Split splits the centre's keys and, under another secret, the network's CA if it is here.
 	Split(context.Context, *SplitAmongRequest) (*SharesReply, error)
-	// Retire makes a new sealing key for all new data, and splits as Split does if holders are named. The key takes effect once enough
-	// shares of a split that holds it are collected.
-	Retire(context.Context, *SplitAmongRequest) (*SharesReply, error)
 	// PresentCA takes a share of the CA for ReplaceCA. Its holder has no account here. It stays in memory, for twelve hours at most.
 	PresentCA(context.Context, *PresentCARequest) (*SharesReply, error)
 	// ReplaceCA splits a successor of the CA, which takes over once enough of its shares are collected. A CA that is elsewhere is first
@@ -139,9 +122,6 @@ func (UnimplementedSharesServer) Show(context.Context, *ShowSharesRequest) (*Sha
 }
 func (UnimplementedSharesServer) Split(context.Context, *SplitAmongRequest) (*SharesReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Split not implemented")
-}
-func (UnimplementedSharesServer) Retire(context.Context, *SplitAmongRequest) (*SharesReply, error) {
-	return nil, status.Error(codes.Unimplemented, "method Retire not implemented")
 }
 func (UnimplementedSharesServer) PresentCA(context.Context, *PresentCARequest) (*SharesReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method PresentCA not implemented")
@@ -206,24 +186,6 @@ func _Shares_Split_Handler(srv interface{}, ctx context.Context, dec func(interf
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Shares_Retire_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(SplitAmongRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(SharesServer).Retire(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Shares_Retire_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(SharesServer).Retire(ctx, req.(*SplitAmongRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _Shares_PresentCA_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(PresentCARequest)
 	if err := dec(in); err != nil {
@@ -276,16 +238,122 @@ var Shares_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Shares_Split_Handler,
 		},
 		{
-			MethodName: "Retire",
-			Handler:    _Shares_Retire_Handler,
-		},
-		{
 			MethodName: "PresentCA",
 			Handler:    _Shares_PresentCA_Handler,
 		},
 		{
 			MethodName: "ReplaceCA",
 			Handler:    _Shares_ReplaceCA_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "node/nodepb/shares.proto",
+}
+
+const (
+	SealingKeys_Retire_FullMethodName = "/dengbei.node.v1.SealingKeys/Retire"
+)
+
+// SealingKeysClient is the client API for SealingKeys service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// SealingKeys replaces the key from which a centre's other encryption keys are derived.
+type SealingKeysClient interface {
+	// Retire makes a new sealing key for all new data, and splits as Shares/Split does if holders are named. The key takes effect once enough
+	// shares of a split that holds it are collected.
+	Retire(ctx context.Context, in *SplitAmongRequest, opts ...grpc.CallOption) (*SharesReply, error)
+}
+
+type sealingKeysClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewSealingKeysClient(cc grpc.ClientConnInterface) SealingKeysClient {
+	return &sealingKeysClient{cc}
+}
+
+func (c *sealingKeysClient) Retire(ctx context.Context, in *SplitAmongRequest, opts ...grpc.CallOption) (*SharesReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(SharesReply)
+	err := c.cc.Invoke(ctx, SealingKeys_Retire_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// SealingKeysServer is the server API for SealingKeys service.
+// All implementations must embed UnimplementedSealingKeysServer
+// for forward compatibility.
+//
+// SealingKeys replaces the key from which a centre's other encryption keys are derived.
+type SealingKeysServer interface {
+	// Retire makes a new sealing key for all new data, and splits as Shares/Split does if holders are named. The key takes effect once enough
+	// shares of a split that holds it are collected.
+	Retire(context.Context, *SplitAmongRequest) (*SharesReply, error)
+	mustEmbedUnimplementedSealingKeysServer()
+}
+
+// UnimplementedSealingKeysServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedSealingKeysServer struct{}
+
+func (UnimplementedSealingKeysServer) Retire(context.Context, *SplitAmongRequest) (*SharesReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Retire not implemented")
+}
+func (UnimplementedSealingKeysServer) mustEmbedUnimplementedSealingKeysServer() {}
+func (UnimplementedSealingKeysServer) testEmbeddedByValue()                     {}
+
+// UnsafeSealingKeysServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to SealingKeysServer will
+// result in compilation errors.
+type UnsafeSealingKeysServer interface {
+	mustEmbedUnimplementedSealingKeysServer()
+}
+
+func RegisterSealingKeysServer(s grpc.ServiceRegistrar, srv SealingKeysServer) {
+	// If the following call panics, it indicates UnimplementedSealingKeysServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&SealingKeys_ServiceDesc, srv)
+}
+
+func _SealingKeys_Retire_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SplitAmongRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SealingKeysServer).Retire(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: SealingKeys_Retire_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SealingKeysServer).Retire(ctx, req.(*SplitAmongRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// SealingKeys_ServiceDesc is the grpc.ServiceDesc for SealingKeys service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var SealingKeys_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "dengbei.node.v1.SealingKeys",
+	HandlerType: (*SealingKeysServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Retire",
+			Handler:    _SealingKeys_Retire_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

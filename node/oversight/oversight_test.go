@@ -148,6 +148,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterDutiesServer(server, nodepb.UnimplementedDutiesServer{})
 	nodepb.RegisterLowerLogbooksServer(server, nodepb.UnimplementedLowerLogbooksServer{})
 	nodepb.RegisterShareFilesServer(server, nodepb.UnimplementedShareFilesServer{})
+	nodepb.RegisterSealingKeysServer(server, nodepb.UnimplementedSealingKeysServer{})
 	nodepb.RegisterSuperiorsServer(server, nodepb.UnimplementedSuperiorsServer{})
 	nodepb.RegisterAccountRescueServer(server, nodepb.UnimplementedAccountRescueServer{})
 	nodepb.RegisterFullTextServer(server, nodepb.UnimplementedFullTextServer{})

@@ -108,6 +108,7 @@ type Client struct {
 	Statements     nodepb.StatementsClient
 	Shares         nodepb.SharesClient
 	ShareFiles     nodepb.ShareFilesClient
+	SealingKeys    nodepb.SealingKeysClient
 	OfflineSets    nodepb.OfflineSetsClient
 	Seedings       nodepb.SeedingsClient
 	Openings       nodepb.OpeningsClient
@@ -246,6 +247,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Statements:     nodepb.NewStatementsClient(conn),
 		Shares:         nodepb.NewSharesClient(conn),
 		ShareFiles:     nodepb.NewShareFilesClient(conn),
+		SealingKeys:    nodepb.NewSealingKeysClient(conn),
 		OfflineSets:    nodepb.NewOfflineSetsClient(conn),
 		Seedings:       nodepb.NewSeedingsClient(conn),
 		Openings:       nodepb.NewOpeningsClient(conn),

@@ -21,7 +21,7 @@ import (
 func (c shareCentre) retire(holders ...string) {
 	c.t.Helper()
 	req := &nodepb.SplitAmongRequest{Holders: holders, Threshold: 2}
-	must(c.t, errorOf(recovery.SharesServer{Service: c.Recovery}.Retire(c.Caller(c.t, "jia", identity.Operator), req)))
+	must(c.t, errorOf(recovery.SealingKeysServer{Service: c.Recovery}.Retire(c.Caller(c.t, "jia", identity.Operator), req)))
 }
 
 // collectBundle has holders collect their shares, and returns what these open.

@@ -17,12 +17,12 @@ import (
 // Preconditions returns the checks of the methods that need two officers.
 func (s *Service) Preconditions() call.Checks {
 	return call.Checks{
-		nodepb.Backups_Split_FullMethodName:    call.CheckOf(s.CheckSplit),
-		nodepb.Backups_Recover_FullMethodName:  call.CheckOf(s.CheckRecovery),
-		nodepb.CAEscrow_Split_FullMethodName:   call.CheckOf(s.CheckCASplit),
-		nodepb.Shares_Split_FullMethodName:     call.CheckOf(s.checkSplitAmong),
-		nodepb.Shares_Retire_FullMethodName:    call.CheckOf(s.checkRetirement),
-		nodepb.Shares_ReplaceCA_FullMethodName: call.CheckOf(s.checkReplacement),
+		nodepb.Backups_Split_FullMethodName:      call.CheckOf(s.CheckSplit),
+		nodepb.Backups_Recover_FullMethodName:    call.CheckOf(s.CheckRecovery),
+		nodepb.CAEscrow_Split_FullMethodName:     call.CheckOf(s.CheckCASplit),
+		nodepb.Shares_Split_FullMethodName:       call.CheckOf(s.checkSplitAmong),
+		nodepb.SealingKeys_Retire_FullMethodName: call.CheckOf(s.checkRetirement),
+		nodepb.Shares_ReplaceCA_FullMethodName:   call.CheckOf(s.checkReplacement),
 		nodepb.Closures_Offer_FullMethodName: call.CheckOf(func(ctx context.Context, req *nodepb.OfferClosureRequest) error {
 			_, err := s.offer(ctx, req)
 			return err

@@ -28,8 +28,14 @@ func (s *Service) checkRetirement(ctx context.Context, req *nodepb.SplitAmongReq
 	return s.checkSplitAmong(ctx, req)
 }
 
-// Retire implements [nodepb.SharesServer]. Each call makes another key: one that already waits may be in shares that are no longer trusted.
-func (s SharesServer) Retire(ctx context.Context, req *nodepb.SplitAmongRequest) (*nodepb.SharesReply, error) {
+// SealingKeysServer answers the calls of the SealingKeys service.
+type SealingKeysServer struct {
+	nodepb.UnimplementedSealingKeysServer
+	*Service
+}
+
+// Retire implements [nodepb.SealingKeysServer]. Each call makes another key: one that already waits may be in shares that are no longer trusted.
+func (s SealingKeysServer) Retire(ctx context.Context, req *nodepb.SplitAmongRequest) (*nodepb.SharesReply, error) {
 	return s.after(ctx, func() error {
 		if err := s.checkRetirement(ctx, req); err != nil {
 			return err
@@ -108,5 +114,5 @@ func (s *Service) registerRetirement(ctx context.Context, m *registrypb.Member, 
 	if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_RetireKeys{RetireKeys: c}}); err != nil {
 		return err
 	}
-	return s.audit(logbook.Entry{Action: "Shares/Retire", Outcome: logbook.Done, Object: r.Next})
+	return s.audit(logbook.Entry{Action: "SealingKeys/Retire", Outcome: logbook.Done, Object: r.Next})
 }

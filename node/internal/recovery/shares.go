@@ -44,7 +44,7 @@ func (s SharesServer) Split(ctx context.Context, req *nodepb.SplitAmongRequest) 
 	})
 }
 
-func (s SharesServer) after(ctx context.Context, change func() error) (*nodepb.SharesReply, error) {
+func (s *Service) after(ctx context.Context, change func() error) (*nodepb.SharesReply, error) {
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}

@@ -23,7 +23,7 @@ collected. From then on new data goes into new repositories, and only the new sh
 Nothing is encrypted again. The old keys and shares still open everything that was stored before.`,
 	}
 	return a.WithClient(cli.AsOperator, cmd, func(ctx context.Context, c *rpc.Client, _ []string) error {
-		r, err := c.Shares.Retire(ctx, &nodepb.SplitAmongRequest{})
+		r, err := c.SealingKeys.Retire(ctx, &nodepb.SplitAmongRequest{})
 		if err != nil {
 			return fmt.Errorf("retire the keys: %w", err)
 		}

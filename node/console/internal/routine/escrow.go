@@ -17,7 +17,7 @@ func escrowJobs() []Job {
 	return []Job{
 		view("escrow", "Backups/Present", "plan show", showEscrow),
 		form("escrow/among", "Shares/Split", "escrow split", splitAmong),
-		form("escrow/retire", "Shares/Retire", "key retire", retireKeys),
+		form("escrow/retire", "SealingKeys/Retire", "key retire", retireKeys),
 		form("escrow/take-ca", "Shares/PresentCA", "network take-ca", presentCA),
 		form("escrow/replace-ca", "Shares/ReplaceCA", "key rotate-ca", replaceCA),
 		form("escrow/key", "Backups/Present", "escrow officer-key", makeOfficerKey),

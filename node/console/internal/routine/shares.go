@@ -137,7 +137,7 @@ func retireKeys(r *Request) error {
 	if err != nil || !f.Accepted() {
 		return err
 	}
-	return r.done(failure(r.Shares.Retire(r.Ctx, req)))
+	return r.done(failure(r.SealingKeys.Retire(r.Ctx, req)))
 }
 
 func replaceCA(r *Request) error {
