@@ -136,6 +136,9 @@ func (s *Service) BehindPlan(repository *registrypb.Repository, r Removal) ([]st
 // Prepare writes what is to stay into files of its own and registers these, unless an earlier plan still holds. It returns nil if the
 // repository has nothing to remove.
 func (w *Rewriter) Prepare(ctx context.Context, r Removal) (_ *Rewritten, err error) {
+	if err := w.repairSnapshots(ctx); err != nil {
+		return nil, message.New("about.repository", "repository", w.own.ID).Wrap(err)
+	}
 	s, done, err := w.store()
 	if err != nil {
 		return nil, err
@@ -146,6 +149,28 @@ func (w *Rewriter) Prepare(ctx context.Context, r Removal) (_ *Rewritten, err er
 		s.MaxUnused = prune.Limit{Percent: unusedPercent}
 	}
 	return w.current(ctx, s, r)
+}
+
+// repairSnapshots fetches the registered snapshots that are missing here. A plan knows only those that it can list, and would release the
+// packs of the others. One that no centre has is left to [Rewriter.register], which refuses any plan then.
+func (w *Rewriter) repairSnapshots(ctx context.Context) error {
+	here := map[chunkstore.Name]bool{}
+	for e, err := range w.own.Files.List(ctx, chunkstore.Snapshot) {
+		if err != nil {
+			return err
+		}
+		here[e.Name] = true
+	}
+	for f := range w.own.set.Files() {
+		name, err := chunkstore.ParseName(f.Name)
+		if err != nil || name.Kind != chunkstore.Snapshot || here[name] {
+			continue
+		}
+		if err := w.service.repos.healing(w.own.ID, w.own.Files).Heal(ctx, name, os.ErrNotExist); err != nil && !errors.Is(err, rpc.ErrLost) {
+			return err
+		}
+	}
+	return nil
 }
 
 // Release builds the manifest without the surplus files, and calls register to register the order that carries it.
