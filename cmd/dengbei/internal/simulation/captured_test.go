@@ -14,6 +14,9 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/chunkstore"
+	"dengbei/chunkstore/archive"
+	"dengbei/chunkstore/repository"
 	"dengbei/node/alarm"
 )
 
@@ -135,15 +138,29 @@ func (c *capture) askToDestroy() {
 	above.registrar.do("disposal guard refuse", c.awaitRequest(above, "purge"))
 }
 
-// orderTheRest has the node's own jobs order what needs no person: a junk version lets the good one expire, packs without their snapshots
-// look unused, and an ended agreement makes a copy surplus.
+// leaveUnusedFiles backs up junk behind the node's back. The next backup drops that snapshot, and registers its packs.
+func (c *capture) leaveUnusedFiles() {
+	const id = county + "-standard-1"
+	junk, noise := c.path("junk"), make([]byte, 300_000)
+	rand.NewChaCha8([32]byte{}).Read(noise)
+	writeFile(junk, string(noise))
+	must(c.owner.End())
+	files, err := chunkstore.Open(c.owner.Config.Path("repositories", id))
+	must(err)
+	password := strings.TrimSpace(readFile(c.owner.Config.Path("keys", "repository-"+id+".password")))
+	repo, err := repository.Open(c.ctx, files, password, repository.Options{})
+	must(err)
+	_, err = archive.Backup(c.ctx, repo, archive.Options{Time: today(), Roots: []archive.Root{{Path: "/junk", Source: junk}}})
+	must(err)
+	c.start(c.owner)
+	c.eventually(c.quiet)
+}
+
+// orderTheRest has the node's own jobs order what needs no person: a junk version lets the good one expire, an unregistered backup
+// leaves unused files, and an ended agreement makes a copy surplus.
 func (c *capture) orderTheRest() {
 	c.version()
-	for _, path := range storedFiles(c.owner) {
-		if strings.Contains(path, county+"-standard-1/snapshots/") {
-			must(os.Remove(path))
-		}
-	}
+	c.leaveUnusedFiles()
 	c.add(false)
 	c.pass(max(keepDays+1, 8) * day)
 	awaitOrders := func(what string, holds func(guardsShown) bool) {
