@@ -228,12 +228,23 @@ func (h *seeded) wantStanding(t *testing.T, obstacle string, lags bool) {
 	}
 }
 
-func largestPack(t *testing.T, dir string) (path string, size int64) {
+// packSizes returns the packs on a drive, by path. How many a record has depends on the repository's random chunking polynomial.
+func packSizes(t *testing.T, dir string) map[string]int64 {
 	packs, err := filepath.Glob(filepath.Join(dir, "data", fixture.Owned, "data", "*", "*"))
 	fixture.Must(t, err)
+	sizes := map[string]int64{}
 	for _, p := range packs {
-		if info, err := os.Stat(p); err == nil && info.Size() > size {
-			path, size = p, info.Size()
+		info, err := os.Stat(p)
+		fixture.Must(t, err)
+		sizes[p] = info.Size()
+	}
+	return sizes
+}
+
+func largestPack(t *testing.T, dir string) (path string, size int64) {
+	for p, n := range packSizes(t, dir) {
+		if n > size {
+			path, size = p, n
 		}
 	}
 	return path, size
@@ -320,7 +331,10 @@ func TestAMissingDriveComesByLine(t *testing.T) {
 			_, err := end(h)
 			fixture.Must(t, err)
 			h.reaches(t, replication.StateKept, 2)
-			_, size := largestPack(t, filepath.Join(h.owner.dir, drives[1]))
+			var size int64
+			for _, n := range packSizes(t, filepath.Join(h.owner.dir, drives[1])) {
+				size += n
+			}
 			if after := h.line.Load(); before > 10_000 || after < size || after > size+50_000 {
 				t.Errorf("%d bytes came by line before the end, %d in all; want the missing drive's %d", before, after, size)
 			}
