@@ -31,8 +31,8 @@ func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (*node
 			return nil, err
 		}
 		successor := c.GetHolder() != x.GetAuthority() && state.CentreOf(c.GetHolder()) == state.CentreOf(x.GetAuthority())
-		if (len(history) > 0 || successor) && !slices.ContainsFunc(history, func(h *registrypb.Receipt) bool { return h.GetManifestSequence() < x.GetManifestSequence() }) {
-			continue // a later holder or owner answers every order, but never had these files
+		if (len(history) > 0 || successor) && !confirms(c, x, lastToHold(history, x)) {
+			continue // a later holder, machine or owner answers every order, but never had these files
 		}
 		r.Copies = append(r.Copies, &nodepb.DisposalCopy{Centre: registry.ServerID(c.GetHolder(), c.GetHolderSerial()),
 			DeletedAtMillis: c.GetDeletedAtMillis(), Files: c.GetFiles(), SizeBytes: c.GetSizeBytes()})
@@ -64,13 +64,25 @@ func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (*node
 	return r, err
 }
 
+// lastToHold returns the serial of a holder's newest machine that has signed for a backup from before an order, or 0.
+func lastToHold(history []*registrypb.Receipt, x *registrypb.Release) (serial uint64) {
+	for _, h := range history {
+		if h.GetManifestSequence() < x.GetManifestSequence() {
+			serial = max(serial, h.GetHolderSerial())
+		}
+	}
+	return serial
+}
+
+// confirms reports whether a deletion is by a machine that had the files, given [lastToHold] of its centre.
+func confirms(d *registrypb.Deletion, x *registrypb.Release, last uint64) bool {
+	return last != 0 && (d.GetHolderSerial() <= last || d.GetHolder() == x.GetAuthority())
+}
+
 // undeleted lists the copies that had what an order released, and whose centres have not signed that it is gone.
 func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, deletions []*registrypb.Deletion) (out []*nodepb.DisposalCopy, err error) {
 	state := s.ledger.State()
-	signed := func(code string) bool {
-		return slices.ContainsFunc(deletions, func(d *registrypb.Deletion) bool { return d.GetHolder() == code })
-	}
-	if !signed(r.GetOwner()) {
+	if !slices.ContainsFunc(deletions, func(d *registrypb.Deletion) bool { return d.GetHolder() == r.GetOwner() }) {
 		out = append(out, &nodepb.DisposalCopy{Centre: r.GetOwner()})
 	}
 	receipts, err := state.Receipts(r.GetId())
@@ -86,12 +98,13 @@ func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, del
 		if err != nil {
 			return nil, err
 		}
-		before := func(h *registrypb.Receipt) bool { return h.GetManifestSequence() < x.GetManifestSequence() }
-		if signed(c.GetHolder()) || !slices.ContainsFunc(history, before) {
+		serial := lastToHold(history, x)
+		confirmed := func(d *registrypb.Deletion) bool { return d.GetHolder() == c.GetHolder() && confirms(d, x, serial) }
+		if serial == 0 || slices.ContainsFunc(deletions, confirmed) {
 			continue
 		}
-		holds := slices.ContainsFunc(current, func(h *registrypb.Receipt) bool { return h.GetHolder() == c.GetHolder() })
-		out = append(out, &nodepb.DisposalCopy{Centre: registry.ServerID(c.GetHolder(), c.GetHolderSerial()), Away: !holds})
+		holds := slices.ContainsFunc(current, func(h *registrypb.Receipt) bool { return h.GetHolder() == c.GetHolder() && h.GetHolderSerial() == serial })
+		out = append(out, &nodepb.DisposalCopy{Centre: registry.ServerID(c.GetHolder(), serial), Away: !holds})
 	}
 	former, err := s.formerMachines(x, deletions)
 	for _, id := range former {

@@ -1,0 +1,26 @@
+package preservation
+
+import (
+	"testing"
+
+	"dengbei/registry/registrypb"
+)
+
+func TestOnlyAMachineThatHadTheFilesConfirmsTheirDeletion(t *testing.T) {
+	order := &registrypb.Release{Authority: "330205", ManifestSequence: 5}
+	for _, tt := range []struct {
+		name, holder  string
+		before, signs uint64 // serials of the last receipt before the order, and of the deletion
+		want          bool
+	}{
+		{"the same machine", "330300", 7, 7, true},
+		{"a replacement that fetched only later backups", "330300", 7, 10, false},
+		{"a machine whose receipt its replacement has overwritten", "330300", 10, 7, true},
+		{"a recovered owner that was once a holder", "330205", 7, 10, true},
+	} {
+		history := []*registrypb.Receipt{{ManifestSequence: 4, HolderSerial: tt.before}, {ManifestSequence: 5, HolderSerial: 10}}
+		if got := confirms(&registrypb.Deletion{Holder: tt.holder, HolderSerial: tt.signs}, order, lastToHold(history, order)); got != tt.want {
+			t.Errorf("%s: confirms = %t; want %t", tt.name, got, tt.want)
+		}
+	}
+}
