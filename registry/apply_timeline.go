@@ -153,5 +153,8 @@ func (t *tx) putTimestamp(c *registrypb.Timestamp) Result {
 	c.RegisteredAtMillis = t.meta.now
 	t.store(place, c)
 	t.set(key(keyTimestampEnd, c.GetSize()), binary.BigEndian.AppendUint64(nil, uint64(c.GetValidUntilMillis())))
+	if t.net.GetLevel() >= renewalLevel {
+		t.set(key(keyRenewal, uint64(c.GetValidUntilMillis()), c.GetSize()), []byte{})
+	}
 	return Result{}
 }

@@ -54,12 +54,13 @@ const (
 
 	keyBrowserCode = 0x98 // ID of a unit → its BrowserCode, until that is used
 
-	keySM2          = 'V' // Ed25519 public key of an authority → SM2Key that stands beside it
-	keyTimeline     = 'W' // one value: log size of the newest checkpoint in the timeline, and its leaves
-	keyTimelineHash = 'X' // index as golang.org/x/mod/sumdb/tlog counts them → hash of the timeline
-	keyStamped      = 'Y' // size → position of that published checkpoint in the timeline
-	keyTimestamp    = 'Z' // leaves of the timeline that it covers → Timestamp
-	keyTimestampEnd = 'U' // the same → until when it is valid
+	keySM2          = 'V'  // Ed25519 public key of an authority → SM2Key that stands beside it
+	keyTimeline     = 'W'  // one value: log size of the newest checkpoint in the timeline, and its leaves
+	keyTimelineHash = 'X'  // index as golang.org/x/mod/sumdb/tlog counts them → hash of the timeline
+	keyStamped      = 'Y'  // size → position of that published checkpoint in the timeline
+	keyTimestamp    = 'Z'  // leaves of the timeline that it covers → Timestamp
+	keyTimestampEnd = 'U'  // the same → until when it is valid
+	keyRenewal      = 0xee // until when a time-stamp is valid, leaves that it covers → nothing; from renewalLevel on
 
 	keyDeclaration     = 0x80 // code → Declaration
 	keyProtection      = 0x81 // one value: Protection in force

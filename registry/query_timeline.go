@@ -117,23 +117,23 @@ func (r *Reader) Timestamps(logSize uint64, holds func(*registrypb.Timestamp) bo
 			return err
 		}
 		index := binary.BigEndian.Uint64(v)
-		c, err := timestampAfter(db, index, 0, holds)
-		for err == nil && c != nil && len(out) < MaxTimestamps {
-			proof, proofErr := xtlog.ProveRecord(int64(c.GetSize()), int64(index), l)
-			if proofErr != nil {
-				return proofErr
+		first, err := timestampAfter(db, index, 0, holds)
+		if err != nil {
+			return err
+		}
+		chain, err := renewals(db, first, now, holds)
+		if err != nil {
+			return err
+		}
+		for _, c := range chain {
+			proof, err := xtlog.ProveRecord(int64(c.GetSize()), int64(index), l)
+			if err != nil {
+				return err
 			}
 			out = append(out, Stamped{c, index, proof})
-			if now < c.GetRenewAtMillis() {
-				return nil
-			}
 			index = c.GetSize() // where the token itself stands
-			ends := c.GetValidUntilMillis()
-			if c, err = timestampAfter(db, index, ends, holds); c != nil && c.GetRegisteredAtMillis() >= ends {
-				return nil // too late: it renews nothing
-			}
 		}
-		return err
+		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("time-stamps of checkpoint %d: %w", logSize, err)
