@@ -136,6 +136,10 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 		}
 		return found
 	})
+	add(alarm.Overrun, n.base.Storage.SlowScrubs)
+	add(alarm.Overrun, s.Offsite.SlowAudits)
+	add(alarm.Overrun, s.Preservation.SlowInspections)
+	try(alarm.Timestamp, func() ([]error, error) { return s.Checkpoint.EndingRenewals(now) })
 	add(alarm.Volume, s.Volumes.Alarms)
 	add(alarm.Space, s.Volumes.SpaceAlarms)
 	try(alarm.Space, func() ([]error, error) {

@@ -56,6 +56,8 @@ const (
 	StandIn     Kind = "stand-in"
 	Import      Kind = "import"
 	Classified  Kind = "classified"
+	Overrun     Kind = "overrun"
+	Timestamp   Kind = "time-stamp"
 )
 
 // Severity says how soon somebody has to act.
@@ -112,6 +114,8 @@ var kinds = map[Kind]struct {
 	StandIn:     {Warning, Security},
 	Import:      {Warning, Records},
 	Classified:  {Critical, Security},
+	Overrun:     {Warning, Copies},
+	Timestamp:   {Warning, Network},
 	Volume:      {Critical, Records},
 	Rollback:    {Critical, Node},
 	Interrupted: {Notice, Node},                                                                     // nothing that was acknowledged is lost by it

@@ -13,7 +13,7 @@ import (
 // sees the node itself.
 func nodeLayers() []string {
 	return []string{
-		"declaration", "areacode", "incident", "job", "datadir", "call", "inspection", "render", "importplan", "reserve", "signer", "keyring", "approval", "ledger",
+		"declaration", "areacode", "incident", "job", "datadir", "throughput", "call", "inspection", "render", "importplan", "reserve", "signer", "keyring", "approval", "ledger",
 		"programs", "forwarded", "webcert", "syslog", "reach", "chain", "sso", "features", "staffing", "superior",
 		"suspect", "volumes", "objectstore",
 		"storage", "payload", "scheduling", "checkpoint", "recordinfo", "certificates", "itemlist", "importreport", "filelist", "series", "ingest",

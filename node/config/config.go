@@ -201,7 +201,7 @@ type Config struct {
 	// spoilt. It takes up to half of the time for that, and reads no faster than it has to, or than scrub_rate. Default 720h; 0 = never.
 	ScrubEvery time.Duration `yaml:"scrub_every"`
 
-	// ScrubRate is how many bytes a second that reading may take when it need not hurry. Default 8388608 (8 MiB/s); 0 = as tranquil as scrub_every allows.
+	// ScrubRate is how many bytes a second that reading may take on each volume when it need not hurry. Default 8388608 (8 MiB/s); 0 = as tranquil as scrub_every allows.
 	ScrubRate int64 `yaml:"scrub_rate"`
 
 	// AuditEvery is how often the node has every centre that holds copies of its repositories show a few pieces of them. Default 24h; 0 = never.

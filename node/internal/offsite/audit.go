@@ -75,12 +75,30 @@ func (s *Service) AuditRound(ctx context.Context, round time.Time, seed []byte) 
 		return err
 	}
 	var failed error
+	began := time.Now()
 	for _, r := range repositories { // one of which a manifest is lost keeps no other from being audited
 		if err := s.auditRepository(ctx, r, round, seed); err != nil {
 			failed = errors.Join(failed, message.New("about.repository", "repository", r.GetId()).Wrap(err))
 		}
+		if ctx.Err() != nil {
+			return errors.Join(failed, ctx.Err())
+		}
+		s.audits.Add(time.Now(), 1, func() (uint64, error) { return uint64(len(repositories)), nil })
+	}
+	if time.Since(began) <= s.cfg.AuditEvery {
+		s.audits.Idle()
 	}
 	return failed
+}
+
+// SlowAudits reports that not all repositories can be audited within AuditEvery at the measured rate.
+func (s *Service) SlowAudits() []error {
+	r, slow := s.audits.TooSlow()
+	if !slow {
+		return nil
+	}
+	daily := func(perSecond float64) string { return fmt.Sprintf("%.1f", perSecond*(24*time.Hour).Seconds()) }
+	return []error{message.New("overrun.audit", "rate", daily(r.Achieved), "needed", daily(r.Needed))}
 }
 
 // RoundSeed returns when the present round of something began that is done every so often, and what the public log was then: nobody knew that long before,

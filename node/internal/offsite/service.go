@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/throughput"
 	"dengbei/node/links"
 	"dengbei/node/nodepb"
 	"dengbei/registry/catalogue"
@@ -61,6 +62,7 @@ type Service struct {
 	storage    *storage.Service
 	cluster    *cluster.Service
 
+	audits           *throughput.Meter // in repositories
 	history          history
 	lagState         lag
 	waits            waits
@@ -77,6 +79,7 @@ func New(c Config) (*Service, error) {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, network: c.Network, keys: c.Keys, raft: c.Raft,
 		ledger: c.Ledger, outbox: c.Outbox, repos: c.Repositories, holdings: c.Holdings, replicator: c.Replicator, links: c.Links,
 		catalogue: c.Catalogue, storage: c.Storage, cluster: c.Cluster,
+		audits: throughput.Open(c.Node, c.Log, "audit", c.Node.AuditEvery),
 	}
 	if err := datadir.LoadProgress(c.Node, c.Log, "history", "days", &s.history.days); err != nil {
 		return nil, err

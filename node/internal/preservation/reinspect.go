@@ -67,8 +67,12 @@ func (s *Service) ReinspectRound(ctx context.Context, now func() time.Time, pace
 		if errors.Is(err, registry.ErrRebuilding) { // the next round finds them
 			return done, first
 		}
-		if err != nil || len(due) == 0 {
+		if err != nil {
 			return done, errors.Join(first, err)
+		}
+		if len(due) == 0 {
+			s.inspected.Idle()
+			return done, first
 		}
 		for _, last = range due {
 			if recovering, err := s.repos.Recovering(); err != nil || recovering || !s.cfg.Preservation.Open(now()) {
@@ -84,7 +88,8 @@ func (s *Service) ReinspectRound(ctx context.Context, now func() time.Time, pace
 				}
 				continue
 			}
-			o, err := s.reinspect(ctx, rec, ledger.SystemActor, "", now(), pace)
+			began := now()
+			o, err := s.reinspect(ctx, rec, ledger.SystemActor, "", began, pace)
 			if ctx.Err() != nil {
 				return done, ctx.Err()
 			}
@@ -95,6 +100,7 @@ func (s *Service) ReinspectRound(ctx context.Context, now func() time.Time, pace
 				continue
 			}
 			done++
+			s.countInspected(ctx, rec, began)
 			if o.kind == life.FixityFailed && !alarmed { // the others are in the list of what is due
 				if err == nil {
 					err = fmt.Errorf("failed items: %s", strings.Join(ItemsWith(o.report, fournature.Fail), ", "))

@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/offsite"
 	"dengbei/node/internal/records"
 	"dengbei/node/internal/storage"
+	"dengbei/node/internal/throughput"
 	"dengbei/node/internal/units"
 	"dengbei/registry/catalogue"
 )
@@ -60,6 +61,8 @@ type Service struct {
 	units     *units.Service
 	lists     *itemlist.Lists
 
+	inspected *throughput.Meter // in bytes
+
 	registeredEnds sync.Map // by position of the record, so that reminders unseal each one once
 
 	disposing sync.Mutex // held while the content of records is taken out of this centre's repositories
@@ -71,6 +74,7 @@ func New(c Config) *Service {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses,
 		repos: c.Repositories, catalogue: c.Catalogue, pipeline: c.Pipeline, storage: c.Storage, offsite: c.Offsite,
 		records: c.Records, files: c.Files, units: c.Units, lists: c.Lists,
+		inspected: throughput.Open(c.Node, c.Log, "inspection", c.Node.Preservation.Every),
 	}
 }
 

@@ -18,7 +18,6 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
-	"dengbei/replication"
 	"dengbei/replication/manifest"
 )
 
@@ -45,60 +44,6 @@ type ScrubProgress struct {
 type KeptFiles struct {
 	UpTo *registrypb.Manifest
 	own  bool // else held for another centre
-}
-
-// scrubJob reads every file of this centre's repositories, and of those that it holds for others, once in each ScrubEvery: what a disk has
-// spoilt is found and replaced while somebody still has a sound copy.
-func (s *Service) scrubJob() job.Job {
-	if s.cfg.ScrubEvery == 0 {
-		return job.Job{}
-	}
-	return job.Job{
-		Name: "scrub", Every: min(time.Hour, s.cfg.ScrubEvery/10), Failure: job.Alarm(alarm.Failure, message.New("repository.not_scrubbed")),
-		Run: func(ctx context.Context) (time.Duration, error) {
-			read, err := s.ScrubOldest(ctx)
-			if read {
-				return job.Now, err
-			}
-			return 0, err
-		},
-	}
-}
-
-// ScrubOldest reads the repository that has waited longest of those that can be read, and reports whether there was one.
-func (s *Service) ScrubOldest(ctx context.Context) (bool, error) {
-	all, err := s.keptFiles()
-	if err != nil {
-		return false, err
-	}
-	type turn struct {
-		KeptFiles
-		at ScrubProgress
-	}
-	var due []turn
-	var total uint64
-	every := s.cfg.ScrubEvery
-	for _, k := range all {
-		s, err := s.ScrubState(k.UpTo.GetRepository())
-		if err != nil {
-			return false, err
-		}
-		total += k.UpTo.GetSizeBytes()
-		if s.Reading || job.Due(s.Next, time.Now(), every) {
-			due = append(due, turn{k, s})
-		}
-	}
-	slices.SortStableFunc(due, func(a, b turn) int { return a.at.Next.Compare(b.at.Next) })
-	// Half of the time is enough for all of them, so that a machine that was off catches up.
-	limiter := replication.NewLimiter(max(int64(float64(total)/(s.cfg.ScrubEvery/2).Seconds()), s.cfg.ScrubRate, 1))
-	var failed error
-	for _, next := range due {
-		err := s.ScrubFiles(ctx, next.KeptFiles, next.at, limiter)
-		if failed = errors.Join(failed, err); err == nil || ctx.Err() != nil {
-			return true, failed
-		}
-	}
-	return false, failed
 }
 
 func (s *Service) keptFiles() (all []KeptFiles, err error) {
@@ -141,8 +86,8 @@ func (s *Service) keptFiles() (all []KeptFiles, err error) {
 	return all, nil
 }
 
-// ScrubFiles goes on with a round where it was left, or begins one.
-func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress, limiter *replication.Limiter) error {
+// ScrubFiles goes on with a round where it was left, or begins one. It calls pace with the size of each file before it reads that.
+func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress, pace func(context.Context, int) error) error {
 	id := k.UpTo.GetRepository()
 	store, err := s.holdings.Store(id, !k.own) // of a copy that is gone all files are missing; what happened to an own one is for people to see
 	if err != nil {
@@ -160,7 +105,7 @@ func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress,
 		if f.Name <= at.After {
 			continue
 		}
-		err := errors.Join(s.repos.Urgent.Wait(ctx), limiter.Wait(ctx, int(f.SizeBytes)))
+		err := pace(ctx, int(f.SizeBytes))
 		sound := false
 		if err == nil {
 			sound, err = s.scrubFile(ctx, store, k.own, f)

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
 	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/throughput"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
@@ -55,6 +56,9 @@ type Service struct {
 	unobeyed   registry.Memo[[]*registrypb.Release] // by held repository
 	unsigned   sync.Map                             // by deferralKey: destructions that were obeyed, and whose confirmation waits for earlier orders
 	requesting sync.Mutex                           // held while the file of requests is changed
+
+	metering    sync.Mutex                   // guards scrubMeters
+	scrubMeters map[string]*throughput.Meter // by volume
 }
 
 // New returns the service. Nothing runs before its jobs are started.

@@ -132,6 +132,12 @@ func (s *Set) Open(id string, held, create bool) (Files, error) {
 // Location returns where a repository lies as restic's -r takes it, without contacting its volume.
 func (s *Set) Location(id string, held bool) string { return s.repository(id, held).Dir() }
 
+// VolumeOf returns the name of the volume on which a repository lies.
+func (s *Set) VolumeOf(id string) string {
+	e, _ := s.state.Load().entry(id, false)
+	return e.Volume
+}
+
 func (s *Set) repository(id string, held bool) *Repository {
 	s.mu.Lock()
 	defer s.mu.Unlock()
