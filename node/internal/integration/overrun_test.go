@@ -44,7 +44,8 @@ func TestReinspectionSaysWhichRateItNeeds(t *testing.T) {
 
 func TestAuditSaysWhichRateItNeeds(t *testing.T) {
 	t.Parallel()
-	c := newTestCentre(t, func(cfg *config.Config) { cfg.AuditEvery = time.Nanosecond })
+	c := newTestCentre(t)
+	c.Config.AuditEvery = time.Nanosecond
 	c.RegisteredRecords(t, "one\n")
 	earlier := throughput.Open(c.Config, c.Log, "audit", time.Hour)
 	earlier.Add(time.Now().Add(-48*time.Hour), 0, nil)
