@@ -85,6 +85,16 @@ type Config struct {
 	// is called once at a time. Nil accepts every one.
 	VetSnapshot func(ctx context.Context, sender string, servers []Server) error
 
+	// SnapshotRoom returns an error if the disk lacks the bytes that an arriving snapshot still needs. Nil means that it has them.
+	SnapshotRoom func(bytes int64) error
+
+	// PaceSnapshot returns once so many bytes of a snapshot may be sent to peer, or received from it. After an error the transfer waits
+	// and asks again. It is not asked if the receiver votes or recovers. Nil means no limit.
+	PaceSnapshot func(ctx context.Context, peer string, sending bool, bytes int) error
+
+	// Recovering reports whether a member is being rebuilt after a loss. Nil means that none is.
+	Recovering func(serverID string) bool
+
 	// Timing defaults to [WAN].
 	Timing Timing
 
@@ -147,6 +157,12 @@ func (c Config) withDefaults() (Config, error) {
 	if c.Diverged == nil {
 		c.Diverged = func() bool { return false }
 	}
+	if c.SnapshotRoom == nil {
+		c.SnapshotRoom = func(int64) error { return nil }
+	}
+	if c.PaceSnapshot == nil {
+		c.PaceSnapshot = func(context.Context, string, bool, int) error { return nil }
+	}
 	if c.probe == nil {
 		c.probe = probeDisk
 	}
@@ -198,6 +214,7 @@ type Raft struct {
 	disk    *diskWatch
 	commits commitWatch
 	vetted  vetted
+	awaited atomic.Pointer[raft.InstallSnapshotRequest] // that was offered last
 
 	stop     chan struct{} // ends the watchers
 	wg       sync.WaitGroup
@@ -295,11 +312,12 @@ func (r *Raft) open() (err error) {
 	notify := make(chan bool, 16)
 	rc := cfg.raftConfig(logger, notify)
 	rc.NoSnapshotRestoreOnStart = keep
-	if r.raft, err = raft.NewRaft(rc, watchedFSM{r.fsm, r.disk}, r.logs, stable, snaps, r.trans); err != nil {
+	if r.raft, err = raft.NewRaft(rc, watchedFSM{r.fsm, r.disk}, r.logs, stable, lazySnapshots{snaps}, r.trans); err != nil {
 		return err
 	}
 	r.trans.member.Store(r.raft)
 	r.watchDisk()
+	r.every(60, r.removeOvertakenParts)
 	r.wg.Go(func() { r.boundLog(metered) })
 	if cfg.Ask != nil {
 		r.overseer = &overseer{r: r, led: make(chan struct{}, 1), members: map[string]*watched{}}

@@ -11,7 +11,7 @@ import (
 	"dengbei/node/durable"
 )
 
-// Erase removes from this member's files the entries before one that the state machine has applied, and every snapshot taken so far.
+// Erase removes from this member's files the entries before one that the state machine has applied, and every snapshot, whole or partial.
 // A new snapshot takes their place, which a member that lacks these entries gets from now on. It may be repeated after a crash. The
 // error matches [ErrNothingNew] until the state machine has been handed an entry since the start.
 func (r *Raft) Erase(ctx context.Context, before uint64) error {
@@ -57,6 +57,7 @@ func (r *Raft) erase(ctx context.Context, before uint64) error {
 	for _, e := range old {
 		err = errors.Join(err, os.RemoveAll(snaps.path(e.Name())))
 	}
+	r.trans.erasures.Add(1) // ends the transfers that have a removed snapshot open
 	if err = errors.Join(err, durable.SyncDir(snaps.path(""))); err != nil {
 		return err
 	}

@@ -51,6 +51,9 @@ func (r *Raft) Stalled() bool {
 	if r.disk.logFault() != nil || r.raft.State() == raft.Leader && r.unfit() != nil {
 		return true
 	}
+	if s := r.awaited.Load(); s != nil && s.Term == r.Term() && r.raft.AppliedIndex() < s.LastLogIndex {
+		return true // it hears the leader, but its state stays old until the snapshot is in
+	}
 	return r.raft.CommitIndex() == r.commits.index.Load() && r.commits.ticks.Load() >= hungTicks
 }
 

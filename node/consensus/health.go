@@ -50,7 +50,11 @@ func (r *Raft) Condition() Condition {
 	if index := number("last_snapshot_index"); index > c.LastIndex {
 		c.LastIndex, c.LastTerm = index, number("last_snapshot_term")
 	}
-	if heard := r.LastContact(); !heard.IsZero() {
+	heard := r.LastContact()
+	if beat := r.trans.heard.Load(); beat != nil && beat.After(heard) { // Raft notes none while it installs a snapshot
+		heard = *beat
+	}
+	if !heard.IsZero() {
 		c.LastContact = max(time.Since(heard), 0)
 	}
 	return c

@@ -15,8 +15,9 @@ const (
 
 // lines is what a leader knows of the way to each follower. It only saves time: a follower checks every piece against its own log.
 type lines struct {
-	mu sync.Mutex // guards to, held for an instant
-	to map[raft.ServerID]line
+	mu  sync.Mutex // guards the rest, held for an instant
+	to  map[raft.ServerID]line
+	off map[raft.ServerID]bool // the last call without entries has failed
 }
 
 type line struct {
@@ -39,6 +40,18 @@ func (l *lines) put(id raft.ServerID, now line) {
 	l.to[id] = now
 }
 
+func (l *lines) isOff(id raft.ServerID) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.off[id]
+}
+
+func (l *lines) setOff(id raft.ServerID, off bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.off[id] = off
+}
+
 // AppendEntries implements [raft.Transport]. Raft puts hundreds of entries of any size into one call, which has one deadline: a member that
 // was away and has a thin line would be sent the same beginning for ever. Here they go in pieces that the line can carry, and after a break
 // from where they were. The answer is that to the last piece, or to the first that was not taken.
@@ -47,17 +60,28 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		return err
 	}
 	if len(req.Entries) == 0 {
-		return t.NetworkTransport.AppendEntries(id, target, req, resp)
+		err := t.NetworkTransport.AppendEntries(id, target, req, resp)
+		t.lines.setOff(id, err != nil)
+		return err
 	}
+	err := t.appendPieces(id, target, req, resp)
+	if err != nil {
+		req.Entries = nil // Raft has no more use for them, and the wait may last weeks
+		t.awaitMember(id, req.Term)
+	}
+	return err
+}
+
+func (t *transport) appendPieces(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
 	l, at := t.lines.get(id), 0
 	defer func() { t.lines.put(id, l) }()
 	if l.term == req.Term && l.index > req.PrevLogEntry && l.index-req.PrevLogEntry < uint64(len(req.Entries)) {
 		at = int(l.index - req.PrevLogEntry)
 	}
 	for at < len(req.Entries) {
-		p, began := piece(req, at, l.room), time.Now()
-		*resp = raft.AppendEntriesResponse{}
-		if err := t.NetworkTransport.AppendEntries(id, target, &p, resp); err != nil {
+		p := piece(req, at, l.room)
+		took, err := t.sendPiece(id, target, &p, resp)
+		if err != nil {
 			l.room = minPieceBytes
 			return err
 		}
@@ -66,15 +90,40 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 			return nil
 		}
 		at += len(p.Entries)
-		switch took := time.Since(began); {
-		case took > t.timeout/2:
-			l.room = max(l.room/2, minPieceBytes)
-		case took < t.timeout/16 && at < len(req.Entries): // the room was used
-			l.room = min(2*l.room, maxPieceBytes)
-		}
+		l.room = t.nextRoom(l.room, took, at < len(req.Entries))
 		l.term, l.index = req.Term, req.Entries[at-1].Index
 	}
 	return nil
+}
+
+// sendPiece returns how long the call took, without the wait for its turn.
+func (t *transport) sendPiece(id raft.ServerID, target raft.ServerAddress, p *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (time.Duration, error) {
+	size := 0
+	for _, e := range p.Entries {
+		size += len(e.Data)
+	}
+	if len(p.Entries) == 1 && size > minPieceBytes {
+		target += largeSuffix
+	}
+	defer t.awaitTurn(id, size)()
+	if err := t.unfit(); err != nil {
+		return 0, err
+	}
+	*resp = raft.AppendEntriesResponse{}
+	began := time.Now()
+	err := t.NetworkTransport.AppendEntries(id, target, p, resp)
+	return time.Since(began), err
+}
+
+// nextRoom returns the size of the next piece. used says whether the last one has filled its room.
+func (t *transport) nextRoom(room int, took time.Duration, used bool) int {
+	switch {
+	case took > t.timeout/2:
+		room /= 2
+	case took < t.timeout/16 && used:
+		room *= 2
+	}
+	return min(max(room, minPieceBytes), maxPieceBytes)
 }
 
 // piece returns the request for the entries from one on, as many as there is room for.

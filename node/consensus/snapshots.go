@@ -2,9 +2,11 @@ package consensus
 
 import (
 	"crypto/sha256"
+	"encoding/binary"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -126,4 +128,65 @@ func (r *Raft) RepairSnapshot() (damage, err error) {
 		return damage, ErrNothingNew
 	}
 	return damage, os.RemoveAll(snaps.path(id))
+}
+
+// lazySnapshots is the store as Raft sees it. Raft opens a snapshot before it knows whether a member takes it, and the store's own Open
+// reads all of it.
+type lazySnapshots struct{ summedSnapshots }
+
+// Open implements [raft.SnapshotStore]. The content is checked at the first read.
+func (s lazySnapshots) Open(id string) (*SnapshotMeta, io.ReadCloser, error) {
+	metas, _ := s.List() // the store's Open reports what is wrong
+	for _, meta := range metas {
+		if meta.ID == id {
+			return meta, &lazySnapshot{store: s.summedSnapshots, id: id}, nil
+		}
+	}
+	return s.summedSnapshots.Open(id)
+}
+
+type lazySnapshot struct {
+	store  summedSnapshots
+	id     string
+	opened io.ReadCloser // nil before the first read
+}
+
+func (s *lazySnapshot) Read(p []byte) (n int, err error) {
+	if s.opened == nil {
+		if _, s.opened, err = s.store.Open(s.id); err != nil {
+			return 0, err
+		}
+	}
+	return s.opened.Read(p)
+}
+
+func (s *lazySnapshot) Close() error {
+	if s.opened == nil {
+		return nil
+	}
+	return s.opened.Close()
+}
+
+// replaced reports whether Raft would send another snapshot by now.
+func (s *lazySnapshot) replaced() bool {
+	if s.store.newest() == s.id {
+		return false
+	}
+	metas, _ := s.store.List() // without those that cannot be read
+	return len(metas) > 0 && metas[0].ID != s.id
+}
+
+// content opens the snapshot's file unchecked, and returns the checksum that it should have.
+func (s *lazySnapshot) content() (_ *os.File, crc uint64, _ error) {
+	dir := s.store.path(s.id)
+	text, err := os.ReadFile(filepath.Join(dir, metaFile))
+	if err != nil {
+		return nil, 0, err
+	}
+	var meta struct{ CRC []byte }
+	if json.Unmarshal(text, &meta) != nil || len(meta.CRC) != 8 {
+		return nil, 0, fmt.Errorf("the snapshot in %s has no checksum", dir)
+	}
+	f, err := os.Open(filepath.Join(dir, "state.bin"))
+	return f, binary.BigEndian.Uint64(meta.CRC), err
 }

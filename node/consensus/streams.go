@@ -3,6 +3,7 @@ package consensus
 import (
 	"context"
 	"net"
+	"strings"
 	"sync"
 	"time"
 
@@ -52,11 +53,37 @@ func (s *streams) Accept() (net.Conn, error) {
 func (s *streams) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	ctx, cancel := context.WithTimeout(s.ctx, timeout)
 	defer cancel()
-	c, err := s.dial(ctx, string(address))
+	id, large := strings.CutSuffix(string(address), largeSuffix)
+	c, err := s.dial(ctx, id)
 	if err != nil {
 		return nil, err
 	}
-	return s.track(c)
+	if c, err = s.track(c); err != nil || !large {
+		return c, err
+	}
+	return &largeConn{Conn: c, perPiece: timeout}, nil
+}
+
+// largeSuffix after an address asks for a [largeConn]. Raft has one timeout for all calls, but a pool of connections for each address.
+const largeSuffix = "/large"
+
+// largeConn carries entries that cannot be cut. Its deadline grows with what is written. It serves one call at a time.
+type largeConn struct {
+	net.Conn
+	perPiece time.Duration // for minPieceBytes
+	deadline time.Time
+}
+
+func (c *largeConn) SetDeadline(at time.Time) error {
+	c.deadline = at
+	return c.Conn.SetDeadline(at)
+}
+
+func (c *largeConn) Write(b []byte) (int, error) {
+	if err := c.SetDeadline(c.deadline.Add(c.perPiece / minPieceBytes * time.Duration(len(b)))); err != nil {
+		return 0, err
+	}
+	return c.Conn.Write(b)
 }
 
 func (s *streams) track(c net.Conn) (net.Conn, error) {

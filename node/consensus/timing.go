@@ -8,7 +8,7 @@ type Timing struct {
 	Election    time.Duration // how long a candidate waits for votes
 	LeaderLease time.Duration // how long a leader goes on without a majority's answers
 	Commit      time.Duration // idle interval at which a leader tells followers the commit index
-	Transport   time.Duration // deadline of one call; snapshots get it per 256 KiB
+	Transport   time.Duration // deadline of one call; a large entry gets it again for each 128 KiB
 }
 
 // WAN is the default: it rides out stalls of seconds, and a lost leader costs 3 to 9 s. Its idle leader sends about 5 calls a second

@@ -1,10 +1,12 @@
 package consensus
 
 import (
+	"context"
 	"fmt"
 	"sync/atomic"
 	"time"
 
+	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 )
 
@@ -14,22 +16,33 @@ import (
 // entry).)
 type transport struct {
 	*raft.NetworkTransport
-	accept    func(entry []byte) error                     // see Config.Accept
-	unfit     func() error                                 // see Raft.unfit
-	logFault  func() error                                 // see diskWatch.logFault
-	snapshot  func(raft.RPC, *raft.InstallSnapshotRequest) // takes one that arrives
-	lines     lines
-	committed committed
-	timeout   time.Duration // of a call
-	asked     chan raft.RPC
-	stop      <-chan struct{}           // closed when nobody is to be asked any more
-	member    atomic.Pointer[raft.Raft] // whom they ask; nil until it runs
+	accept     func(entry []byte) error                                              // see Config.Accept
+	unfit      func() error                                                          // see Raft.unfit
+	logFault   func() error                                                          // see diskWatch.logFault
+	snapshot   func(raft.RPC, *raft.InstallSnapshotRequest)                          // takes one that arrives
+	offer      func(raft.RPC, *raft.AppendEntriesRequest)                            // takes a piece of one
+	pace       func(ctx context.Context, peer string, sending bool, bytes int) error // see Config.PaceSnapshot
+	recovering func(serverID string) bool                                            // see Config.Recovering
+	log        hclog.Logger
+	running    context.Context           // ends before Raft is stopped
+	turns      chan struct{}             // a value for each that is taken
+	erasures   atomic.Uint64             // how often Raft.Erase has removed snapshots
+	heard      atomic.Pointer[time.Time] // the last heartbeat of a leader
+	heartbeat  time.Duration             // see Timing
+	lines      lines
+	committed  committed
+	timeout    time.Duration // of a call
+	asked      chan raft.RPC
+	stop       <-chan struct{}           // closed when nobody is to be asked any more
+	member     atomic.Pointer[raft.Raft] // whom they ask; nil until it runs
 }
 
 func newTransport(cfg *raft.NetworkTransportConfig, r *Raft) *transport {
 	return &transport{NetworkTransport: raft.NewNetworkTransportWithConfig(cfg), accept: r.cfg.Accept, timeout: cfg.Timeout,
-		unfit: r.unfit, logFault: r.disk.logFault, snapshot: r.receiveSnapshot,
-		lines: lines{to: map[raft.ServerID]line{}}, committed: committed{noted: make(chan struct{}, 1)}, asked: make(chan raft.RPC), stop: r.stop}
+		unfit: r.unfit, logFault: r.disk.logFault, snapshot: r.receiveSnapshot, offer: r.receiveOffer, pace: r.cfg.PaceSnapshot,
+		recovering: r.cfg.Recovering, log: cfg.Logger, running: r.streams.ctx, turns: make(chan struct{}, turns), heartbeat: r.cfg.Timing.Heartbeat,
+		lines:     lines{to: map[raft.ServerID]line{}, off: map[raft.ServerID]bool{}},
+		committed: committed{noted: make(chan struct{}, 1)}, asked: make(chan raft.RPC), stop: r.stop}
 }
 
 // SetHeartbeatHandler implements [raft.Transport]. Raft's own handler is not used: it changes term and role beside Raft's loop. A leader that
@@ -39,6 +52,9 @@ func newTransport(cfg *raft.NetworkTransportConfig, r *Raft) *transport {
 func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		a, ok := rpc.Command.(*raft.AppendEntriesRequest)
+		if now := time.Now(); ok && a.Term >= t.term() && t.logFault() == nil {
+			t.heard.Store(&now)
+		}
 		if m := t.member.Load(); ok && m != nil && m.State() == raft.Follower && m.CurrentTerm() == a.Term && t.logFault() == nil {
 			rpc.Respond(&raft.AppendEntriesResponse{Term: a.Term, Success: true}, nil)
 			rpc.RespChan = make(chan raft.RPCResponse, 1) // what the loop answers, nobody reads
@@ -117,6 +133,10 @@ func (t *transport) relay() {
 		select {
 		case rpc = <-t.NetworkTransport.Consumer():
 			if a, ok := rpc.Command.(*raft.AppendEntriesRequest); ok {
+				if a.ProtocolVersion == offerProtocol {
+					t.offer(rpc, a)
+					continue
+				}
 				if err := t.refusal(a.Entries); err != nil {
 					rpc.Respond(&raft.AppendEntriesResponse{}, err)
 					continue
