@@ -72,6 +72,7 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 		err := s.Verdict.Err()
 		return condition(err != nil, err)
 	})
+	addAt(alarm.CatchUp, s.CatchUp.Alarms)
 	try(alarm.Recovering, func() ([]error, error) {
 		recovering, err := n.base.Repos.Recovering()
 		return condition(recovering, message.New("recovery.pending")), err

@@ -354,6 +354,9 @@ func (n *Node) registeredMember() *registrypb.Member {
 }
 
 func (n *Node) startRaft(onClose func(func() error)) error {
+	if err := n.services.OpenLinks(n.cfg, n.fsm.State); err != nil {
+		return err
+	}
 	timing := consensus.WAN()
 	if n.cfg.Timing == "lan" {
 		timing = consensus.LAN()
@@ -378,6 +381,9 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 		Accept:          n.accept,
 		Diverged:        n.services.Verdict.Diverged,
 		VetSnapshot:     replica.NewVetter(n.serverID, n.peers, &n.services.Verdict, n.incidents).Vet,
+		SnapshotRoom:    n.services.CatchUp.Room,
+		PaceSnapshot:    n.services.CatchUp.Pace,
+		Recovering:      n.services.CatchUp.Recovering,
 		Ask: func(ctx context.Context, serverID string) (consensus.Condition, error) {
 			return cluster.AskCondition(ctx, n.peers, serverID)
 		},

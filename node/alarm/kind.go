@@ -58,6 +58,7 @@ const (
 	Classified  Kind = "classified"
 	Overrun     Kind = "overrun"
 	Timestamp   Kind = "time-stamp"
+	CatchUp     Kind = "catch-up"
 )
 
 // Severity says how soon somebody has to act.
@@ -116,6 +117,7 @@ var kinds = map[Kind]struct {
 	Classified:  {Critical, Security},
 	Overrun:     {Warning, Copies},
 	Timestamp:   {Warning, Network},
+	CatchUp:     {Warning, Network},
 	Volume:      {Critical, Records},
 	Rollback:    {Critical, Node},
 	Interrupted: {Notice, Node},                                                                     // nothing that was acknowledged is lost by it

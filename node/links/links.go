@@ -106,6 +106,25 @@ func (l *Links) Wait(ctx context.Context, d Direction, centre string, n int) err
 	if err != nil {
 		return err
 	}
+	return wait(ctx, limiters, n)
+}
+
+// WaitForRegistry is [Links.Wait] for a snapshot of the registry, without which a centre cannot work. It ignores what would never end by
+// itself: a pause, and a calendar that is closed all week.
+func (l *Links) WaitForRegistry(ctx context.Context, d Direction, centre string, n int) error {
+	now := time.Now()
+	for hour := time.Duration(0); l.closed(centre, now) && hour < 7*24; hour++ {
+		if !l.closed(centre, now.Add(hour*time.Hour)) {
+			return closedError(centre)
+		}
+	}
+	l.mu.Lock()
+	limiters := l.rates(d, centre, now)
+	l.mu.Unlock()
+	return wait(ctx, limiters, n)
+}
+
+func wait(ctx context.Context, limiters []*replication.Limiter, n int) error {
 	for _, limiter := range limiters {
 		if err := limiter.Wait(ctx, n); err != nil {
 			return err
@@ -121,13 +140,31 @@ func (l *Links) limits(d Direction, centre string, now time.Time) (limiters []*r
 		p := l.pauses[at]
 		return nil, fmt.Errorf("between %s and this centre, since %s by %s: %w", centre, p.Since.UTC().Format(time.RFC3339), p.By, replication.ErrPaused)
 	}
+	if l.closed(centre, now) {
+		return nil, closedError(centre)
+	}
+	return l.rates(d, centre, now), nil
+}
+
+func closedError(centre string) error {
+	return fmt.Errorf("between %s and this centre at this hour, by links in the configuration: %w", centre, replication.ErrPaused)
+}
+
+// rule returns the index of the rule in force for a line, or -1.
+func (l *Links) rule(line string, at time.Time) int {
+	return slices.IndexFunc(l.rules, func(r config.Link) bool { return r.Centre == line && r.Fits(at) })
+}
+
+func (l *Links) closed(centre string, at time.Time) bool {
+	return slices.ContainsFunc([]int{l.rule("", at), l.rule(centre, at)}, func(i int) bool { return i >= 0 && l.rules[i].Closed })
+}
+
+// rates returns the limiters in force. l.mu is held.
+func (l *Links) rates(d Direction, centre string, now time.Time) (limiters []*replication.Limiter) {
 	for _, line := range []string{"", centre} {
-		i := slices.IndexFunc(l.rules, func(r config.Link) bool { return r.Centre == line && r.Fits(now) })
-		if i < 0 {
+		i := l.rule(line, now)
+		if i < 0 || l.rules[i].Closed {
 			continue
-		}
-		if l.rules[i].Closed {
-			return nil, fmt.Errorf("between %s and this centre at this hour, by links in the configuration: %w", centre, replication.ErrPaused)
 		}
 		limiter := l.limiters[lane{d, line}]
 		if limiter == nil {
@@ -137,5 +174,5 @@ func (l *Links) limits(d Direction, centre string, now time.Time) (limiters []*r
 		limiter.SetRate(l.rules[i].BytesPerSecond)
 		limiters = append(limiters, limiter)
 	}
-	return limiters, nil
+	return limiters
 }

@@ -89,7 +89,16 @@ func (s *Services) OpenStores(p *Parts, onClose func(func() error)) (err error) 
 	onClose(s.ItemIndex.Close)
 	s.Renderer = render.New(render.Config(c.Config.Viewer))
 	onClose(s.Renderer.Close)
-	s.Links, err = links.Open(c.Config.Path("paused-links.json"), c.Config.Links)
+	if s.Links != nil {
+		return nil
+	}
+	return s.OpenLinks(c.Config, c.FSM.State)
+}
+
+// OpenLinks is the part of [Services.OpenStores] that Raft needs before it starts.
+func (s *Services) OpenLinks(cfg config.Config, state func() *registry.State) (err error) {
+	s.Links, err = links.Open(cfg.Path("paused-links.json"), cfg.Links)
+	s.CatchUp = replica.CatchUp{Dir: cfg.Path("raft"), Links: s.Links, State: state}
 	return err
 }
 

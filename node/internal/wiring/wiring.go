@@ -109,6 +109,7 @@ type Services struct {
 	ItemIndex *itemindex.Index
 	Renderer  *render.Renderer
 	Links     *links.Links
+	CatchUp   replica.CatchUp
 
 	// Set by BuildPipeline.
 	Lists     *itemlist.Lists
