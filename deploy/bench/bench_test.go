@@ -170,7 +170,8 @@ var restoreRows = []string{
 
 var memberRows = []string{
 	"all but the last: enrolled and started", "the last one: from its invitation until it knows all", "idle leader: processor",
-	"idle leader: read and written", "idle leader: resident memory", "idle member: processor",
+	"idle leader: read and written", "idle leader: resident memory", "idle member: processor", "idle member: resident memory",
+	"batch: median time to commit", "busy leader: resident memory", "busy member: resident memory", "elections while idle or busy",
 	"leader killed: median time until another answers", "leader killed: longest time until another answers",
 }
 

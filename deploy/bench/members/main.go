@@ -1,14 +1,19 @@
 // Command members measures a network of a hundred centres on this machine, each a process of its own: what it takes to enrol the last
-// one, how long the network is without a leader when the leader is killed, and what an idle leader needs.
+// one, how long the network is without a leader when the leader is killed, how long a batch takes to commit, and what leader and members need.
 //
 //	go run ./deploy/bench/members [--quick] [--json] [--members N] [--voters N] [--kills N] [--seconds N] [--timing wan|lan] [--dir DIRECTORY]
+//		[--mbit N] [--off N] [--batches N] [--records N] [--every DURATION]
+//
+// With --mbit the leader is behind a line of that rate, and its traffic and one member's are counted. That needs root and iproute2.
 //
 // The centres are divisions of Zhejiang; the voters lie in the province and its cities. A killed leader is missed until another centre
-// answers a linearizable read. A node takes some 50 MiB of memory.
+// answers a linearizable read. A node takes some 100 MiB of memory, beside the program that all share.
 package main
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -18,6 +23,7 @@ import (
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/e2e/network"
+	"dengbei/deploy/internal/netns"
 	"dengbei/deploy/internal/startup"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -29,6 +35,11 @@ type flags struct {
 	voters  int
 	kills   int
 	seconds int
+	mbit    int
+	off     int
+	batches int
+	records int
+	every   time.Duration
 	timing  string
 	dir     string
 }
@@ -40,6 +51,11 @@ func main() {
 	flag.IntVar(&f.voters, "voters", 5, "how many of them vote")
 	flag.IntVar(&f.kills, "kills", 3, "how often the leader is killed")
 	flag.IntVar(&f.seconds, "seconds", 0, "how many `seconds` the idle leader is watched; by default 20, with --quick 3")
+	flag.IntVar(&f.mbit, "mbit", 0, "`rate` of the leader's line in Mbit/s; 0: all are on loopback")
+	flag.IntVar(&f.off, "off", 0, "how many members without a vote are switched off")
+	flag.IntVar(&f.batches, "batches", 0, "how many batches of 64 submissions are registered; by default 20, with --quick 2")
+	flag.IntVar(&f.records, "records", 1, "records in a submission")
+	flag.DurationVar(&f.every, "every", 3*time.Second, "`time` from one batch to the next; 0: no pause")
 	flag.StringVar(&f.timing, "timing", "wan", "`timing` of the nodes, wan or lan")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the nodes' data; by default a temporary one")
 	process.Main("members", startup.InTempDir(&f, &f.dir, run), nil)
@@ -48,6 +64,10 @@ func main() {
 func run(ctx context.Context, f *flags, dir string) (err error) {
 	startup.Default(&f.members, f.Quick, 100, 8)
 	startup.Default(&f.seconds, f.Quick, 20, 3)
+	startup.Default(&f.batches, f.Quick, 20, 2)
+	if f.off < 0 || f.off >= f.members-f.voters || f.batches < 1 {
+		return fmt.Errorf("%d members off and %d batches: want a member without a vote that runs, and a batch", f.off, f.batches)
+	}
 	specs, err := centres(f.members, f.voters, f.timing)
 	if err != nil {
 		return err
@@ -56,13 +76,22 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 	if err != nil {
 		return err
 	}
+	var lines hosts
+	if f.mbit > 0 {
+		if !netns.Inside() {
+			return isolate(ctx, programs, dir)
+		}
+		if lines, err = addHosts(ctx, specs, programs, dir); err != nil {
+			return err
+		}
+	}
 	data, err := os.MkdirTemp(dir, "network-")
 	if err != nil {
 		return err
 	}
 	r := report.New("members")
 	r.SetQuick(f.Quick)
-	r.Note("%d members, %d of them voters, timing %s", f.members, f.voters, f.timing)
+	r.Note("%d members, %d of them voters, %d off, timing %s", f.members, f.voters, f.off, f.timing)
 
 	last := len(specs) - 1
 	began := time.Now()
@@ -77,12 +106,14 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 	}()
 	r.Add(report.Row{Name: "all but the last: enrolled and started", Ours: time.Since(began).Seconds(), Unit: "s"})
 	began = time.Now()
+	n.Programs.Dengbei = cmp.Or(specs[last].Program, programs.Dengbei) // its enrolment listens on its own host
 	if _, err := n.Join(ctx, specs[last]); err != nil {
 		return err
 	}
+	n.Programs = programs
 	r.Add(report.Row{Name: "the last one: from its invitation until it knows all", Ours: time.Since(began).Seconds(), Unit: "s"})
 
-	if err := idle(ctx, r, n, time.Duration(f.seconds)*time.Second); err != nil {
+	if err := operate(ctx, r, n, f, lines); err != nil {
 		return err
 	}
 	var gaps []float64
@@ -93,10 +124,46 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 		}
 		gaps = append(gaps, gap.Seconds())
 	}
-	slices.Sort(gaps)
-	r.Add(report.Row{Name: "leader killed: median time until another answers", Ours: gaps[len(gaps)/2], Unit: "s"})
-	r.Add(report.Row{Name: "leader killed: longest time until another answers", Ours: gaps[len(gaps)-1], Unit: "s"})
+	if slices.Sort(gaps); len(gaps) > 0 {
+		r.Add(report.Row{Name: "leader killed: median time until another answers", Ours: gaps[len(gaps)/2], Unit: "s"})
+		r.Add(report.Row{Name: "leader killed: longest time until another answers", Ours: gaps[len(gaps)-1], Unit: "s"})
+	}
 	return r.Print(os.Stdout, f.JSON)
+}
+
+// operate switches members off, limits the leader's line, and measures the network idle and busy.
+func operate(ctx context.Context, r *report.Report, n *network.Network, f *flags, lines hosts) error {
+	for _, c := range n.Centres[f.voters:][:f.off] {
+		if err := c.End(); err != nil {
+			return err
+		}
+	}
+	if f.mbit > 0 {
+		r.Note("the leader is behind %d Mbit/s", f.mbit)
+		founder := n.Centres[0]
+		if c, _ := leader(ctx, n); c != founder { // the start of so many may have caused an election
+			if _, err := founder.Operator.Network.TransferLeadership(ctx, &nodepb.TransferLeadershipRequest{Code: founder.Code}); err != nil {
+				return err
+			}
+		}
+		if err := lines.limit(f.mbit); err != nil {
+			return err
+		}
+	}
+	time.Sleep(time.Duration(f.seconds) * time.Second / 2) // the last member's first jobs are no idle traffic
+	before, err := elections(n)
+	if err != nil {
+		return err
+	}
+	if err := lines.traffic(r, "idle", func() error { return idle(ctx, r, n, time.Duration(f.seconds)*time.Second) }); err != nil {
+		return err
+	}
+	if err := lines.traffic(r, "busy", func() error { return busy(ctx, r, n, f) }); err != nil {
+		return errors.Join(err, r.Print(os.Stderr, false))
+	}
+	after, err := elections(n)
+	r.Add(report.Row{Name: "elections while idle or busy", Ours: float64(after - before), Unit: "elections"})
+	return err
 }
 
 // centres takes members divisions, those of a higher level first.
@@ -142,7 +209,7 @@ func idle(ctx context.Context, r *report.Report, n *network.Network, length time
 	}
 	var members []int
 	for _, other := range n.Centres {
-		if other != c {
+		if other != c && other.Running() {
 			members = append(members, other.PID())
 		}
 	}
@@ -178,7 +245,7 @@ func idle(ctx context.Context, r *report.Report, n *network.Network, length time
 	r.Add(report.Row{Name: "idle leader: read and written", Ours: float64(trafficAfter-traffic) / 1024 / s, Unit: "KiB/s"})
 	r.Add(report.Row{Name: "idle leader: resident memory", Ours: process.MiB(memory), Unit: "MiB"})
 	r.Add(report.Row{Name: "idle member: processor", Ours: 100 * (othersAfter - others).Seconds() / s / float64(len(members)), Unit: "% of one"})
-	return nil
+	return addMemory(r, "idle member", n.Centres[len(n.Centres)-1])
 }
 
 // failover kills the leader and returns how long no other voter answers a linearizable read. The killed one is started again.

@@ -2,11 +2,6 @@ package main
 
 import (
 	"context"
-	"crypto/ed25519"
-	"crypto/rand"
-	"encoding/base64"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"runtime"
@@ -19,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/deploy/internal/synthetic"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -33,9 +29,7 @@ type dengbei struct {
 	clients  []*rpc.Client // of the leader, as a peer
 	officers []*rpc.Client // of the leader, as an officer of the asking centre
 	centre   string
-	unit     string // registrant
-	key      ed25519.PrivateKey
-	manifest *registrypb.Manifest
+	unit     *synthetic.Unit
 	requests []*nodepb.ProposeRequest
 	submits  uint64        // so far
 	number   string        // of a record
@@ -85,26 +79,12 @@ func openDengbei(ctx context.Context, programs network.Programs, dir string) (_ 
 
 // furnish registers a unit and a repository, and one record, with the manifest that all others share.
 func (d *dengbei) furnish(ctx context.Context) error {
-	_, key, err := ed25519.GenerateKey(rand.Reader)
+	unit, commands, err := synthetic.NewUnit(d.centre)
 	if err != nil {
 		return err
 	}
-	sum, err := identity.KeySHA256(key.Public())
-	if err != nil {
-		return err
-	}
-	d.key, d.unit = key, d.centre+"/bench"
-	id := registry.RepositoryID(d.centre, "bench", 1)
-	d.manifest = &registrypb.Manifest{Digest: random(32), Repository: id, Snapshot: hex.EncodeToString(random(32)), SetRoot: random(32), Files: 1, SizeBytes: 1, DocumentBytes: 1}
-	for _, c := range []*registrypb.Command{
-		{Kind: &registrypb.Command_PutRegistrant{PutRegistrant: &registrypb.PutRegistrant{Registrant: &registrypb.Registrant{
-			Id: d.unit, Authority: d.centre, Name: "登记单位", PublicKey: key.Public().(ed25519.PublicKey), CredentialSha256: sum[:],
-		}}}},
-		{Kind: &registrypb.Command_PutRepository{PutRepository: &registrypb.PutRepository{Repository: &registrypb.Repository{
-			Id: id, Owner: d.centre, Class: "bench", Epoch: 1,
-			Files: []*registrypb.RepositoryFile{{Name: "config", Content: []byte("config")}, {Name: "keys/" + hex.EncodeToString(random(32)), Content: []byte("key")}},
-		}}}},
-	} {
+	d.unit = unit
+	for _, c := range commands {
 		if _, err := d.propose(ctx, 0, request(c)); err != nil {
 			return err
 		}
@@ -118,12 +98,6 @@ func (d *dengbei) furnish(ctx context.Context) error {
 	}
 	d.number = reply.GetRegistered()[0].GetNumber()
 	return nil
-}
-
-func random(n int) []byte {
-	b := make([]byte, n)
-	rand.Read(b)
-	return b
 }
 
 func request(c *registrypb.Command) *nodepb.ProposeRequest {
@@ -159,7 +133,7 @@ func (d *dengbei) prepareBatches(n, records int) error {
 	for from := 0; from < n; from += each {
 		wg.Go(func() {
 			for i := from; i < min(from+each, n); i++ {
-				d.requests[i] = d.submission(first+uint64(i), records)
+				d.requests[i] = request(d.unit.Submission(first+uint64(i), records))
 			}
 		})
 	}
@@ -169,25 +143,6 @@ func (d *dengbei) prepareBatches(n, records int) error {
 	}
 	return nil
 }
-
-func (d *dengbei) submission(i uint64, records int) *nodepb.ProposeRequest {
-	id := make([]byte, 32)
-	binary.BigEndian.PutUint64(id, i)
-	c := &registrypb.RegisterSubmission{Submission: id, Authority: d.centre, Registrant: d.unit, ReceivedAtMillis: 1, Class: "bench", Manifest: d.manifest,
-		RegistrantSignature: ed25519.Sign(d.key, registry.SubmissionStatement(id))}
-	signature := base64.StdEncoding.EncodeToString(make([]byte, ed25519.SignatureSize))
-	for range records {
-		r := &registrypb.NewRecord{OpenSeed: id, DecisionSignature: signature, Path: "records/0", Report: id, Sealed: make([]byte, sealedBytes)}
-		for range registry.HiddenFieldCount {
-			r.Hidden = append(r.Hidden, id)
-		}
-		c.Records = append(c.Records, r)
-	}
-	return request(&registrypb.Command{Kind: &registrypb.Command_RegisterSubmission{RegisterSubmission: c}})
-}
-
-// sealedBytes makes a registration of one record as large as a value.
-const sealedBytes = 317
 
 func (d *dengbei) write(ctx context.Context, client, i int) error {
 	o, err := d.propose(ctx, client, d.requests[i])
