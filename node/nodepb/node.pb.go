@@ -5456,9 +5456,10 @@ type ShowRecordRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"` // or a submission ID with ordinal 0
 	Level         ReadLevel              `protobuf:"varint,2,opt,name=level,proto3,enum=dengbei.node.v1.ReadLevel" json:"level,omitempty"`
-	Events        uint32                 `protobuf:"varint,24,opt,name=events,proto3" json:"events,omitempty"`                              // Show: the newest events too, at most so many
-	Settle        string                 `protobuf:"bytes,25,opt,name=settle,proto3" json:"settle,omitempty"`                               // Inspect: the officer's reason for settling new findings on unchanged bytes; empty: none is settled
-	ForPrinting   bool                   `protobuf:"varint,26,opt,name=for_printing,json=forPrinting,proto3" json:"for_printing,omitempty"` // Certificate: with contents and check
+	Events        uint32                 `protobuf:"varint,24,opt,name=events,proto3" json:"events,omitempty"`                                // Show: the newest events too, at most so many
+	Settle        string                 `protobuf:"bytes,25,opt,name=settle,proto3" json:"settle,omitempty"`                                 // Inspect: the officer's reason for settling new findings on unchanged bytes; empty: none is settled
+	EventsBefore  string                 `protobuf:"bytes,27,opt,name=events_before,json=eventsBefore,proto3" json:"events_before,omitempty"` // Show: earlier_events of a reply, for the page before it
+	ForPrinting   bool                   `protobuf:"varint,26,opt,name=for_printing,json=forPrinting,proto3" json:"for_printing,omitempty"`   // Certificate: with contents and check
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5521,6 +5522,13 @@ func (x *ShowRecordRequest) GetSettle() string {
 	return ""
 }
 
+func (x *ShowRecordRequest) GetEventsBefore() string {
+	if x != nil {
+		return x.EventsBefore
+	}
+	return ""
+}
+
 func (x *ShowRecordRequest) GetForPrinting() bool {
 	if x != nil {
 		return x.ForPrinting
@@ -5541,6 +5549,7 @@ type Record struct {
 	Versions          []*Version             `protobuf:"bytes,25,rep,name=versions,proto3" json:"versions,omitempty"`                                             // of this record, oldest first, itself among them; Show only, and nothing if there is one
 	Cancellation      *Cancellation          `protobuf:"bytes,26,opt,name=cancellation,proto3" json:"cancellation,omitempty"`                                     // prepared or decided
 	Events            []*RecordEvent         `protobuf:"bytes,27,rep,name=events,proto3" json:"events,omitempty"`                                                 // oldest first
+	EarlierEvents     *string                `protobuf:"bytes,29,opt,name=earlier_events,json=earlierEvents,proto3,oneof" json:"earlier_events,omitempty"`        // events_before for the page before; empty: there is none; absent: this node does not page
 	Undisclosed       bool                   `protobuf:"varint,28,opt,name=undisclosed,proto3" json:"undisclosed,omitempty"`                                      // files and size_bytes are left out: they are not for the caller, or this node cannot know them
 	Converts          string                 `protobuf:"bytes,70,opt,name=converts,proto3" json:"converts,omitempty"`                                             // number of the record whose content this one has in other formats, if this node may know it; Show only
 	ConversionDiffers bool                   `protobuf:"varint,72,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"` // it is a conversion, and a later comparison found that it differs from its original
@@ -5658,6 +5667,13 @@ func (x *Record) GetEvents() []*RecordEvent {
 	return nil
 }
 
+func (x *Record) GetEarlierEvents() string {
+	if x != nil && x.EarlierEvents != nil {
+		return *x.EarlierEvents
+	}
+	return ""
+}
+
 func (x *Record) GetUndisclosed() bool {
 	if x != nil {
 		return x.Undisclosed
@@ -5706,9 +5722,11 @@ type RecordEvent struct {
 	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"` // VERIFIED RESTORED DRILLED FIXITY_OK FIXITY_FAILED CARRIED AUDITED AUDIT_FAILED CONVERTED CONVERSION_DIFFERS PREPARE
 	AtMillis      int64                  `protobuf:"varint,2,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
 	Centre        string                 `protobuf:"bytes,3,opt,name=centre,proto3" json:"centre,omitempty"`
-	Repository    string                 `protobuf:"bytes,4,opt,name=repository,proto3" json:"repository,omitempty"` // it happened to everything in it
-	By            string                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`                 // only where this node may know it
-	Note          string                 `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`             // likewise
+	Repository    string                 `protobuf:"bytes,4,opt,name=repository,proto3" json:"repository,omitempty"`                            // it happened to everything in it
+	By            string                 `protobuf:"bytes,5,opt,name=by,proto3" json:"by,omitempty"`                                            // only where this node may know it
+	Note          string                 `protobuf:"bytes,6,opt,name=note,proto3" json:"note,omitempty"`                                        // likewise
+	Count         uint64                 `protobuf:"varint,7,opt,name=count,proto3" json:"count,omitempty"`                                     // it stands for so many routine checks that passed, the first at at_millis; 0: a single event
+	LastAtMillis  int64                  `protobuf:"varint,8,opt,name=last_at_millis,json=lastAtMillis,proto3" json:"last_at_millis,omitempty"` // of the last of those
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5783,6 +5801,20 @@ func (x *RecordEvent) GetNote() string {
 		return x.Note
 	}
 	return ""
+}
+
+func (x *RecordEvent) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *RecordEvent) GetLastAtMillis() int64 {
+	if x != nil {
+		return x.LastAtMillis
+	}
+	return 0
 }
 
 // Cancellation is what this node may know of one.
@@ -12050,13 +12082,14 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x18\n" +
 	"\arecords\x18\x03 \x01(\x04R\arecords\x12\x1b\n" +
 	"\tlong_term\x18\x04 \x01(\bR\blongTerm\x12\x1c\n" +
-	"\tconverted\x18\x05 \x01(\x04R\tconverted\"\xb0\x01\n" +
+	"\tconverted\x18\x05 \x01(\x04R\tconverted\"\xd5\x01\n" +
 	"\x11ShowRecordRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x120\n" +
 	"\x05level\x18\x02 \x01(\x0e2\x1a.dengbei.node.v1.ReadLevelR\x05level\x12\x16\n" +
 	"\x06events\x18\x18 \x01(\rR\x06events\x12\x16\n" +
-	"\x06settle\x18\x19 \x01(\tR\x06settle\x12!\n" +
-	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\x8c\x05\n" +
+	"\x06settle\x18\x19 \x01(\tR\x06settle\x12#\n" +
+	"\revents_before\x18\x1b \x01(\tR\feventsBefore\x12!\n" +
+	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\xcb\x05\n" +
 	"\x06Record\x123\n" +
 	"\x06record\x18\x01 \x01(\v2\x1b.dengbei.registry.v1.RecordR\x06record\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x14\n" +
@@ -12069,13 +12102,15 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05state\x18\x18 \x01(\tR\x05state\x124\n" +
 	"\bversions\x18\x19 \x03(\v2\x18.dengbei.node.v1.VersionR\bversions\x12A\n" +
 	"\fcancellation\x18\x1a \x01(\v2\x1d.dengbei.node.v1.CancellationR\fcancellation\x124\n" +
-	"\x06events\x18\x1b \x03(\v2\x1c.dengbei.node.v1.RecordEventR\x06events\x12 \n" +
+	"\x06events\x18\x1b \x03(\v2\x1c.dengbei.node.v1.RecordEventR\x06events\x12*\n" +
+	"\x0eearlier_events\x18\x1d \x01(\tH\x00R\rearlierEvents\x88\x01\x01\x12 \n" +
 	"\vundisclosed\x18\x1c \x01(\bR\vundisclosed\x12\x1a\n" +
 	"\bconverts\x18F \x01(\tR\bconverts\x12-\n" +
 	"\x12conversion_differs\x18H \x01(\bR\x11conversionDiffers\x12\x19\n" +
 	"\asuspect\x18\xbe\x01 \x01(\tR\asuspect\x12 \n" +
 	"\vconversions\x18G \x03(\tR\vconversions\x12!\n" +
-	"\fcarrier_sets\x18( \x03(\tR\vcarrierSets\"\x9a\x01\n" +
+	"\fcarrier_sets\x18( \x03(\tR\vcarrierSetsB\x11\n" +
+	"\x0f_earlier_events\"\xd6\x01\n" +
 	"\vRecordEvent\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1b\n" +
 	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x12\x16\n" +
@@ -12084,7 +12119,9 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"repository\x18\x04 \x01(\tR\n" +
 	"repository\x12\x0e\n" +
 	"\x02by\x18\x05 \x01(\tR\x02by\x12\x12\n" +
-	"\x04note\x18\x06 \x01(\tR\x04note\"\xc0\x01\n" +
+	"\x04note\x18\x06 \x01(\tR\x04note\x12\x14\n" +
+	"\x05count\x18\a \x01(\x04R\x05count\x12$\n" +
+	"\x0elast_at_millis\x18\b \x01(\x03R\flastAtMillis\"\xc0\x01\n" +
 	"\fCancellation\x12\x16\n" +
 	"\x06reason\x18\x01 \x01(\tR\x06reason\x12\x1f\n" +
 	"\vprepared_by\x18\x02 \x01(\tR\n" +
@@ -13197,6 +13234,7 @@ func file_node_nodepb_node_proto_init() {
 		(*SubmitRequest_ChunkList)(nil),
 		(*SubmitRequest_Chunk)(nil),
 	}
+	file_node_nodepb_node_proto_msgTypes[78].OneofWrappers = []any{}
 	file_node_nodepb_node_proto_msgTypes[134].OneofWrappers = []any{
 		(*LoadReply_Start)(nil),
 		(*LoadReply_File)(nil),

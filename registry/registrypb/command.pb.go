@@ -90,6 +90,7 @@ type Command struct {
 	//	*Command_PrepareCancellation
 	//	*Command_CancelRecord
 	//	*Command_PutEvent
+	//	*Command_PutPasses
 	//	*Command_MoveCa
 	//	*Command_ReportLevel
 	//	*Command_ChangeVote
@@ -323,6 +324,15 @@ func (x *Command) GetPutEvent() *Event {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_PutEvent); ok {
 			return x.PutEvent
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetPutPasses() *PutPasses {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutPasses); ok {
+			return x.PutPasses
 		}
 	}
 	return nil
@@ -878,6 +888,10 @@ type Command_PutEvent struct {
 	PutEvent *Event `protobuf:"bytes,34,opt,name=put_event,json=putEvent,proto3,oneof"`
 }
 
+type Command_PutPasses struct {
+	PutPasses *PutPasses `protobuf:"bytes,36,opt,name=put_passes,json=putPasses,proto3,oneof"`
+}
+
 type Command_MoveCa struct {
 	MoveCa *MoveCA `protobuf:"bytes,35,opt,name=move_ca,json=moveCa,proto3,oneof"`
 }
@@ -1123,6 +1137,8 @@ func (*Command_PrepareCancellation) isCommand_Kind() {}
 func (*Command_CancelRecord) isCommand_Kind() {}
 
 func (*Command_PutEvent) isCommand_Kind() {}
+
+func (*Command_PutPasses) isCommand_Kind() {}
 
 func (*Command_MoveCa) isCommand_Kind() {}
 
@@ -6679,9 +6695,9 @@ var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
-	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
+	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x90(\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xd1(\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -6700,7 +6716,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x13relocate_submission\x18\x1c \x01(\v2'.dengbei.registry.v1.RelocateSubmissionH\x00R\x12relocateSubmission\x12]\n" +
 	"\x14prepare_cancellation\x18  \x01(\v2(.dengbei.registry.v1.PrepareCancellationH\x00R\x13prepareCancellation\x12H\n" +
 	"\rcancel_record\x18! \x01(\v2!.dengbei.registry.v1.CancelRecordH\x00R\fcancelRecord\x129\n" +
-	"\tput_event\x18\" \x01(\v2\x1a.dengbei.registry.v1.EventH\x00R\bputEvent\x126\n" +
+	"\tput_event\x18\" \x01(\v2\x1a.dengbei.registry.v1.EventH\x00R\bputEvent\x12?\n" +
+	"\n" +
+	"put_passes\x18$ \x01(\v2\x1e.dengbei.registry.v1.PutPassesH\x00R\tputPasses\x126\n" +
 	"\amove_ca\x18# \x01(\v2\x1b.dengbei.registry.v1.MoveCAH\x00R\x06moveCa\x12E\n" +
 	"\freport_level\x180 \x01(\v2 .dengbei.registry.v1.ReportLevelH\x00R\vreportLevel\x12B\n" +
 	"\vchange_vote\x181 \x01(\v2\x1f.dengbei.registry.v1.ChangeVoteH\x00R\n" +
@@ -7378,48 +7396,49 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*RewriteBackup)(nil),       // 60: dengbei.registry.v1.RewriteBackup
 	(*ReleaseRecords)(nil),      // 61: dengbei.registry.v1.ReleaseRecords
 	(*AuthorityChain)(nil),      // 62: dengbei.registry.v1.AuthorityChain
-	(*PutUnit)(nil),             // 63: dengbei.registry.v1.PutUnit
-	(*Declaration)(nil),         // 64: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 65: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 66: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 67: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 68: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 69: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 70: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 71: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 72: dengbei.registry.v1.Deletion
-	(*GuardStep)(nil),           // 73: dengbei.registry.v1.GuardStep
-	(*Drill)(nil),               // 74: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 75: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 76: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 77: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 78: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 79: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 80: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 81: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 82: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 83: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 84: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 85: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 86: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 87: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 88: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 89: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 90: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 91: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 92: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 93: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 94: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 95: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 96: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 97: dengbei.registry.v1.Browser
-	(*ItemRoot)(nil),            // 98: dengbei.registry.v1.ItemRoot
-	(*RecordAssignment)(nil),    // 99: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 100: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 101: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 102: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 103: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 104: dengbei.registry.v1.OrderTerms
+	(*PutPasses)(nil),           // 63: dengbei.registry.v1.PutPasses
+	(*PutUnit)(nil),             // 64: dengbei.registry.v1.PutUnit
+	(*Declaration)(nil),         // 65: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 66: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 67: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 68: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 69: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 70: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 71: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 72: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 73: dengbei.registry.v1.Deletion
+	(*GuardStep)(nil),           // 74: dengbei.registry.v1.GuardStep
+	(*Drill)(nil),               // 75: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 76: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 77: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 78: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 79: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 80: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 81: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 82: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 83: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 84: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 85: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 86: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 87: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 88: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 89: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 90: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 91: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 92: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 93: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 94: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 95: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 96: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 97: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 98: dengbei.registry.v1.Browser
+	(*ItemRoot)(nil),            // 99: dengbei.registry.v1.ItemRoot
+	(*RecordAssignment)(nil),    // 100: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 101: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 102: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 103: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 104: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 105: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -7438,104 +7457,105 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	32,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
 	33,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
 	34,  // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
-	45,  // 16: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
-	8,   // 17: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
-	9,   // 18: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
-	10,  // 19: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
-	11,  // 20: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	12,  // 21: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
-	47,  // 22: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
-	49,  // 23: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	63,  // 24: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
-	53,  // 25: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
-	54,  // 26: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
-	55,  // 27: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	57,  // 28: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	58,  // 29: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
-	35,  // 30: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
-	46,  // 31: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	64,  // 32: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	65,  // 33: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	66,  // 34: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	67,  // 35: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	68,  // 36: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	69,  // 37: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	70,  // 38: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	71,  // 39: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	60,  // 40: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	61,  // 41: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	72,  // 42: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	73,  // 43: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
-	74,  // 44: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	75,  // 45: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	76,  // 46: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	77,  // 47: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	78,  // 48: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 49: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	62,  // 50: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	79,  // 51: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	80,  // 52: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	81,  // 53: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	82,  // 54: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	83,  // 55: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	84,  // 56: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 57: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	85,  // 58: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	86,  // 59: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	87,  // 60: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	29,  // 61: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	88,  // 62: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	89,  // 63: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	90,  // 64: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	91,  // 65: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	92,  // 66: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	93,  // 67: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	94,  // 68: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	95,  // 69: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 70: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	96,  // 71: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 72: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 73: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 74: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	97,  // 75: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 76: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 77: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	37,  // 78: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 79: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 80: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 81: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 82: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 83: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	28,  // 84: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 85: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26,  // 86: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	24,  // 87: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	30,  // 88: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	98,  // 89: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 90: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	28,  // 91: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	31,  // 92: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	32,  // 93: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	99,  // 94: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	26,  // 95: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	70,  // 96: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	100, // 97: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	37,  // 98: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	42,  // 99: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 100: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	56,  // 101: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 102: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 103: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	101, // 104: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	102, // 105: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 106: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	103, // 107: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	104, // 108: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	109, // [109:109] is the sub-list for method output_type
-	109, // [109:109] is the sub-list for method input_type
-	109, // [109:109] is the sub-list for extension type_name
-	109, // [109:109] is the sub-list for extension extendee
-	0,   // [0:109] is the sub-list for field type_name
+	63,  // 16: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
+	45,  // 17: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
+	8,   // 18: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
+	9,   // 19: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
+	10,  // 20: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
+	11,  // 21: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	12,  // 22: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
+	47,  // 23: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
+	49,  // 24: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
+	64,  // 25: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	53,  // 26: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
+	54,  // 27: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
+	55,  // 28: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	57,  // 29: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	58,  // 30: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	35,  // 31: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
+	46,  // 32: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
+	65,  // 33: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	66,  // 34: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	67,  // 35: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	68,  // 36: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	69,  // 37: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	70,  // 38: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	71,  // 39: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	72,  // 40: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	60,  // 41: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	61,  // 42: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	73,  // 43: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	74,  // 44: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
+	75,  // 45: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	76,  // 46: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	77,  // 47: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	78,  // 48: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	79,  // 49: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 50: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	62,  // 51: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	80,  // 52: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	81,  // 53: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	82,  // 54: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	83,  // 55: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	84,  // 56: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	85,  // 57: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 58: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	86,  // 59: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	87,  // 60: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	88,  // 61: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	29,  // 62: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	89,  // 63: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	90,  // 64: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	91,  // 65: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	92,  // 66: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	93,  // 67: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	94,  // 68: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	95,  // 69: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	96,  // 70: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 71: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	97,  // 72: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 73: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 74: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 75: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	98,  // 76: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 77: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 78: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	37,  // 79: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 80: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 81: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 82: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 83: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 84: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	28,  // 85: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 86: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26,  // 87: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	24,  // 88: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	30,  // 89: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	99,  // 90: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 91: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	28,  // 92: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	31,  // 93: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	32,  // 94: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	100, // 95: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	26,  // 96: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	71,  // 97: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	101, // 98: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	37,  // 99: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	42,  // 100: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 101: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	56,  // 102: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 103: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 104: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	102, // 105: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	103, // 106: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 107: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	104, // 108: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	105, // 109: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	110, // [110:110] is the sub-list for method output_type
+	110, // [110:110] is the sub-list for method input_type
+	110, // [110:110] is the sub-list for extension type_name
+	110, // [110:110] is the sub-list for extension extendee
+	0,   // [0:110] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -7552,6 +7572,7 @@ func file_registry_registrypb_command_proto_init() {
 	file_registry_registrypb_guard_proto_init()
 	file_registry_registrypb_item_proto_init()
 	file_registry_registrypb_logbook_proto_init()
+	file_registry_registrypb_passes_proto_init()
 	file_registry_registrypb_profile_proto_init()
 	file_registry_registrypb_purge_proto_init()
 	file_registry_registrypb_supervision_proto_init()
@@ -7574,6 +7595,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_PrepareCancellation)(nil),
 		(*Command_CancelRecord)(nil),
 		(*Command_PutEvent)(nil),
+		(*Command_PutPasses)(nil),
 		(*Command_MoveCa)(nil),
 		(*Command_ReportLevel)(nil),
 		(*Command_ChangeVote)(nil),
