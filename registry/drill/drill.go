@@ -193,7 +193,7 @@ func (r *Report) Result() Result {
 func (r *Report) Count(result Result) (n int) {
 	for _, t := range r.Trials {
 		if t.Result == result {
-			n++
+			n += t.standsFor()
 		}
 	}
 	return n

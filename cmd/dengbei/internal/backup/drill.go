@@ -89,6 +89,9 @@ func (v drillView) text(w io.Writer) {
 	}
 	fmt.Fprintf(w, "drill %s\n%s\n", v.ID, lead)
 	for _, t := range v.Report.Trials {
+		if t.Repository == "" {
+			t.Repository = fmt.Sprint(t.Records, " repositories")
+		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", t.Result, t.Repository, t.Holder, t.Record, term.Safe(strings.TrimSpace(string(t.Cause)+" "+t.Detail)))
 		if t.DestroyedItems > 0 {
 			fmt.Fprintf(w, "\titems destroyed by order: %d\n", t.DestroyedItems)
