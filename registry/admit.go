@@ -86,6 +86,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return s.admitPreparation(k.PrepareCancellation, now)
 	case *registrypb.Command_CancelRecord:
 		return s.admitCancellation(k.CancelRecord, now)
+	case *registrypb.Command_PutPasses:
+		return s.admitCode(k.PutPasses.GetCentre())
 	case *registrypb.Command_PutEvent:
 		return s.admitEvent(k.PutEvent)
 	case *registrypb.Command_MoveCa:

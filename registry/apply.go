@@ -131,6 +131,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.prepareCancellation(k.PrepareCancellation)
 	case *registrypb.Command_CancelRecord:
 		return t.cancelRecord(k.CancelRecord)
+	case *registrypb.Command_PutPasses:
+		return t.putPasses(k.PutPasses)
 	case *registrypb.Command_PutEvent:
 		return t.putEvent(k.PutEvent)
 	case *registrypb.Command_MoveCa:

@@ -97,6 +97,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.PrepareCancellation)
 	case *registrypb.Command_CancelRecord:
 		return unknownIn(k.CancelRecord)
+	case *registrypb.Command_PutPasses:
+		return max(unknownIn(k.PutPasses), unknownInEach(k.PutPasses.GetPasses()))
 	case *registrypb.Command_PutEvent:
 		return unknownIn(k.PutEvent)
 	case *registrypb.Command_ReportLevel:

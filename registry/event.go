@@ -2,6 +2,7 @@ package registry
 
 import (
 	"cmp"
+	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -44,10 +45,14 @@ func (t *tx) putEvent(e *registrypb.Event) Result {
 func (t *tx) addEvent(e *registrypb.Event) { t.set(eventKey(e), marshal(e)) }
 
 func eventKey(e *registrypb.Event) []byte {
+	return append(binary.BigEndian.AppendUint64(eventPrefix(e), uint64(e.GetAtMillis())), e.GetId()...)
+}
+
+func eventPrefix(e *registrypb.Event) []byte {
 	if e.GetRepository() != "" {
-		return key(keyRepositoryEvent, e.GetRepository(), byte(0), uint64(e.GetAtMillis()), e.GetId())
+		return key(keyRepositoryEvent, e.GetRepository(), byte(0))
 	}
-	return key(keyRecordEvent, e.GetSeq(), uint64(e.GetAtMillis()), e.GetId())
+	return key(keyRecordEvent, e.GetSeq())
 }
 
 func (s *State) admitEvent(e *registrypb.Event) error {
@@ -61,7 +66,7 @@ func (s *State) admitEvent(e *registrypb.Event) error {
 }
 
 // Events returns what happened to a record, or to everything in its repository since it is there: the newest events, at most
-// limit of them, oldest first.
+// limit of them, oldest first. [Reader.History] has all, and the passes that were only counted.
 func (r *Reader) Events(record *registrypb.Record, limit int) ([]*registrypb.Event, error) {
 	var out []*registrypb.Event
 	byTime := func(a, b *registrypb.Event) int { return cmp.Compare(a.GetAtMillis(), b.GetAtMillis()) }

@@ -128,6 +128,7 @@ func (t *tx) cutChain(id string, from uint64) {
 		}
 	}
 	takeFrom(t, key(keyDeletion, id, byte(0)), from, &registrypb.Deletion{})
+	takeFrom(t, key(keyRepositoryTally, id, byte(0)), from, &registrypb.Tally{}) // other records will get these numbers
 	t.remove(key(keyHead, id))
 	if m, ok := load(t, manifestKey(id, from-1), &registrypb.Manifest{}); ok {
 		t.setValue(key(keyHead, id), append(binary.BigEndian.AppendUint64(nil, from-1), m.GetDigest()...))

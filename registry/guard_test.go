@@ -128,7 +128,7 @@ func TestRevertUndoesWhatAThiefHasRegistered(t *testing.T) {
 	l.addVersion(since)
 	l.done(cmd(at, l.order(at, forExpiry, testDB.GetId(), version)), cmd(at, testSubmission("junk", 1, 2)), cmd(at, testReceipt(2, 3)),
 		cmd(at, testRepository(shangcheng, 2)), cmd(at, testRelocation("ordinary", 1)), cmd(at, profile("junk")), cmd(at, profile("more")))
-	l.done(cmd(at, l.order(at, forUnused, plain)))
+	l.done(cmd(at, l.order(at, forUnused, plain)), testAudit(at, 2))
 	revert := func(by string) *registrypb.GuardStep {
 		return l.guardStep(by, &registrypb.GuardStep{Kind: registrypb.GuardStep_REVERT, SinceMillis: since})
 	}
@@ -139,6 +139,7 @@ func TestRevertUndoesWhatAThiefHasRegistered(t *testing.T) {
 	}
 	l.want("by a mere holder", ErrMalformed, at, revert(wenzhou))
 	l.done(cmd(at, revert(hangzhou)))
+	wantAudits(t, l.s, 0, "")
 
 	if got := must(l.s.RecordBySeq(0))(t); !proto.Equal(got, record) {
 		t.Errorf("the relocated record is %v; want %v", got, record)

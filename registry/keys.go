@@ -77,6 +77,9 @@ const (
 	keyDeletion        = '7'  // repository, 0, number of the manifest, holder → Deletion
 	keyCopyOrder       = 0xa8 // holder, repository → Release of a surplus copy, until the holder has answered
 
+	keyRecordTally     = 0xe9 // seq, kind → Tally
+	keyRepositoryTally = 0xea // repository, 0, manifest sequence, year, kind → Tally
+
 	keyGuard         = 0xa9 // centre → Guard
 	keyGuardDecision = 0xaa // centre, ID of an appraisal or block, scope → GuardStep that agrees; without a scope, that refuses
 	keyUndo          = 0xab // centre, time, number → Undo
@@ -113,6 +116,9 @@ const (
 	keyLogbook     = '{' // code, serial → newest LogbookHead
 	keyLogbookDay  = '|' // code, serial, seq → LogbookHead whose leaf stands there
 	keyLogbookLeaf = '}' // seq → key of that LogbookHead
+
+	keyLogbookRound     = 0xeb // one value: when heads last entered the public log together
+	keyLogbookPublished = 0xec // code, serial → number of the last head that did
 
 	keyUse        = 'u' // centre, ID → Use
 	keyUseWaiting = 'q' // centre, ID of a request for use → nothing, until it is decided on

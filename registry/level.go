@@ -107,6 +107,8 @@ func levelOf(c *registrypb.Command) uint32 {
 		if len(k.PutRegistrant.GetRegistrant().GetBrowsers()) > 0 {
 			return 4
 		}
+	case *registrypb.Command_PutPasses:
+		return passesLevel
 	case *registrypb.Command_PutEvent:
 		if k.PutEvent.GetHeld() {
 			return 3

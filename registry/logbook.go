@@ -12,7 +12,7 @@ import (
 )
 
 // putLogbookHead takes note of how far a node's logbook got. Only the newest head is kept, with a hash over all before it: a centre that
-// changes what it has written cannot give that hash any more. The first head of each day also goes into the public log.
+// changes what it has written cannot give that hash any more. One head a day also goes into the public log.
 func (t *tx) putLogbookHead(c *registrypb.LogbookHead) Result {
 	if len(c.GetChain()) != sha256.Size || c.GetEntries() == 0 || c.GetHeads() != 0 || len(c.GetSum()) != 0 || c.GetAtMillis() != 0 {
 		return refuse(RejectMalformed, "head of the logbook of %.80q", ServerID(c.GetCode(), c.GetSerial()))
@@ -33,14 +33,41 @@ func (t *tx) putLogbookHead(c *registrypb.LogbookHead) Result {
 	sum := tlog.LogbookSum(before, c.GetEntries(), [sha256.Size]byte(c.GetChain()))
 	h := proto.CloneOf(c)
 	h.Heads, h.Sum, h.AtMillis = last.GetHeads()+1, sum[:], t.meta.now
-	if begun && dayOf(last.GetAtMillis()) != dayOf(h.GetAtMillis()) {
-		seq := t.meta.size
-		t.set(key(keyLogbookDay, h.GetCode(), h.GetSerial(), seq), marshal(h))
-		t.set(seqKey(keyLogbookLeaf, seq), key(keyLogbookDay, h.GetCode(), h.GetSerial(), seq))
-		t.addLeaf(logbookLeaf(t.net.GetOrigin(), h))
-	}
 	t.store(logbookKey(m.GetCode(), m.GetSerial()), h)
+	if t.net.GetLevel() >= passesLevel {
+		t.publishHeadsDaily()
+	} else if begun && dayOf(last.GetAtMillis()) != dayOf(h.GetAtMillis()) {
+		t.publishHead(h)
+	}
 	return Result{}
+}
+
+// publishHeadsDaily publishes the new heads of all logbooks with the network's first head of a day. Each at its own time would need its
+// own checkpoint and time-stamp, which are many times larger.
+func (t *tx) publishHeadsDaily() {
+	round, begun := t.value(key(keyLogbookRound))
+	if begun && startOfDay(int64(decodeCount(round))) == startOfDay(t.meta.now) {
+		return
+	}
+	t.setValue(key(keyLogbookRound), binary.BigEndian.AppendUint64(nil, uint64(t.meta.now)))
+	if !begun {
+		return
+	}
+	for _, m := range t.members() { // a scan of the heads would step over all their old values
+		h, _ := load(t, logbookKey(m.GetCode(), m.GetSerial()), &registrypb.LogbookHead{})
+		k := key(keyLogbookPublished, m.GetCode(), m.GetSerial())
+		if published, _ := t.value(k); decodeCount(published) < h.GetHeads() {
+			t.setValue(k, binary.BigEndian.AppendUint64(nil, h.GetHeads()))
+			t.publishHead(h)
+		}
+	}
+}
+
+func (t *tx) publishHead(h *registrypb.LogbookHead) {
+	seq := t.meta.size
+	t.set(key(keyLogbookDay, h.GetCode(), h.GetSerial(), seq), marshal(h))
+	t.set(seqKey(keyLogbookLeaf, seq), key(keyLogbookDay, h.GetCode(), h.GetSerial(), seq))
+	t.addLeaf(logbookLeaf(t.net.GetOrigin(), h))
 }
 
 func logbookKey(code string, serial uint64) []byte { return key(keyLogbook, code, serial) }

@@ -111,6 +111,21 @@ func scan(db keyReader, prefix, from []byte, f func(k, v []byte) (bool, error)) 
 	return it.Error()
 }
 
+// scanBack calls f for the values from before the key end down to the key from, until f returns false.
+func scanBack(db keyReader, from, end []byte, f func(v []byte) (bool, error)) (err error) {
+	it, err := newIter(db, &pebble.IterOptions{LowerBound: from, UpperBound: end})
+	if err != nil {
+		return fmt.Errorf("scan %q: %w", from, err)
+	}
+	defer func() { err = errors.Join(err, it.Close()) }()
+	for ok := it.Last(); ok; ok = it.Prev() {
+		if more, err := f(it.Value()); err != nil || !more {
+			return err
+		}
+	}
+	return it.Error()
+}
+
 // decode reads a stored message.
 func decode[T proto.Message](what string, b []byte, into T) (T, error) {
 	if err := proto.Unmarshal(b, into); err != nil {

@@ -149,6 +149,13 @@ func (g *scribe) kind() proto.Message {
 		return g.logbook(code)
 	}
 	if g.seldom(100) {
+		at := started + g.random.Int64N(1000)
+		return &registrypb.PutPasses{Centre: code, Passes: []*registrypb.Pass{
+			{Kind: string(life.FixityOK), AtMillis: at, Seq: g.record(code).Seq},
+			{Kind: string(life.Audited), AtMillis: at, Repository: RepositoryID(code, "standard", 1), ManifestSequence: g.random.Uint64N(9)},
+		}}
+	}
+	if g.seldom(100) {
 		return &registrypb.Profile{Code: code, Serial: g.serial(code), Sealed: make([]byte, g.random.IntN(3))}
 	}
 	if g.seldom(100) {
