@@ -407,8 +407,8 @@ func (c Carriers) validate() error {
 // Preservation (长期保存) is how a centre looks after the records that it keeps: each is read from the repository as for a restore, compared with
 // its certificate and inspected, the one whose last inspection is oldest first. Restores and backups go before it.
 type Preservation struct {
-	// Every is how long after its last inspection a record is due for the next. Each inspection becomes an event in the registry, which every centre of
-	// the network keeps for ever. Default 8760h, at least 24h; 0: none is made unless an officer asks for it.
+	// Every is how long after its last inspection a record is due for the next.
+	// Default 8760h, at least 24h; 0: none is made unless an officer asks for it.
 	Every time.Duration `yaml:"every"`
 
 	// BytesPerSecond is how fast records are read, in the mean. Default 16 MiB; 0: as fast as the disk gives them.

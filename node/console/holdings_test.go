@@ -134,3 +134,15 @@ func TestTickedItems(t *testing.T) {
 	unit.ask(t, "POST /items?do=request&items=a&items=b", "303 /uses?numbers=a+b\n")
 	unit.ask(t, "POST /items?do=download&items=a&reason=x", "没有已批准的利用申请", `!name="reason"`)
 }
+
+func TestHistoryOfARecordIsPaged(t *testing.T) {
+	n := newHoldingsNode(identity.Registrar)
+	n.replies["Records/Show"] = &nodepb.Record{
+		Record: &registrypb.Record{Number: formRecord, Authority: "330100"}, EarlierEvents: new("17-v"),
+		Events: []*nodepb.RecordEvent{
+			{Kind: "AUDITED", AtMillis: 1_798_800_000_000, By: "system", Note: "routine checks passed: 730, the first on 2027-01-01, the last on 2028-12-30"},
+		},
+	}
+	n.ask(t, "GET /records/"+formRecord, "?earlier=17-v", "例行检查通过 730 次", "!最近的经过")
+	n.ask(t, "GET /records/"+formRecord+"?earlier=18-v", "?earlier=17-v", "最近的经过")
+}

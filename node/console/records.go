@@ -47,22 +47,17 @@ func (c *console) records(v *visit) error {
 	return c.show(v, "records", recordsPage{r, states, c.itemCounts(v, r.GetRecords()...)}, err)
 }
 
-// How much of a record's history stands on its page, the newest: at first, and for who wants more.
-const shownEvents, mostEvents = 100, 1000
+// shownEvents is a page of a record's history.
+const shownEvents = 100
 
 func (c *console) record(v *visit) error {
-	events := shownEvents
-	if v.value("more") != "" {
-		events = mostEvents
-	}
-	r, err := c.Records.Show(v.ctx, &nodepb.ShowRecordRequest{Number: v.part("number"), Events: uint32(events)})
+	r, err := c.Records.Show(v.ctx, &nodepb.ShowRecordRequest{Number: v.part("number"), Events: shownEvents, EventsBefore: v.value("earlier")})
 	return c.show(v, "record", struct {
 		Is    *nodepb.Record
-		Cut   bool
 		List  *fileList
 		Jobs  []routine.Link
 		Items uint64
-	}{r, len(r.GetEvents()) >= events, c.recordFiles(v, r),
+	}{r, c.recordFiles(v, r),
 		routine.RecordLinks(jobConsole{c, v}, c.me, r), c.itemCounts(v, r)[r.GetRecord().GetNumber()]}, err)
 }
 

@@ -34,6 +34,8 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.PrepareCancellation.GetAuthority()
 	case *registrypb.Command_CancelRecord:
 		code = k.CancelRecord.GetAuthority()
+	case *registrypb.Command_PutPasses:
+		code = k.PutPasses.GetCentre()
 	case *registrypb.Command_PutEvent:
 		code = k.PutEvent.GetCentre()
 	case *registrypb.Command_PutVerification:

@@ -126,6 +126,14 @@ func (r *report) checks(passed, failed life.Event) measure {
 			if err != nil {
 				return measurement{}, err
 			}
+			counted, err := state.RepositoryPasses(id, passed, r.From.UnixMilli(), r.Until.UnixMilli())
+			if err != nil {
+				return measurement{}, err
+			}
+			all[passed] += int(counted.Count)
+			if last == "" && counted.Count > 0 { // a pass after a failure would be an event
+				last = passed
+			}
 			lasts[last]++
 		}
 		m := judge(lasts[failed] == 0, r.T("checks.is", "passed", all[passed], "failed", all[failed], "repositories", len(r.repositories),

@@ -19,7 +19,7 @@ func TestDrillThatDidNotTakePlace(t *testing.T) {
 	report := &drill.Report{Whole: true, Trials: []drill.Trial{}}
 	one := func(yield func(*registrypb.Record, error) bool) { yield(rec, nil) }
 	trial := drill.Trial{Repository: fixture.Owned}
-	err := o.Recovery.DrillWith(t.Context(), copied, one, &trial)
+	err := o.Recovery.DrillWith(t.Context(), copied, one, &trial, true)
 	if err != nil || trial.Result != drill.NotRun || trial.Cause != drill.Silent || len(o.IncidentTexts()) > 0 {
 		t.Errorf("the holder is accused: %+v, %v, %q", trial, err, o.IncidentTexts())
 	}

@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/job"
 	"dengbei/node/internal/keyring"
+	"dengbei/node/logbook"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -29,6 +30,9 @@ import (
 // Outbox keeps what happened to this centre's registered records until the registry has it. Most restores happen when
 // something is broken, so an event is a durable file first; it is removed once it is registered.
 type Outbox struct {
+	// AuditLog takes the single passes. It is set before the first; without it they become events.
+	AuditLog func(logbook.Entry) error
+
 	dir    string
 	centre string
 	ledger *Ledger
@@ -99,12 +103,14 @@ func (j *Outbox) fillAndKeep(kind life.Event, e *registrypb.Event, by, note stri
 }
 
 // Keep stores a filled event durably, for the next run of the job.
-func (j *Outbox) Keep(e *registrypb.Event) error {
+func (j *Outbox) Keep(e *registrypb.Event) error { return j.keepAs(e, "") }
+
+func (j *Outbox) keepAs(e *registrypb.Event, suffix string) error {
 	b, err := proto.Marshal(e)
 	if err != nil {
 		return fmt.Errorf("encode event: %w", err)
 	}
-	return datadir.WriteFile(filepath.Join(j.dir, fmt.Sprintf("%015d-%s", e.GetAtMillis(), hex.EncodeToString(e.GetId()))), b)
+	return datadir.WriteFile(filepath.Join(j.dir, fmt.Sprintf("%015d-%x%s", e.GetAtMillis(), e.GetId(), suffix)), b)
 }
 
 // Names of the two halves of a restore end so, and sort in this order.
@@ -166,11 +172,17 @@ func (j *Outbox) Job() job.Job {
 	return job.Job{
 		Name: "events", Changed: func() <-chan struct{} { return j.wake }, Retry: job.Backoff{First: 5 * time.Second},
 		Failure: job.Warn("events of records wait for the registry"), Run: job.Batches(j.Some),
-		Every: time.Minute, // for those that wait for an upgrade
+		Every: time.Minute, // for passes, and events that wait for an upgrade
 	}
 }
 
-// Some registers the oldest events and returns how many were there. Those that wait for an upgrade stay, and do not count.
+// outboxFile is a file with the command that registers it.
+type outboxFile struct {
+	path    string
+	command *registrypb.Command
+}
+
+// Some registers the oldest events, or else passes, and returns how many were there. Those that wait for an upgrade stay, and do not count.
 func (j *Outbox) Some(ctx context.Context) (int, error) {
 	entries, err := os.ReadDir(j.dir)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -179,14 +191,17 @@ func (j *Outbox) Some(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, fmt.Errorf("events: %w", err)
 	}
-	var paths []string
-	var commands []*registrypb.Command
+	var events, passes []outboxFile
 	for _, entry := range entries {
 		if strings.HasPrefix(entry.Name(), ".") { // left by a crash, or put aside
 			continue
 		}
-		if len(paths) == eventsAtOnce {
+		if len(events) == eventsAtOnce {
 			break
+		}
+		isPass := strings.HasSuffix(entry.Name(), passSuffix)
+		if isPass && len(passes) == passesAtOnce {
+			continue
 		}
 		path := filepath.Join(j.dir, entry.Name())
 		b, err := os.ReadFile(path)
@@ -201,14 +216,26 @@ func (j *Outbox) Some(ctx context.Context) (int, error) {
 			}
 			continue
 		}
-		if j.ledger.awaitsUpgrade(command) {
-			continue
+		if isPass {
+			passes = append(passes, outboxFile{path, command})
+		} else if !j.ledger.awaitsUpgrade(command) {
+			events = append(events, outboxFile{path, command})
 		}
-		paths = append(paths, path)
-		commands = append(commands, command)
 	}
-	if len(paths) == 0 {
-		return 0, nil
+	switch {
+	case len(events) > 0:
+		return j.register(ctx, events)
+	case len(passes) > 0:
+		return j.registerPasses(ctx, passes)
+	}
+	return 0, nil
+}
+
+// register proposes the files' commands and removes the files, but for those that wait for an upgrade.
+func (j *Outbox) register(ctx context.Context, files []outboxFile) (int, error) {
+	var commands []*registrypb.Command
+	for _, f := range files {
+		commands = append(commands, f.command)
 	}
 	outcomes, err := j.ledger.Propose(ctx, commands...)
 	if err != nil {
@@ -219,16 +246,16 @@ func (j *Outbox) Some(ctx context.Context) (int, error) {
 			return 0, err
 		}
 	}
-	done := len(paths)
-	for i, path := range paths {
+	done := len(files)
+	for i, f := range files {
 		if err := OutcomeError(outcomes[i]); err != nil {
 			if errors.Is(err, registry.ErrLevel) || j.ledger.awaitsUpgrade(commands[i]) {
 				done--
 				continue
 			}
-			j.log.Error(message.New("logged.event_refused").Text, "event", filepath.Base(path), "err", err)
+			j.log.Error(message.New("logged.event_refused").Text, "event", filepath.Base(f.path), "err", err)
 		}
-		if err := os.Remove(path); err != nil {
+		if err := os.Remove(f.path); err != nil {
 			return 0, fmt.Errorf("event: %w", err)
 		}
 	}

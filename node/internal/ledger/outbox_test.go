@@ -6,6 +6,7 @@ import (
 
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/keyring"
+	"dengbei/node/logbook"
 	"dengbei/registry"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
@@ -45,7 +46,8 @@ func TestEventsWaitForTheUpgrade(t *testing.T) {
 	for range eventsAtOnce + 1 {
 		outbox.Note(life.ConversionDiffers, &registrypb.Event{Repository: repository}, SystemActor, "")
 	}
-	outbox.Note(life.FixityOK, &registrypb.Event{Repository: repository}, SystemActor, "")
+	outbox.AuditLog = func(logbook.Entry) error { return nil }
+	outbox.Pass(life.FixityOK, &registrypb.Event{Repository: repository}, "") // an event, at this level
 	wantRegistered(1)
 
 	opening := &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: &registrypb.Event{Kind: string(life.OpeningDecided)}}}

@@ -125,7 +125,7 @@ func (s *Service) auditRepository(ctx context.Context, r *registrypb.Repository,
 		return err
 	}
 	sets, said := map[uint64]manifest.Set{}, map[uint64][]string{} // by the manifest up to which there is a copy
-	failed := map[uint64]bool{}
+	failed, repaired := map[uint64]bool{}, map[uint64]bool{}
 	for _, x := range copies {
 		a := known[x.GetHolder()]
 		if a.Round.Equal(round) || !job.Due(a.Round, round, 0) {
@@ -158,6 +158,7 @@ func (s *Service) auditRepository(ctx context.Context, r *registrypb.Repository,
 				message.New("about.file", "path", x.GetHolder(), "repository", r.GetId()), fault))
 			said[upTo], failed[upTo] = append(said[upTo], x.GetHolder()+": "+fault), true
 		default:
+			repaired[upTo] = repaired[upTo] || a.Faults > 0
 			a.Round, a.Proven, a.Fault, a.Faults, a.Owed = round, time.Now(), "", 0, ""
 			said[upTo] = append(said[upTo], x.GetHolder()+": as registered")
 		}
@@ -167,11 +168,15 @@ func (s *Service) auditRepository(ctx context.Context, r *registrypb.Repository,
 		return nil
 	}
 	for upTo, words := range said { // what was backed up since is in none of these copies
-		kind := life.Audited
-		if failed[upTo] {
-			kind = life.AuditFailed
+		about, note := &registrypb.Event{Repository: r.GetId(), ManifestSequence: upTo}, strings.Join(words, "; ")
+		switch {
+		case failed[upTo]:
+			s.outbox.Note(life.AuditFailed, about, ledger.SystemActor, note)
+		case repaired[upTo]: // even if another holder has passed since the failure
+			s.outbox.Note(life.Audited, about, ledger.SystemActor, note)
+		default:
+			s.outbox.Pass(life.Audited, about, note)
 		}
-		s.outbox.Note(kind, &registrypb.Event{Repository: r.GetId(), ManifestSequence: upTo}, ledger.SystemActor, strings.Join(words, "; "))
 	}
 	if err := datadir.SaveProgress(s.cfg, "audited", r.GetId(), known); err != nil {
 		return err

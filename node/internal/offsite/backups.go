@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"math"
 	"slices"
 	"strings"
 
@@ -298,6 +299,15 @@ func (s *Service) auditHistory(repository string) (all []*nodepb.RecordEvent, _ 
 	})
 	if err != nil {
 		return nil, err
+	}
+	for _, kind := range []life.Event{life.FixityOK, life.Audited} {
+		passes, err := s.ledger.State().RepositoryPasses(repository, kind, 0, math.MaxInt64)
+		if err != nil {
+			return nil, err
+		}
+		if passes.Count > 0 {
+			all = append(all, &nodepb.RecordEvent{Kind: string(kind), AtMillis: passes.LastMillis, Centre: s.cfg.Centre})
+		}
 	}
 	for _, kind := range kinds {
 		for _, e := range last[string(kind)] {

@@ -20,8 +20,6 @@ import (
 const (
 	newFindings = "new findings on unchanged bytes"
 	settled     = " settled"
-	// maxEventsSearched is how far back a settlement is looked for. An older one is asked for again.
-	maxEventsSearched = 10_000
 )
 
 // isUnsettled reports an event of a re-inspection whose new findings wait for an officer.
@@ -62,7 +60,8 @@ func (s *Service) judgeFindings(ctx context.Context, rec *registrypb.Record, o *
 		o.report.Settle(items, word)
 		return nil
 	}
-	events, err := s.ledger.State().Events(rec, maxEventsSearched)
+	var events []*registrypb.Event
+	err := s.ledger.State().RecordEvents(rec.GetSeq(), []life.Event{life.FixityOK}, func(e *registrypb.Event) { events = append(events, e) })
 	if err != nil {
 		return err
 	}

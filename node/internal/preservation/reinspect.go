@@ -128,7 +128,7 @@ func (s *Service) dueLooks(ctx context.Context, now time.Time, after catalogue.L
 	return s.catalogue.Looks(ctx, math.MaxInt64, after, looksAtOnce)
 }
 
-// Reinspect inspects a record that is kept, and notes what came of it: as an event in the registry, and for the order of the next. An error matching
+// Reinspect inspects a record that is kept, and notes what came of it: in the registry, and for the order of the next. An error matching
 // [rpc.ErrLost] is such an outcome too; after any other nothing is known, and nothing is noted.
 func (s *Service) Reinspect(ctx context.Context, rec *registrypb.Record, by string, now time.Time, pace func(context.Context, int) error) (*fournature.Report, error) {
 	o, err := s.reinspect(ctx, rec, by, "", now, pace)
@@ -169,12 +169,26 @@ func (s *Service) reinspect(ctx context.Context, rec *registrypb.Record, by, rea
 		}
 	}
 	s.losses.Mark(rec, lost)
-	s.outbox.Note(o.kind, ledger.AboutRecord(rec), by, o.note)
+	if by == ledger.SystemActor && o.kind == life.FixityOK && s.isUnchanged(rec, o.note) {
+		s.outbox.Pass(o.kind, ledger.AboutRecord(rec), o.note)
+	} else {
+		s.outbox.Note(o.kind, ledger.AboutRecord(rec), by, o.note)
+	}
 	look := catalogue.Look{Seq: rec.GetSeq(), At: now.UnixMilli(), Failed: o.kind == life.FixityFailed || o.unsettled}
 	if err := s.catalogue.PutLook(ctx, look); err != nil {
 		s.log.Warn("an inspection is made again", "number", rec.GetNumber(), "err", err)
 	}
 	return o, err
+}
+
+// isUnchanged reports whether an inspection has the result of the last one that is an event, or no findings if there is none.
+func (s *Service) isUnchanged(rec *registrypb.Record, note string) bool {
+	last, err := s.ledger.State().NewestEvent(rec.GetSeq(), life.FixityOK, life.FixityFailed)
+	if errors.Is(err, registry.ErrNotFound) {
+		return ledger.InspectionResult(note) == ledger.FlawlessResult
+	}
+	_, before := noteOf(s.keys, last)
+	return ledger.InspectionResult(note) == ledger.InspectionResult(before)
 }
 
 // ItemsWith lists the items of a report with a result.
@@ -197,8 +211,10 @@ func LastLook(centre string, state *registry.State, keys *keyring.Keys, log *slo
 	if err != nil && !errors.Is(err, registry.ErrNotFound) && !errors.Is(err, registry.ErrClosed) { // else the catalogue begins anew
 		log.Warn("a record is inspected earlier than it has to be", "number", rec.GetNumber(), "err", err)
 	}
-	if e.GetAtMillis() > look.At {
-		look.At, look.Failed = e.GetAtMillis(), e.GetKind() == string(life.FixityFailed) || isUnsettled(keys, e)
+	passes, _ := state.RecordPasses(rec.GetSeq(), life.FixityOK) // without them it is only inspected earlier
+	// A counted pass has the result of the event before it.
+	if at := max(e.GetAtMillis(), passes.LastMillis); at > look.At {
+		look.At, look.Failed = at, e.GetKind() == string(life.FixityFailed) || isUnsettled(keys, e)
 	}
 	return look, true
 }

@@ -9,7 +9,6 @@ import (
 
 	"dengbei/node/internal/call"
 	"dengbei/node/internal/keyring"
-	"dengbei/node/internal/ledger"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -55,14 +54,11 @@ func (s *Service) view(ctx context.Context, rec *registrypb.Record, p *registryp
 		PurgedAtMillis: p.GetPurgedAtMillis(),
 	}
 	// Without its repository's events: the recovery of a centre restores those, and gives nothing out.
-	events, err := s.c.Ledger.State().Events(&registrypb.Record{Seq: rec.GetSeq(), Number: rec.GetNumber()}, ledger.MaxEvents)
+	err := s.c.Ledger.State().RecordEvents(rec.GetSeq(), []life.Event{life.Restored}, func(e *registrypb.Event) {
+		v.RestoredAtMillis = append(v.RestoredAtMillis, e.GetAtMillis())
+	})
 	if err != nil {
 		return nil, err
-	}
-	for _, e := range events {
-		if e.GetKind() == string(life.Restored) {
-			v.RestoredAtMillis = append(v.RestoredAtMillis, e.GetAtMillis())
-		}
 	}
 	switch v.GetState() {
 	case stateApproved:

@@ -43,17 +43,18 @@ func (s RecordsServer) Show(ctx context.Context, req *nodepb.ShowRecordRequest) 
 	if v.Versions, err = versions(s.c.Ledger.State(), rec); err != nil || req.GetEvents() == 0 {
 		return v, err
 	}
-	events, err := s.c.Ledger.State().Events(rec, int(min(req.GetEvents(), ledger.MaxEvents)))
+	lines, earlier, err := s.c.Ledger.History(s.c.Keys, rec, req.GetEventsBefore(), int(min(req.GetEvents(), ledger.MaxEvents)))
+	v.EarlierEvents = &earlier
 	caller := rpc.CallerOf(ctx).Subject
-	for _, e := range events {
-		k := s.Opener(caller, rec)
+	for _, line := range lines {
+		e, k := line.Event, s.Opener(caller, rec)
 		if caller.Has(identity.Registrant) && e.GetKind() == string(life.Verified) && e.GetRepository() == "" {
 			k = nil // a court may not want the registrant to know that it asks, and why
 		}
 		if registry.Blocked(rec) {
 			k = nil // a note may name a file
 		}
-		v.Events = append(v.Events, ledger.EventOf(k, e))
+		v.Events = append(v.Events, ledger.LineOf(k, line))
 	}
 	return v, err
 }

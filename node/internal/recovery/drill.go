@@ -193,17 +193,18 @@ func (s *Service) tryCopy(ctx context.Context, r *drill.Report, x *registrypb.Re
 		t.Record = rec.GetNumber()
 		records = func(yield func(*registrypb.Record, error) bool) { yield(rec, nil) }
 	}
-	if err := s.DrillWith(ctx, x, records, &t); err != nil {
-		return t, err
-	}
-	if t.Result == drill.NotRun {
-		return t, nil
-	}
 	known := map[string]offsite.Drilled{}
 	if err := datadir.LoadProgress(s.cfg, s.log, "drilled", x.GetRepository(), &known); err != nil {
 		return t, err
 	}
 	d := known[x.GetHolder()]
+	routine := r.By == drill.System && d.Problem == ""
+	if err := s.DrillWith(ctx, x, records, &t, routine); err != nil {
+		return t, err
+	}
+	if t.Result == drill.NotRun {
+		return t, nil
+	}
 	if t.Result == drill.Back {
 		d = offsite.Drilled{At: time.Now(), Took: time.Duration(t.Millis) * time.Millisecond}
 	} else {
@@ -213,8 +214,8 @@ func (s *Service) tryCopy(ctx context.Context, r *drill.Report, x *registrypb.Re
 	return t, datadir.SaveProgress(s.cfg, "drilled", x.GetRepository(), known)
 }
 
-// DrillWith fills in what came of getting records back from a holder.
-func (s *Service) DrillWith(ctx context.Context, x *registrypb.Receipt, records iter.Seq2[*registrypb.Record, error], t *drill.Trial) error {
+// DrillWith fills in what came of getting records back from a holder. A routine drill that passes is only counted.
+func (s *Service) DrillWith(ctx context.Context, x *registrypb.Receipt, records iter.Seq2[*registrypb.Record, error], t *drill.Trial, routine bool) error {
 	began := time.Now()
 	last, err := s.getBackFrom(ctx, x, records, t)
 	t.Millis += time.Since(began).Milliseconds()
@@ -240,9 +241,13 @@ func (s *Service) DrillWith(ctx context.Context, x *registrypb.Receipt, records 
 		t.Result, t.Cause = drill.NotRun, drill.NoneHit
 	default:
 		t.Result = drill.Back
-		s.outbox.Note(life.Drilled, about, ledger.SystemActor,
-			message.New("note.drilled", "centre", x.GetHolder(), "seconds", fmt.Sprintf("%.1f", float64(t.Millis)/1000),
-				"records", fmt.Sprint(t.Records), "files", fmt.Sprint(t.Files), "bytes", fmt.Sprint(t.SizeBytes)).Text)
+		note := message.New("note.drilled", "centre", x.GetHolder(), "seconds", fmt.Sprintf("%.1f", float64(t.Millis)/1000),
+			"records", fmt.Sprint(t.Records), "files", fmt.Sprint(t.Files), "bytes", fmt.Sprint(t.SizeBytes)).Text
+		if routine {
+			s.outbox.Pass(life.Drilled, about, note)
+		} else {
+			s.outbox.Note(life.Drilled, about, ledger.SystemActor, note)
+		}
 	}
 	return nil
 }

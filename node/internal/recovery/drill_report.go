@@ -56,6 +56,9 @@ func (s *Service) registerDrill(ctx context.Context, r *drill.Report) (*registry
 	if err != nil {
 		return nil, err
 	}
+	if s.ledger.CountsPasses() {
+		r = r.Summarised()
+	}
 	raw, err := r.Sign(now.VKey, func(position uint64, statement []byte) (string, error) {
 		return now.SignFor(state, position, statement)
 	})

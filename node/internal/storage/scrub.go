@@ -130,12 +130,14 @@ func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress,
 	if gap != nil {
 		s.incidents.Raise(alarm.Damaged, message.New("repository.partly_scrubbed"), gap)
 	} else if k.own || at.Damaged > 0 { // that a copy is sound is for the owner's audits to say
-		kind, about := life.FixityOK, ledger.AboutRepository(k.UpTo)
+		about := ledger.AboutRepository(k.UpTo)
 		about.Held = !k.own
+		note := message.New("note.scrubbed", "files", fmt.Sprint(set.Len()), "missing", fmt.Sprint(at.Damaged)).Text
 		if at.Damaged > 0 {
-			kind = life.FixityFailed
+			s.outbox.Note(life.FixityFailed, about, ledger.SystemActor, note)
+		} else {
+			s.outbox.Pass(life.FixityOK, about, note)
 		}
-		s.outbox.Note(kind, about, ledger.SystemActor, message.New("note.scrubbed", "files", fmt.Sprint(set.Len()), "missing", fmt.Sprint(at.Damaged)).Text)
 	}
 	s.log.Info("repository read through", "repository", id, "files", set.Len(), "bytes", set.SizeBytes(), "damaged", at.Damaged)
 	if soon := time.Now().Add(s.cfg.ScrubEvery / 10); at.Left && soon.Before(at.Next) {

@@ -13,12 +13,9 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// maxHistory is how many of a record's newest events are exported.
-const maxHistory = 10_000
-
 // history returns what happened to a record in the elements of PREMIS 3.
 func (e *export) history(rec *registrypb.Record) ([]byte, error) {
-	stored, err := e.c.Ledger.State().Events(rec, maxHistory)
+	lines, _, err := e.c.Ledger.History(e.c.Keys, rec, "", 0)
 	if err != nil {
 		return nil, err
 	}
@@ -26,8 +23,8 @@ func (e *export) history(rec *registrypb.Record) ([]byte, error) {
 		{Kind: string(life.Submit), AtMillis: rec.GetReceivedAtMillis(), By: rec.GetRegistrant()},
 		{Kind: string(life.Register), AtMillis: rec.GetRegisteredAtMillis(), Centre: rec.GetAuthority()},
 	}
-	for _, event := range stored {
-		events = append(events, ledger.EventOf(e.c.Keys, event))
+	for _, line := range lines {
+		events = append(events, ledger.LineOf(e.c.Keys, line))
 	}
 	if ended := rec.GetEnded(); ended != nil {
 		kind := life.Cancel
@@ -45,6 +42,9 @@ func (e *export) history(rec *registrypb.Record) ([]byte, error) {
 			IdentifierType: "local", Identifier: fmt.Sprint(rec.GetNumber(), "/", i+1), Type: cmp.Or(kind, event.GetKind()),
 			At: time.UnixMilli(event.GetAtMillis()).UTC().Format(time.RFC3339), Detail: event.GetKind(), Outcome: cmp.Or(outcome, "success"),
 			AgentType: "local", Agent: cmp.Or(event.GetBy(), event.GetCentre()), ObjectType: doc.Object.IdentifierType, Object: rec.GetNumber(),
+		}
+		if event.GetCount() > 1 { // an interval of ISO 8601
+			x.At += "/" + time.UnixMilli(event.GetLastAtMillis()).UTC().Format(time.RFC3339)
 		}
 		if event.GetNote() != "" {
 			x.Detail += ": " + event.GetNote()

@@ -127,6 +127,9 @@ func (s *Services) BuildParts(p *Parts) error {
 	if err != nil {
 		return err
 	}
+	if p.Oversight != nil {
+		s.Base.Outbox.AuditLog = p.Oversight.Note
+	}
 	s.BuildPipeline(p)
 	return nil
 }

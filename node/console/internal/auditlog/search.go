@@ -193,7 +193,7 @@ func isPageLoad(e logbook.Entry) bool {
 	}
 	method := access.Descriptor("/" + e.Action)
 	if method == nil {
-		return e.Action == logbook.ActionHead || actionKey(e) == "web"
+		return e.Action == logbook.ActionHead || e.Action == "check" || actionKey(e) == "web"
 	}
 	options, _ := method.Options().(*descriptorpb.MethodOptions)
 	return options.GetIdempotencyLevel() == descriptorpb.MethodOptions_NO_SIDE_EFFECTS || method.Parent().Name() == "Viewer" ||
