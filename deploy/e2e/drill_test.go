@@ -148,14 +148,15 @@ func TestDrills(t *testing.T) {
 
 	var record struct {
 		Events []struct {
-			Kind string `json:"kind"`
+			Kind  string `json:"kind"`
+			Count int    `json:"count"`
 		} `json:"events"`
 	}
 	network.Until(t, time.Minute, "the drills are registered", func(ctx context.Context) error {
 		err := n.CLI(ctx, &record, "record", "show", d.ID, "--events", "--config", owner.File)
 		count := map[string]int{}
 		for _, e := range record.Events {
-			count[e.Kind]++
+			count[e.Kind] += max(e.Count, 1)
 		}
 		if count["DRILLED"] < 2 || count["AUDIT_FAILED"] < 1 {
 			err = errors.Join(err, fmt.Errorf("there are %v", count))

@@ -99,6 +99,9 @@ func evidence(ctx context.Context, a *cli.App, number, permission, target, roots
 	v := evidenceView{number, target, b.restored.Files, b.restored.Bytes, b.record.State, b.missing}
 	return a.Print(v, func(w io.Writer) {
 		fmt.Fprintf(w, "%s and all that proves it are in %s: %d files, %s\nread README.txt there\n", v.Number, v.Target, v.Files, term.ByteCount(v.Bytes))
+		if b.record.EventsCut {
+			fmt.Fprintln(w, cutHistory)
+		}
 		if v.Missing != "" {
 			fmt.Fprintf(w, "the inspection report is not among it: %s\n", term.Safe(v.Missing))
 		}
@@ -156,13 +159,7 @@ func (b *bundle) proofs(ctx context.Context, c *rpc.Client) error {
 	if !files.Holds() {
 		return term.Falsef("%d files are not as registered, the first: %s", len(files.Problems), firstProblem(files))
 	}
-	r, err := c.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: b.number, Events: maxEvents, Level: nodepb.ReadLevel_LINEARIZABLE})
-	if err != nil {
-		return err
-	}
-	b.record = recordOf(r)
-	history, err := json.MarshalIndent(b.record, "", "  ")
-	if err != nil {
+	if err := b.history(ctx, c.Records); err != nil {
 		return err
 	}
 	status, err := c.Records.Status(ctx, &nodepb.ShowRecordRequest{Number: b.number, Level: nodepb.ReadLevel_LINEARIZABLE})
@@ -176,7 +173,19 @@ func (b *bundle) proofs(ctx context.Context, c *rpc.Client) error {
 	for i, p := range b.policies {
 		err = errors.Join(err, b.write(b.holds.Policies[i], p.Format()))
 	}
-	return errors.Join(err, b.write("certificate.tlog-proof", cert.GetCertificate()), b.write("history.json", append(history, '\n')))
+	return errors.Join(err, b.write("certificate.tlog-proof", cert.GetCertificate()))
+}
+
+// history writes all that happened to the record.
+func (b *bundle) history(ctx context.Context, records nodepb.RecordsClient) (err error) {
+	if b.record, err = showRecord(ctx, records, b.number, nodepb.ReadLevel_LINEARIZABLE, true); err != nil {
+		return err
+	}
+	text, err := json.MarshalIndent(b.record, "", "  ")
+	if err != nil {
+		return err
+	}
+	return b.write("history.json", append(text, '\n'))
 }
 
 // restore gets the record itself.

@@ -79,7 +79,8 @@ type recordView struct {
 	Purged    string `json:"purged_at,omitempty"`
 
 	Cancellation *cancellationView `json:"cancellation,omitempty"`
-	Events       []eventView       `json:"events,omitempty"` // oldest first
+	Events       []eventView       `json:"events,omitempty"`     // oldest first
+	EventsCut    bool              `json:"events_cut,omitempty"` // see cutHistory
 }
 
 // total is a number that may be undisclosed, which is null in JSON.
@@ -140,7 +141,8 @@ func recordOf(r *nodepb.Record) recordView {
 	}
 	for _, e := range r.GetEvents() {
 		premis, outcome := life.Event(e.GetKind()).PREMIS()
-		v.Events = append(v.Events, eventView{e.GetKind(), premis, outcome, term.Instant(e.GetAtMillis()), e.GetCentre(), e.GetRepository(), e.GetBy(), e.GetNote()})
+		v.Events = append(v.Events, eventView{e.GetKind(), premis, outcome, term.Instant(e.GetAtMillis()), e.GetCentre(), e.GetRepository(), e.GetBy(), e.GetNote(),
+			e.GetCount(), term.Instant(e.GetLastAtMillis())})
 	}
 	for _, c := range r.GetCopies() {
 		v.Copies = append(v.Copies, copyView{c.GetCentre(), c.GetServerId(), c.GetOwner(), term.Instant(c.GetVerifiedAtMillis()), c.GetDomain().GetSite()})
@@ -172,15 +174,10 @@ func recordShowCommand(a *cli.App) *cobra.Command {
 				return err
 			}
 			return a.WithNode(cmd.Context(), cli.AsRegistrar, func(c *rpc.Client) error {
-				req := &nodepb.ShowRecordRequest{Number: args[0], Level: l}
-				if events {
-					req.Events = maxEvents
-				}
-				r, err := c.Records.Show(cmd.Context(), req)
+				v, err := showRecord(cmd.Context(), c.Records, args[0], l, events)
 				if err != nil {
 					return fmt.Errorf("show record %s: %w", args[0], err)
 				}
-				v := recordOf(r)
 				return a.Print(v, v.text)
 			})
 		},
@@ -189,9 +186,6 @@ func recordShowCommand(a *cli.App) *cobra.Command {
 	cli.AddLevelFlag(cmd, &level)
 	return cmd
 }
-
-// maxEvents is how many events are shown: the newest.
-const maxEvents = 1000
 
 // eventView is something that happened to a record. Kinds are public: add, never rename.
 type eventView struct {
@@ -203,6 +197,8 @@ type eventView struct {
 	Repository string `json:"repository,omitempty"` // it happened to all of it
 	By         string `json:"by,omitempty"`
 	Note       string `json:"note,omitempty"`
+	Count      uint64 `json:"count,omitempty"` // of routine passes from At to LastAt
+	LastAt     string `json:"last_at,omitempty"`
 }
 
 func (v recordView) text(w io.Writer) {
@@ -270,6 +266,9 @@ func (v recordView) text(w io.Writer) {
 	}
 	for i, o := range v.Versions {
 		fmt.Fprintf(w, "version %d\t%s registered %s, %s\n", i+1, o.Number, o.Registered, o.State)
+	}
+	if v.EventsCut {
+		fmt.Fprintf(w, "warning\t%s\n", cutHistory)
 	}
 	for _, e := range v.Events {
 		what := e.Kind
