@@ -83,6 +83,9 @@ func runs(dengbei string) []run {
 			name: "members", program: "members", args: []string{"--members", "4", "--voters", "3", "--kills", "1", "--seconds", "1"}, rows: memberRows,
 		},
 		{
+			name: "ageing", program: "ageing", rows: []string{"state after year 1", "quiet year: state", "peak memory"},
+		},
+		{
 			name: "records", program: "records", args: []string{"--records", "2000", "--questions", "20"}, rows: recordRows,
 		},
 		{
