@@ -103,7 +103,9 @@ func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, del
 		if serial == 0 || slices.ContainsFunc(deletions, confirmed) {
 			continue
 		}
-		holds := slices.ContainsFunc(current, func(h *registrypb.Receipt) bool { return h.GetHolder() == c.GetHolder() && h.GetHolderSerial() == serial })
+		holds := slices.ContainsFunc(current, func(h *registrypb.Receipt) bool {
+			return h.GetHolder() == c.GetHolder() && h.GetHolderSerial() == serial
+		})
 		out = append(out, &nodepb.DisposalCopy{Centre: registry.ServerID(c.GetHolder(), serial), Away: !holds})
 	}
 	former, err := s.formerMachines(x, deletions)
