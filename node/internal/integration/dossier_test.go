@@ -14,6 +14,8 @@ import (
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
 	"dengbei/registry/supervision"
 )
 
@@ -40,7 +42,7 @@ func TestDossier(t *testing.T) {
 		}
 		return d
 	}
-	c.RegisteredRecords(t, "one")
+	rec := c.RegisteredRecords(t, "one")[0]
 	for _, action := range []string{"start", "stop"} {
 		must(t, c.Oversight.Note(logbook.Entry{Action: action, Outcome: logbook.Done}))
 	}
@@ -49,6 +51,13 @@ func TestDossier(t *testing.T) {
 		"offsite": "not_met", "escrow": "not_met", "plan": "not_met", "duties": "not_met", "article-26": "not_met",
 		"drill": "not_measured", "notices": "not_measured", "site": "not_measured", "article-21": "not_measured",
 	}).GetFile()
+
+	t.Run("passes that were only counted", func(t *testing.T) {
+		want(t, nil, map[string]string{"fixity": "not_measured"})
+		c.Outbox.Pass(life.FixityOK, &registrypb.Event{Repository: rec.GetRepository(), ManifestSequence: rec.GetManifestSequence()}, "")
+		(&testCentre{c}).wantHistory(t, rec, "FIXITY_OK 1")
+		want(t, nil, map[string]string{"fixity": "met", "audits": "not_measured"})
+	})
 
 	t.Run("a period that has ended", func(t *testing.T) {
 		want(t, &nodepb.WriteDossierRequest{UntilMillis: time.Date(2021, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()}, map[string]string{
