@@ -126,7 +126,10 @@ func (c *city) measure(ctx context.Context, r *report.Report, method, path strin
 		took, address := make([]float64, times), regexp.MustCompile(`\{\w+\}`).ReplaceAllString(path, c.ids[kind])+query
 		for i := range took {
 			began := time.Now()
-			if _, err := c.ask(ctx, method, http.MethodGet, address); err != nil {
+			if _, err := c.ask(ctx, method, http.MethodGet, address); errors.Is(err, errNoPage) && query == "" {
+				r.Note("not measured: %v", err)
+				return nil
+			} else if err != nil {
 				return err
 			}
 			took[i] = time.Since(began).Seconds() * 1000
@@ -137,9 +140,12 @@ func (c *city) measure(ctx context.Context, r *report.Report, method, path strin
 	return nil
 }
 
+// errNoPage is for an address that redirects, or shows something that this city does not have.
+var errNoPage = errors.New("no page")
+
 // ask asks for a page as somebody who may call its method, and returns where that sends him.
 func (c *city) ask(ctx context.Context, method, verb, page string) (string, error) {
-	roles := []identity.Role{identity.Custodian, identity.Registrar, identity.Auditor, identity.Registrant, identity.Operator}
+	roles := []identity.Role{identity.Custodian, identity.Registrar, identity.Auditor, identity.Registrant, identity.Operator, identity.Security}
 	role := roles[slices.IndexFunc(roles, func(r identity.Role) bool { return access.Allowed(access.Full(method), []identity.Role{r}) })]
 	r, err := http.NewRequestWithContext(ctx, verb, "https://"+c.home.Config.Web.Listen+"/console/"+page, http.NoBody)
 	if err != nil {
@@ -167,6 +173,9 @@ func (c *city) ask(ctx context.Context, method, verb, page string) (string, erro
 	}
 	defer answer.Body.Close()
 	text, err := io.ReadAll(answer.Body)
+	if verb == http.MethodGet && answer.StatusCode >= http.StatusMultipleChoices && answer.StatusCode < http.StatusInternalServerError {
+		return "", fmt.Errorf("/%s: %w (%s)", page, errNoPage, answer.Status)
+	}
 	if answer.StatusCode != map[string]int{http.MethodGet: http.StatusOK, http.MethodPost: http.StatusSeeOther}[verb] {
 		err = fmt.Errorf("%s: %s\n%s", page, answer.Status, text)
 	}
