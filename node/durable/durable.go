@@ -70,7 +70,7 @@ func stream(path string, mode fs.FileMode, replace bool, write func(io.Writer) e
 	return syncDir(dir)
 }
 
-// Rename is [os.Rename]. On Windows it waits a few seconds for a program that has a file open, as virus scanners do with new ones.
+// Rename is [os.Rename]. On Windows it waits as [WhileInUse] does.
 func Rename(from, to string) error { return rename(from, to) }
 
 // IsUnsupported reports whether err, from setting a mode or from locking, says that the file system has no such thing.

@@ -17,20 +17,24 @@ func RemoveAll(path string) error {
 	return removeTree(path)
 }
 
-// RemoveIn is [os.Root.Remove]. The root has checked the name by the time that the call fails.
+// RemoveIn is [os.Root.Remove] under [WhileInUse]. The root has checked the name by the time that the call fails.
 func RemoveIn(root *os.Root, name string) error {
-	if err := root.Remove(name); !lacksDeleteCall(err) {
-		return err
-	}
-	return os.Remove(filepath.Join(root.Name(), name))
+	return WhileInUse(func() error {
+		if err := root.Remove(name); !lacksDeleteCall(err) {
+			return err
+		}
+		return os.Remove(filepath.Join(root.Name(), name))
+	})
 }
 
-// RemoveAllIn is [os.Root.RemoveAll].
+// RemoveAllIn is [os.Root.RemoveAll] under [WhileInUse].
 func RemoveAllIn(root *os.Root, name string) error {
-	if err := root.RemoveAll(name); !lacksDeleteCall(err) {
-		return err
-	}
-	return removeTree(filepath.Join(root.Name(), name))
+	return WhileInUse(func() error {
+		if err := root.RemoveAll(name); !lacksDeleteCall(err) {
+			return err
+		}
+		return removeTree(filepath.Join(root.Name(), name))
+	})
 }
 
 // removeTree follows no link.

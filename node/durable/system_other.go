@@ -60,3 +60,7 @@ func flushDir(dir string) error {
 }
 
 func lacksDeleteCall(error) bool { return false }
+
+func isInUse(error) bool { return false }
+
+func whileInUse(try func() error) error { return try() }

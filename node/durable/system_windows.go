@@ -4,6 +4,8 @@ import (
 	"errors"
 	"io/fs"
 	"os"
+	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -37,7 +39,7 @@ func setMode(f *os.File, mode fs.FileMode) error {
 		return err
 	}
 	const what = windows.DACL_SECURITY_INFORMATION | windows.PROTECTED_DACL_SECURITY_INFORMATION
-	if err = windows.SetNamedSecurityInfo(f.Name(), windows.SE_FILE_OBJECT, what, nil, nil, list, nil); lacksCall(err) {
+	if err = windows.SetNamedSecurityInfo(LongPath(f.Name()), windows.SE_FILE_OBJECT, what, nil, nil, list, nil); lacksCall(err) {
 		return errors.ErrUnsupported
 	}
 	return err
@@ -48,28 +50,58 @@ func lacksCall(err error) bool {
 	return errors.Is(err, windows.ERROR_INVALID_FUNCTION) || errors.Is(err, windows.ERROR_INVALID_PARAMETER) || errors.Is(err, errors.ErrUnsupported)
 }
 
-// busyWait is how long a rename waits for another program to close a file.
-const busyWait = 5 * time.Second
+const (
+	inUseWait = time.Minute
+	// deniedWait is shorter: access is denied to a file that is being replaced or deleted, but also for want of rights.
+	deniedWait = 5 * time.Second
+)
 
-func whileBusy(try func() error) error {
-	for end := time.Now().Add(busyWait); ; time.Sleep(20 * time.Millisecond) {
-		err := try()
-		if !errors.Is(err, windows.ERROR_SHARING_VIOLATION) && !errors.Is(err, windows.ERROR_ACCESS_DENIED) || time.Now().After(end) {
+func isInUse(err error) bool {
+	return errors.Is(err, windows.ERROR_SHARING_VIOLATION) || errors.Is(err, windows.ERROR_LOCK_VIOLATION)
+}
+
+func whileInUse(try func() error) error { return retry(deniedWait, try) }
+
+func retry(whileDenied time.Duration, try func() error) error {
+	for began := time.Now(); ; time.Sleep(20 * time.Millisecond) {
+		switch err := try(); {
+		case isInUse(err) && time.Since(began) < inUseWait:
+		case errors.Is(err, windows.ERROR_ACCESS_DENIED) && time.Since(began) < whileDenied:
+		default:
 			return err
 		}
 	}
 }
 
-func rename(from, to string) error { return whileBusy(func() error { return os.Rename(from, to) }) }
+func rename(from, to string) error {
+	whileDenied := deniedWait
+	if info, err := os.Lstat(from); err == nil && info.IsDir() { // denied while any file in it is open
+		whileDenied = inUseWait
+	}
+	return retry(whileDenied, func() error { return os.Rename(from, to) })
+}
+
+// LongPath returns path in a form that Windows takes at any length. Package os does that itself, and direct system calls need this.
+func LongPath(path string) string {
+	const safeBytes = 248 // MAX_PATH less the room that a directory must leave for a file
+	abs, err := filepath.Abs(path)
+	switch {
+	case err != nil, len(abs) < safeBytes, strings.HasPrefix(abs, `\\?\`), strings.HasPrefix(abs, `\\.\`):
+		return path
+	case strings.HasPrefix(abs, `\\`):
+		return `\\?\UNC` + abs[1:]
+	}
+	return `\\?\` + abs
+}
 
 // renameNew gives the file at from the name to, unless that is taken.
 func renameNew(from, to string) error {
-	source, errFrom := windows.UTF16PtrFromString(from)
-	target, errTo := windows.UTF16PtrFromString(to)
+	source, errFrom := windows.UTF16PtrFromString(LongPath(from))
+	target, errTo := windows.UTF16PtrFromString(LongPath(to))
 	if err := errors.Join(errFrom, errTo); err != nil {
 		return err
 	}
-	return whileBusy(func() error { return windows.MoveFileEx(source, target, windows.MOVEFILE_WRITE_THROUGH) })
+	return whileInUse(func() error { return windows.MoveFileEx(source, target, windows.MOVEFILE_WRITE_THROUGH) })
 }
 
 // flushDir needs the right to write to dir. Without it, and on shares, there is no call, and names are left to the file system's journal.

@@ -186,7 +186,7 @@ func (c *earlyCheck) readBack(batch []arrival) (_ []digest.Sums, err error) {
 
 // reopen returns a file that is synced and will be read from the medium, or nil if it is gone.
 func (c *earlyCheck) reopen(name string, synced bool) (*os.File, error) {
-	f, err := c.dir.root.OpenFile(name, os.O_RDWR|unpolled, 0)
+	f, err := durable.OpenWhenFree(c.dir.root.OpenFile, name, os.O_RDWR|unpolled, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, nil
 	} else if err != nil {

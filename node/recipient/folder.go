@@ -74,7 +74,7 @@ func OpenFolder(target, of string, layout Layout, alone string) (*Folder, error)
 // takeUp reads what an earlier run left, as far as it is whole.
 func (f *Folder) takeUp(of string) (err error) {
 	d := f.dir
-	if d.journal, err = d.root.OpenFile(journalName, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
+	if d.journal, err = durable.OpenWhenFree(d.root.OpenFile, journalName, os.O_RDWR|os.O_CREATE, 0o600); err != nil {
 		return err
 	}
 	if err := durable.Lock(d.journal); err != nil && !durable.IsUnsupported(err) {
@@ -117,7 +117,7 @@ func (f *Folder) takeUp(of string) (err error) {
 	if good == 0 || !whole {
 		return d.drop()
 	}
-	part, err := d.root.Open(partName)
+	part, err := durable.OpenWhenFree(d.root.OpenFile, partName, os.O_RDONLY, 0)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -190,7 +190,8 @@ func (f *Folder) Settle() error {
 		err = Settle(f.partial, f.target)
 	}
 	if err == nil {
-		err = errors.Join(os.Remove(filepath.Join(f.target, journalName)), durable.SyncExportDir(f.target))
+		err = durable.WhileInUse(func() error { return os.Remove(filepath.Join(f.target, journalName)) })
+		err = errors.Join(err, durable.SyncExportDir(f.target))
 	}
 	return err
 }
@@ -265,7 +266,7 @@ func (d *folder) begin(f *file) (err error) {
 		flag, d.temp = os.O_WRONLY|os.O_CREATE|os.O_TRUNC, partName
 		d.hashes.reset(digest.SHA256, digest.SM3)
 	}
-	d.f, err = d.root.OpenFile(d.temp, flag|unpolled, 0o600)
+	d.f, err = durable.OpenWhenFree(d.root.OpenFile, d.temp, flag|unpolled, 0o600)
 	return err
 }
 
@@ -389,7 +390,7 @@ func (d *folder) tag(name string, r io.Reader) error {
 		return err
 	}
 	name = path.Join(dir, path.Base(name))
-	f, err := d.root.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
+	f, err := durable.OpenWhenFree(d.root.OpenFile, name, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o644)
 	if err != nil {
 		return err
 	}

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"syscall"
 
@@ -38,7 +39,9 @@ func (n *namer) move(from, wanted string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return n.claim(dir, path.Base(wanted), func(to string) error { return n.root.Rename(from, to) })
+	return n.claim(dir, path.Base(wanted), func(to string) error {
+		return durable.WhileInUse(func() error { return n.root.Rename(from, to) })
+	})
 }
 
 // dir makes a directory with its parents, and returns where it lies.
@@ -90,7 +93,7 @@ func mayBeName(err error) bool {
 			return false
 		}
 	}
-	return true
+	return !durable.IsInUse(err)
 }
 
 // probe makes a file of that name in an empty directory and lists it: FAT drops a final dot without an error, and some shares turn a
@@ -101,7 +104,7 @@ func (n *namer) probe(name string) error {
 		return nil
 	}
 	file := probeName + "/" + name
-	f, err := n.root.OpenFile(file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	f, err := durable.OpenWhenFree(n.root.OpenFile, file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
 	}
@@ -112,7 +115,8 @@ func (n *namer) probe(name string) error {
 	if err != nil {
 		return err
 	}
-	if len(listed) == 1 && listed[0].Name() == name {
+	// An earlier probe stays listed while a virus scanner has it open.
+	if slices.ContainsFunc(listed, func(e fs.DirEntry) bool { return e.Name() == name }) {
 		if len(n.kept) < maxShapes {
 			n.kept[shape] = true
 		}

@@ -27,6 +27,9 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 		if err == nil || ctx.Err() != nil {
 			return ctx.Err()
 		}
+		if durable.IsInUse(err) { // which says nothing about the medium
+			return err
+		}
 		if bad++; bad == 1 {
 			first = fmt.Errorf("%q: %w", name, err)
 		}
@@ -34,7 +37,7 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 		return nil
 	}
 	check := func(name string, want digest.Digest, checksum digest.Checksum) error {
-		file, err := f.dir.root.Open(name)
+		file, err := durable.OpenWhenFree(f.dir.root.OpenFile, name, os.O_RDONLY, 0)
 		if err == nil && checksum.IsZero() {
 			err = errors.Join(ReadBackFile(ctx, file, want, read), file.Close())
 		} else if err == nil {

@@ -74,7 +74,7 @@ func (o *Order) disc(w *workshop, i, n int, files []intake.File) (form.Package, 
 			err = os.MkdirAll(parent, 0o755)
 		}
 		if err == nil {
-			err = os.Rename(filepath.Join(w.dir, packageName, filepath.FromSlash(f.Path)), to)
+			err = durable.Rename(filepath.Join(w.dir, packageName, filepath.FromSlash(f.Path)), to)
 		}
 		if err != nil {
 			return made, err

@@ -279,7 +279,10 @@ func writeArchive(ctx context.Context, path string, write func(io.Writer) error)
 	if err := cli.StreamFileDurable(path, 0o600, false, func(w io.Writer) error { return write(io.MultiWriter(w, sum)) }); err != nil {
 		return err
 	}
-	f, err := os.Open(path)
+	f, err := durable.OpenWhenFree(os.OpenFile, path, os.O_RDONLY, 0)
+	if durable.IsInUse(err) {
+		return err
+	}
 	if err == nil {
 		err = errors.Join(recipient.ReadBackChecksum(ctx, f, sum.Sum(), func(int) {}), f.Close())
 	}
