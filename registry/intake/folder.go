@@ -185,7 +185,11 @@ func (w *walk) entry(ctx context.Context, p string, e fs.DirEntry) error {
 	}
 	info, err := e.Info()
 	if err != nil {
-		w.refuse(&RuleError{Rule: RuleContent, Item: p, Code: "unreadable", What: "file cannot be examined", Way: "deliver a folder nobody is working in", Err: err})
+		refusal := InUse(p, err)
+		if refusal == nil {
+			refusal = &RuleError{Rule: RuleContent, Item: p, Code: "unreadable", What: "file cannot be examined", Way: "deliver a folder nobody is working in", Err: err}
+		}
+		w.refuse(refusal)
 		return nil
 	}
 	if len(w.files) == MaxFiles {
@@ -286,6 +290,14 @@ func hashFiles(ctx context.Context, root *os.Root, files []File, opt FolderOptio
 	return err
 }
 
+// InUse returns the refusal of a file that another program keeps to itself, or nil if err has another cause.
+func InUse(path string, err error) *RuleError {
+	if !isInUse(err) {
+		return nil
+	}
+	return &RuleError{Rule: RuleContent, Item: path, Code: "in_use", What: "file is open in another program", Way: "close it there, then try again", Err: err}
+}
+
 // errEnough stops hashing once maxRuleErrors are listed.
 var errEnough = errors.New("enough refusals")
 
@@ -298,6 +310,9 @@ func hashFile(ctx context.Context, root *os.Root, f *File, sums *digest.Pairs, c
 	h, err := OpenInRoot(root.Name(), f.Path)
 	if errors.Is(err, fs.ErrNotExist) {
 		return changed()
+	}
+	if refusal := InUse(f.Path, err); refusal != nil {
+		return refusal
 	}
 	if err != nil {
 		return &RuleError{Rule: RuleContent, Item: f.Path, Code: "unreadable", What: "file cannot be opened", Way: "grant this account the right to read it", Err: err}
@@ -330,6 +345,9 @@ func hashFile(ctx context.Context, root *os.Root, f *File, sums *digest.Pairs, c
 		}
 		if to.failed != nil {
 			return fmt.Errorf("copy %s: %w", f.Path, to.failed)
+		}
+		if refusal := InUse(f.Path, err); refusal != nil {
+			return refusal
 		}
 		return &RuleError{Rule: RuleContent, Item: f.Path, Code: "unreadable", What: fmt.Sprintf("file cannot be read after %d bytes", n), Way: "check the disk, and restore the file from another copy", Err: err}
 	}

@@ -237,6 +237,9 @@ func (p *Prepared) sendRecord(stream submitStream, record, first int, offset int
 // same ones is for the centre to check, against the signed description.
 func sendFile(stream submitStream, root string, f *intake.File, record, file uint32, offset int64, buf []byte, sent func(int)) error {
 	changed := func(err error) error {
+		if refusal := intake.InUse(f.Path, err); refusal != nil {
+			return refusal
+		}
 		return &intake.RuleError{Rule: intake.RuleContent, Item: f.Path, What: "file changed after it was read", Way: "close the program that writes it, then try again", Err: err}
 	}
 	h, err := intake.OpenInRoot(root, f.Path)

@@ -235,6 +235,9 @@ func (v *versionTransfer) cutFile(finder *boundary.Finder, file int, buf []byte,
 
 // fileChanged keeps its cause as text, because an io.EOF in it would be taken for the centre's answer.
 func fileChanged(f *intake.File, cause error) error {
+	if refusal := intake.InUse(f.Path, cause); refusal != nil {
+		return refusal
+	}
 	what := "file changed after it was read"
 	if cause != nil {
 		what += fmt.Sprintf(" (%v)", cause)

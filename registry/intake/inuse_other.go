@@ -1,0 +1,5 @@
+//go:build !windows
+
+package intake
+
+func isInUse(error) bool { return false }
