@@ -31,8 +31,13 @@ func checkPrivate(f *os.File, _ fs.FileInfo) error {
 			continue
 		}
 		if who := (*windows.SID)(unsafe.Pointer(&entry.SidStart)); slices.ContainsFunc(everybody, who.IsWellKnown) {
-			return fmt.Errorf(`read %s: %w: all users can read it; run icacls "%[1]s" /inheritance:r /remove *%[3]s /grant:r "%%USERNAME%%":F`,
-				f.Name(), ErrFileMode, who)
+			user, err := windows.GetCurrentProcessToken().GetTokenUser()
+			if err != nil {
+				return err
+			}
+			// SIDs mean the same in every shell and language. The last two are SYSTEM and the administrators.
+			return fmt.Errorf(`read %s: %w: all users can read it; run icacls "%[1]s" /inheritance:r /remove *%[3]s /grant:r *%[4]s:F *S-1-5-18:F *S-1-5-32-544:F`,
+				f.Name(), ErrFileMode, who, user.User.Sid)
 		}
 	}
 	return nil
