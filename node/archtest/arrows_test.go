@@ -166,8 +166,8 @@ func arrows() map[string][]string {
 
 		"cmd/dengbei/term":     {},
 		"cmd/dengbei/loopback": {},
-		"cmd/dengbei/agent":    {"cmd/dengbei/term", "node/durable", "registry/intake"},                                // it hands in through an interface
-		"cmd/dengbei/repo":     {"registry/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
+		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/term", "node/durable", "registry/intake", "registry/typed"}, // it hands in through an interface
+		"cmd/dengbei/repo":     {"registry/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."},                // works without any node
 		// The office's side: no node, no network.
 		"cmd/dengbei/packing": {"registry/typed", "registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
 		"cmd/dengbei/clerk":   {"registry/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},
@@ -180,13 +180,19 @@ func arrows() map[string][]string {
 			"node/review", "node/rpc", "registry", "registry/certificate", "registry/tlog",
 		},
 		"cmd/dengbei/internal/simulation": {},
+		"cmd/dengbei/internal/winservice": {},
+		"cmd/dengbei/internal/acl":        {"cmd/dengbei/internal/winservice", "node/durable"},
 		"cmd/dengbei/internal/clitest":    {"cmd/dengbei/internal/cli", "node/identity"},
 		"cmd/dengbei/internal/upload": {
 			"chunkstore/digest", "cmd/dengbei/packing", "cmd/dengbei/term", "node/identity", "node/nodepb", "node/rpc", "registry",
 			"registry/delivery", "registry/intake", "registry/fournature", "registry/reading",
 			"chunkstore/boundary", // a version is cut as its repository cuts
 		},
+		"cmd/dengbei/internal/help": {
+			"cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/config", "node/durable", "node/review", "node/rpc", "registry/certificatepdf", "registry/locale",
+		},
 		"cmd/dengbei/internal/submission": {
+			"cmd/dengbei/internal/acl", "cmd/dengbei/internal/help", "cmd/dengbei/internal/winservice",
 			"cmd/dengbei/agent", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/upload", "cmd/dengbei/term", "node/config",
 			"node/handover", "node/nodepb", "node/rpc", "registry", "registry/...", "node/durable",
 		},
@@ -223,9 +229,6 @@ func arrows() map[string][]string {
 			"cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload", "cmd/dengbei/loopback", "cmd/dengbei/term", "node/config",
 			"node/console", "node/launch", "node/nodepb", "node/rpc", "node/staff", "registry/certificatepdf", "registry/fournature",
 			"registry/intake",
-		},
-		"cmd/dengbei/internal/help": {
-			"cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/config", "node/review", "node/rpc", "registry/certificatepdf", "registry/locale",
 		},
 		"cmd/dengbei": {
 			"cmd/dengbei/...", "node", "node/account", "node/identity", "node/recipient", "node/rpc", "node/version", "registry",

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"dengbei/cmd/dengbei/internal/acl"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/durable"
 )
@@ -74,18 +75,22 @@ type Agent struct {
 	journals []*journal // of the jobs in their order; nil before they are opened
 }
 
+// lockFile lies in the state directory.
+const lockFile = "lock"
+
 // Open takes the state directory for this agent alone. Close gives it back.
 func Open(c *Config, centre Centre, log *slog.Logger) (*Agent, error) {
 	if err := os.MkdirAll(c.State, 0o700); err != nil {
 		return nil, fmt.Errorf("state of the agent: %w", err)
 	}
-	f, err := os.OpenFile(filepath.Join(c.State, "lock"), os.O_RDWR|os.O_CREATE, 0o600)
+	f, err := os.OpenFile(filepath.Join(c.State, lockFile), os.O_RDWR|os.O_CREATE, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("state of the agent: %w", err)
 	}
 	if err := durable.Lock(f); err != nil {
 		return nil, errors.Join(fmt.Errorf("lock %s for this agent alone: %w", c.State, err), f.Close())
 	}
+	warnUnprotected(log, protectState(c.State))
 	return &Agent{config: c, centre: centre, log: log, now: time.Now, lock: f, journals: make([]*journal, len(c.Jobs))}, nil
 }
 
@@ -117,10 +122,15 @@ func (a *Agent) Run(ctx context.Context) {
 }
 
 // Once makes every job's run now, due or not, and returns what did not get done.
-func (a *Agent) Once(ctx context.Context) error {
+func (a *Agent) Once(ctx context.Context) error { return a.eachJob(ctx, true) }
+
+// Due runs the jobs that are due, fetches news of all, and returns what is not done.
+func (a *Agent) Due(ctx context.Context) error { return a.eachJob(ctx, false) }
+
+func (a *Agent) eachJob(ctx context.Context, anyway bool) error {
 	var failed error
 	for i := range a.config.Jobs {
-		failed = errors.Join(failed, a.turn(ctx, i, true))
+		failed = errors.Join(failed, a.turn(ctx, i, anyway))
 	}
 	return failed
 }
@@ -131,7 +141,9 @@ func (a *Agent) turn(ctx context.Context, i int, anyway bool) error {
 	log := a.log.With("job", job.Name)
 	var err error
 	if a.journals[i] == nil {
-		a.journals[i], err = openJournal(a.config.State, job.Name)
+		if a.journals[i], err = openJournal(a.config.State, job.Name); err == nil && !acl.Protected(a.journals[i].dir) {
+			warnUnprotected(log, acl.ProtectTree(a.journals[i].dir)) // a new one, whose parent may be shared
+		}
 	}
 	j := a.journals[i]
 	var state jobState
@@ -233,10 +245,11 @@ func (a *Agent) spool(ctx context.Context, log *slog.Logger, job *Job, dir strin
 	}
 	d, err := job.dump(ctx, making, a.now()) // a run that is made up later holds what was there then
 	if err == nil {
+		warnUnprotected(log, acl.ProtectTree(making)) // a file that the program has moved here inherits nothing
 		err = syncFiles(making)
 	}
 	if err != nil {
-		return errors.Join(err, durable.RemoveAll(making))
+		return errors.Join(err, durable.WhileInUse(func() error { return durable.RemoveAll(making) }))
 	}
 	for _, warning := range d.Warnings {
 		log.Warn("the dump may not be faithful", "folder", folder, "why", warning)
@@ -313,7 +326,7 @@ func (a *Agent) send(ctx context.Context, log *slog.Logger, j *journal, d *Deliv
 		return err
 	}
 	if receipt != nil {
-		if err := durable.WriteFile(j.path(d.ID, receiptFile), receipt, 0o600, true); err != nil {
+		if err := writeFile(j.path(d.ID, receiptFile), receipt); err != nil {
 			return err
 		}
 	}
@@ -363,7 +376,7 @@ func (a *Agent) ask(ctx context.Context, log *slog.Logger, j *journal, d *Delive
 			if b == nil {
 				return j.set(d)
 			}
-			if err := durable.WriteFile(j.path(d.ID, number+".cert"), b, 0o600, true); err != nil {
+			if err := writeFile(j.path(d.ID, number+".cert"), b); err != nil {
 				return err
 			}
 		}

@@ -162,7 +162,7 @@ func (c *centre) Certificate(_ context.Context, number string) ([]byte, error) {
 
 func newAgent(t *testing.T, c *centre, job Job) *Agent {
 	t.Helper()
-	a, err := Open(&Config{State: t.TempDir(), AlarmAfter: time.Hour, Jobs: []Job{job}}, c, slog.New(slog.DiscardHandler))
+	a, err := Open(&Config{State: tempDir(t), AlarmAfter: time.Hour, Jobs: []Job{job}}, c, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Skip(err) // where nothing can be locked there is no agent
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os/exec"
-	"strings"
 	"time"
 )
 
@@ -25,12 +24,13 @@ type command struct {
 func (c *command) run(ctx context.Context) error {
 	cmd := exec.CommandContext(ctx, c.name, c.args...)
 	cmd.Dir, cmd.WaitDelay = c.dir, 10*time.Second
+	run := (*exec.Cmd).Run
 	if c.group {
-		killAsGroup(cmd)
+		run = runAsGroup
 	}
 	said := &tail{}
 	cmd.Env, cmd.Stdin, cmd.Stdout, cmd.Stderr = append(cmd.Environ(), c.env...), c.in, c.out, said
-	err := cmd.Run()
+	err := run(cmd)
 	if errors.Is(err, exec.ErrNotFound) {
 		return fmt.Errorf("%w: install the database's client programs", err)
 	}
@@ -38,7 +38,7 @@ func (c *command) run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			err = ctx.Err()
 		}
-		return fmt.Errorf("%s: %w: %s", c.name, err, strings.Join(strings.Fields(string(said.text)), " "))
+		return fmt.Errorf("%s: %w: %s", c.name, err, said)
 	}
 	return nil
 }
@@ -59,16 +59,4 @@ func piped(ctx context.Context, c *command, read func(io.Reader) error) error {
 		return failed
 	}
 	return err
-}
-
-// tail keeps the last that a program said.
-type tail struct{ text []byte }
-
-func (t *tail) Write(b []byte) (int, error) {
-	const most = 2 << 10
-	t.text = append(t.text, b...)
-	if len(t.text) > most {
-		t.text = append([]byte(nil), t.text[len(t.text)-most:]...)
-	}
-	return len(b), nil
 }

@@ -12,10 +12,13 @@ import (
 	"strings"
 	"sync"
 	"time"
+	"unicode"
 
 	"go.yaml.in/yaml/v3"
 
+	"dengbei/node/message"
 	"dengbei/registry/intake"
+	"dengbei/registry/typed"
 )
 
 // ErrConfig is matched by what [Load] finds wrong with a configuration.
@@ -125,6 +128,9 @@ func Load(path string) (*Config, error) {
 		}
 	}
 	for _, p := range paths {
+		if strings.ContainsFunc(*p, func(r rune) bool { return unicode.In(r, unicode.Cc, unicode.Zl, unicode.Zp) }) { // as in "D:\new"
+			return nil, fmt.Errorf("%s: %w: %q: %w", path, ErrConfig, *p, message.New("agent.backslash"))
+		}
 		if *p != "" && !filepath.IsAbs(*p) {
 			*p = filepath.Join(dir, *p)
 		}
@@ -134,6 +140,27 @@ func Load(path string) (*Config, error) {
 
 // parse reads a configuration, fills in defaults and reports everything that is wrong with it.
 func parse(b []byte) (*Config, error) {
+	b, ok := decode(b)
+	if !ok {
+		return nil, message.New("agent.encoding")
+	}
+	c, err := parseUTF8(b)
+	if err != nil { // only then, because full-width signs in a valid file may belong to a command
+		narrowed, _ := typed.YAML(b)
+		c, err = parseUTF8([]byte(narrowed))
+	}
+	switch {
+	case errors.Is(err, io.EOF):
+		return nil, message.New("agent.empty")
+	case err != nil && (strings.Contains(err.Error(), "escape") || strings.Contains(err.Error(), "hexdecimal")): // as the library spells it
+		return nil, message.New("agent.backslash").Wrap(err)
+	case err != nil && strings.Contains(err.Error(), "cannot start any token"):
+		return nil, message.New("agent.tab").Wrap(err)
+	}
+	return c, err
+}
+
+func parseUTF8(b []byte) (*Config, error) {
 	c := Config{AlarmAfter: 12 * time.Hour}
 	dec := yaml.NewDecoder(bytes.NewReader(b))
 	dec.KnownFields(true)

@@ -13,6 +13,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dengbei/node/durable"
 )
 
 // Export is any program that exports a data set. It runs without a shell in an empty folder, and what that folder holds afterwards is
@@ -121,7 +123,7 @@ func (e *Export) execute(ctx context.Context, dir string) (err error) {
 
 // collect copies a file into dir. One that is as it was before the run is an earlier export.
 func collect(path string, before fs.FileInfo, dir string) error {
-	from, err := os.Open(path)
+	from, err := durable.OpenWhenFree(os.OpenFile, path, os.O_RDONLY, 0)
 	if err != nil {
 		return err
 	}

@@ -106,7 +106,7 @@ func syncFiles(folder string) error {
 		if !e.Type().IsRegular() {
 			continue // links and pipes are refused when the folder is read
 		}
-		f, err := os.OpenFile(filepath.Join(folder, e.Name()), syncFlag, 0)
+		f, err := durable.OpenWhenFree(os.OpenFile, filepath.Join(folder, e.Name()), syncFlag, 0)
 		if err == nil {
 			err = errors.Join(f.Sync(), f.Close())
 		}

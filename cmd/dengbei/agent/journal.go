@@ -83,7 +83,11 @@ func (j *journal) path(id string, name ...string) string {
 }
 
 func writeJSON[T any](path string, v T) error {
-	return durable.JSONFile[T]{Path: path, Indent: "  ", Newline: true}.Save(v)
+	if err := (durable.JSONFile[T]{Path: path, Indent: "  ", Newline: true}).Save(v); err != nil {
+		return err
+	}
+	keepPrivate(path)
+	return nil
 }
 
 // readJSON reports false if there is no such file.
@@ -112,10 +116,11 @@ func (j *journal) begin(d *Delivery, p *Parcel) error {
 	if err := os.Mkdir(j.path(d.ID), 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return fmt.Errorf("journal: %w", err)
 	}
+	keepPrivate(j.path(d.ID))
 	if err := durable.SyncDir(filepath.Join(j.dir, deliveriesName)); err != nil {
 		return err
 	}
-	if err := durable.WriteFile(j.path(d.ID, descriptionFile), p.Description, 0o600, true); err != nil {
+	if err := writeFile(j.path(d.ID, descriptionFile), p.Description); err != nil {
 		return err
 	}
 	if err := j.set(d); err != nil {

@@ -15,8 +15,9 @@ func changedAt(info fs.FileInfo) time.Time {
 	return time.Unix(info.Sys().(*syscall.Stat_t).Ctim.Unix())
 }
 
-// killAsGroup has the end of cmd's context kill its whole process group.
-func killAsGroup(cmd *exec.Cmd) {
+// runAsGroup runs cmd, and has the end of its context kill its whole process group.
+func runAsGroup(cmd *exec.Cmd) error {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
+	return cmd.Run()
 }

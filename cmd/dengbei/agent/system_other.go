@@ -14,5 +14,5 @@ const syncFlag = os.O_RDONLY
 // changedAt returns when a file was last modified.
 func changedAt(info fs.FileInfo) time.Time { return info.ModTime() }
 
-// killAsGroup does nothing here: only the program itself is killed.
-func killAsGroup(*exec.Cmd) {}
+// runAsGroup runs cmd. Here only the program itself can be killed.
+func runAsGroup(cmd *exec.Cmd) error { return cmd.Run() }

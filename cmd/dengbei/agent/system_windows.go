@@ -3,7 +3,6 @@ package agent
 import (
 	"io/fs"
 	"os"
-	"os/exec"
 	"syscall"
 	"time"
 )
@@ -19,6 +18,3 @@ func changedAt(info fs.FileInfo) time.Time {
 	}
 	return info.ModTime()
 }
-
-// killAsGroup does nothing here: only the program itself is killed.
-func killAsGroup(*exec.Cmd) {}

@@ -13,6 +13,7 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/config"
+	"dengbei/node/durable"
 	"dengbei/node/message"
 	"dengbei/node/review"
 	"dengbei/node/rpc"
@@ -78,6 +79,8 @@ func cause(err error) string {
 		return text("error.unreachable")
 	case errors.Is(err, syscall.ENOSPC):
 		return text("error.full")
+	case durable.IsInUse(err):
+		return text("error.in_use")
 	case local && errors.Is(err, fs.ErrNotExist):
 		return textWith("error.missing", term.Safe(path.Path))
 	case local && errors.Is(err, fs.ErrPermission):
@@ -91,6 +94,12 @@ func cause(err error) string {
 	}
 	if reason := rpc.ReasonOf(err); reason != "INTERNAL" { // found here, and not by a node
 		return rpc.Explain(reason)
+	}
+	for _, p := range message.Of(err).Parts {
+		if strings.HasPrefix(string(p.Code), "agent.") { // these are whole sentences
+			text, _ := message.Translator{}.Detail(&message.Message{Text: p.Text, Parts: []message.Part{p}})
+			return text
+		}
 	}
 	return ""
 }

@@ -29,7 +29,7 @@ import (
 
 func agentCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "agent", Short: "hand in by itself, from a unit's digital archive room (数字档案室)"}
-	cmd.AddCommand(agentRunCommand(a), agentCheckCommand(a), agentStatusCommand(a), agentVerifyReloadCommand(a))
+	cmd.AddCommand(agentRunCommand(a), agentServiceCommand(a), agentCheckCommand(a), agentStatusCommand(a), agentVerifyReloadCommand(a))
 	return cmd
 }
 
@@ -40,49 +40,9 @@ func agentConfig(file string) (*agent.Config, error) {
 	}
 	c, err := agent.Load(file)
 	if errors.Is(err, agent.ErrConfig) {
-		return nil, term.Falsef("%v", err)
+		return nil, term.Falsef("%w", err)
 	}
 	return c, err
-}
-
-func agentRunCommand(a *cli.App) *cobra.Command {
-	var file string
-	var once bool
-	cmd := &cobra.Command{
-		Use:   "run --config FILE",
-		Short: "hand in what the configuration says, until told to stop",
-		Long: `Hand in folders that are complete and dumps of databases, on the schedule of the configuration, until SIGINT or SIGTERM. Receipts and
-certificates are kept in the agent's state directory. It may be killed at any time: it goes on where it was, and hands nothing in twice.
-The log is JSON lines on standard error. With --once every job runs now, and the exit status is 1 if one is not done.`,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			c, err := agentConfig(file)
-			if err != nil {
-				return err
-			}
-			client, err := rpc.Dial(cmd.Context(), rpc.Target{Address: c.Node, CredentialDir: c.Credential})
-			if err != nil {
-				return err
-			}
-			defer client.Close()
-			log := slog.New(slog.NewJSONHandler(a.Err, nil))
-			ag, err := agent.Open(c, &agentCentre{client: client, credential: c.Credential, log: log}, log)
-			if err != nil {
-				return err
-			}
-			defer ag.Close()
-			if !once {
-				ag.Run(cmd.Context())
-				return nil
-			}
-			if err := ag.Once(cmd.Context()); err != nil && cmd.Context().Err() == nil {
-				return term.Falsef("%v", err)
-			}
-			return cmd.Context().Err()
-		},
-	}
-	cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` of the agent (required)")
-	cmd.Flags().BoolVar(&once, "once", false, "make every job's run now, and end")
-	return cmd
 }
 
 func agentCheckCommand(a *cli.App) *cobra.Command {
@@ -96,6 +56,7 @@ func agentCheckCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
+			warnIfWritable(a, args[0])
 			v := struct {
 				OK   bool `json:"ok"`
 				Jobs int  `json:"jobs"`
