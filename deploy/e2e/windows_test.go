@@ -82,6 +82,10 @@ func TestWindowsClient(t *testing.T) {
 			t.Errorf("the agent has the receipts %q, %v; want one", receipts, err)
 		}
 	})
+	t.Run("Service", func(t *testing.T) { w.agentService(t, c.Config.Peer.Listen, credential) })
+	for _, pkg := range []string{"./cmd/dengbei/agent", "./cmd/dengbei/internal/acl", "./node/recipient"} {
+		t.Run(filepath.Base(pkg), func(t *testing.T) { w.packageTests(t, pkg) })
+	}
 	t.Run("Refusals", func(t *testing.T) {
 		for _, args := range [][]string{{"node", "run", "--config", "node.yaml"}, {"start"}} {
 			if _, said := w.run(t, 1, args...); !strings.Contains(said, "runs on Linux only") {

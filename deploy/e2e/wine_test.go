@@ -26,14 +26,7 @@ type wine struct {
 // startWine builds the client and makes the prefix. The server and all files are gone when the test ends.
 func startWine(t *testing.T) *wine {
 	w := &wine{dir: t.TempDir()}
-	root, err := network.ModuleRoot()
-	must(t, err)
-	// The flags are those of the step build in .ci/run, whose cache this uses.
-	build := exec.CommandContext(t.Context(), "go", "build", "-gcflags=all=-N -l -dwarf=false", "-o", w.dir, "./cmd/dengbei")
-	build.Dir, build.Env = root, append(os.Environ(), "GOOS=windows", "GOARCH=amd64", "CGO_ENABLED=0")
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("build the Windows client: %v\n%s", err, out)
-	}
+	buildForWindows(t, []string{"build"}, w.dir, "./cmd/dengbei")
 	prefix := filepath.Join(w.dir, "prefix")
 	system := filepath.Join(prefix, "drive_c", "windows", "system32")
 	w.env = append(os.Environ(), "WINEPREFIX="+prefix, "HOME="+w.dir, "TMPDIR="+w.dir, "XDG_RUNTIME_DIR="+w.dir, "DISPLAY=", "LC_ALL=C.UTF-8",
@@ -47,12 +40,24 @@ func startWine(t *testing.T) *wine {
 			t.Errorf("wait for wineserver to end: %v", err)
 		}
 	})
-	// Nothing is captured here: the server and Wine's services would keep the pipes open.
-	must(t, w.command(t.Context(), "wineserver", "--persistent").Run(), w.command(t.Context(), "wine", "wineboot", "--init").Run())
+	// Nothing is captured here: the server and Wine's services would keep the pipes open. Any program makes the prefix, and wineboot would start
+	// a second service manager.
+	must(t, w.command(t.Context(), "wineserver", "--persistent").Run(), w.command(t.Context(), "wine", "cmd", "/c", "exit").Run())
 	if dll := filepath.Join(system, "bcryptprimitives.dll"); !fileExists(dll) {
 		must(t, os.WriteFile(dll, randomDLL(t), 0o644))
 	}
 	return w
+}
+
+// buildForWindows has the flags of the step build in .ci/run, whose cache it uses.
+func buildForWindows(t *testing.T, command []string, output, pkg string) {
+	root, err := network.ModuleRoot()
+	must(t, err)
+	build := exec.CommandContext(t.Context(), "go", append(command, "-gcflags=all=-N -l -dwarf=false", "-o", output, pkg)...)
+	build.Dir, build.Env = root, append(os.Environ(), "GOOS=windows", "GOARCH=amd64", "CGO_ENABLED=0")
+	if out, err := build.CombinedOutput(); err != nil {
+		t.Fatalf("build %s for Windows: %v\n%s", pkg, err, out)
+	}
 }
 
 func fileExists(path string) bool {
@@ -74,9 +79,14 @@ func (*wine) path(elem ...string) string {
 // run wants an exit status of the client, and returns its standard output and its standard error.
 func (w *wine) run(t *testing.T, status int, args ...string) (stdout, stderr string) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	return w.runProgram(t, "dengbei.exe", status, args...)
+}
+
+func (w *wine) runProgram(t *testing.T, program string, status int, args ...string) (stdout, stderr string) {
+	t.Helper()
+	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
 	defer cancel()
-	cmd, dir := w.command(ctx, "wine", append([]string{"dengbei.exe"}, args...)...), t.TempDir()
+	cmd, dir := w.command(ctx, "wine", append([]string{program}, args...)...), t.TempDir()
 	out, err := os.Create(filepath.Join(dir, "out")) // files, for the same reason
 	must(t, err)
 	defer out.Close()
@@ -87,7 +97,7 @@ func (w *wine) run(t *testing.T, status int, args ...string) (stdout, stderr str
 	err = cmd.Run()
 	stdout, stderr = textOf(t, out.Name()), textOf(t, said.Name())
 	if cmd.ProcessState.ExitCode() != status {
-		t.Fatalf("dengbei.exe %s: %v; want status %d\n%s%s", strings.Join(args, " "), err, status, stdout, stderr)
+		t.Fatalf("%s %s: %v; want status %d\n%s%s", program, strings.Join(args, " "), err, status, stdout, stderr)
 	}
 	return stdout, stderr
 }
