@@ -97,7 +97,7 @@ func (w *world) silence() {
 		w.pass(8 * day)
 	}
 	for _, o := range owners {
-		w.awaitAlarm(o, alarm.Holder)
+		w.inTime(time.Hour, func() { o.expectAlarm(o.alarms(), alarm.Holder) }) // a round that the move fell into ends without it
 	}
 	w.pass(50 * day)
 	w.awaitMissed(c)
