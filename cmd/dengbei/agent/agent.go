@@ -243,6 +243,7 @@ func (a *Agent) spool(ctx context.Context, log *slog.Logger, job *Job, dir strin
 	if err := os.Mkdir(making, 0o700); err != nil {
 		return err
 	}
+	keepPrivate(making)
 	d, err := job.dump(ctx, making, a.now()) // a run that is made up later holds what was there then
 	if err == nil {
 		warnUnprotected(log, acl.ProtectTree(making)) // a file that the program has moved here inherits nothing
