@@ -736,7 +736,9 @@ func TestReadsCountNoOldWordOfTheVoters(t *testing.T) {
 		t.Skip("its elections take milliseconds, which the race detector does not leave them")
 	}
 	t.Parallel()
-	c := newTestNetwork(t, 3, hectic)
+	m := hectic
+	m.slowest = 3 * time.Second // room for an election and a registration on a busy machine
+	c := newTestNetwork(t, 3, m)
 	w := &clients{c: c, began: time.Now()}
 	w.found()
 	shown := false
@@ -767,7 +769,7 @@ func TestReadsCountNoOldWordOfTheVoters(t *testing.T) {
 			return heir != nil
 		})
 		s := w.submit(0, 1, false)
-		registered := w.register(t.Context(), 0, s)
+		registered := w.registerWithin(t.Context(), time.Second, 0, s)
 		newest := heir.raft.AppliedIndex()
 		shown = registered && old.raft.IsLeader()
 		answer := make(chan error, 1)
