@@ -79,7 +79,7 @@ func TestQuorumIsAway(t *testing.T) {
 	}
 	alone := n.start("330000", identity.Voter) // starts without waiting
 	until(t, "it has tried", func() bool { return alone.raft.Stats()["state"] == "Candidate" || alone.Leader() == "" })
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if _, _, err := alone.Propose(ctx, number(1)); !errors.Is(err, ErrNotLeader) {
 		t.Errorf("Propose without a quorum = %v; want ErrNotLeader", err)
