@@ -10,6 +10,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -28,6 +29,9 @@ var purgeKills = flag.Int("purge-kills", 3, "how many purges are interrupted by 
 type marked struct{ title, file, content, number string }
 
 func (m *marked) words() []string { return []string{m.title, m.file, m.content} }
+
+// anyMark matches the words of every marked record. Their common prefix alone also occurs in random keys and signatures.
+var anyMark = regexp.MustCompile(`zq(title|file|content)`)
 
 func newMarked(name string) *marked {
 	return &marked{title: "zqtitle" + name, file: "zqfile" + name, content: "zqcontent" + name}
@@ -219,7 +223,7 @@ func (p *purging) block(t *testing.T) {
 	for _, c := range p.Centres {
 		r, err := c.Registrar.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: m.number, Events: 100, Level: nodepb.ReadLevel_LINEARIZABLE})
 		hits, errList := p.hits(ctx, c, m.title)
-		if must(t, err, errList); hits > 0 || strings.Contains(r.String(), "zq") {
+		if must(t, err, errList); hits > 0 || anyMark.MatchString(r.String()) {
 			t.Errorf("%s finds it %d times, and shows %v", c.Code, hits, r)
 		}
 	}
@@ -262,7 +266,7 @@ func (p *purging) inBrowser(t *testing.T) {
 	b.lang = "zh-CN"
 	b.do(chromedp.EmulateViewport(b.width(), 720)).open(first + "records/" + m.number + "?lang=zh-CN").sees(m.title).click("[href*='records/purge?']")
 	b.look("purge-block").fill("#job [name=reason]", "保密局通知").click("#job .main").sees("已封存，等待另一名登记员批准").look("purge-blocked")
-	b.open(first + "records/" + m.number).sees("因可能涉密，已封存").until(`!document.body.innerText.includes("zq")`).look("purge-record")
+	b.open(first + "records/" + m.number).sees("因可能涉密，已封存").until("!/" + anyMark.String() + "/.test(document.body.innerText)").look("purge-record")
 	b.open(second + "due?lang=zh-CN").click(fmt.Sprintf("[href*='purge-progress?id=%s']", m.number)).click("[href*=approve-purge]").look("purge-approve")
 	b.press("#job [name=final]").click("#job .main").sees("已办结：")
 	p.await(t, m, 2)

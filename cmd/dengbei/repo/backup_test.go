@@ -151,7 +151,7 @@ func TestPartialSnapshotNeverPassesForWhole(t *testing.T) {
 	o.wantFile("part/src/a", "new")
 	o.run(3, "dump "+id+" / --target part.tar", "partial")
 	o.run(0, "tag --set kept "+id, "keeps the tag")
-	if out := o.run(0, "snapshots --tag partial,kept --host office", "office"); strings.Contains(out, "1970") {
+	if out := o.run(0, "snapshots --tag partial,kept --host office", "office"); strings.Contains(out, "1970-") {
 		t.Errorf("the partial snapshot is not shown with its time:\n%s", out)
 	}
 	o.run(0, "restore latest --target ours")
