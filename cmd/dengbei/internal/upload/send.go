@@ -236,29 +236,23 @@ func (p *Prepared) sendRecord(stream submitStream, record, first int, offset int
 // sendFile sends exactly as many bytes as were hashed, and refuses a file that has another length by now. That the bytes are the
 // same ones is for the centre to check, against the signed description.
 func sendFile(stream submitStream, root string, f *intake.File, record, file uint32, offset int64, buf []byte, sent func(int)) error {
-	changed := func(err error) error {
-		if refusal := intake.InUse(f.Path, err); refusal != nil {
-			return refusal
-		}
-		return &intake.RuleError{Rule: intake.RuleContent, Item: f.Path, What: "file changed after it was read", Way: "close the program that writes it, then try again", Err: err}
-	}
 	h, err := intake.OpenInRoot(root, f.Path)
 	if err != nil {
-		return changed(err)
+		return fileChanged(f, err)
 	}
 	defer h.Close()
 	if _, err := h.Seek(offset, io.SeekStart); err != nil {
-		return changed(err)
+		return fileChanged(f, err)
 	}
 	for left := f.SizeBytes - offset; ; {
 		n, err := io.ReadFull(h, buf[:min(left, int64(len(buf)))])
 		if err != nil {
-			return changed(err)
+			return fileChanged(f, err)
 		}
 		left -= int64(n)
 		if left == 0 {
 			if extra, _ := h.Read(make([]byte, 1)); extra > 0 {
-				return changed(nil)
+				return fileChanged(f, nil)
 			}
 		}
 		err = stream.Send(&nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_File{File: &nodepb.FileData{Record: record, File: file, Data: buf[:n], Last: left == 0}}})
@@ -270,4 +264,15 @@ func sendFile(stream submitStream, root string, f *intake.File, record, file uin
 			return nil
 		}
 	}
+}
+
+// fileChanged is the refusal of a file that cannot be read as it was hashed. cause may be nil.
+func fileChanged(f *intake.File, cause error) error {
+	if refusal := intake.InUse(f.Path, cause); refusal != nil {
+		return refusal
+	}
+	if errors.Is(cause, io.EOF) { // exchange would take it for the end of the stream
+		cause = io.ErrUnexpectedEOF
+	}
+	return &intake.RuleError{Rule: intake.RuleContent, Item: f.Path, What: "file changed after it was read", Way: "close the program that writes it, then try again", Err: cause}
 }

@@ -233,18 +233,6 @@ func (v *versionTransfer) cutFile(finder *boundary.Finder, file int, buf []byte,
 	return nil
 }
 
-// fileChanged keeps its cause as text, because an io.EOF in it would be taken for the centre's answer.
-func fileChanged(f *intake.File, cause error) error {
-	if refusal := intake.InUse(f.Path, cause); refusal != nil {
-		return refusal
-	}
-	what := "file changed after it was read"
-	if cause != nil {
-		what += fmt.Sprintf(" (%v)", cause)
-	}
-	return &intake.RuleError{Rule: intake.RuleContent, Item: f.Path, What: what, Way: "close the program that writes it, then try again"}
-}
-
 // sendChunks sends the chunks whose bits are set.
 func (v *versionTransfer) sendChunks(stream submitStream, wanted []byte) error {
 	if len(wanted) != (len(v.chunks)+7)/8 {
