@@ -8,7 +8,6 @@ import (
 	"dengbei/node/internal/beijing"
 	"dengbei/node/message"
 	"dengbei/registry"
-	"dengbei/registry/registrypb"
 )
 
 // renewalNoticeYears is how long before the end of a certificate's last possible time-stamp the voters are told.
@@ -28,10 +27,7 @@ func (s *Service) EndingRenewals(now time.Time) ([]error, error) {
 	if err != nil {
 		return nil, err
 	}
-	chain, err := state.OldestTimestamps(func(c *registrypb.Timestamp) bool {
-		_, err := tokenOf(network.GetOrigin(), c)
-		return err == nil
-	})
+	chain, err := state.OldestTimestamps(hasValidToken(network.GetOrigin()))
 	if err != nil || len(chain) < registry.MaxTimestamps/2 { // too few for a mean
 		return nil, err
 	}

@@ -299,13 +299,18 @@ func tokenOf(origin string, c *registrypb.Timestamp) (*timestamp.Token, error) {
 	return token, token.Covers(tlog.TimelineStatement(origin, c.GetLogSize(), c.GetSize(), tlog.Hash(c.GetRoot())))
 }
 
+// hasValidToken returns the filter for the time-stamps that may be links of a chain.
+func hasValidToken(origin string) func(*registrypb.Timestamp) bool {
+	return func(c *registrypb.Timestamp) bool {
+		_, err := tokenOf(origin, c)
+		return err == nil
+	}
+}
+
 // TimesOf returns the time-stamps that stand in certificates on a published checkpoint. What a leader has registered without a look at it
 // takes no certificate with it.
 func TimesOf(state *registry.State, origin string, cp *registrypb.Checkpoint) ([]certificate.TimeStamp, error) {
-	chain, err := state.Timestamps(cp.GetSize(), func(c *registrypb.Timestamp) bool {
-		_, err := tokenOf(origin, c)
-		return err == nil
-	})
+	chain, err := state.Timestamps(cp.GetSize(), hasValidToken(origin))
 	if err != nil {
 		return nil, err
 	}
