@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,8 +12,10 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/ledger"
 	"dengbei/node/internal/preservation"
+	"dengbei/node/internal/transfer"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/registry/intake"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
@@ -62,6 +65,29 @@ func TestHistoryIsWholeAfterThirtyYearsOfEvents(t *testing.T) {
 	_, err := c.Ledger.Propose(t.Context(), commands...)
 	fixture.Must(t, err)
 	c.wantHistory(t, rec, "AUDITED 10950", "RESTORED 0", "FIXITY_OK 29", "FIXITY_FAILED 0", "FIXITY_OK 0", "FIXITY_OK 0")
+}
+
+func TestExportGivesRoutinePassesAsAnInterval(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	c.RealReports = true
+	rec := c.Delivered(t, intake.Record{Title: "文书"}, map[string]string{"甲.txt": "一"})
+	c.ListItems(t)
+	first := time.Now().UTC()
+	last := first.Add(time.Hour)
+	passes := &registrypb.PutPasses{Centre: c.Config.Centre}
+	for _, at := range []time.Time{first, first.Add(time.Minute), last} {
+		passes.Passes = append(passes.Passes, &registrypb.Pass{Kind: string(life.Drilled), Seq: rec.GetSeq(), AtMillis: at.UnixMilli()})
+	}
+	_, err := c.Ledger.ProposeOne(t.Context(), &registrypb.Command{Kind: &registrypb.Command_PutPasses{PutPasses: passes}})
+	fixture.Must(t, err)
+
+	export := &receivedExport{receivedFile{ctx: c.Caller(t, "custodian", identity.Custodian)}}
+	req := &nodepb.ExportTransferRequest{Id: c.Transferred(t, rec.GetNumber()), Layout: "bag"}
+	fixture.Must(t, transfer.Server{Service: c.Transfers}.Export(req, export))
+	if want := "<eventDateTime>" + first.Format(time.RFC3339) + "/" + last.Format(time.RFC3339) + "<"; !strings.Contains(export.String(), want) {
+		t.Errorf("the export lacks %q", want)
+	}
 }
 
 // nextMillisecond keeps events apart, which are ordered by their times.
