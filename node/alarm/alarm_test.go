@@ -118,3 +118,22 @@ func TestCodesOutlastARestart(t *testing.T) {
 		}
 	}
 }
+
+func TestAcknowledgementOutlastsACrash(t *testing.T) {
+	for name, acknowledge := range map[string]func(b *Board, id string){
+		"alone":   func(b *Board, id string) { b.Acknowledge(id) },
+		"jointly": func(b *Board, id string) { b.AcknowledgeJointly(id, "a"); b.AcknowledgeJointly(id, "b") },
+	} {
+		path := filepath.Join(t.TempDir(), "alarms.json")
+		var before, after Board
+		before.Load(path, noon)
+		before.Raise(Clock, "wrong", noon)
+		if err := before.Save(); err != nil {
+			t.Fatal(err)
+		}
+		acknowledge(&before, before.Incidents()[0].ID())
+		if after.Load(path, noon); len(after.Incidents()) != 0 {
+			t.Errorf("%s: the alarm is back", name)
+		}
+	}
+}

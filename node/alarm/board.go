@@ -171,6 +171,7 @@ func (b *Board) With(conditions []Alarm, now time.Time) []Alarm {
 
 // Acknowledge takes incidents off the board, by their IDs.
 func (b *Board) Acknowledge(ids ...string) {
+	defer b.trySave()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.incidents, b.unsaved = slices.DeleteFunc(b.incidents, func(a Alarm) bool { return slices.Contains(ids, a.ID()) }), true
@@ -178,6 +179,7 @@ func (b *Board) Acknowledge(ids ...string) {
 
 // AcknowledgeJointly notes one account's acknowledgement of an incident. That of a second account takes it off the board.
 func (b *Board) AcknowledgeJointly(id, account string) {
+	defer b.trySave()
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	i := slices.IndexFunc(b.incidents, func(a Alarm) bool { return a.ID() == id })
@@ -189,6 +191,9 @@ func (b *Board) AcknowledgeJointly(id, account string) {
 		b.incidents, b.unsaved = slices.Delete(b.incidents, i, i+1), true
 	}
 }
+
+// trySave keeps a crash from undoing an acknowledgement. After an error, as on a full disk, the next [Board.Save] retries and reports it.
+func (b *Board) trySave() { _ = b.Save() }
 
 // Save returns when the board as it was at the call survives a loss of power. It writes only if something has changed.
 func (b *Board) Save() error {
