@@ -138,8 +138,13 @@ func (x *Index) truncateWAL() error {
 	x.writing.Lock()
 	defer x.writing.Unlock()
 	var busy, frames, copied int
-	if err := x.write.QueryRow("PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, &frames, &copied); err != nil || busy == 0 {
+	if err := x.write.QueryRow("PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, &frames, &copied); err != nil {
 		return err
 	}
-	return errors.New("a search keeps the WAL in use")
+	if busy != 0 {
+		return errors.New("a search keeps the WAL in use")
+	}
+	// Cached pages may have copies of deleted rows in their unallocated space, and would bring them into the next WAL.
+	_, err := x.write.Exec("PRAGMA shrink_memory")
+	return err
 }

@@ -5,6 +5,8 @@
 // are in memory: SQLite checks the WAL once, when it opens it. The WAL's index is in memory too, so there is no -shm file, and only one
 // process can have the database open.
 //
+// The unallocated space of a page is zeroed on its way from the WAL into the database file.
+//
 // It does not detect a page that was replaced by an earlier version of itself.
 package pagesum
 
@@ -51,6 +53,7 @@ type File struct {
 	path    string
 	id      int64
 	info    fs.FileInfo
+	size    atomic.Int64 // the largest that the file has had since it was opened
 	commits atomic.Int64
 	damage  atomic.Pointer[error]
 
@@ -68,6 +71,7 @@ func Create(path string) error {
 	binary.BigEndian.PutUint32(page[28:], 1)            // pages
 	page[fileHeader] = 0x0d                             // the schema is an empty leaf
 	binary.BigEndian.PutUint16(page[fileHeader+5:], pageBytes-sumBytes)
+	copy(page[idOffset:], clearedID)
 	stamp(page, 0)
 	return os.WriteFile(path, page, 0o640)
 }
@@ -91,7 +95,10 @@ func Open(path string) (*File, error) {
 		f.Fail(fmt.Errorf("%s does not begin like a database", path))
 	} else if head[20] == 0 {
 		return nil, fmt.Errorf("%s: %w", path, ErrUnchecked)
+	} else if string(head[idOffset:][:len(clearedID)]) != clearedID {
+		_ = clearFile(path, f.info.Size()) // the next Open retries; an error would make the caller discard the database
 	}
+	f.size.Store(f.info.Size())
 	databases.Store(f.id, f)
 	return f, nil
 }

@@ -152,6 +152,8 @@ func fileWrite(tls *libc.TLS, file, buf uintptr, n int32, offset int64) int32 {
 		h.wroteFrame(b, offset)
 	} else if n == pageBytes {
 		h.raiseFloor()
+		h.size.Store(max(h.size.Load(), offset+pageBytes)) // one checkpoint runs at a time
+		clearUnallocated(b, h.size.Load())
 		stamp(b, offset)
 	}
 	return goFunc[ioFunc](h.base.FxWrite)(tls, file, buf, n, offset)
