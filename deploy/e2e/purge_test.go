@@ -266,7 +266,7 @@ func (p *purging) inBrowser(t *testing.T) {
 	b.lang = "zh-CN"
 	b.do(chromedp.EmulateViewport(b.width(), 720)).open(first + "records/" + m.number + "?lang=zh-CN").sees(m.title).click("[href*='records/purge?']")
 	b.look("purge-block").fill("#job [name=reason]", "保密局通知").click("#job .main").sees("已封存，等待另一名登记员批准").look("purge-blocked")
-	b.open(first + "records/" + m.number).sees("因可能涉密，已封存").until(`!new RegExp(%q).test(document.body.innerText)`, anyMark.String()).look("purge-record")
+	b.open(first+"records/"+m.number).sees("因可能涉密，已封存").until(`!new RegExp(%q).test(document.body.innerText)`, anyMark.String()).look("purge-record")
 	b.open(second + "due?lang=zh-CN").click(fmt.Sprintf("[href*='purge-progress?id=%s']", m.number)).click("[href*=approve-purge]").look("purge-approve")
 	b.press("#job [name=final]").click("#job .main").sees("已办结：")
 	p.await(t, m, 2)
