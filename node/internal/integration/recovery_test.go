@@ -200,3 +200,24 @@ func TestRecoveryWithATroubleOfItsOwn(t *testing.T) {
 		}
 	}
 }
+
+// A centre can be lost between a registration and its certificate.
+func TestRecoveryReadsARecordWithoutACertificate(t *testing.T) {
+	t.Parallel()
+	for _, lost := range []bool{false, true} {
+		c := newTestCentre(t)
+		id := c.Accepted(t, "one")
+		c.Register(t)
+		if lost {
+			c.LosePacks(t)
+		}
+		r, rec := recovery.NewSession(c.Recovery, nil, servicetest.Quiet), c.RecordsOf(t, id)[0]
+		holds, known := r.VerifyRecord(t.Context(), rec)
+		if holds || known != lost || c.Losses.Has(rec.GetNumber()) != lost || (len(r.Report.GetLost()) > 0) != lost {
+			t.Errorf("lost %t: holds %t, known %t, report %v, alarms %v", lost, holds, known, r.Report, c.Losses.Alarms())
+		}
+		if !strings.Contains(fmt.Sprint(r.Report.GetMismatches()), "no certificate") {
+			t.Errorf("lost %t: the report does not name the missing certificate: %v", lost, r.Report)
+		}
+	}
+}

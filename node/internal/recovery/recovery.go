@@ -30,6 +30,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
+	"dengbei/registry/intake"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
@@ -455,12 +456,20 @@ func (r *Session) verifyUnits(ctx context.Context, scopes scheduling.Priority, p
 
 // VerifyRecord checks the bag of one record, as it comes out of the repository, against the record's certificate. known is
 // false if it could not find out: a centre that is needed for it does not answer, something is wrong with this machine, or the certificate
-// cannot be opened.
+// cannot be opened or is not issued yet.
 func (r *Session) VerifyRecord(ctx context.Context, rec *registrypb.Record) (holds, known bool) {
 	s := r.service
 	raw, policy, err := certificates.CertificateOf(s.ledger.State(), s.keys, rec)
 	if err != nil {
 		r.Report.Mismatches = append(r.Report.Mismatches, fmt.Sprintf("%s: no certificate: %v", rec.GetNumber(), err))
+		if errors.Is(err, rpc.ErrNotPublished) { // the newest records are the likeliest to be lost, which their registered digests tell
+			hidden, err := s.keys.OpenRecord(rec)
+			if err != nil {
+				return false, false
+			}
+			whole, known := r.verifyBag(ctx, rec, hidden.BagDigests)
+			return false, known && !whole
+		}
 		return false, true
 	}
 	verified, err := certificate.Verify(raw, policy)
@@ -468,7 +477,13 @@ func (r *Session) VerifyRecord(ctx context.Context, rec *registrypb.Record) (hol
 		r.Report.Mismatches = append(r.Report.Mismatches, fmt.Sprintf("%s: certificate: %v", rec.GetNumber(), err))
 		return false, true
 	}
-	files, size, err := s.compareBag(ctx, rec, verified)
+	return r.verifyBag(ctx, rec, func() (intake.BagDigests, error) { return keyring.BagDigestsOf(verified.Value) })
+}
+
+// verifyBag is [Session.VerifyRecord] for given digests.
+func (r *Session) verifyBag(ctx context.Context, rec *registrypb.Record, digests func() (intake.BagDigests, error)) (holds, known bool) {
+	s := r.service
+	files, size, err := s.compareBag(ctx, rec, digests)
 	r.Report.Files += files
 	r.Report.SizeBytes += size
 	known = ctx.Err() == nil && !errors.Is(err, keyring.ErrSealed) && (err == nil || errors.Is(storage.Unreadable(err), rpc.ErrLost))
@@ -486,9 +501,9 @@ func (r *Session) VerifyRecord(ctx context.Context, rec *registrypb.Record) (hol
 	return err == nil, known
 }
 
-// compareBag reads a record's bag from this centre's repository and compares it with the certificate. It returns how much
+// compareBag reads a record's bag from this centre's repository and compares it with the digests. It returns how much
 // payload was compared.
-func (s *Service) compareBag(ctx context.Context, rec *registrypb.Record, v *certificate.Verified) (files, sizeBytes uint64, err error) {
+func (s *Service) compareBag(ctx context.Context, rec *registrypb.Record, digests func() (intake.BagDigests, error)) (files, sizeBytes uint64, err error) {
 	own, err := s.repos.Registered(ctx, rec.GetRepository())
 	if err != nil {
 		return 0, 0, err
@@ -497,7 +512,7 @@ func (s *Service) compareBag(ctx context.Context, rec *registrypb.Record, v *cer
 	if err != nil {
 		return 0, 0, err
 	}
-	want, err := keyring.BagDigestsOf(v.Value)
+	want, err := digests()
 	if err != nil {
 		return 0, 0, err
 	}
