@@ -74,7 +74,12 @@ func TestImportSurvivesFaults(t *testing.T) {
 	resize(t, c.Config.DataDir, 0)
 	network.Until(t, time.Minute, "the import meets the full disk", func(context.Context) error {
 		resize(t, c.Config.DataDir, 0)
-		if s, err := run.show(ctx); err != nil || s.GetState() != "waiting" {
+		s, err := run.show(ctx)
+		if err != nil && rpc.ReasonOf(err) == "LOGBOOK_UNWRITABLE" { // the call itself needs room in the audit log
+			resize(t, c.Config.DataDir, volumeBytes)
+			s, err = run.show(ctx)
+		}
+		if err != nil || s.GetState() != "waiting" {
 			return fmt.Errorf("%s, %v", s.GetState(), err)
 		}
 		return nil
