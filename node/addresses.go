@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dengbei/node/config"
-	"dengbei/node/internal/settings"
+	"dengbei/node/internal/people/settings"
 )
 
 func (n *Node) endpoints() settings.Endpoints {

@@ -11,7 +11,7 @@ import (
 	"dengbei/node/access"
 	"dengbei/node/account"
 	"dengbei/node/identity"
-	"dengbei/node/internal/browserkey"
+	"dengbei/node/internal/people/browserkey"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/ingest"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"

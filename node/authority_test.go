@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

@@ -14,8 +14,8 @@ import (
 
 	"dengbei/node/account"
 	"dengbei/node/identity"
-	"dengbei/node/internal/browserkey"
-	"dengbei/node/internal/units"
+	"dengbei/node/internal/people/browserkey"
+	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )

@@ -7,8 +7,8 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/network/cluster"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

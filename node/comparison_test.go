@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/internal/replica"
+	"dengbei/node/internal/trust/replica"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )

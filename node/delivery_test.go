@@ -15,9 +15,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
-	"dengbei/node/internal/beijing"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/settings"
+	"dengbei/node/internal/host/beijing"
+	"dengbei/node/internal/people/settings"
 	"dengbei/registry/intake"
 )
 

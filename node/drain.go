@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dengbei/node/internal/call"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

@@ -8,8 +8,8 @@ import (
 
 	"dengbei/node/access"
 	"dengbei/node/identity"
-	"dengbei/node/internal/call"
-	"dengbei/node/internal/scheduling"
+	"dengbei/node/internal/holdings/scheduling"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/approval"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/units"
+	"dengbei/node/internal/people/units"
+	"dengbei/node/internal/trust/approval"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/tlog"

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dengbei/chunkstore"
-	"dengbei/node/internal/storage"
+	"dengbei/node/internal/store/storage"
 	"dengbei/registry/registrypb"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/internal/inspection"
+	"dengbei/node/internal/holdings/inspection"
 	"dengbei/node/nodepb"
 )
 

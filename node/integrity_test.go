@@ -14,10 +14,10 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/rpc"
 )
 

@@ -3,7 +3,7 @@ package node
 import (
 	"slices"
 
-	"dengbei/node/internal/job"
+	"dengbei/node/internal/host/job"
 )
 
 // jobs lists everything that a running node does in the background.

@@ -10,9 +10,9 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

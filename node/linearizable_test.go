@@ -21,9 +21,9 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"dengbei/chunkstore/chunktest"
-	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/ledger"
+	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

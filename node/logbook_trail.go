@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/internal/dualcontrol"
+	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"

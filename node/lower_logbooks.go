@@ -6,7 +6,7 @@ import (
 
 	"google.golang.org/grpc"
 
-	"dengbei/node/internal/call"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )

@@ -7,7 +7,7 @@ import (
 
 	"dengbei/node/access"
 	"dengbei/node/identity"
-	"dengbei/node/internal/call"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 )
 

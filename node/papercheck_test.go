@@ -11,10 +11,10 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/certificates"
+	"dengbei/node/internal/access/papercheck"
+	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/ingest"
-	"dengbei/node/internal/papercheck"
+	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"

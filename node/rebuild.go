@@ -11,9 +11,9 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/config"
-	"dengbei/node/internal/job"
-	"dengbei/node/internal/programs"
-	"dengbei/node/internal/replica"
+	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/host/programs"
+	"dengbei/node/internal/trust/replica"
 	"dengbei/node/message"
 	"dengbei/registry"
 )

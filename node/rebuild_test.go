@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dengbei/node/config"
-	"dengbei/node/internal/replica"
+	"dengbei/node/internal/trust/replica"
 	"dengbei/registry"
 )
 

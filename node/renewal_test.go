@@ -12,9 +12,9 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/internal/cluster"
-	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/network/cluster"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

@@ -6,7 +6,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/alarm"
-	"dengbei/node/internal/storage"
+	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
 	"dengbei/registry"
 	"dengbei/replication"

@@ -4,8 +4,8 @@ import (
 	"maps"
 	"sync"
 
-	"dengbei/node/internal/call"
-	"dengbei/node/internal/dualcontrol"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/people/dualcontrol"
 )
 
 func (n *Node) wireDualControl() { n.dualControl = dualcontrol.New(n.dualControlConfig()) }

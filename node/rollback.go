@@ -7,7 +7,7 @@ import (
 	"dengbei/node/access"
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
-	"dengbei/node/internal/rollback"
+	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"

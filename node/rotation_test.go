@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/registry/registrypb"
 )
 

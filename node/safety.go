@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"dengbei/node/access"
-	"dengbei/node/internal/call"
-	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/disaster/recovery"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )

@@ -13,7 +13,7 @@ import (
 	"dengbei/node/account"
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
-	"dengbei/node/internal/call"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/message"
 	"dengbei/node/metrics"
 	"dengbei/node/nodepb"

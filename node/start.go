@@ -13,7 +13,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/console"
-	"dengbei/node/internal/setup"
+	"dengbei/node/internal/admin/setup"
 )
 
 // StartOptions say where [Prepare] finds a centre, or sets one up.

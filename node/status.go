@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/internal/call"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

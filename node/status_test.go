@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/job"
+	"dengbei/node/internal/host/job"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"

@@ -10,8 +10,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/call"
-	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"

@@ -14,8 +14,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/recordinfo"
-	"dengbei/node/internal/units"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

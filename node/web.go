@@ -17,8 +17,8 @@ import (
 	"dengbei/node/console"
 	"dengbei/node/gateway"
 	"dengbei/node/identity"
-	"dengbei/node/internal/forwarded"
-	"dengbei/node/internal/weburl"
+	"dengbei/node/internal/host/forwarded"
+	"dengbei/node/internal/host/weburl"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )

@@ -14,7 +14,7 @@ import (
 	"dengbei/chunkstore/restserver"
 	"dengbei/node/access"
 	"dengbei/node/identity"
-	"dengbei/node/internal/forwarded"
+	"dengbei/node/internal/host/forwarded"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"dengbei/node/console"
-	"dengbei/node/internal/objectstore"
-	"dengbei/node/internal/papercheck"
+	"dengbei/node/internal/access/papercheck"
+	"dengbei/node/internal/store/objectstore"
 	"dengbei/node/internal/wiring"
 	"dengbei/node/internal/wiring/base"
 )

@@ -3,7 +3,7 @@ package access
 import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"dengbei/node/internal/declaration"
+	"dengbei/node/internal/host/declaration"
 	"dengbei/node/nodepb"
 )
 

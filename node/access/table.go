@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/declaration"
+	"dengbei/node/internal/host/declaration"
 	"dengbei/node/nodepb"
 )
 

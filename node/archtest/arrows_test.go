@@ -106,9 +106,9 @@ func arrows() map[string][]string {
 		"node/links":     {"node/config", "node/durable", "replication"}, // paces what flows for it
 		"node/archtest":  {},
 		"node/vouch":     {"node/logbook"},
-		"node/oversight": {"node/internal/forwarded", "node/identity", "node/internal/declaration", "node/logbook", "node/nodepb", "node/rpc"}, // it sees every call
-		"node/nodepb":    {"registry/registrypb"},                                                                                              // the API shows the durable messages as they are
-		"node/access":    {"node/identity", "node/internal/declaration", "node/nodepb"},                                                        // some requests need a second person, and others of the same method do not
+		"node/oversight": {"node/internal/host/forwarded", "node/identity", "node/internal/host/declaration", "node/logbook", "node/nodepb", "node/rpc"}, // it sees every call
+		"node/nodepb":    {"registry/registrypb"},                                                                                                        // the API shows the durable messages as they are
+		"node/access":    {"node/identity", "node/internal/host/declaration", "node/nodepb"},                                                             // some requests need a second person, and others of the same method do not
 		"node/gateway":   {"node/access", "node/identity", "node/nodepb", "node/rpc"},
 		"node/account":   {"node/durable", "node/identity"},
 		"node/review":    {"node/durable", "node/identity"},
@@ -131,16 +131,16 @@ func arrows() map[string][]string {
 		"node/coverage": {"node/nodepb"},
 		"node/handover": {
 			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/form", "registry/fournature", "registry/transfer",
-			"registry/appraisal", "registry/page", "registry/item", "node/rpc", "node/internal/beijing",
+			"registry/appraisal", "registry/page", "registry/item", "node/rpc", "node/internal/host/beijing",
 		},
 		"node/recipient": {"registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake", "registry/item"},
 		"node/console": { // a client like the command line: it shows what these have
 			"node/rpc", "node/access", "node/alarm", "node/config", "node/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
 			"node/coverage", "node/handover", "node/review", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
-			"node/console/internal/...", "node/internal/browserkey", "node/internal/declaration",
+			"node/console/internal/...", "node/internal/people/browserkey", "node/internal/host/declaration",
 		},
 		"node/console/internal/auditlog": {
-			"node/access", "node/identity", "node/internal/declaration", "node/logbook", "node/nodepb", "node/rpc", "registry", "registry/...",
+			"node/access", "node/identity", "node/internal/host/declaration", "node/logbook", "node/nodepb", "node/rpc", "registry", "registry/...",
 		},
 		"node/console/internal/handin":  {"chunkstore/digest", "registry/..."},
 		"node/console/internal/imports": {"node/console/internal/routine", "node/nodepb", "node/rpc", "node/sheet", "registry/..."},
@@ -152,7 +152,7 @@ func arrows() map[string][]string {
 		"node/console/internal/routine": {
 			"node/account", // for its test of similar names
 			"node/config", "node/rpc", "node/access", "node/escrow", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",
-			"node/internal/areacode", "node/console/internal/verdict", "node/console/internal/widget",
+			"node/internal/host/areacode", "node/console/internal/verdict", "node/console/internal/widget",
 		},
 		"node/rpc": {
 			"node/access", "node/identity", "node/logbook", "node/nodepb", "chunkstore", "chunkstore/digest", "registry", "registry/...", "replication",
@@ -241,9 +241,9 @@ func arrows() map[string][]string {
 	}
 	maps.Copy(table, nodeArrows())
 	// These import nothing of ours, and are open to their whole tree.
-	leaves := []string{"registry/internal/beijing", "registry/internal/checkbox", "registry/internal/clip", "node/internal/beijing", "node/internal/clip",
-		"node/internal/stall",
-		"node/internal/weburl"}
+	leaves := []string{"registry/internal/beijing", "registry/internal/checkbox", "registry/internal/clip", "node/internal/host/beijing", "node/internal/host/clip",
+		"node/internal/host/stall",
+		"node/internal/host/weburl"}
 	for name, allowed := range table {
 		table[name] = slices.Concat(allowed, leaves)
 	}
@@ -428,11 +428,11 @@ func TestRulesFindBreaches(t *testing.T) {
 	}{
 		{"an allowed arrow", give("registry", "chunkstore/digest", "registry/tlog"), 0, 0},
 		{"the wiring", give("node", "node/rpc", "registry/intake", "chunkstore"), 0, 0},
-		{"a service to one below it", give("node/internal/ingest", "node/internal/storage", "node/rpc"), 0, 0},
-		{"a service to one above it", give("node/internal/storage", "node/internal/ingest"), 1, 0},
-		{"ingest to the query service", give("node/internal/ingest", "node/internal/records"), 1, 0},
-		{"a service to the wiring", give("node/internal/recovery", "node"), 1, 0},
-		{"a service to the fixtures of tests", give("node/internal/recovery", "node/internal/fixture"), 1, 0},
+		{"a service to one below it", give("node/internal/accession/ingest", "node/internal/store/storage", "node/rpc"), 0, 0},
+		{"a service to one above it", give("node/internal/store/storage", "node/internal/accession/ingest"), 1, 0},
+		{"ingest to the query service", give("node/internal/accession/ingest", "node/internal/holdings/records"), 1, 0},
+		{"a service to the wiring", give("node/internal/disaster/recovery", "node"), 1, 0},
+		{"a service to the fixtures of tests", give("node/internal/disaster/recovery", "node/internal/fixture"), 1, 0},
 		{"an unknown package", give("registry/magic"), 1, 0},
 		{"an arrow up", give("node/identity", "node/rpc"), 1, 0},
 		{"registry to chunkstore", give("registry", "chunkstore/repository"), 1, 1},

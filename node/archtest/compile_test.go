@@ -9,7 +9,7 @@ import (
 
 // TestRegistryHidesPebble keeps builds short: see keyReader in package registry. Package ledger stands for all that use the state.
 func TestRegistryHidesPebble(t *testing.T) {
-	path, err := exec.CommandContext(t.Context(), "go", "list", "-export", "-f", "{{.Export}}", module+"/node/internal/ledger").Output()
+	path, err := exec.CommandContext(t.Context(), "go", "list", "-export", "-f", "{{.Export}}", module+"/node/internal/trust/ledger").Output()
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}

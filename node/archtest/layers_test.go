@@ -13,13 +13,13 @@ import (
 // sees the node itself.
 func nodeLayers() []string {
 	return []string{
-		"declaration", "areacode", "incident", "job", "datadir", "throughput", "call", "inspection", "render", "importplan", "reserve", "signer", "keyring", "approval", "ledger",
-		"programs", "forwarded", "webcert", "syslog", "reach", "chain", "sso", "features", "staffing", "superior",
-		"suspect", "volumes", "objectstore",
-		"storage", "payload", "scheduling", "checkpoint", "recordinfo", "certificates", "itemlist", "importreport", "filelist", "series", "ingest",
-		"cluster", "integrity", "offsite", "browserkey", "records", "units", "matters", "verification", "succession", "itemindex", "search",
-		"papercheck", "retrieval", "viewer", "conversion", "importer", "preservation", "recovery", "transfer", "opening", "offline",
-		"guard", "setup", "rollback", "replica", "purge", "dualcontrol", "settings", "reinstate", "centres", "dossier", "wiring/base", "wiring",
+		"host/declaration", "host/areacode", "host/incident", "host/job", "host/datadir", "host/throughput", "host/call", "holdings/inspection", "render", "accession/importplan", "host/reserve", "trust/signer", "trust/keyring", "trust/approval", "trust/ledger",
+		"host/programs", "host/forwarded", "host/webcert", "host/syslog", "network/reach", "trust/chain", "people/sso", "people/features", "people/staffing", "people/superior",
+		"holdings/suspect", "store/volumes", "store/objectstore",
+		"store/storage", "store/payload", "holdings/scheduling", "network/checkpoint", "holdings/recordinfo", "holdings/certificates", "holdings/itemlist", "accession/importreport", "holdings/filelist", "accession/series", "accession/ingest",
+		"network/cluster", "network/integrity", "network/offsite", "people/browserkey", "holdings/records", "people/units", "people/matters", "access/verification", "people/succession", "holdings/itemindex", "holdings/search",
+		"access/papercheck", "access/retrieval", "access/viewer", "accession/conversion", "accession/importer", "custody/preservation", "disaster/recovery", "custody/transfer", "custody/opening", "disaster/offline",
+		"store/guard", "admin/setup", "disaster/rollback", "trust/replica", "custody/purge", "people/dualcontrol", "people/settings", "disaster/reinstate", "admin/centres", "admin/dossier", "wiring/base", "wiring",
 		"fixture", "fixture/storagetest", "fixture/servicetest", "integration", // last, for only tests use them
 	}
 }
@@ -39,14 +39,14 @@ func nodeArrows() map[string][]string {
 		table[name] = slices.Clone(allowed)
 		allowed = append(allowed, name)
 	}
-	table["node/internal/declaration"] = []string{"node/nodepb", "registry/locale"}                 // clients link it
-	table["node/internal/areacode"] = []string{"registry", "registry/registrypb", "registry/typed"} // the console links it
+	table["node/internal/host/declaration"] = []string{"node/nodepb", "registry/locale"}                 // clients link it
+	table["node/internal/host/areacode"] = []string{"registry", "registry/registrypb", "registry/typed"} // the console links it
 	// The parts of the render worker read files and know nothing of the node.
 	const render = "node/internal/render"
 	table[render] = []string{render + "/document", render + "/textdiff", "registry/certificatepdf", "registry/delivery"}
 	table[render+"/document"] = []string{render + "/fonts", render + "/ofd", render + "/office", render + "/textdiff", render + "/tiff", "registry/...",
 		render + "/pdffonts"}
-	table["node/internal/importplan"] = append(table["node/internal/importplan"], render+"/tiff") // it counts pages
+	table["node/internal/accession/importplan"] = append(table["node/internal/accession/importplan"], render+"/tiff") // it counts pages
 	table[render+"/pdffonts"] = nil
 	table[render+"/tiff"] = nil
 	table[render+"/ofd"] = []string{render + "/fonts", "registry/..."}
@@ -114,7 +114,7 @@ func TestNoLockLeavesItsPackage(t *testing.T) {
 		`func (t T) pause() func() { return mu.Unlock }`: 0,
 		`func (t T) Pause() func() { return mu.Unlock }`: 1,
 	} {
-		if got := checkLocks(parse(t, "node/internal/storage/x.go", "package p; "+text)); len(got) != want {
+		if got := checkLocks(parse(t, "node/internal/store/storage/x.go", "package p; "+text)); len(got) != want {
 			t.Errorf("checkLocks(%s) = %q; want %d", text, got, want)
 		}
 	}

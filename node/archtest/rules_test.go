@@ -460,7 +460,7 @@ func TestVerifierLinksNoNetwork(t *testing.T) {
 
 func TestClientsLinkNoServer(t *testing.T) {
 	databases := []string{"github.com/cockroachdb/pebble", "github.com/hashicorp/raft", "modernc.org/sqlite"}
-	services := []string{module + "/node/internal/storage"}
+	services := []string{module + "/node/internal/store/storage"}
 	forbidden := map[string][]string{
 		"node/rpc": databases, "node/gateway": databases,
 		"cmd/dengbei/internal/record": services, "cmd/dengbei/internal/registrant": services, "cmd/dengbei/internal/backup": services,

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 )
 
 // slowestLink is the least that a link may be limited to: below it streams break off for silence.

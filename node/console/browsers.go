@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/gateway"
 	"dengbei/node/identity"
-	"dengbei/node/internal/browserkey"
+	"dengbei/node/internal/people/browserkey"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )

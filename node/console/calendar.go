@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dengbei/node/console/internal/tasks"
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 )

@@ -23,7 +23,7 @@ import (
 	"dengbei/node/console/internal/tasks"
 	"dengbei/node/console/internal/verdict"
 	"dengbei/node/identity"
-	"dengbei/node/internal/declaration"
+	"dengbei/node/internal/host/declaration"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )

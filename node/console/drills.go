@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dengbei/node/console/internal/picture"
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/registry/drill"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dengbei/node/console/internal/routine"
-	"dengbei/node/internal/declaration"
+	"dengbei/node/internal/host/declaration"
 	"dengbei/registry/locale"
 )
 

@@ -13,7 +13,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/console/internal/menu"
 	"dengbei/node/console/internal/routine"
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"

@@ -13,7 +13,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/console/internal/handin"
-	"dengbei/node/internal/browserkey"
+	"dengbei/node/internal/people/browserkey"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )

@@ -10,7 +10,7 @@ import (
 
 	"dengbei/node/console/internal/picture"
 	"dengbei/node/coverage"
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/node/sheet"
 	"dengbei/registry"

@@ -9,7 +9,7 @@ import (
 	"sync"
 
 	"dengbei/node/console/internal/routine"
-	"dengbei/node/internal/declaration"
+	"dengbei/node/internal/host/declaration"
 	"dengbei/registry/certificate"
 	"dengbei/registry/locale"
 )

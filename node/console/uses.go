@@ -11,7 +11,7 @@ import (
 
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/identity"
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/node/use"
 )

@@ -17,7 +17,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/sheet"

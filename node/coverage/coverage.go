@@ -14,7 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 )
 

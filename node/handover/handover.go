@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

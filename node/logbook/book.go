@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"dengbei/node/durable"
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 )
 
 // segmentBytes is about how long one file of a logbook gets.

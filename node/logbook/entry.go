@@ -18,7 +18,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dengbei/node/internal/clip"
+	"dengbei/node/internal/host/clip"
 )
 
 // Outcome is how something ended.

@@ -18,8 +18,8 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/durable"
-	"dengbei/node/internal/beijing"
-	"dengbei/node/internal/stall"
+	"dengbei/node/internal/host/beijing"
+	"dengbei/node/internal/host/stall"
 )
 
 const (

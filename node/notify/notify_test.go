@@ -28,7 +28,7 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/config"
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 )
 
 func open(dir string, server config.SMTP, rules ...config.Rule) *Notifier {

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/forwarded"
+	"dengbei/node/internal/host/forwarded"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/klauspost/compress/flate"
 
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/registry/intake"
 	"dengbei/registry/restored"
 )

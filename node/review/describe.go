@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 )
 
 // Describe writes a request for the person who reviews it, a line for each value. The text is also what is approved, so requests that differ

@@ -61,7 +61,7 @@ func TestCataloguesAreComplete(t *testing.T) {
 		}
 	}
 	key := regexp.MustCompile(`(?:Text\(|\$?\.T(?:ext)? )"([a-z_]+\.[a-z_]+)"`)
-	for _, pattern := range []string{"*.go", "*.html", "../../cmd/dengbei-verify/*.go", "../../node/internal/papercheck/*"} {
+	for _, pattern := range []string{"*.go", "*.html", "../../cmd/dengbei-verify/*.go", "../../node/internal/access/papercheck/*"} {
 		files, err := filepath.Glob(pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("no files %s: %v", pattern, err)

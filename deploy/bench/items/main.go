@@ -60,7 +60,7 @@ func run(ctx context.Context, f *flags, dir string) error {
 // index builds and runs the benchmark of the index.
 func index(ctx context.Context, f *flags, dir string, r *report.Report) error {
 	program := filepath.Join(dir, "itemindex.test")
-	build := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-o", program, "dengbei/node/internal/itemindex")
+	build := exec.CommandContext(ctx, "go", "test", "-c", "-vet=off", "-o", program, "dengbei/node/internal/holdings/itemindex")
 	build.Stderr = os.Stderr
 	if err := build.Run(); err != nil {
 		return fmt.Errorf("build the benchmark: %w", err)

@@ -10,9 +10,9 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/network/cluster"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )

@@ -9,8 +9,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/network/checkpoint"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/checkpoint"
+	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/nodepb"
 )
 

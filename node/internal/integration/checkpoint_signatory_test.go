@@ -11,7 +11,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

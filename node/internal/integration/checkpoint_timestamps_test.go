@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"dengbei/node/config"
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/network/checkpoint"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	tsp "dengbei/registry/timestamp"

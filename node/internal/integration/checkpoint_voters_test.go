@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/internal/checkpoint"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/network/checkpoint"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )

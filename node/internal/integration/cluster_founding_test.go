@@ -10,10 +10,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"dengbei/node/internal/cluster"
-	"dengbei/node/internal/datadir"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/network/cluster"
 	"dengbei/registry/tlog"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/internal/cluster"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"dengbei/node/access"
-	"dengbei/node/internal/dualcontrol"
+	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/nodepb"
 )
 
@@ -73,12 +73,12 @@ func TestTheSentenceOfAReviewCoversEveryField(t *testing.T) {
 			eachValue(request, "", func(field string) {
 				now := say()
 				if now == last && !slices.Contains(assigned, field) || raw.MatchString(now) || lang != "en" && english.MatchString(now) {
-					t.Fatalf("node/internal/declaration/locale/%s.json does not describe %s of %s: %s", lang, field, method, now)
+					t.Fatalf("node/internal/host/declaration/locale/%s.json does not describe %s of %s: %s", lang, field, method, now)
 				}
 				last = now
 			})
 			if last == "" {
-				t.Errorf("node/internal/declaration/locale/%s.json does not describe %s", lang, method)
+				t.Errorf("node/internal/host/declaration/locale/%s.json does not describe %s", lang, method)
 			}
 		}
 	}

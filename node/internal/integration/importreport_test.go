@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"dengbei/node/internal/importreport"
+	"dengbei/node/internal/accession/importreport"
 	"dengbei/node/nodepb"
 	"dengbei/registry/reconciliation"
 )

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/internal/approval"
+	"dengbei/node/internal/trust/approval"
 	"dengbei/registry/intake"
 )
 

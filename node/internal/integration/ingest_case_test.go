@@ -12,9 +12,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/ingest"
-	"dengbei/node/internal/recordinfo"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"

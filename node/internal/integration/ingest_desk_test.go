@@ -10,8 +10,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/approval"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/trust/approval"
 	"dengbei/node/rpc"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"

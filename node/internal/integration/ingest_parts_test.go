@@ -10,9 +10,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/ingest"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"

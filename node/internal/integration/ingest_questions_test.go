@@ -9,9 +9,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/approval"
+	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/ingest"
+	"dengbei/node/internal/trust/approval"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"

@@ -11,9 +11,9 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/identity"
+	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/ingest"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

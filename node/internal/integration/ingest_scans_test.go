@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/approval"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/render"
+	"dengbei/node/internal/trust/approval"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 )

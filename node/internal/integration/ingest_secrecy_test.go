@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/approval"
 	"dengbei/node/internal/render"
+	"dengbei/node/internal/trust/approval"
 	"dengbei/node/logbook"
 	"dengbei/node/rpc"
 	"dengbei/registry/fournature"

@@ -11,10 +11,10 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/ingest"
-	"dengbei/node/internal/scheduling"
-	"dengbei/node/internal/units"
+	"dengbei/node/internal/holdings/scheduling"
+	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

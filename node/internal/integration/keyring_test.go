@@ -14,7 +14,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/keyring"
+	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"

@@ -10,7 +10,7 @@ import (
 
 	"dengbei/chunkstore/chunktest"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/job"
+	"dengbei/node/internal/host/job"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 )

@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/throughput"
+	"dengbei/node/internal/host/throughput"
 )
 
 func TestReinspectionSaysWhichRateItNeeds(t *testing.T) {

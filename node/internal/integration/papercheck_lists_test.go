@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/internal/access/papercheck"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/papercheck"
 )
 
 func TestPublicPageTakesSeveralRevocationLists(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/preservation"
 	"dengbei/node/rpc"
 	"dengbei/registry/appraisal"
 	"dengbei/registry/fournature"

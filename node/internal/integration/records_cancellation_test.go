@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/records"
+	"dengbei/node/internal/holdings/records"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

@@ -10,9 +10,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/datadir"
-	"dengbei/node/internal/filelist"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/filelist"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/nodepb"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/certificate"

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/ledger"
-	"dengbei/node/internal/preservation"
-	"dengbei/node/internal/transfer"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"

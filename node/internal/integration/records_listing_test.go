@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/call"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/recordinfo"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

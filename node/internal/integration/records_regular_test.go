@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/units"
+	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/annual"

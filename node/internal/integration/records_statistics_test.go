@@ -11,7 +11,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/units"
+	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

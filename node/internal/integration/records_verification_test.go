@@ -10,10 +10,10 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/verification"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/certificate"

@@ -3,9 +3,9 @@ package integration
 import (
 	"testing"
 
+	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/recovery"
 	"dengbei/registry/drill"
 	"dengbei/registry/registrypb"
 )

@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/recovery"
 	"dengbei/node/rpc"
 )
 

@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"dengbei/chunkstore"
+	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/recovery"
 	"dengbei/node/rpc"
 )
 

@@ -10,9 +10,9 @@ import (
 
 	"dengbei/node/escrow"
 	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/recovery"
-	"dengbei/node/internal/storage"
+	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"

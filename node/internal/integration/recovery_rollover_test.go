@@ -7,10 +7,10 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/internal/datadir"
+	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/recovery"
-	"dengbei/node/internal/storage"
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/store/storage"
 	"dengbei/registry/drill"
 )
 

@@ -11,10 +11,10 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/offsite"
-	"dengbei/node/internal/recovery"
+	"dengbei/node/internal/network/offsite"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

@@ -16,9 +16,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/retrieval"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"

@@ -12,8 +12,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/retrieval"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/retrieval"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 )

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/retrieval"
-	"dengbei/node/internal/units"
+	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

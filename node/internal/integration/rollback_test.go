@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/internal/rollback"
+	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/logbook"
 	"dengbei/node/rpc"
 )

@@ -11,8 +11,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/accession/series"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/series"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"

@@ -15,8 +15,8 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/internal/settings"
-	"dengbei/node/internal/webcert"
+	"dengbei/node/internal/host/webcert"
+	"dengbei/node/internal/people/settings"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )

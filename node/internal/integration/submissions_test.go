@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
+	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/ingest"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"

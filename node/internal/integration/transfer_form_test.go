@@ -8,9 +8,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
-	"dengbei/node/internal/call"
+	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/transfer"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"

@@ -20,9 +20,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/access/retrieval"
+	"dengbei/node/internal/access/viewer"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/retrieval"
-	"dengbei/node/internal/viewer"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"

@@ -5,9 +5,9 @@ import (
 	"slices"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/call"
-	"dengbei/node/internal/features"
-	"dengbei/node/internal/matters"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/people/features"
+	"dengbei/node/internal/people/matters"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"

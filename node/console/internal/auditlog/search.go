@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"dengbei/node/access"
-	"dengbei/node/internal/declaration"
+	"dengbei/node/internal/host/declaration"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/registry"

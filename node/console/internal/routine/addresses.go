@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"dengbei/node/config"
-	"dengbei/node/internal/weburl"
+	"dengbei/node/internal/host/weburl"
 	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/typed"

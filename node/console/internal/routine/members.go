@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/internal/areacode"
+	"dengbei/node/internal/host/areacode"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/typed"

@@ -17,7 +17,7 @@ import (
 var localeFiles embed.FS
 
 // Texts returns the texts of these pages by language and key. The console adds them to its own, as it does the form texts
-// in the catalogue entries of two-officer methods (node/internal/declaration).
+// in the catalogue entries of two-officer methods (node/internal/host/declaration).
 var Texts = locale.Embedded(localeFiles)
 
 // Job is one page. Its title has the key "job." and its path, its introduction "lead." and its path.

@@ -3,7 +3,7 @@ package verdict
 import (
 	"time"
 
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 )
 

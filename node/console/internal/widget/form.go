@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/internal/beijing"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/registry/typed"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/klippa-app/go-pdfium"
 
-	"dengbei/node/internal/clip"
+	"dengbei/node/internal/host/clip"
 	"dengbei/node/internal/render/fonts"
 	"dengbei/registry/delivery"
 )

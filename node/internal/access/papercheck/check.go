@@ -1,0 +1,281 @@
+// Package papercheck lets anybody check a certificate or an item's proof on the web port. A [Checker] shows no more than that paper does, and
+// writes nothing; only a signed report is registered.
+package papercheck
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/config"
+	"dengbei/node/internal/access/verification"
+	"dengbei/node/internal/holdings/certificates"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/network/checkpoint"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/certificate"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+	"dengbei/registry/typed"
+)
+
+// Config is what a [Checker] works with.
+type Config struct {
+	Node          *config.Config
+	Keys          *keyring.Keys
+	Ledger        *ledger.Ledger
+	Repositories  *storage.Repositories
+	Lists         *itemlist.Lists
+	Certificates  *certificates.Server
+	Info          *recordinfo.Reader
+	Verifications *verification.Service
+}
+
+// Checker checks papers. It is safe for concurrent use.
+type Checker struct {
+	c      Config
+	papers *call.Limiter // counts only questions with the right code, so that nobody uses up another's
+}
+
+// New returns a checker.
+func New(c Config) *Checker { return &Checker{c, call.NewLimiter(30, 1./10)} }
+
+// Question has a number with its code, or a proof.
+type Question struct {
+	Number, Code string        // as they were typed
+	Proof        []byte        // a certificate or an item's proof
+	File         digest.Digest // to look for in it; may be zero
+	Trust        *Trust        // may be nil
+}
+
+var (
+	// ErrNoMatch is the one answer for a wrong code, a false proof, an unknown number and a blocked record.
+	ErrNoMatch = errors.New("no such paper")
+	// ErrNumber is returned for a number that is mistyped.
+	ErrNumber = errors.New("no registration number")
+	// ErrOtherPaper is returned for a typed number that is not that of the uploaded paper.
+	ErrOtherPaper = errors.New("the number is not that of the paper")
+	// ErrFileNotAsked is returned for a file that the holder of a certificate cannot ask for.
+	ErrFileNotAsked = errors.New("one digest, with a certificate that discloses its list of files")
+)
+
+// subject returns what a question is about. The ordinal is 0 for a whole record.
+func (q Question) subject() (item.ID, error) {
+	if id, ok := certificate.ItemOf(q.Proof); ok {
+		return id, nil
+	}
+	text := strings.ToUpper(typed.Code(q.Number))
+	if len(q.Proof) > 0 {
+		c, err := certificate.Parse(q.Proof)
+		if err != nil {
+			return item.ID{}, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+		}
+		text, _ = c.Value(tlog.FieldNumber)
+	}
+	if _, err := registry.ParseNumber(text); err == nil {
+		return item.ID{Record: text}, nil
+	}
+	id, err := item.ParseID(text)
+	if _, wrong := registry.ParseNumber(id.Record); cmp.Or(err, wrong) != nil {
+		return id, ErrNumber
+	}
+	return id, nil
+}
+
+// consistent refuses a question about two papers, whose answer would be taken for that about the other.
+func (q Question) consistent() error {
+	uploaded, unread := q.subject()
+	if named, mistyped := (Question{Number: q.Number}).subject(); unread == nil && mistyped == nil && named != uploaded {
+		return ErrOtherPaper
+	}
+	return nil
+}
+
+// paper is one that is being checked.
+type paper struct {
+	Question
+	id   item.ID
+	name string // its number as it is printed
+	rec  *registrypb.Record
+	t    *certificate.Texts
+}
+
+// Check answers a question.
+func (k *Checker) Check(ctx context.Context, q Question, t *certificate.Texts) (_ *Answer, err error) {
+	p := paper{Question: q, t: t}
+	if p.id, err = q.subject(); err != nil {
+		return nil, err
+	}
+	if p.rec, err = k.find(ctx, p.id.Record); err != nil {
+		return nil, err
+	}
+	describe, label := k.record, t.Field(tlog.FieldNumber)
+	if p.name = p.rec.GetNumber(); p.id.Ordinal != 0 {
+		describe, label, p.name = k.item, t.Text("web.item"), item.ID{Record: p.name, Ordinal: p.id.Ordinal}.String()
+	}
+	hidden, _ := k.c.Keys.OpenRecord(p.rec) // no code matches without its seed
+	if code := typed.Code(q.Code); (len(q.Proof) == 0 || code != "") && !certificate.MatchesCode(hidden.Seed, p.name, code) {
+		return nil, ErrNoMatch
+	}
+	authority, _ := k.c.Info.NamesOf(p.rec)
+	area := k.c.Ledger.State().Divisions().FullNameAt(p.rec.GetAuthority(), p.rec.GetRegisteredAtMillis())
+	a := &Answer{Facts: []certificate.Row{
+		{Name: label, Value: p.name}, {Name: t.Text("web.authority"), Value: cmp.Or(authority, t.Text("certificate.authority_of", "area", area))},
+	}}
+	if err := describe(ctx, p, a); err != nil {
+		return a, err
+	}
+	return a, k.status(p, a)
+}
+
+func (k *Checker) find(ctx context.Context, number string) (*registrypb.Record, error) {
+	if err := k.c.Ledger.AwaitReplay(ctx); err != nil { // a block may not be applied yet
+		return nil, fmt.Errorf("%w: %w", rpc.ErrNoLeader, err)
+	}
+	if lost, err := k.c.Repositories.Recovering(); lost || err != nil { // without its keys a genuine paper would look false
+		return nil, errors.Join(rpc.ErrNoLeader, err)
+	}
+	state := k.c.Ledger.State()
+	if authority, _, _ := strings.Cut(number, "-"); state.CentreOf(authority) != k.c.Node.Centre {
+		return nil, &verification.ElsewhereError{Authority: authority}
+	}
+	rec, err := state.RecordByNumber(number)
+	if errors.Is(err, registry.ErrNotFound) || err == nil && recordinfo.StandingOf(rec).Withheld() {
+		return nil, ErrNoMatch
+	}
+	return rec, err
+}
+
+func (k *Checker) status(p paper, a *Answer) error {
+	standing := recordinfo.StandingOf(p.rec)
+	if p.id.Ordinal != 0 {
+		standing = recordinfo.ItemStanding(p.rec, p.id.Ordinal)
+	}
+	switch changes := p.t.Changes(rpc.LaterOf(standing.Events(p.name))); {
+	case !standing.InForce():
+		a.status = Part{p.t.Text("web.ended", "changes", changes), bad}
+	case changes != "":
+		a.status = Part{p.t.Text("web.in_force_but", "changes", changes), good}
+	default:
+		a.status = Part{p.t.Text("web.in_force"), good}
+	}
+	differs, err := recordinfo.ConversionDiffers(k.c.Ledger.State(), p.rec.GetSeq())
+	if differs {
+		a.conversion = Part{p.t.Text("certificate.conversion_differs"), bad}
+	}
+	return err
+}
+
+// record describes a certificate. One that was uploaded shows only the fields that it discloses.
+func (k *Checker) record(ctx context.Context, p paper, a *Answer) error {
+	raw, policy, err := certificates.CertificateOf(k.c.Ledger.State(), k.c.Keys, p.rec)
+	if err != nil {
+		return err
+	}
+	if len(p.Proof) > 0 {
+		raw = p.Proof
+	}
+	v, err := certificate.Verify(raw, policy)
+	if err != nil || v.Seq != p.rec.GetSeq() {
+		return ErrNoMatch
+	}
+	if _, disclosed := v.Value(tlog.FieldManifestSHA256); !disclosed && !p.File.IsZero() {
+		return ErrFileNotAsked
+	}
+	if err := k.papers.Ask(p.name, time.Now()); err != nil {
+		return err
+	}
+	page := certificate.Page{Lang: p.t.Lang()}
+	if len(v.Hidden()) == 0 {
+		page.Contents = k.c.Info.Summary(ctx, p.rec)
+	}
+	sheet, err := certificate.SheetOf(v, page)
+	if err != nil {
+		return err
+	}
+	if a.Facts = append(a.Facts, sheet.Facts...); !p.File.IsZero() {
+		a.file = p.verdict(k.holds(ctx, p.rec, p.File))
+	}
+	return k.certify(p, v, a)
+}
+
+// holds looks for a file among those of a record, and inside its container.
+func (k *Checker) holds(ctx context.Context, rec *registrypb.Record, file digest.Digest) (found bool, _ error) {
+	bag, err := k.c.Repositories.OpenReadableBag(ctx, rec)
+	if err == nil {
+		err = bag.Each(ctx, file.Algorithm(), func(_ []byte, sum digest.Digest, _ string) { found = found || sum == file })
+	}
+	if err == nil && !found {
+		err = k.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error { found = found || has(it, file); return nil })
+	}
+	return found, err
+}
+
+func has(it *item.Item, file digest.Digest) bool {
+	return slices.ContainsFunc(it.Files, func(f item.File) bool { return f.SHA256 == file.Hex() || f.SM3 == file.Hex() })
+}
+
+func (p paper) verdict(found bool, err error) Part {
+	switch {
+	case err != nil:
+		return Part{p.t.Text("web.file_unknown"), unsure}
+	case found:
+		return Part{p.t.Text("web.file_yes"), good}
+	}
+	return Part{p.t.Text("web.file_no"), bad}
+}
+
+// item describes an item's proof. The file does not name the unit, so that only the code shows it.
+func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
+	unit := ""
+	if len(p.Proof) == 0 {
+		if err := storage.NotDestroyed(p.rec); err != nil { // and its list with it
+			if !p.File.IsZero() {
+				a.file = p.verdict(false, err)
+			}
+			return nil
+		}
+		if p.Proof, err = k.prove(ctx, p); err != nil {
+			return err
+		}
+		_, unit = k.c.Info.NamesOf(p.rec)
+	}
+	_, policy, err := checkpoint.CoveredBy(k.c.Ledger.State(), certificate.ItemPosition(p.Proof))
+	if err != nil {
+		return ErrNoMatch
+	}
+	v, err := certificate.VerifyItem(p.Proof, policy)
+	if err != nil || v.Record.Seq != p.rec.GetSeq() {
+		return ErrNoMatch
+	}
+	a.Facts = append(a.Facts, p.t.ItemRows(v.Item, unit)...)
+	a.Facts = append(a.Facts, certificate.Row{Name: p.t.Field(tlog.FieldRegisteredAt), Value: v.Record.RegisteredAt.Format(time.DateTime)})
+	if !p.File.IsZero() {
+		a.file = p.verdict(has(v.Item, p.File), nil)
+	}
+	return k.certify(p, v.Record, a)
+}
+
+func (k *Checker) prove(ctx context.Context, p paper) ([]byte, error) {
+	if err := k.papers.Ask(p.name, time.Now()); err != nil {
+		return nil, err
+	}
+	found, err := k.c.Lists.Find(ctx, p.rec, p.id.Ordinal)
+	if err != nil {
+		return nil, err
+	}
+	proof, _, err := k.c.Lists.Prove(found[0])
+	return proof, err
+}

@@ -1,0 +1,129 @@
+package retrieval
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+	"strings"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+)
+
+// isArchive reports whether a keeper of records is this centre's archive, or that of a centre which it has taken over.
+func (s *Service) isArchive(keeper string) bool {
+	code, unit, isUnit := strings.Cut(keeper, "/")
+	return (!isUnit || unit == recordinfo.ArchiveUnit) && s.ledger.State().CentreOf(code) == s.cfg.Centre
+}
+
+// inCustody reports whether a record of this centre is among the archive's holdings. A conversion is held with its original.
+func (s *Service) inCustody(rec *registrypb.Record) bool {
+	if storage.NotDestroyed(rec) != nil || registry.StateOf(rec) == life.Cancelled {
+		return false
+	}
+	if rec.GetTransferredAtMillis() != 0 || s.isArchive(registry.CurrentUnit(rec)) {
+		return true
+	}
+	hidden, _ := s.keys.OpenRecord(rec) // without its batch it is no conversion
+	id, _ := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch])
+	original, err := s.ledger.State().RecordByNumber(id.Record)
+	return err == nil && original.GetSeq() < rec.GetSeq() && original.GetRegistrant() == rec.GetRegistrant() && s.inCustody(original)
+}
+
+// isStaff reports whether a caller works with this archive's holdings.
+func (s *Service) isStaff(caller identity.Subject) bool {
+	return caller.Code == s.cfg.Centre && (caller.Has(identity.Registrar) || caller.Has(identity.Custodian))
+}
+
+// labels is what the item list of a record says about the caller's right to its files.
+type labels struct {
+	closed  map[string]error   // files of items that the caller may not see
+	holding map[string]error   // their folders and containers
+	items   map[string]item.ID // files of the other items, unless those are destroyed
+	gone    map[string]bool    // files of destroyed items
+	err     error              // why the list cannot be read
+}
+
+func (s *Service) readLabels(ctx context.Context, by string, rec *registrypb.Record) *labels {
+	l := &labels{closed: map[string]error{}, holding: map[string]error{}, items: map[string]item.ID{}, gone: map[string]bool{}}
+	own := registry.ReadsTradeSecrets(by, rec)
+	withheld, err := s.search.Withheld(ctx, rec)
+	if l.err = err; err != nil {
+		return l
+	}
+	l.err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+		why := withinClearance(ctx, id, it.Restricted)
+		if it.TradeSecret && !own {
+			why = fmt.Errorf("item %s is a trade secret (商业秘密), which is shown to %s alone: %w", id, secretReader(rec), errSecret)
+		}
+		if withheld.Has(id.Ordinal) {
+			why = errWithheld(id)
+		}
+		if why != nil {
+			l.holding["."] = why // also if it has no files
+		}
+		destroyed := registry.ItemDestroyedAt(rec, id.Ordinal) != 0
+		for _, f := range it.Files {
+			switch name := f.FullPath(); {
+			case why != nil:
+				l.closed[name] = why
+				for dir := path.Dir(name); l.holding[dir] == nil; dir = path.Dir(dir) {
+					l.holding[dir] = why
+				}
+			case destroyed:
+				l.gone[name] = true
+			case !it.Accompanying:
+				l.items[name] = id
+			}
+		}
+		return nil
+	})
+	return l
+}
+
+// enclosing returns what a map has for a file, or for a container that the file lies in.
+func enclosing[T any](byPath map[string]T, name string) (value T, ok bool) {
+	for ; !ok && name != ""; name = name[:max(0, strings.LastIndexByte(name, '/'))] {
+		value, ok = byPath[name]
+	}
+	return value, ok
+}
+
+// check refuses a file of an item that is a trade secret, withheld or beyond the account's clearance, and a container that holds one.
+func (l *labels) check(name string) error {
+	if why, ok := enclosing(l.closed, name); ok {
+		return why
+	}
+	if why := l.holding[name]; why != nil || errors.Is(l.err, rpc.ErrNotPublished) { // without a list the record's own label counts
+		return why
+	}
+	return l.err
+}
+
+// held returns the item of a file in the archive's custody, if staff may view the file without a request. That takes the item list.
+func (l *labels) held(name string) (string, error) {
+	if l.err != nil {
+		return "", l.err
+	}
+	if err := l.check(name); err != nil {
+		return "", err
+	}
+	if id, ok := enclosing(l.items, name); ok {
+		return id.String(), nil
+	}
+	if gone, _ := enclosing(l.gone, name); gone {
+		return "", registry.ErrItemDestroyed
+	}
+	if len(l.holding) > 0 { // a file of no item, such as the catalogue, may quote the closed ones
+		return "", fmt.Errorf("this file belongs to no item, and its record has closed ones, so it takes a request: %w", errNoRequest)
+	}
+	return "", nil
+}

@@ -1,0 +1,138 @@
+package retrieval
+
+import (
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// Get streams the files of items, each with its proof. Like any restore it is registered before the first byte leaves the node.
+func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetServer) error {
+	ctx := stream.Context()
+	g, items, err := s.itemGrant(ctx, req)
+	if err != nil {
+		return err
+	}
+	found := &selection{}
+	for _, e := range items {
+		if at := registry.ItemDestroyedAt(e.Record, e.ID.Ordinal); at != 0 {
+			return fmt.Errorf("item %s, on %s: %w", e.ID, registry.FormatTime(at), registry.ErrItemDestroyed)
+		}
+		found.records = append(found.records, e.Record.GetSeq())
+		for _, f := range e.Item.Files {
+			found.files, found.sizeBytes = found.files+1, found.sizeBytes+uint64(f.SizeBytes)
+		}
+	}
+	if found.files == 0 {
+		return fmt.Errorf("only the catalogue entry of item %s is registered, without files: %w", items[0].ID, rpc.ErrState)
+	}
+	slices.Sort(found.records)
+	found.records = slices.Compact(found.records)
+	r, err := s.begin(ctx, &nodepb.RestoreRequest{}, g, found, s.ledger.State().Size())
+	if err != nil {
+		return err
+	}
+	start := &nodepb.ItemsStart{Restore: hex.EncodeToString(r.GetId()), Files: found.files, SizeBytes: found.sizeBytes}
+	if err := stream.Send(&nodepb.GetItemsReply{Part: &nodepb.GetItemsReply_Start{Start: start}}); err != nil {
+		return err
+	}
+	defer s.repos.Urgent.Begin()()
+	for len(items) > 0 {
+		n := 1
+		for n < len(items) && items[n].ID.Record == items[0].ID.Record {
+			n++
+		}
+		if err := s.sendItems(stream, items[:n]); err != nil {
+			if ctx.Err() == nil && isFailure(err) {
+				s.refund(ctx, r)
+			}
+			return err
+		}
+		items = items[n:]
+	}
+	return s.endItems(r, g, found.payload)
+}
+
+// sendItems sends items of one record.
+func (s *Service) sendItems(stream nodepb.Items_GetServer, items []*itemlist.Entry) (err error) {
+	files, err := s.lists.OpenPayload(stream.Context(), items[0].Record)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, files.Close()) }()
+	for _, e := range items {
+		start := &nodepb.ItemStart{}
+		if start.Item, err = s.itemView(e); err != nil {
+			return err
+		}
+		if start.Proof, err = s.proofIfPublished(e); err != nil {
+			return err
+		}
+		if err := stream.Send(&nodepb.GetItemsReply{Part: &nodepb.GetItemsReply_Item{Item: start}}); err != nil {
+			return err
+		}
+		for _, f := range e.Item.Files {
+			if err := sendFile(stream, files, f); err != nil {
+				return fmt.Errorf("item %s: %w", e.ID, err)
+			}
+		}
+	}
+	return nil
+}
+
+// sendFile reads a file twice: nothing is sent of one that differs from its registered digests.
+func sendFile(stream nodepb.Items_GetServer, files *itemlist.Payload, f item.File) error {
+	content, err := files.Open(f)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	pair := digest.NewPair()
+	if _, err := io.Copy(pair, io.NewSectionReader(content, 0, f.SizeBytes)); err != nil {
+		return fmt.Errorf("%s: %w", f.FullPath(), storage.Unreadable(err))
+	}
+	if sha256, sm3 := pair.Sums(); sha256.Hex() != f.SHA256 || sm3.Hex() != f.SM3 {
+		return fmt.Errorf("%s: %w", f.FullPath(), digest.ErrMismatch)
+	}
+	if err := stream.Send(&nodepb.GetItemsReply{Part: &nodepb.GetItemsReply_File{File: itemlist.ViewFile(f)}}); err != nil {
+		return err
+	}
+	for offset := int64(0); offset < f.SizeBytes; offset += storage.RestorePiece {
+		piece := make([]byte, min(storage.RestorePiece, f.SizeBytes-offset)) // the stream may keep it
+		if n, err := content.ReadAt(piece, offset); n < len(piece) {
+			return fmt.Errorf("%s: %w", f.FullPath(), storage.Unreadable(err))
+		}
+		if err := stream.Send(&nodepb.GetItemsReply{Part: &nodepb.GetItemsReply_Data{Data: piece}}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// endItems registers that all was sent. A browser cannot say what it has saved.
+func (s *Service) endItems(r *registrypb.Restore, g *grant, sent payload) (err error) {
+	result := message.New("note.sent", "files", fmt.Sprint(sent.files), "bytes", fmt.Sprint(sent.sizeBytes)).Text
+	r.EndedAtMillis = time.Now().UnixMilli()
+	r.Outcome, err = s.keys.SealHidden(s.ledger.State(), keyring.Hidden{Fields: map[string]string{
+		ledger.EventBy: g.by, ledger.EventNote: result + ": " + g.note, sealedResult: result,
+	}})
+	if err != nil {
+		return err
+	}
+	return s.outbox.Restore(r)
+}

@@ -1,0 +1,214 @@
+package retrieval
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// errItemsOnly is returned for a restore of records under a request that names items: a bag, or a container, would show the other items.
+var errItemsOnly = fmt.Errorf("items are given out one by one, with `dengbei item get`: %w", rpc.ErrInvalid)
+
+// namesItems reports whether a grant is about single items.
+func (g *grant) namesItems() bool {
+	return slices.ContainsFunc(g.selections, func(s *nodepb.Selection) bool { return len(s.GetItems()) > 0 })
+}
+
+// itemGrant returns what permits a caller to get items, and the items. Without IDs they are those that the request names.
+func (s *Service) itemGrant(ctx context.Context, req *nodepb.GetItemsRequest) (*grant, []*itemlist.Entry, error) {
+	restore := &nodepb.RestoreRequest{Use: req.GetUse(), Reason: req.GetReason()}
+	if len(req.GetIds()) > 0 || req.GetUse() == "" {
+		restore.Selection = &nodepb.Selection{Items: req.GetIds()}
+	}
+	g, err := s.anyGrant(ctx, restore)
+	if err != nil {
+		return nil, nil, err
+	}
+	if caller := rpc.CallerOf(ctx).Subject; !caller.Has(identity.Custodian) && !caller.Has(identity.Registrant) && g.use.by != g.by {
+		return nil, nil, fmt.Errorf("request %s is somebody else's: %w", req.GetUse(), rpc.ErrDenied)
+	}
+	ids := g.selections[0].GetItems()
+	if len(ids) == 0 {
+		return nil, nil, fmt.Errorf("request %s names no items: say which are meant: %w", req.GetUse(), rpc.ErrInvalid)
+	}
+	found, err := s.entries(ctx, ids...)
+	if err != nil {
+		return nil, nil, err
+	}
+	return &g, found, s.covers(ctx, &g, found)
+}
+
+// covers returns nil if a grant permits giving out every one of some items.
+func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry) error {
+	selected, err := s.selected(ctx, *g, s.ledger.State().Size())
+	if err != nil {
+		return err
+	}
+	for _, e := range items {
+		if _, ok := slices.BinarySearch(selected.records, e.Record.GetSeq()); !ok || !g.wantsItem(e) {
+			return fmt.Errorf("item %s is not among what was approved: %w", e.ID, rpc.ErrDenied)
+		}
+		if e.Item.TradeSecret && !registry.ReadsTradeSecrets(g.by, e.Record) {
+			return errTradeSecret(e.ID, secretReader(e.Record))
+		}
+		if err := s.NoneWithheld(ctx, e.Record, e.ID.Ordinal); err != nil {
+			return err
+		}
+	}
+	if g.use == nil {
+		return nil
+	}
+	return s.stillOpened(ctx, g.use, items)
+}
+
+// secretReader says in a refusal who gets a record's trade secrets.
+func secretReader(rec *registrypb.Record) string {
+	if keeper := registry.CurrentUnit(rec); registry.ReadsTradeSecrets(keeper, rec) {
+		return keeper
+	}
+	return "an approved successor (`dengbei registrant assign --trade-secrets`)"
+}
+
+func errTradeSecret(id item.ID, unit string) error {
+	return fmt.Errorf("item %s is a trade secret (商业秘密), which is given out to %s alone: %w", id, unit, rpc.ErrDenied)
+}
+
+// withheld returns the files of a record, by their paths in its bag, that a restore leaves out because of an item's own label or a
+// secrecy mark, and why. The unit that keeps a record gets all of it back.
+// If the record has no list, or the list is lost, the record's own label counts alone.
+func (s *Service) withheld(ctx context.Context, rec *registrypb.Record, g *grant) (map[string]error, error) {
+	unit := secretReader(rec)
+	if registry.ReadsTradeSecrets(g.by, rec) {
+		return nil, nil
+	}
+	marked, err := s.search.Withheld(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	files := map[string]error{}
+	err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+		for _, f := range it.Files {
+			if name := BagPayload + intake.StoredPath(cmp.Or(f.Container, f.Path)); it.TradeSecret {
+				files[name] = errTradeSecret(id, unit)
+			} else if marked.Has(id.Ordinal) {
+				files[name] = errWithheld(id)
+			}
+		}
+		return nil
+	})
+	if len(marked) == 0 && (errors.Is(err, rpc.ErrNotPublished) || errors.Is(err, rpc.ErrLost)) {
+		err = nil
+	}
+	return files, err
+}
+
+// wantsItem reports whether an item of a selected record is meant: by its ID, or with all its files.
+func (g *grant) wantsItem(e *itemlist.Entry) bool {
+	for _, sel := range g.selections {
+		if len(sel.GetItems()) > 0 {
+			if !slices.Contains(sel.GetItems(), e.ID.String()) {
+				return false
+			}
+			continue
+		}
+		one := grant{selections: []*nodepb.Selection{sel}}
+		unwanted := func(f item.File) bool {
+			sum, _ := digest.Parse(f.SHA256) // a zero digest matches nothing
+			return !one.wants(f.FullPath(), sum) && (f.Container == "" || !one.wants(f.Container))
+		}
+		if slices.ContainsFunc(e.Item.Files, unwanted) {
+			return false
+		}
+	}
+	return true
+}
+
+// approvalFor returns the ID of the caller's oldest approved request that covers an item now, or "".
+func (s *Service) approvalFor(ctx context.Context, e *itemlist.Entry) (string, error) {
+	by := call.AskerOf(rpc.CallerOf(ctx).Subject)
+	own, err := s.approvedFor(ctx, by)
+	if err != nil {
+		return "", err
+	}
+	for _, a := range own {
+		g := grant{use: a, selections: []*nodepb.Selection{a.request.GetSelection()}, unit: a.unit(), by: by}
+		if s.covers(ctx, &g, []*itemlist.Entry{e}) == nil {
+			return fmt.Sprintf("%x", a.GetId()), nil
+		}
+	}
+	return "", ctx.Err()
+}
+
+// describeItems adds to a request the items that it names, so that whoever decides sees more than their IDs. One that cannot be read now is left out.
+func (s *Service) describeItems(ctx context.Context, v *nodepb.Use) {
+	ids := v.GetRequest().GetSelection().GetItems()
+	byRecord := map[string][]string{}
+	for _, id := range ids {
+		number := id[:max(0, strings.LastIndexByte(id, '-'))]
+		byRecord[number] = append(byRecord[number], id)
+	}
+	views := map[string]*nodepb.Item{}
+	for _, some := range byRecord {
+		found, _ := s.entries(ctx, some...)
+		for _, e := range found {
+			x := itemlist.View(e.ID, e.Item)
+			x.ConversionDiffers, _ = recordinfo.ConversionDiffers(s.ledger.State(), e.Record.GetSeq()) // getting the item reports the error
+			views[e.ID.String()] = x
+		}
+	}
+	for _, id := range ids {
+		if x := views[id]; x != nil {
+			x.Files = nil // many items with many files would not fit into the answer
+			v.Items = append(v.Items, x)
+		}
+	}
+}
+
+// describeRecords does the same for the first records that a request names.
+func (s *Service) describeRecords(ctx context.Context, v *nodepb.Use, most int) {
+	v.Titles = map[string]string{}
+	numbers := v.GetRequest().GetSelection().GetNumbers()
+	for _, number := range numbers[:min(len(numbers), most)] {
+		if rec, err := s.recordWithItems(ctx, number); err == nil && !registry.Blocked(rec) {
+			v.Titles[number] = s.titleOf(rec)
+		}
+	}
+}
+
+// titleOf is empty for a blocked record.
+func (s *Service) titleOf(rec *registrypb.Record) string {
+	if registry.Blocked(rec) {
+		return ""
+	}
+	title, _, _ := recordinfo.TitleOf(s.keys, rec)
+	return call.Clip(title, 600)
+}
+
+// plannedTitles is how many records a restore's plan names.
+const plannedTitles = 20
+
+// titles returns those of the first records of a selection, by number. The restore reports a record that cannot be read.
+func (s *Service) titles(records []uint64, most int) map[string]string {
+	titles := map[string]string{}
+	for _, seq := range records[:min(len(records), most)] {
+		if rec, err := s.ledger.State().RecordBySeq(seq); err == nil {
+			titles[rec.GetNumber()] = s.titleOf(rec)
+		}
+	}
+	return titles
+}

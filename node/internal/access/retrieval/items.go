@@ -1,0 +1,202 @@
+package retrieval
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// ItemsServer answers the calls of the Items service.
+type ItemsServer struct {
+	nodepb.UnimplementedItemsServer
+	nodepb.UnimplementedItemOrdersServer
+	*Service
+}
+
+// recordOf returns the record of an item if the caller may read what it holds. For others an item does not exist, whatever its place.
+func (s *Service) recordOf(ctx context.Context, text string) (item.ID, *registrypb.Record, error) {
+	id, err := item.ParseID(text)
+	if err != nil {
+		return id, nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+	}
+	rec, err := s.recordWithItems(ctx, id.Record)
+	return id, rec, err
+}
+
+// recordWithItems returns a record if the caller may read its items.
+func (s *Service) recordWithItems(ctx context.Context, number string) (*registrypb.Record, error) {
+	rec, err := s.records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: number})
+	if err != nil {
+		return nil, err
+	}
+	caller := rpc.CallerOf(ctx).Subject
+	own := caller.Code == s.ledger.State().CentreOf(rec.GetAuthority()) && !caller.Has(identity.Centre) // a node's credential only forwards questions from above
+	if !own && !s.ledger.State().Divisions().Supervises(caller.Code, s.ledger.State().CentreOf(rec.GetAuthority())) {
+		return nil, fmt.Errorf("%s may not read the items of centre %s: %w", caller, s.ledger.State().CentreOf(rec.GetAuthority()), rpc.ErrDenied)
+	}
+	return rec, nil
+}
+
+// entries returns items of this centre that the caller may read, record by record in the order in which each is first named.
+func (s *Service) entries(ctx context.Context, ids ...string) ([]*itemlist.Entry, error) {
+	var order []*registrypb.Record
+	ordinals := map[string][]int{}
+	for _, text := range ids {
+		id, rec, err := s.recordOf(ctx, text)
+		if err != nil {
+			return nil, err
+		}
+		if ordinals[id.Record] == nil {
+			order = append(order, rec)
+		}
+		ordinals[id.Record] = append(ordinals[id.Record], id.Ordinal)
+	}
+	var all []*itemlist.Entry
+	for _, rec := range order {
+		found, err := s.lists.Find(ctx, rec, ordinals[rec.GetNumber()]...)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range found {
+			if err := withinClearance(ctx, e.ID, e.Item.Restricted); err != nil {
+				return nil, err
+			}
+		}
+		all = append(all, found...)
+	}
+	return all, nil
+}
+
+// withinClearance applies an account's limits to an item's own label, which may be stricter than its record's.
+func withinClearance(ctx context.Context, id item.ID, restricted bool) error {
+	if restricted && rpc.CallerOf(ctx).Limits.PublicOnly {
+		return fmt.Errorf("item %s is outside the limits of this account: %w", id, rpc.ErrDenied)
+	}
+	return nil
+}
+
+// below returns a client of the centre that has an item, with the item, if that is a centre below this one; else nil.
+func (s *Service) below(ctx context.Context, req *nodepb.ShowItemRequest) (nodepb.ItemsClient, *nodepb.Item, error) {
+	id, rec, err := s.recordOf(ctx, req.GetId())
+	if err != nil || !s.ledger.State().Divisions().Supervises(s.cfg.Centre, s.ledger.State().CentreOf(rec.GetAuthority())) {
+		return nil, nil, err
+	}
+	m, err := s.ledger.State().Member(s.ledger.State().CentreOf(rec.GetAuthority()))
+	if err != nil {
+		return nil, nil, fmt.Errorf("centre %s has no node now: %w", s.ledger.State().CentreOf(rec.GetAuthority()), rpc.ErrAway)
+	}
+	conn, err := s.peers.Conn(registry.MemberID(m))
+	if err != nil {
+		return nil, nil, err
+	}
+	client := nodepb.NewItemsClient(conn)
+	v, err := client.Show(ctx, req)
+	if err != nil {
+		return nil, nil, message.New("about.centre", "centre", s.ledger.State().CentreOf(rec.GetAuthority())).Wrap(err)
+	}
+	return client, v, withinClearance(ctx, id, v.GetRestricted())
+}
+
+// Show returns an item from its record's registered list.
+func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*nodepb.Item, error) {
+	if client, v, err := s.below(ctx, req); err != nil {
+		return nil, err
+	} else if client != nil {
+		return v, nil
+	}
+	found, err := s.entries(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	e := found[0]
+	v, err := s.itemView(e)
+	if err != nil {
+		return nil, err
+	}
+	for _, x := range e.Item.Metadata {
+		v.Metadata = append(v.Metadata, &nodepb.ItemElement{Name: x.Name, Value: x.Value})
+	}
+	if err := s.records.AddConversions(ctx, e.Record, e.ID, v); err != nil {
+		return nil, err
+	}
+	if call.RequireOwnCentre(ctx, s.cfg.Centre) != nil {
+		return v, nil
+	}
+	opened, err := s.opened(e.Record)
+	if err != nil {
+		return nil, err
+	}
+	v.Opened = opened[e.ID.Ordinal]
+	check := s.Viewing(ctx, e.Record, "", nodepb.ReadLevel_LOCAL)
+	for _, f := range e.Item.Files {
+		if _, err := check(f.FullPath()); err != nil {
+			v.Closed = WhyClosed(err)
+		}
+	}
+	v.Use, err = s.approvalFor(ctx, e)
+	return v, err
+}
+
+func (s *Service) itemView(e *itemlist.Entry) (*nodepb.Item, error) {
+	state := s.ledger.State()
+	v := itemlist.View(e.ID, e.Item)
+	v.Unit, v.State = e.Record.GetRegistrant(), recordinfo.StateName(e.Record, state.Published(e.Record.GetSeq()))
+	v.ProofNamesContainer = e.ProofNamesContainer()
+	itemlist.MarkDestroyed(v, e.Record, e.ID.Ordinal)
+	unit, err := state.Submitter(v.GetUnit())
+	if err == nil {
+		v.UnitName, err = s.keys.NameOf(state, unit)
+	}
+	if err == nil {
+		v.ConversionDiffers, err = recordinfo.ConversionDiffers(state, e.Record.GetSeq())
+	}
+	return v, err
+}
+
+// Proof renders the proof of an item.
+func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*nodepb.ItemProofReply, error) {
+	if client, _, err := s.below(ctx, req); err != nil {
+		return nil, err
+	} else if client != nil {
+		return client.Proof(ctx, req)
+	}
+	found, err := s.entries(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	e := found[0]
+	reply := &nodepb.ItemProofReply{State: recordinfo.StateName(e.Record, true), NamesContainer: e.ProofNamesContainer()}
+	if registry.ItemDestroyedAt(e.Record, e.ID.Ordinal) != 0 {
+		reply.State = "destroyed"
+	}
+	reply.Changes = recordinfo.ItemStanding(e.Record, e.ID.Ordinal).Events(e.ID.String())
+	var policy *tlog.Policy
+	if reply.Proof, policy, err = s.lists.Prove(e); err != nil {
+		return nil, err
+	}
+	reply.Policy, reply.Check = policy.Format(), s.certificates.PaperCheck(e.Record, e.ID.String())
+	reply.AuthorityName, reply.UnitName = s.records.NamesOf(e.Record)
+	reply.ConversionDiffers, err = recordinfo.ConversionDiffers(s.ledger.State(), e.Record.GetSeq())
+	return reply, err
+}
+
+// proofIfPublished returns the proof of an item, or nil while no checkpoint covers its list.
+func (s *Service) proofIfPublished(e *itemlist.Entry) ([]byte, error) {
+	proof, _, err := s.lists.Prove(e)
+	if errors.Is(err, rpc.ErrNotPublished) {
+		return nil, nil
+	}
+	return proof, err
+}

@@ -1,0 +1,186 @@
+package retrieval
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/node/use"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// ReadersServer serves readers at the counter.
+type ReadersServer struct {
+	nodepb.UnimplementedReadersServer
+	*Service
+}
+
+// A request for opened items is decided by their opening review. The decision names no officer, and is good for one visit.
+const (
+	sealedOpened   = "opened"
+	openedDecider  = "opening review" // no account has a space in its name
+	openedValid    = 24 * time.Hour
+	openedRestores = 3 // a download may break off
+)
+
+// itemID returns the ID of the item that a person has named by its ID or archival code.
+func (s *Service) itemID(ctx context.Context, name string) (string, error) {
+	if id, err := item.ParseID(name); err == nil {
+		if _, err := registry.ParseNumber(id.Record); err == nil { // a code may have as many hyphens
+			return name, nil
+		}
+	}
+	switch ids, err := s.search.ByCode(ctx, name); {
+	case err != nil:
+		return "", err
+	case len(ids) == 0:
+		return "", message.New("use.unknown_item", "text", call.Clip(name, 100)).Wrap(rpc.ErrNotFound)
+	case len(ids) > 1:
+		return "", message.New("use.several_items", "text", name, "items", strings.Join(ids[:min(len(ids), 10)], " ")).Wrap(rpc.ErrInvalid)
+	default:
+		return ids[0], nil
+	}
+}
+
+// forReader returns the items of some names, each once. It refuses those that no approval would give to an officer.
+func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.Entry, error) {
+	var ids []string
+	for _, name := range names {
+		id, err := s.itemID(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if !slices.Contains(ids, id) {
+			ids = append(ids, id)
+		}
+	}
+	found, err := s.entries(ctx, ids...)
+	for _, e := range found {
+		switch withheld := s.NoneWithheld(ctx, e.Record, e.ID.Ordinal); {
+		case withheld != nil:
+			return nil, withheld
+		case e.Item.TradeSecret:
+			return nil, message.New("use.secret_item", "item", e.ID.String()).Wrap(rpc.ErrDenied)
+		case registry.ItemDestroyedAt(e.Record, e.ID.Ordinal) != 0:
+			return nil, fmt.Errorf("item %s: %w", e.ID, registry.ErrItemDestroyed)
+		case len(e.Item.Files) == 0:
+			return nil, message.New("use.no_files", "item", e.ID.String()).Wrap(rpc.ErrState)
+		}
+	}
+	return found, err
+}
+
+// areOpened reports for each item whether the caller may give it to anybody: it is opened, and shares no file with a closed one.
+func (s *Service) areOpened(ctx context.Context, items []*itemlist.Entry) ([]bool, error) {
+	var ordinals map[int]bool
+	var l *labels
+	all := make([]bool, len(items))
+	for i, e := range items {
+		if i == 0 || e.ID.Record != items[i-1].ID.Record {
+			var err error
+			if ordinals, err = s.opened(e.Record); err != nil {
+				return nil, err
+			}
+			if len(ordinals) > 0 {
+				l = s.readLabels(ctx, call.AskerOf(rpc.CallerOf(ctx).Subject), e.Record)
+			}
+		}
+		all[i] = ordinals[e.ID.Ordinal] && !slices.ContainsFunc(e.Item.Files, func(f item.File) bool { return l.check(f.FullPath()) != nil })
+	}
+	return all, nil
+}
+
+// stillOpened refuses items under a request that nobody approved, once their opening was withdrawn.
+func (s *Service) stillOpened(ctx context.Context, a *asked, items []*itemlist.Entry) error {
+	hidden, err := s.keys.OpenHidden(a.GetDecision().GetSealed())
+	if err != nil || hidden.Fields[sealedOpened] == "" {
+		return err
+	}
+	opened, err := s.areOpened(ctx, items)
+	if i := slices.Index(opened, false); i >= 0 {
+		return message.New("use.no_longer_opened", "item", items[i].ID.String()).Wrap(rpc.ErrDenied)
+	}
+	return err
+}
+
+// Check implements [nodepb.ReadersServer].
+func (s ReadersServer) Check(ctx context.Context, req *nodepb.CheckReaderRequest) (*nodepb.CheckReaderReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	if len(req.GetItems()) > use.MaxItems {
+		return nil, message.New("use.no_items").Wrap(rpc.ErrInvalid)
+	}
+	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil { // an opening may just have been withdrawn
+		return nil, err
+	}
+	found, err := s.forReader(ctx, req.GetItems())
+	if err != nil {
+		return nil, err
+	}
+	opened, err := s.areOpened(ctx, found)
+	if err != nil {
+		return nil, err
+	}
+	reply := &nodepb.CheckReaderReply{Approvers: s.approvers(call.AskerOf(rpc.CallerOf(ctx).Subject))}
+	for i, e := range found {
+		x := itemlist.View(e.ID, e.Item)
+		x.Files, x.Opened = nil, opened[i]
+		reply.Items = append(reply.Items, x)
+	}
+	return reply, nil
+}
+
+// Serve implements [nodepb.ReadersServer]. If it is interrupted after the request, that waits like any other, and the same call goes on.
+func (s ReadersServer) Serve(ctx context.Context, req *nodepb.ServeReaderRequest) (*nodepb.Use, error) {
+	checked, err := s.Check(ctx, &nodepb.CheckReaderRequest{Items: req.GetItems()})
+	if err != nil {
+		return nil, err
+	}
+	closed := slices.IndexFunc(checked.GetItems(), func(x *nodepb.Item) bool { return !x.GetOpened() })
+	switch {
+	case len(checked.GetItems()) == 0:
+		return nil, message.New("use.no_items").Wrap(rpc.ErrInvalid)
+	case closed >= 0 && !rpc.CallerOf(ctx).Limits.None():
+		return nil, message.New("use.limited_account", "item", checked.GetItems()[closed].GetId()).Wrap(rpc.ErrDenied)
+	case closed >= 0 && len(checked.GetApprovers()) == 0:
+		return nil, message.New("use.no_approver").Wrap(rpc.ErrState)
+	}
+	r := &nodepb.UseRequest{
+		Id: req.GetId(), Selection: &nodepb.Selection{}, Recipient: req.GetRecipient(), Purpose: req.GetPurpose(),
+		Basis: cmp.Or(strings.TrimSpace(req.GetBasis()), "到馆查阅"),
+	}
+	for _, x := range checked.GetItems() {
+		r.Selection.Items = append(r.Selection.Items, x.GetId())
+	}
+	if _, err := (UsesServer{Service: s.Service}).Request(ctx, r); err != nil {
+		return nil, err
+	}
+	a, err := s.find(ctx, r.GetId())
+	if err != nil {
+		return nil, err
+	}
+	if a.by != call.AskerOf(rpc.CallerOf(ctx).Subject) || !proto.Equal(a.request, r) { // the registry keeps the first request of an ID
+		return nil, message.New("use.id_taken").Wrap(rpc.ErrState)
+	}
+	if closed >= 0 || a.GetDecision() != nil {
+		return s.view(ctx, a.GetId())
+	}
+	return s.decide(ctx, &registrypb.DecideUse{
+		Id: a.GetId(), Centre: a.GetCentre(), Approved: true, DecidedBy: a.account(openedDecider),
+		UntilMillis: time.Now().Add(openedValid).UnixMilli(), Restores: openedRestores,
+	}, keyring.Hidden{Fields: map[string]string{sealedOpened: "yes"}})
+}

@@ -1,0 +1,234 @@
+package retrieval
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/account"
+	"dengbei/node/identity"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/node/use"
+	"dengbei/registry"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// Refusals that a list of files tells apart.
+var (
+	errSecret    = fmt.Errorf("%w", rpc.ErrDenied)
+	errNoRequest = fmt.Errorf("%w", rpc.ErrDenied)
+)
+
+// WhyClosed returns the API's word for an error of a [ViewCheck].
+func WhyClosed(err error) string {
+	switch {
+	case err == nil:
+		return ""
+	case errors.Is(err, errSecret):
+		return "trade-secret"
+	case errors.Is(err, ErrWithheld):
+		return "withheld"
+	case errors.Is(err, errNoRequest):
+		return "request"
+	case errors.Is(err, rpc.ErrDenied):
+		return "limits"
+	}
+	return "unavailable"
+}
+
+// Permit is what the audit log says of the right to a view. It is empty if units_view_own gives that.
+type Permit struct {
+	Use  string // ID of the approved request
+	Item string // ID of the item, if it is viewed as one of the archive's holdings
+}
+
+// ViewCheck says whether the caller may look at a file now.
+type ViewCheck func(path string) (Permit, error)
+
+// Viewing returns the check for the files of a record, which reads what it needs once. The caller belongs to this centre and may know of
+// the record. Staff view the archive's holdings. Anything else takes an approved request under which the caller could restore the file:
+// the one with an ID, or else one of the caller's own, which are read at a level.
+func (s *Service) Viewing(ctx context.Context, rec *registrypb.Record, id string, level nodepb.ReadLevel) ViewCheck {
+	caller := rpc.CallerOf(ctx).Subject
+	by := call.AskerOf(caller)
+	own := registry.ReadsTradeSecrets(by, rec)
+	hidden, err := s.keys.OpenRecord(rec)
+	if hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && !own {
+		err = fmt.Errorf("record %s is a trade secret (商业秘密), which is shown to %s alone: %w", rec.GetNumber(), secretReader(rec), errSecret)
+	}
+	if err != nil {
+		return func(string) (Permit, error) { return Permit{}, err }
+	}
+	l := &labels{}
+	if !own || rpc.CallerOf(ctx).Limits.PublicOnly || s.NoneWithheld(ctx, rec) != nil {
+		l = s.readLabels(ctx, by, rec)
+	}
+	holding := s.isStaff(caller) && s.inCustody(rec)
+	officersKey := s.isArchive(by) && s.accounts.Staffing() == account.Small // one of them enrols it alone
+	unitsOwn := s.cfg.Current().UnitsViewOwn && registry.CurrentUnit(rec) == by && !officersKey &&
+		rec.GetTransferredAtMillis() == 0 && rec.GetEnded() == nil
+	requests := sync.OnceValues(func() ([]cover, error) { return s.coversOf(ctx, rec, id, level) })
+	return func(path string) (Permit, error) {
+		refusal := fmt.Errorf("no approved request for use of %s covers this file of record %s; make one with `dengbei use request`: %w",
+			by, rec.GetNumber(), errNoRequest)
+		if holding {
+			var item string
+			if item, refusal = l.held(path); refusal == nil {
+				return Permit{Item: item}, nil
+			}
+		}
+		closed := l.check(path)
+		if unitsOwn || errors.Is(closed, rpc.ErrDenied) {
+			return Permit{}, closed
+		}
+		covers, err := requests()
+		if err != nil {
+			return Permit{}, err
+		}
+		if i := slices.IndexFunc(covers, func(c cover) bool { return c.has(path) }); i >= 0 {
+			return Permit{Use: covers[i].use}, closed
+		}
+		return Permit{}, refusal
+	}
+}
+
+// usable reports whether a new restore could begin under a request.
+func (s *Service) usable(u *registrypb.Use) bool {
+	return registry.MayRestore(u, max(time.Now().UnixMilli(), s.ledger.State().NowMillis())) == nil && u.GetRestores() < u.GetDecision().GetRestores()
+}
+
+// approved returns the request with an ID if the caller can use it now. Only a custodian acts under somebody else's.
+func (s *Service) approved(ctx context.Context, caller identity.Subject, id string) ([]*asked, error) {
+	a, err := s.find(ctx, id)
+	if err != nil || !s.usable(a.Use) || !caller.Has(identity.Custodian) && !caller.Has(identity.Registrant) && a.by != call.AskerOf(caller) {
+		return nil, err
+	}
+	return []*asked{a}, nil
+}
+
+// approvedFor returns somebody's requests that can be used now, oldest first.
+func (s *Service) approvedFor(ctx context.Context, by string) (own []*asked, _ error) {
+	oldest := time.Now().Add(-useWaits-useClock).AddDate(0, 0, -mostUseDays) // what is older has expired
+	var usable []*registrypb.Use
+	err := s.ledger.State().Uses(s.cfg.Centre, registry.VerificationsSince(oldest.UnixMilli()), false, func(u *registrypb.Use) bool {
+		if s.usable(u) {
+			usable = append(usable, u)
+		}
+		return ctx.Err() == nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, u := range usable {
+		if a, err := s.openUse(u); err == nil && a.by == by {
+			own = append(own, a)
+		}
+	}
+	return own, ctx.Err()
+}
+
+// cover is the files of one record that an approved request is about.
+type cover struct {
+	use   string
+	all   bool
+	named []string        // without what lies inside them: a folder's name selects nothing
+	files map[string]bool // with what lies inside them
+}
+
+func (c cover) has(path string) bool {
+	found, _ := enclosing(c.files, path)
+	return c.all || found || slices.Contains(c.named, path)
+}
+
+// coversOf returns what the request with an ID, or else each of the caller's own, covers of a record.
+func (s *Service) coversOf(ctx context.Context, rec *registrypb.Record, id string, level nodepb.ReadLevel) (all []cover, err error) {
+	var candidates []*asked
+	if caller := rpc.CallerOf(ctx).Subject; id != "" {
+		candidates, err = s.approved(ctx, caller, id)
+	} else if err = s.ledger.Await(ctx, level); err == nil {
+		candidates, err = s.approvedFor(ctx, call.AskerOf(caller))
+	}
+	for _, a := range candidates {
+		sel := a.request.GetSelection()
+		selected, err := s.selects(ctx, sel, a.unit(), rec)
+		c := cover{hex.EncodeToString(a.GetId()), len(sel.GetItems())+len(sel.GetFiles()) == 0, sel.GetFiles(), map[string]bool{}}
+		if selected && !c.all {
+			err = s.selectFiles(ctx, sel, rec, c.files)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if selected {
+			all = append(all, c)
+		}
+	}
+	return all, err
+}
+
+func (s *Service) isNumberOf(number string, rec *registrypb.Record) bool {
+	named, err := s.ledger.State().RecordByNumber(number)
+	return err == nil && named.GetSeq() == rec.GetSeq()
+}
+
+// selectFiles adds the files of a record that a selection names by their items, digests or paths.
+func (s *Service) selectFiles(ctx context.Context, sel *nodepb.Selection, rec *registrypb.Record, files map[string]bool) error {
+	if len(sel.GetItems()) > 0 {
+		found, err := s.entries(ctx, slices.DeleteFunc(slices.Clone(sel.GetItems()), func(text string) bool {
+			id, err := item.ParseID(text)
+			return err != nil || !s.isNumberOf(id.Record, rec)
+		})...)
+		for _, e := range found {
+			for _, f := range e.Item.Files {
+				files[f.FullPath()] = true
+			}
+		}
+		return err
+	}
+	bag, err := s.repos.OpenReadableBag(ctx, rec)
+	if err != nil {
+		return err
+	}
+	for _, alg := range []digest.Algorithm{digest.SHA256, digest.SM3} {
+		err := bag.Each(ctx, alg, func(_ []byte, sum digest.Digest, name string) {
+			if name = strings.TrimPrefix(name, BagPayload); use.Wanted(sel, name, sum) {
+				files[name] = true
+			}
+		})
+		if err != nil {
+			return storage.Unreadable(err)
+		}
+	}
+	return nil
+}
+
+// selects reports whether [Service.selectedBy] would give a record, without listing all that a unit or a fonds has.
+func (s *Service) selects(ctx context.Context, sel *nodepb.Selection, unit string, rec *registrypb.Record) (bool, error) {
+	owner := registry.CurrentUnit(rec)
+	if unit != "" && unit != owner || sel.GetUnit() != "" && sel.GetUnit() != owner {
+		return false, nil
+	}
+	switch numbers := use.Numbers(sel); {
+	case len(numbers) > 0:
+		return slices.ContainsFunc(numbers, func(number string) bool { return s.isNumberOf(number, rec) }), nil
+	case sel.GetCase() != "":
+		found, err := s.selectedBy(ctx, sel, unit, rec.GetSeq()+1)
+		_, ok := found[rec.GetSeq()]
+		return ok, err
+	case sel.GetFonds() != "":
+		u, err := s.ledger.State().Unit(rec.GetRegistrant())
+		return err == nil && u.GetFonds() == sel.GetFonds(), err
+	}
+	return sel.GetAll() || sel.GetUnit() != "", nil
+}

@@ -1,0 +1,176 @@
+package viewer
+
+import (
+	"context"
+	"crypto/hmac"
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
+	"io"
+	"path"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/repository"
+	"dengbei/chunkstore/restore"
+	"dengbei/node/internal/access/retrieval"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/store/payload"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// record returns a record of this centre that the caller may know more of than the registry says, with its hidden fields.
+func (s *Server) record(ctx context.Context, number string) (*registrypb.Record, keyring.Hidden, error) {
+	var hidden keyring.Hidden
+	rec, err := s.c.Records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: number})
+	if err != nil {
+		return nil, hidden, err
+	}
+	if !s.c.Records.Keeps(rec) {
+		return nil, hidden, fmt.Errorf("the files of record %s lie at centre %s: %w", rec.GetNumber(), rec.GetAuthority(), rpc.ErrElsewhere)
+	}
+	caller := rpc.CallerOf(ctx).Subject
+	keys := s.c.Records.Opener(caller, rec)
+	if keys == nil {
+		return nil, hidden, fmt.Errorf("%s has no right to the files of centre %s: %w", caller, rec.GetAuthority(), rpc.ErrDenied)
+	}
+	if err := storage.NotDestroyed(rec); err != nil {
+		return nil, hidden, err
+	}
+	if hidden, err = keys.OpenRecord(rec); err != nil {
+		return nil, hidden, fmt.Errorf("%w: %w", rpc.ErrState, err)
+	}
+	return rec, hidden, nil
+}
+
+// recordReference names a file in the audit log, whose copies lie at other centres. Without the record's seed nobody can test a guess of
+// the path.
+func recordReference(hidden keyring.Hidden, path string) string {
+	mac := hmac.New(sha256.New, hidden.Seed)
+	mac.Write([]byte("dengbei/view/v1\n" + path))
+	return hex.EncodeToString(mac.Sum(nil)[:6])
+}
+
+// RecordFiles implements [nodepb.ViewerServer].
+func (s *Server) RecordFiles(ctx context.Context, req *nodepb.RecordFilesRequest) (*nodepb.FileListReply, error) {
+	rec, hidden, err := s.record(ctx, req.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	reply, err := s.listRecord(ctx, rec, hidden, req)
+	if err == nil && req.GetAround() == "" && call.RequireOwnCentre(ctx, s.c.Node.Centre) == nil {
+		check := s.c.Retrieval.Viewing(ctx, rec, "", nodepb.ReadLevel_LOCAL)
+		for _, f := range reply.GetFiles() {
+			_, refusal := check(f.GetPath())
+			f.Closed = retrieval.WhyClosed(refusal)
+		}
+	}
+	return reply, err
+}
+
+func (s *Server) listRecord(
+	ctx context.Context, rec *registrypb.Record, hidden keyring.Hidden, req *nodepb.RecordFilesRequest,
+) (*nodepb.FileListReply, error) {
+	reference := func(f *file) string { return recordReference(hidden, f.path) }
+	if rec.GetReportPurged() {
+		files, err := s.filesInBag(ctx, rec)
+		if err != nil {
+			return nil, err
+		}
+		return files.around(0, req.GetAround()).page(req, reference)
+	}
+	source, err := digest.Parse(hex.EncodeToString(rec.GetContent().GetReport()))
+	if err != nil {
+		return nil, fmt.Errorf("inspection report of record %s: %w", rec.GetNumber(), err)
+	}
+	files, err := s.lists.get(ctx, source, func() (fileList, error) {
+		report, err := s.c.Repositories.InspectionReport(ctx, rec)
+		if err != nil {
+			return nil, err
+		}
+		return listOfReport(report)
+	})
+	if err != nil {
+		return nil, err
+	}
+	ordinal := int(rec.GetOrdinal())
+	reply, err := files.ofRecord(ordinal).around(ordinal, req.GetAround()).page(req, reference)
+	if err != nil {
+		return nil, err
+	}
+	s.addTitles(ctx, reply.GetFiles(), rec.GetNumber(), func(visit func(int, *item.Item)) error {
+		return s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error { visit(ordinal, it); return nil })
+	})
+	return reply, s.markDestroyed(ctx, rec, reply.GetFiles())
+}
+
+// markDestroyed marks the files that were destroyed with their items, and what lay inside these.
+func (s *Server) markDestroyed(ctx context.Context, rec *registrypb.Record, files []*nodepb.ListedFile) error {
+	if len(registry.DestroyedItems(rec)) == 0 {
+		return nil
+	}
+	bag, err := s.c.Repositories.OpenReadableBag(ctx, rec)
+	if err != nil {
+		return err
+	}
+	destroyed, err := bag.Destroyed(ctx)
+	for _, f := range files {
+		for name := f.GetPath(); name != "." && name != "/" && !f.GetDestroyed(); name = path.Dir(name) {
+			f.Destroyed = destroyed[storage.PayloadDir+intake.StoredPath(name)]
+		}
+	}
+	return err
+}
+
+// filesInBag lists a record whose inspection report went with the purge of another record of its submission.
+func (s *Server) filesInBag(ctx context.Context, rec *registrypb.Record) (fileList, error) {
+	bag, err := s.c.Repositories.OpenBag(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	contents, err := bag.Contents(ctx, func(node *repository.Node) io.Reader { return restore.OpenNode(ctx, bag.Check.Repo, node) })
+	if err != nil {
+		return nil, err
+	}
+	return listOfDescription(&intake.Submission{Records: []intake.Record{contents.Record}}), nil
+}
+
+// RecordPage implements [nodepb.ViewerServer].
+func (s *Server) RecordPage(ctx context.Context, req *nodepb.RecordPageRequest) (*nodepb.FilePageReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	rec, hidden, err := s.record(ctx, req.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	bag, err := s.c.Repositories.OpenReadableBag(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	permit := retrieval.Permit{Item: req.GetWithheldItem()}
+	if permit.Item != "" {
+		err = s.c.Search.MayLook(ctx, req)
+	} else { // an approval may just have been withdrawn
+		permit, err = s.c.Retrieval.Viewing(ctx, rec, req.GetUse(), nodepb.ReadLevel_LINEARIZABLE)(req.GetPath())
+	}
+	if err != nil {
+		return nil, err
+	}
+	differing, err := s.c.Records.DifferingConversions([]uint64{rec.GetSeq()})
+	if err != nil {
+		return nil, err
+	}
+	files := payload.Stored(ctx, bag, s.c.Node.Path())
+	reply, err := s.show(ctx, files, req, subject{owner: rec.GetNumber(), reference: recordReference(hidden, req.GetPath()), permit: permit})
+	if err == nil && len(differing) > 0 {
+		reply.Notes = append(reply.Notes, "conversion-differs")
+	}
+	return reply, err
+}

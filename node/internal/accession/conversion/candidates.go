@@ -1,0 +1,161 @@
+package conversion
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/node/internal/holdings/filelist"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/render"
+	"dengbei/registry"
+	"dengbei/registry/catalogue"
+	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// format is one at risk, with what converts it.
+type format struct {
+	id, name string
+	tool     render.Tool // "" if the policy has none
+}
+
+// source is a file in a format at risk.
+type source struct {
+	item.File
+	format format
+}
+
+// candidate is an item with files in formats at risk.
+type candidate struct {
+	id        item.ID
+	item      *item.Item
+	files     []source
+	converted bool
+}
+
+// convertible returns the files that the policy has a converter for.
+func (c *candidate) convertible() []source {
+	return slices.DeleteFunc(slices.Clone(c.files), func(f source) bool { return f.format.tool == "" })
+}
+
+// convertible reports whether an item of a record may be converted now.
+func convertible(rec *registrypb.Record, id item.ID) bool {
+	return registry.Convertible(rec) && registry.ItemDestroyedAt(rec, id.Ordinal) == 0
+}
+
+// recordsAtRisk returns, in order, the positions of this centre's records that may have files in formats at risk.
+func (s *Service) recordsAtRisk(ctx context.Context) ([]uint64, error) {
+	const page, maxUnlisted = 1000, 1 << 30
+	// Those whose formats are not entered yet come first: one that is entered meanwhile is then found below.
+	seqs, err := s.c.Catalogue.Unlisted(ctx, time.Now().Add(2*filelist.ListPause), maxUnlisted)
+	if err != nil {
+		return nil, err
+	}
+	formats, _, err := s.c.Catalogue.Formats(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range formats {
+		filter := catalogue.Filter{Authorities: []string{s.c.Node.Centre}, FileFormat: f.ID, Ended: catalogue.InForce, Limit: page}
+		for more := s.policy.atRisk(f.ID); more; {
+			rows, _, err := s.c.Catalogue.List(ctx, filter)
+			if err != nil {
+				return nil, err
+			}
+			for _, row := range rows {
+				seqs, filter.BeforeSeq = append(seqs, row.Seq), row.Seq
+			}
+			more = len(rows) == page && filter.BeforeSeq > 0
+		}
+	}
+	slices.Sort(seqs)
+	return slices.Compact(seqs), nil
+}
+
+// formatsAtRisk returns those of a record's files by path, as its inspection recognised them.
+func (s *Service) formatsAtRisk(ctx context.Context, rec *registrypb.Record) (map[string]format, error) {
+	text, err := s.c.Repositories.InspectionReport(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	report, err := fournature.ParseReport(text)
+	if err != nil {
+		return nil, err
+	}
+	formats := map[string]format{}
+	for _, f := range report.Files {
+		if intake.IsSystemFile(f.Path) { // a lock file has the extension of its document, and would fail the item
+			continue
+		}
+		if id := cmp.Or(f.ID, filelist.UnknownFormat); f.Record == int(rec.GetOrdinal()) && f.Size > 0 && s.policy.atRisk(id) {
+			formats[f.Path] = format{id, strings.TrimSpace(f.Name + " " + f.Version), s.policy.tool(f.Path, id)}
+		}
+	}
+	return formats, nil
+}
+
+// candidates returns the items of a record that are at risk, in order.
+func (s *Service) candidates(ctx context.Context, rec *registrypb.Record) ([]*candidate, error) {
+	if !registry.Convertible(rec) {
+		return nil, nil
+	}
+	formats, err := s.formatsAtRisk(ctx, rec)
+	if err != nil || len(formats) == 0 {
+		return nil, err
+	}
+	var all []*candidate
+	sharers := map[string][]*item.Item{} // by the path of a file
+	err = s.c.Lists.EachLine(ctx, rec, func(id item.ID, it *item.Item, line []byte) error {
+		c := &candidate{id: id, item: it}
+		for _, f := range it.Files {
+			if format, ok := formats[f.FullPath()]; ok {
+				c.files, sharers[f.FullPath()] = append(c.files, source{f, format}), append(sharers[f.FullPath()], it)
+			}
+		}
+		if len(c.files) > 0 && !it.Accompanying && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 {
+			shown, err := item.Parse(item.Proved(line)) // its title does not name the container
+			if err != nil {
+				return err
+			}
+			it.Title, it.Metadata, it.Files = shown.Title, nil, nil
+			all = append(all, c)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	conversions, err := s.c.Records.ConversionsOf(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range all {
+		for _, f := range c.files { // a file that belongs to several items is as restricted as the strictest
+			for _, other := range sharers[f.FullPath()] {
+				c.item.TradeSecret, c.item.Restricted = c.item.TradeSecret || other.TradeSecret, c.item.Restricted || other.Restricted
+			}
+		}
+		if len(conversions) > 0 {
+			if c.converted, err = s.converted(ctx, c.id); err != nil {
+				return nil, err
+			}
+		}
+	}
+	return all, nil
+}
+
+// converted reports whether an item has a conversion in force that is not known to differ from it.
+func (s *Service) converted(ctx context.Context, id item.ID) (bool, error) {
+	rows, err := s.c.Records.ItemConversions(ctx, id)
+	for _, row := range rows {
+		if differs, err := recordinfo.ConversionDiffers(s.c.Ledger.State(), row.Seq); !differs {
+			return err == nil, err
+		}
+	}
+	return false, err
+}

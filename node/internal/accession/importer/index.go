@@ -1,0 +1,359 @@
+package importer
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"fmt"
+	"net/url"
+	"os"
+	"path/filepath"
+	"sync"
+
+	"modernc.org/sqlite"
+
+	"dengbei/node/internal/accession/importplan"
+	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/message"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/catalogue"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// index finds the imported record of an item. It is derived from the registry, and holds only digests. It is opened when it is first
+// needed, and made again if it is damaged or outdated.
+type index struct {
+	c Config
+
+	mu      sync.Mutex // guards the rest, held while it catches up
+	file    *catalogue.CheckedFile
+	db      *sql.DB // nil while it is closed
+	byTag   *sql.Stmt
+	commits int64
+	empty   bool
+	current bool              // it has caught up since it was opened
+	unknown map[string]uint64 // by group, the newest record whose items are not known
+}
+
+// How much the index knows of a record.
+const (
+	knowsGroup        = iota // its sealed values are purged, blocked or cannot be opened
+	knowsTags                // enough for a run
+	knowsFingerprints        // from its item list; enough for a plan
+)
+
+const schema = `
+CREATE TABLE progress (epoch INTEGER, commits INTEGER);
+CREATE TABLE records (seq INTEGER PRIMARY KEY, authority TEXT, source TEXT, knows INTEGER);
+CREATE INDEX records_authority ON records (authority);
+CREATE INDEX records_knows ON records (knows);
+CREATE TABLE items (tag INTEGER, seq INTEGER, ordinal INTEGER, key BLOB, fingerprint BLOB, PRIMARY KEY (tag, seq)) WITHOUT ROWID;
+INSERT INTO progress VALUES (?, 0)`
+
+// epochOf changes when the network is recovered, after which the registry may lack records.
+func epochOf(state *registry.State) (int64, error) {
+	network, err := state.Network()
+	return network.GetRecoveredAtMillis(), err
+}
+
+// open connects to the file, or replaces one of another epoch.
+func (x *index) open(epoch int64) error {
+	path := x.c.Node.Path(importsDir, indexDir, "index.db")
+	if x.db != nil || x.connect(path, catalogue.OpenChecked) == nil {
+		var stored int64
+		err := x.db.QueryRow("SELECT * FROM progress").Scan(&stored, &x.commits)
+		x.file.CheckCommits(x.commits)
+		x.file.CheckPresent()
+		if err == nil && stored == epoch && x.file.Damage() == nil {
+			return nil
+		}
+	}
+	_ = x.disconnect() // it is deleted
+	if err := errors.Join(os.RemoveAll(filepath.Dir(path)), os.MkdirAll(filepath.Dir(path), 0o700)); err != nil {
+		return err
+	}
+	if err := x.connect(path, catalogue.CreateChecked); err != nil {
+		return err
+	}
+	x.commits = 0
+	return x.commit(func(tx *sql.Tx) error {
+		_, err := tx.Exec(schema, epoch)
+		return err
+	})
+}
+
+func (x *index) connect(path string, open func(string) (*catalogue.CheckedFile, error)) error {
+	file, err := open(path)
+	if err != nil {
+		return err
+	}
+	// Commits are not synced: what a power failure takes is read again.
+	u := url.URL{Scheme: "file", Opaque: url.PathEscape(path)}
+	connector, err := sqlite.NewConnector(u.String() + "?" + file.Parameters() +
+		"&_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=cache_size(-8000)&_pragma=temp_store(MEMORY)")
+	if err != nil {
+		file.Close()
+		return err
+	}
+	x.file, x.db = file, sql.OpenDB(connector)
+	x.db.SetMaxOpenConns(1)
+	return nil
+}
+
+func (x *index) disconnect() error {
+	if x.db == nil {
+		return nil
+	}
+	err := x.db.Close()
+	x.file.Close()
+	x.db, x.byTag, x.current = nil, nil, false
+	return err
+}
+
+func (x *index) close() error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	return x.disconnect()
+}
+
+func (x *index) commit(write func(*sql.Tx) error) error {
+	tx, err := x.db.Begin()
+	if err != nil {
+		return err
+	}
+	defer tx.Rollback()
+	if err := write(tx); err != nil {
+		return err
+	}
+	if _, err := tx.Exec("UPDATE progress SET commits = ?", x.commits+1); err != nil {
+		return err
+	}
+	x.file.SetCommits(x.commits + 1)
+	if err = tx.Commit(); err == nil {
+		x.commits++
+	}
+	return err
+}
+
+// catchUp enters the records that this replica has got since the last call.
+func (x *index) catchUp(ctx context.Context) error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	state := x.c.Ledger.State()
+	epoch, err := epochOf(state)
+	if err != nil {
+		return err
+	}
+	if err := x.open(epoch); err != nil {
+		return fmt.Errorf("open the index of imported items: %w", err)
+	}
+	x.current, x.empty = false, true
+	for _, authority := range state.Kept(x.c.Node.Centre) {
+		if err := x.enter(ctx, authority); err != nil {
+			return fmt.Errorf("index imported items: %w", err)
+		}
+	}
+	return x.retryUnknown()
+}
+
+func (x *index) enter(ctx context.Context, authority string) error {
+	for ctx.Err() == nil {
+		var next uint64
+		if err := x.db.QueryRow("SELECT ifnull(max(seq) + 1, 0) FROM records WHERE authority = ?", authority).Scan(&next); err != nil {
+			return err
+		}
+		x.empty = x.empty && next == 0
+		var rec *registrypb.Record
+		err := x.c.Ledger.State().Imported(authority, next, func(first *registrypb.Record) bool {
+			rec = first
+			return false
+		})
+		if err != nil || rec == nil {
+			return err
+		}
+		if err := x.commit(func(tx *sql.Tx) error { return x.put(tx, rec) }); err != nil {
+			return err
+		}
+	}
+	return ctx.Err()
+}
+
+func (x *index) put(tx *sql.Tx, rec *registrypb.Record) error {
+	hidden, _ := x.c.Keys.OpenRecord(rec) // if not, there are no tags
+	id, _ := recordinfo.ImportOf(hidden.Fields[keyring.HiddenBatch])
+	tags, knows := ingest.ItemTags(hidden), knowsGroup
+	insert, err := tx.Prepare("INSERT OR IGNORE INTO items (tag, seq, ordinal) VALUES (?, ?, ?)")
+	if err != nil {
+		return err
+	}
+	defer insert.Close()
+	for i, tag := range tags {
+		if _, err := insert.Exec(int64(tag), rec.GetSeq(), i+1); err != nil {
+			return err
+		}
+		knows = knowsTags
+	}
+	_, err = tx.Exec("INSERT OR REPLACE INTO records VALUES (?, ?, ?, ?)", rec.GetSeq(), rec.GetAuthority(), sourceOf(id), knows)
+	return err
+}
+
+// retryUnknown enters the items of records whose block has ended or whose key has come, and notes the groups of the others.
+func (x *index) retryUnknown() error {
+	records, err := x.records("knows = ?", knowsGroup)
+	if err != nil {
+		return err
+	}
+	unknown := map[string]uint64{}
+	for _, rec := range records {
+		if hidden, _ := x.c.Keys.OpenRecord(rec); len(ingest.ItemTags(hidden)) == 0 {
+			unknown[string(rec.GetImport().GetGroup())] = rec.GetSeq()
+		} else if err := x.commit(func(tx *sql.Tx) error { return x.put(tx, rec) }); err != nil {
+			return err
+		}
+	}
+	x.unknown, x.current = unknown, true
+	return nil
+}
+
+var errOutdated = fmt.Errorf("the index of imported items: %w", registry.ErrRebuilding)
+
+// use calls f with the index locked, unless it is being made again.
+func (x *index) use(f func() error) error {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	if !x.current {
+		return errOutdated
+	}
+	return f()
+}
+
+// each calls visit for the rows of a query.
+func (x *index) each(visit func(*sql.Rows) error, query string, args ...any) error {
+	rows, err := x.db.Query(query, args...)
+	if err != nil {
+		return err
+	}
+	defer rows.Close()
+	for rows.Next() {
+		if err := visit(rows); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+func (x *index) records(condition string, args ...any) (all []*registrypb.Record, err error) {
+	err = x.each(func(rows *sql.Rows) error {
+		var seq uint64
+		if err := rows.Scan(&seq); err != nil {
+			return err
+		}
+		rec, err := x.c.Ledger.State().RecordBySeq(seq)
+		all = append(all, rec)
+		return err
+	}, "SELECT seq FROM records WHERE "+condition+" ORDER BY seq", args...)
+	return all, err
+}
+
+// recordsOf returns the records of an import's source.
+func (x *index) recordsOf(id string) (all []*registrypb.Record, err error) {
+	err = x.use(func() (err error) {
+		all, err = x.records("source = ?", sourceOf(id))
+		return err
+	})
+	return all, err
+}
+
+// addFingerprints reads the item lists that were not read yet, of the records that are kept.
+func (x *index) addFingerprints(ctx context.Context) error {
+	var records []*registrypb.Record
+	err := x.use(func() (err error) {
+		records, err = x.records("knows = ?", knowsTags)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	x.c.Lists.Await(ctx)
+	for _, rec := range records {
+		if storage.NotDestroyed(rec) != nil || rec.GetEnded() != nil || x.c.Losses.Has(rec.GetNumber()) {
+			continue
+		}
+		prints := map[importplan.Key]importplan.Fingerprint{}
+		err := x.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
+			key, fingerprint := importplan.Identify(it)
+			prints[key] = fingerprint
+			return nil
+		})
+		if err != nil {
+			return fmt.Errorf("%w: %w: %w", message.New("imports.behind", "record", rec.GetNumber()), err, rpc.ErrState)
+		}
+		err = x.use(func() error {
+			return x.commit(func(tx *sql.Tx) error { return putFingerprints(tx, rec.GetSeq(), prints) })
+		})
+		if err != nil {
+			return fmt.Errorf("index imported items: %w", err)
+		}
+	}
+	return nil
+}
+
+func putFingerprints(tx *sql.Tx, seq uint64, prints map[importplan.Key]importplan.Fingerprint) error {
+	update, err := tx.Prepare("UPDATE items SET key = ?, fingerprint = ? WHERE tag = ? AND seq = ?")
+	if err != nil {
+		return err
+	}
+	defer update.Close()
+	for key, fingerprint := range prints {
+		if _, err := update.Exec(key[:], fingerprint[:], int64(ingest.TagOf(key)), seq); err != nil {
+			return err
+		}
+	}
+	_, err = tx.Exec("UPDATE records SET knows = ? WHERE seq = ?", knowsFingerprints, seq)
+	return err
+}
+
+// entry is the newest registration of an item.
+type entry struct {
+	seq         uint64
+	ordinal     int    // 0 if there is none
+	fingerprint []byte // nil until the item list is read
+}
+
+func (x *index) find(key importplan.Key) (e entry, err error) {
+	err = x.use(func() (err error) {
+		if x.empty {
+			return nil
+		}
+		if x.byTag == nil {
+			if x.byTag, err = x.db.Prepare("SELECT seq, ordinal, fingerprint FROM items WHERE tag = ? ORDER BY seq DESC LIMIT 1"); err != nil {
+				return err
+			}
+		}
+		return x.byTag.QueryRow(int64(ingest.TagOf(key))).Scan(&e.seq, &e.ordinal, &e.fingerprint)
+	})
+	if errors.Is(err, sql.ErrNoRows) {
+		err = nil
+	}
+	return e, err
+}
+
+// keysOf returns the items of an import's source whose lists were read.
+func (x *index) keysOf(id string) (keys []importplan.Key, err error) {
+	err = x.use(func() error {
+		return x.each(func(rows *sql.Rows) error {
+			var key []byte
+			err := rows.Scan(&key)
+			if err == nil {
+				keys = append(keys, importplan.Key(key))
+			}
+			return err
+		}, "SELECT DISTINCT key FROM items CROSS JOIN records USING (seq) WHERE source = ? AND key IS NOT NULL", sourceOf(id))
+	})
+	return keys, err
+}

@@ -1,0 +1,323 @@
+package importer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/proto"
+
+	"dengbei/node/durable"
+	"dengbei/node/internal/accession/importplan"
+	"dengbei/node/internal/accession/importreport"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/certificate"
+	"dengbei/registry/reconciliation"
+)
+
+// Server is the gRPC service Imports.
+type Server struct {
+	nodepb.UnimplementedImportsServer
+	*Service
+}
+
+const (
+	maxNameLength = 60
+	minRate       = 1000 // bytes per second
+)
+
+// find returns an import to an officer of this centre.
+func (s *Service) find(ctx context.Context, id string) (*task, error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if t := s.tasks[id]; t != nil {
+		return t, nil
+	}
+	return nil, errUnknown(id)
+}
+
+// planned is find for an import that has a plan.
+func (s *Service) planned(ctx context.Context, id string) (*task, *importplan.Plan, error) {
+	t, err := s.find(ctx, id)
+	if err != nil {
+		return nil, nil, err
+	}
+	if p := t.current(); p.planned() {
+		return t, p.plan, nil
+	}
+	return nil, nil, errNoPlan
+}
+
+// Browse implements [nodepb.ImportsServer].
+func (s Server) Browse(ctx context.Context, req *nodepb.BrowseImportRequest) (*nodepb.ImportFolder, error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	cfg := s.c.Node.Current()
+	return importplan.Browse(ctx, &cfg, req.GetPath())
+}
+
+// Preview implements [nodepb.ImportsServer].
+func (s Server) Preview(ctx context.Context, req *nodepb.ImportSettings) (*nodepb.ImportPreview, error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	cfg := s.c.Node.Current()
+	return importplan.Preview(ctx, &cfg, req)
+}
+
+// Plan implements [nodepb.ImportsServer]. The new plan needs a new approval.
+func (s Server) Plan(ctx context.Context, req *nodepb.PlanImportRequest) (_ *nodepb.ImportStatus, err error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	var t *task
+	settings := req.GetSettings()
+	if req.GetId() != "" {
+		if t, err = s.find(ctx, req.GetId()); err != nil {
+			return nil, err
+		}
+		settings = cmp.Or(settings, t.current().Settings)
+	}
+	if settings, err = s.checkSettings(ctx, settings); err != nil {
+		return nil, err
+	}
+	if t == nil {
+		t, err = s.add(state{ID: newID(settings), CreatedAt: time.Now(), Settings: settings})
+	} else {
+		err = t.replan(func(st *state) { st.Settings, st.Approval = settings, approval{} })
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer s.wake()
+	return s.status(t), nil
+}
+
+// checkSettings returns the settings with their name, if their folder can be read.
+func (s *Service) checkSettings(ctx context.Context, given *nodepb.ImportSettings) (*nodepb.ImportSettings, error) {
+	settings := proto.CloneOf(cmp.Or(given, &nodepb.ImportSettings{}))
+	if err := importplan.Check(settings); err != nil {
+		return nil, err
+	}
+	name := cmp.Or(strings.TrimSpace(settings.GetName()), fmt.Sprintf("%.*s", maxNameLength, filepath.Base(settings.GetFolder())))
+	if settings.Name = certificate.Printable(name); utf8.RuneCountInString(name) > maxNameLength {
+		return nil, message.New("imports.name", "n", fmt.Sprint(maxNameLength)).Wrap(rpc.ErrInvalid)
+	}
+	if class := settings.GetClass(); class != "" && !registry.ValidClass(class) {
+		return nil, fmt.Errorf("%.80q names no protection class: %w", class, rpc.ErrInvalid)
+	}
+	source, err := s.openSource(ctx, settings)
+	if errors.Is(err, importplan.ErrAway) { // a call cannot wait for it
+		return nil, message.Of(err).Wrap(rpc.ErrInvalid)
+	} else if err != nil {
+		return nil, err
+	}
+	return settings, source.Close()
+}
+
+// List implements [nodepb.ImportsServer].
+func (s Server) List(ctx context.Context, _ *nodepb.ListImportsRequest) (*nodepb.ListImportsReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	reply := &nodepb.ListImportsReply{}
+	for _, t := range slices.Backward(s.all()) {
+		v := s.status(t)
+		v.Groups = nil
+		reply.Imports = append(reply.Imports, v)
+	}
+	return reply, nil
+}
+
+// Show implements [nodepb.ImportsServer].
+func (s Server) Show(ctx context.Context, req *nodepb.ImportRequest) (*nodepb.ImportStatus, error) {
+	t, err := s.find(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	return s.status(t), nil
+}
+
+// Problems implements [nodepb.ImportsServer].
+func (s Server) Problems(ctx context.Context, req *nodepb.ListImportProblemsRequest) (*nodepb.ListImportProblemsReply, error) {
+	_, plan, err := s.planned(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	return plan.Problems(req)
+}
+
+// Preconditions returns the checks of the methods that need two officers.
+func (s *Service) Preconditions() call.Checks {
+	return call.Checks{nodepb.Imports_Start_FullMethodName: call.CheckOf(s.CheckStart)}
+}
+
+var errPlanChanged = message.New("imports.plan_changed").Wrap(rpc.ErrState)
+
+// CheckStart refuses a request that would not tell the second officer the truth. Answers may change the sums before the approval.
+func (s *Service) CheckStart(ctx context.Context, req *nodepb.StartImportRequest) error {
+	t, err := s.toStart(ctx, req)
+	if err != nil {
+		return err
+	}
+	if !proto.Equal(req.GetSums(), s.status(t).GetSums()) {
+		return errPlanChanged
+	}
+	return s.c.Ingest.MayImport()
+}
+
+func (s *Service) toStart(ctx context.Context, req *nodepb.StartImportRequest) (*task, error) {
+	t, plan, err := s.planned(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	if settings := t.current().Settings; req.GetPlan() != plan.Digest() || req.GetName() != settings.GetName() || req.GetFolder() != settings.GetFolder() {
+		return nil, errPlanChanged
+	}
+	return t, checkLimits(req.GetLimits())
+}
+
+func checkLimits(l *nodepb.ImportLimits) error {
+	if rate := l.GetBytesPerSecond(); hoursADay(l.GetHours()) == 0 || rate != 0 && rate < minRate {
+		return message.New("imports.limits", "n", fmt.Sprint(minRate)).Wrap(rpc.ErrInvalid)
+	}
+	return nil
+}
+
+// Start implements [nodepb.ImportsServer].
+func (s Server) Start(ctx context.Context, req *nodepb.StartImportRequest) (*nodepb.ImportStatus, error) {
+	t, err := s.toStart(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.c.Units.EnterArchive(ctx); err != nil {
+		return nil, err
+	}
+	caller := rpc.CallerOf(ctx).Subject
+	word := approval{Plan: req.GetPlan(), Actor: caller.String(), At: time.Now()}
+	for _, name := range []string{caller.Account, call.Approver(ctx)} {
+		if a, _ := s.c.Accounts.Get(name); name != "" {
+			word.Names = append(word.Names, cmp.Or(a.FullName, name))
+		}
+	}
+	return s.limit(t, req.GetLimits(), func(st *state) { st.Approval = word })
+}
+
+// Limit implements [nodepb.ImportsServer].
+func (s Server) Limit(ctx context.Context, req *nodepb.LimitImportRequest) (*nodepb.ImportStatus, error) {
+	t, err := s.find(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	if err := checkLimits(req.GetLimits()); err != nil {
+		return nil, err
+	}
+	return s.limit(t, cmp.Or(req.GetLimits(), &nodepb.ImportLimits{}), func(*state) {})
+}
+
+// limit stores limits, unless they are nil, with another change. A pause gives up the records in flight, so the source can be unmounted.
+func (s *Service) limit(t *task, limits *nodepb.ImportLimits, change func(*state)) (*nodepb.ImportStatus, error) {
+	err := t.update(func(st *state) {
+		st.Limits = cmp.Or(proto.CloneOf(limits), st.Limits)
+		change(st)
+	})
+	if err != nil {
+		return nil, err
+	}
+	t.note(func(p *progress) {
+		if p.Limits.GetPaused() && p.planned() {
+			p.why, p.stalledAt = nil, time.Time{}
+			t.stopLocked()
+		}
+	})
+	defer s.wake()
+	return s.status(t), nil
+}
+
+// Report implements [nodepb.ImportsServer]. A run stands still meanwhile.
+func (s Server) Report(ctx context.Context, req *nodepb.ImportRequest) (*nodepb.ImportReport, error) {
+	t, _, err := s.planned(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	defer s.wake()
+	reply := &nodepb.ImportReport{}
+	err = t.hold(ctx, func() (err error) {
+		reply.Signed, err = s.report(ctx, t)
+		return err
+	})
+	return reply, err
+}
+
+func (s *Service) report(ctx context.Context, t *task) ([]byte, error) {
+	p := t.current()
+	if !p.planned() {
+		return nil, errNoPlan
+	}
+	if err := s.newRun(t).reconcile(ctx); err != nil {
+		return nil, err
+	}
+	records, err := s.index.recordsOf(t.id)
+	if err != nil {
+		return nil, err
+	}
+	f := importreport.Figures{Status: s.status(t), Problems: p.plan.Problems}
+	if f.Groups, err = p.plan.Groups(); err != nil {
+		return nil, err
+	}
+	if f.Records, err = p.plan.Records(); err != nil {
+		return nil, err
+	}
+	for _, rec := range records {
+		f.Records = append(f.Records, rec.GetNumber())
+	}
+	f.Records = slices.DeleteFunc(f.Records, func(number string) bool { return s.c.Losses.Has(number) })
+	err = p.plan.Catalogues(func(path string, sum []byte) {
+		f.Catalogues = append(f.Catalogues, reconciliation.Catalogue{Path: path, SHA256: fmt.Sprintf("%x", sum)})
+	})
+	if err != nil {
+		return nil, err
+	}
+	signed, err := importreport.Signer{Centre: s.c.Node.Centre, Keys: s.c.Keys, Ledger: s.c.Ledger, Lists: s.c.Lists}.Sign(ctx, f)
+	if err != nil {
+		return nil, err
+	}
+	return signed, t.update(func(st *state) { st.Outcome.Reported = true })
+}
+
+// Discard implements [nodepb.ImportsServer]. A record that is accepted already is still registered.
+func (s Server) Discard(ctx context.Context, req *nodepb.ImportRequest) (*nodepb.DiscardImportReply, error) {
+	t, err := s.find(ctx, req.GetId())
+	if err != nil {
+		return nil, err
+	}
+	defer s.wake()
+	return &nodepb.DiscardImportReply{}, t.hold(ctx, func() (err error) {
+		t.note(func(p *progress) {
+			err = os.RemoveAll(t.file().Path) // after a crash the next start removes the rest
+			p.discarded = err == nil
+		})
+		if err != nil {
+			return err
+		}
+		s.mu.Lock()
+		delete(s.tasks, t.id)
+		s.mu.Unlock()
+		return errors.Join(t.closePlan(), os.RemoveAll(t.dir), durable.SyncDir(filepath.Dir(t.dir)))
+	})
+}

@@ -1,0 +1,33 @@
+package ingest
+
+import (
+	"context"
+	"io"
+
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/store/storage"
+)
+
+// itemLists makes the item lists of the records of a submission that go into a snapshot. One that cannot be made holds up nothing: it is
+// made later, from the repository.
+func (d *Pipeline) itemLists(ctx context.Context, spool *itemlist.Spool, a *Accepted, bags []storage.Bag) []storage.File {
+	stored := map[string]bool{}
+	for _, b := range bags {
+		stored[b.Path] = true
+	}
+	unit, _ := d.ledger.State().Unit(a.Sub.Registrant) // it only supplies a default
+	var files []storage.File
+	for i := range a.Sub.Records {
+		if !stored[BagPath(a.ID, i)] {
+			continue
+		}
+		open := func(path string) (io.ReadCloser, error) { return d.quarantine.Open(a.ID, i, path) }
+		f, err := spool.Add(ctx, itemlist.Path(a.ID.Bytes(), i), unit.GetFonds(), &a.Sub.Records[i], open)
+		if err != nil {
+			d.log.Warn("the items of a record are listed later", "submission", a.ID.Hex(), "err", err)
+			continue
+		}
+		files = append(files, f)
+	}
+	return files
+}

@@ -1,0 +1,108 @@
+package ingest
+
+import (
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/message"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
+)
+
+// What the centre converts or imports itself takes the way of every submission, under a unit's name. It is known by its batch, which no
+// unit may use, and the centre signs it in the unit's place.
+
+// MayConvert refuses while the centre cannot register its own conversions.
+func (s *Service) MayConvert() error {
+	return s.maySubmitOwn(&registrypb.RegisterSubmission{Converts: "any"})
+}
+
+// maySubmitOwn refuses while the centre cannot register a submission of its own that is like c.
+func (s *Service) maySubmitOwn(c *registrypb.RegisterSubmission) error {
+	state := s.ledger.State()
+	if own, err := state.MemberByServerID(s.serverID); err == nil && own.GetDrainingSinceMillis() != 0 {
+		return message.New("about.centre", "centre", s.cfg.Centre).Wrap(registry.ErrDraining)
+	}
+	if s.pipeline.isRestricted() {
+		return fmt.Errorf("this node is restricted after a rollback: %w", rpc.ErrState)
+	}
+	return state.AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_RegisterSubmission{RegisterSubmission: c}})
+}
+
+// SubmitConversion puts the conversion of one item into the quarantine: all of it durably, or nothing.
+func (s *Service) SubmitConversion(ctx context.Context, sub *intake.Submission, open func(path string) (io.ReadCloser, error)) (digest.Digest, error) {
+	id, err := intake.ID(sub)
+	if err != nil {
+		return id, err
+	}
+	if err := s.receiveOwn(ctx, sub, open); err != nil {
+		return id, err
+	}
+	s.pipeline.announce()
+	return id, nil
+}
+
+// receiveOwn puts a submission of one record into the quarantine. Its bytes do not count as urgent work.
+func (s *Service) receiveOwn(ctx context.Context, sub *intake.Submission, open func(path string) (io.ReadCloser, error)) error {
+	upload, err := s.admission.Enter(ctx, sub.Registrant)
+	if err != nil {
+		return err
+	}
+	defer upload.Leave()
+	if err := upload.Expect(sub.DiskBytes()); err != nil {
+		return err
+	}
+	in, err := s.quarantine.Receive(sub, nil, time.Now().UTC())
+	if err != nil {
+		return err
+	}
+	for _, f := range sub.Records[0].Files {
+		r, err := open(f.Path)
+		if err == nil {
+			err = errors.Join(in.Put(ctx, 0, f.Path, r), r.Close())
+		}
+		if err != nil {
+			return errors.Join(err, in.Abort())
+		}
+		upload.stored(f.SizeBytes + intake.BlockBytes)
+	}
+	if err := in.Commit(ctx); err != nil {
+		return errors.Join(err, in.Abort())
+	}
+	return nil
+}
+
+// signOwn has the centre's present key take the place of the registrant's, if the centre has made a submission itself.
+func (d *Pipeline) signOwn(c *registrypb.RegisterSubmission, batch string) error {
+	var statement []byte
+	if original, ok := recordinfo.ConvertedItem(batch); ok {
+		c.Converts, statement = original.Record, registry.ConversionStatement(c.GetSubmission(), original.Record)
+	} else if _, x := recordinfo.ImportOf(batch); x != nil {
+		c.Import, statement = x, registry.ImportStatement(c.GetSubmission(), x)
+	} else {
+		return nil
+	}
+	keys, err := d.keys.Signing()
+	if err != nil {
+		return err
+	}
+	c.RegistrantSignature = ed25519.Sign(keys.Receipt, statement)
+	return nil
+}
+
+func isOwn(sub *intake.Submission) bool {
+	return isOwnConversion(sub) || recordinfo.IsImport(sub.Batch)
+}
+
+func isOwnConversion(sub *intake.Submission) bool {
+	original, ok := recordinfo.ConvertedItem(sub.Batch)
+	return ok && len(sub.Records) == 1 && sub.Records[0].Converts == original.Record
+}

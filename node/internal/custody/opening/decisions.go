@@ -1,0 +1,173 @@
+package opening
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+type decision struct {
+	State  string `json:"state"`
+	Items  []int  `json:"items"` // ordinals
+	Reason string `json:"reason"`
+}
+
+// decisions returns the last decision on each item of a record. An event that cannot be opened may be a withdrawal, so it ends all
+// decisions before it.
+func (s *Service) decisions(seq uint64) (map[int]*decision, error) {
+	last := map[int]*decision{}
+	err := s.events.Each(seq, func(_ *registrypb.Event, d *decision, unopened error) {
+		if unopened != nil {
+			clear(last)
+		}
+		for _, ordinal := range d.Items {
+			last[ordinal] = d
+		}
+	})
+	return last, err
+}
+
+// Opened returns the ordinals of a record's items that are opened and not withdrawn. A record that is not in force has none.
+func (s *Service) Opened(rec *registrypb.Record) (map[int]bool, error) {
+	if rec.GetEnded() != nil || storage.NotDestroyed(rec) != nil {
+		return nil, nil
+	}
+	last, err := s.decisions(rec.GetSeq())
+	opened := map[int]bool{}
+	for ordinal, d := range last {
+		if d.State == stateOpened && registry.ItemDestroyedAt(rec, ordinal) == 0 {
+			opened[ordinal] = true
+		}
+	}
+	return opened, err
+}
+
+func checkBatch(ids []string, reason string) error {
+	if len(ids) == 0 || len(ids) > batchSize || strings.TrimSpace(reason) == "" || len(reason) > 900 {
+		return message.New("opening.request").Wrap(rpc.ErrInvalid)
+	}
+	return nil
+}
+
+func notListed(id string) error {
+	return message.New("opening.not_listed", "item", call.Clip(id, 60)).Wrap(rpc.ErrState)
+}
+
+func (s *Service) decidable(ctx context.Context, req *nodepb.DecideOpeningRequest) ([]entry, error) {
+	if req.GetDecision() != stateOpened && req.GetDecision() != stateClosed {
+		return nil, fmt.Errorf("decision %.20q: want opened or closed: %w", req.GetDecision(), rpc.ErrInvalid)
+	}
+	var ids []string
+	for _, shown := range req.GetItems() {
+		ids = append(ids, shown.GetId())
+	}
+	if err := checkBatch(ids, req.GetReason()); err != nil {
+		return nil, err
+	}
+	found, err := s.find(ctx, &nodepb.ListOpeningsRequest{Ids: ids})
+	if err != nil {
+		return nil, err
+	}
+	if err := s.events.Ready(); err != nil { // else it might not be possible to withdraw it
+		return nil, err
+	}
+	for _, id := range ids {
+		if !slices.ContainsFunc(found, func(e entry) bool { return e.id.String() == id }) {
+			return nil, notListed(id)
+		}
+	}
+	for _, e := range found {
+		shown, now := req.GetItems()[slices.Index(ids, e.id.String())], s.view(ctx, e).GetItem()
+		if shown.GetTitle() != now.GetTitle() || shown.GetUnreadPages() < now.GetUnreadPages() ||
+			slices.ContainsFunc(now.GetWarnings(), func(w string) bool { return !slices.Contains(shown.GetWarnings(), w) }) {
+			return nil, message.New("opening.changed", "item", now.GetId()).Wrap(rpc.ErrState)
+		}
+	}
+	return found, nil
+}
+
+// Decide implements [nodepb.OpeningsServer].
+func (s Server) Decide(ctx context.Context, req *nodepb.DecideOpeningRequest) (*nodepb.OpeningDecided, error) {
+	s.deciding.Lock()
+	defer s.deciding.Unlock()
+	found, err := s.decidable(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	byRecord := map[uint64][]int{}
+	for _, e := range found {
+		byRecord[e.GetSeq()] = append(byRecord[e.GetSeq()], e.id.Ordinal)
+	}
+	return s.register(ctx, byRecord, req.GetDecision(), req.GetReason())
+}
+
+// Withdraw implements [nodepb.OpeningsServer].
+func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest) (*nodepb.OpeningDecided, error) {
+	s.deciding.Lock()
+	defer s.deciding.Unlock()
+	if err := s.admit(ctx); err != nil {
+		return nil, err
+	}
+	if err := checkBatch(req.GetIds(), req.GetReason()); err != nil {
+		return nil, err
+	}
+	byRecord := map[uint64][]int{}
+	for _, text := range req.GetIds() { // without the item list: its record may be blocked or lost for now
+		id, _ := item.ParseID(text)
+		rec, err := s.c.Ledger.State().RecordByNumber(id.Record)
+		if err != nil {
+			return nil, notListed(text)
+		}
+		last, err := s.decisions(rec.GetSeq())
+		if err != nil {
+			return nil, err
+		}
+		if d := last[id.Ordinal]; d == nil || d.State != stateOpened {
+			return nil, notListed(text)
+		}
+		byRecord[rec.GetSeq()] = append(byRecord[rec.GetSeq()], id.Ordinal)
+	}
+	return s.register(ctx, byRecord, stateClosed, req.GetReason())
+}
+
+// register makes one event for each record.
+func (s *Service) register(ctx context.Context, byRecord map[uint64][]int, state, reason string) (*nodepb.OpeningDecided, error) {
+	reply := &nodepb.OpeningDecided{}
+	var commands []*registrypb.Command
+	for seq, ordinals := range byRecord {
+		note := message.New("note.opening_closed", "n", strconv.Itoa(len(ordinals)))
+		if state == stateOpened {
+			note = message.New("note.opening_opened", "n", strconv.Itoa(len(ordinals)))
+		}
+		d := decision{state, ordinals, strings.TrimSpace(reason)}
+		command, err := s.events.New(seq, d, call.AccountOf(rpc.CallerOf(ctx).Subject), note.Text)
+		if err != nil {
+			return nil, err
+		}
+		reply.Items += uint32(len(ordinals))
+		commands = append(commands, command)
+	}
+	outcomes, err := s.c.Ledger.Propose(ctx, commands...)
+	for _, o := range outcomes {
+		if err == nil {
+			err = ledger.OutcomeError(o)
+		}
+	}
+	select {
+	case s.wake <- struct{}{}:
+	default:
+	}
+	return reply, err
+}

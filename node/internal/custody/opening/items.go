@@ -1,0 +1,208 @@
+package opening
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/custody/transfer"
+	"dengbei/node/internal/holdings/search"
+	"dengbei/node/internal/host/beijing"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// closedYears is the term of article 27 of the Archives Law.
+const closedYears = 25
+
+// held is a record in the archive's custody.
+type held struct {
+	*registrypb.TransferredRecord
+	transfer *registrypb.Transfer
+}
+
+// holdings returns the records of all completed transfers and the imported ones, oldest first. Each of the latter counts as a transfer
+// without an opinion.
+func (s *Service) holdings() (all []held, err error) {
+	state := s.c.Ledger.State()
+	for _, centre := range state.Kept(s.c.Node.Centre) {
+		err = errors.Join(err, state.Transfers(centre, nil, false, func(x *registrypb.Transfer) bool {
+			if registry.LastTransferStep(x, nil).GetState() == registry.TransferComplete {
+				for _, r := range x.GetRecords() {
+					all = append(all, held{r, x})
+				}
+			}
+			return true
+		}), state.Imported(centre, 0, func(rec *registrypb.Record) bool {
+			r := &registrypb.TransferredRecord{Seq: rec.GetSeq(), Number: rec.GetNumber()}
+			all = append(all, held{r, &registrypb.Transfer{Id: rec.GetSubmission(), Records: []*registrypb.TransferredRecord{r}}})
+			return true
+		}))
+	}
+	slices.SortFunc(all, func(a, b held) int { return cmp.Compare(a.GetSeq(), b.GetSeq()) })
+	return all, err
+}
+
+// entry is an item that can be reviewed.
+type entry struct {
+	held
+	id            item.ID
+	it            *item.Item
+	due           time.Time
+	state, reason string
+	restricted    bool
+}
+
+// dueAt counts from the end of the day, month or year that an item states; without any, from its registration.
+func dueAt(it *item.Item, rec *registrypb.Record) time.Time {
+	for layout, span := range map[string][3]int{time.DateOnly: {0, 0, 1}, "2006-01": {0, 1, 0}, "2006": {1, 0, 0}} {
+		if t, err := time.ParseInLocation(layout, cmp.Or(it.Date, strconv.Itoa(it.Year)), beijing.Zone); err == nil {
+			return t.AddDate(span[0], span[1], span[2]).AddDate(closedYears, 0, 0)
+		}
+	}
+	return call.TimeOf(rec.GetRegisteredAtMillis()).AddDate(closedYears, 0, 0)
+}
+
+// errUnavailable is returned for a record whose items may be listed again later.
+var errUnavailable = errors.New("its items cannot be read now")
+
+// each visits the items of a record that are in a state, or in any. They count only if the error is nil.
+func (s *Service) each(ctx context.Context, h held, state string, visit func(entry)) error {
+	rec, err := s.c.Ledger.State().RecordBySeq(h.GetSeq())
+	if registry.Blocked(rec) && rec.GetPurgedAtMillis() == 0 {
+		return fmt.Errorf("%w: %w", errUnavailable, registry.ErrBlocked)
+	}
+	if err != nil || rec.GetEnded() != nil || storage.NotDestroyed(rec) != nil {
+		return err
+	}
+	decided, err := s.decisions(rec.GetSeq())
+	if err != nil || len(decided) == 0 && (state == stateOpened || state == stateClosed) {
+		return cmp.Or(err, ctx.Err())
+	}
+	hidden, err := s.c.Keys.OpenRecord(rec)
+	label := cmp.Or(hidden.Fields[keyring.SealedLabel], intake.SecrecyPublic)
+	var withheld search.Withheld
+	if err == nil {
+		withheld, err = s.c.Search.Withheld(ctx, rec)
+	}
+	if err == nil && label != intake.TradeSecret {
+		err = s.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+			e := entry{held: h, id: id, it: it, due: dueAt(it, rec), state: stateEarly, restricted: it.Restricted || label != intake.SecrecyPublic}
+			if d := decided[id.Ordinal]; d != nil {
+				e.state, e.reason = d.State, d.Reason
+			} else if !e.due.After(time.Now()) {
+				e.state = stateDue
+			}
+			if withheld.Has(id.Ordinal) {
+				e.state = stateWithheld
+			}
+			if !it.Accompanying && !it.TradeSecret && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 && e.state == cmp.Or(state, e.state) {
+				visit(e)
+			}
+			return nil
+		})
+	}
+	if errors.Is(err, rpc.ErrLost) || errors.Is(err, rpc.ErrNotPublished) || errors.Is(err, identity.ErrSealed) {
+		return fmt.Errorf("%w: %w", errUnavailable, err)
+	}
+	return err
+}
+
+// find returns up to one more entry than a page takes.
+func (s *Service) find(ctx context.Context, req *nodepb.ListOpeningsRequest) (found []entry, _ error) {
+	if err := s.admit(ctx); err != nil {
+		return nil, err
+	}
+	after, err := item.ParseID(req.GetAfter())
+	if err != nil && req.GetAfter() != "" || len(req.GetIds()) > batchSize || !slices.Contains([]string{"", stateDue, stateEarly, stateOpened, stateClosed}, req.GetState()) {
+		return nil, fmt.Errorf("want a state of due, early, opened or closed, and at most %d IDs of items: %w", batchSize, rpc.ErrInvalid)
+	}
+	all, err := s.holdings()
+	all = all[max(0, slices.IndexFunc(all, func(h held) bool { return h.GetNumber() == after.Record })):]
+	named := func(matches func(string) bool) bool {
+		return len(req.GetIds()) == 0 || slices.ContainsFunc(req.GetIds(), matches)
+	}
+	for _, h := range all {
+		if len(found) > batchSize || !named(func(id string) bool { return strings.HasPrefix(id, h.GetNumber()) }) || req.GetState() == stateDue && s.isQuiet(h.transfer) {
+			continue
+		}
+		before := len(found)
+		err := s.each(ctx, h, req.GetState(), func(e entry) {
+			own := e.id.String()
+			if e.state != stateWithheld && len(found) <= batchSize &&
+				(e.id.Record != after.Record || e.id.Ordinal > after.Ordinal) && named(func(id string) bool { return id == e.id.Record || id == own }) {
+				found = append(found, e)
+			}
+		})
+		if errors.Is(err, errUnavailable) {
+			found = found[:before]
+		} else if err != nil {
+			return nil, err
+		}
+	}
+	return found, err
+}
+
+func hasPersonal(text string) bool {
+	_, found := fournature.MaskPersonal(text)
+	return found
+}
+
+// describesPerson reports a personal number in a field that can be published, or in the metadata, where an element's name is its label.
+func describesPerson(it *item.Item) bool {
+	return slices.ContainsFunc([]string{it.Title, it.Code, it.Author, it.DocumentNumber, it.Fonds, it.Retention}, hasPersonal) ||
+		slices.ContainsFunc(it.Metadata, func(m item.Element) bool { return hasPersonal(m.Name + "：" + m.Value) })
+}
+
+func (s *Service) view(ctx context.Context, e entry) *nodepb.OpeningItem {
+	reason, declared := s.c.Transfers.Stated(e.transfer)
+	declared = declared.For(e.it)
+	v := &nodepb.OpeningItem{
+		Item: &nodepb.ReviewedItem{Id: e.id.String(), Title: call.Clip(e.it.Title, 150)}, Code: e.it.Code, Date: e.it.Date, State: e.state, Reason: e.reason,
+		DueMillis: e.due.UnixMilli(), Opinion: transfer.OpeningOf(e.it, e.GetOpening()), OpinionReason: reason, Disclosure: declared[0], Reclassification: declared[1],
+	}
+	known, _ := s.c.Index.Item(ctx, e.GetSeq(), e.id.Ordinal) // the officers are told that it was not read
+	text := known.Text
+	v.Item.UnreadPages = uint64(known.UnreadPages)
+	for warning, applies := range map[string]bool{
+		"early": e.due.After(time.Now()), "controlled": v.GetOpinion() == intake.OpeningControlled, "no_opinion": v.GetOpinion() == "", "restricted": e.restricted,
+		"personal_catalogue": describesPerson(e.it),
+		"personal_text":      hasPersonal(text), "text_unread": strings.TrimSpace(text) == "" && len(e.it.Files) > 0, "closed_before": e.state == stateClosed,
+	} {
+		if applies {
+			v.Item.Warnings = append(v.Item.Warnings, warning)
+		}
+	}
+	slices.Sort(v.Item.Warnings)
+	return v
+}
+
+// List implements [nodepb.OpeningsServer].
+func (s Server) List(ctx context.Context, req *nodepb.ListOpeningsRequest) (*nodepb.ListOpeningsReply, error) {
+	found, err := s.find(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	reply := &nodepb.ListOpeningsReply{}
+	if len(found) > batchSize {
+		found, reply.NextAfter = found[:batchSize], found[batchSize-1].id.String()
+	}
+	for _, e := range found {
+		reply.Items = append(reply.Items, s.view(ctx, e))
+	}
+	return reply, nil
+}

@@ -1,0 +1,286 @@
+package preservation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/chunkstore/removal"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/appraisal"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// appraisedItems holds the verdicts of a report that name items to these items, and returns them in the order that the registry wants.
+func (s *Service) appraisedItems(ctx context.Context, report *appraisal.Report) (all []*registrypb.AppraisedItems, err error) {
+	byRecord := map[string]map[int][]uint32{} // ordinals by verdict
+	for _, v := range report.Items {
+		for _, ordinal := range v.Ordinals() {
+			if byRecord[v.Number] == nil {
+				byRecord[v.Number] = map[int][]uint32{}
+			}
+			byRecord[v.Number][v.KeepUntil] = append(byRecord[v.Number][v.KeepUntil], uint32(ordinal))
+		}
+	}
+	for _, number := range slices.Sorted(maps.Keys(byRecord)) {
+		verdicts, err := s.appraisedItemsOf(ctx, number, byRecord[number])
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, verdicts...)
+	}
+	slices.SortFunc(all, func(x, y *registrypb.AppraisedItems) int {
+		return cmp.Or(cmp.Compare(x.GetSeq(), y.GetSeq()), cmp.Compare(x.GetKeepUntilMillis(), y.GetKeepUntilMillis()))
+	})
+	return all, nil
+}
+
+func (s *Service) appraisedItemsOf(ctx context.Context, number string, byVerdict map[int][]uint32) (all []*registrypb.AppraisedItems, err error) {
+	rec, err := s.ownRecord(number)
+	if err != nil {
+		return nil, err
+	}
+	if rec.GetSeries() != "" {
+		return nil, fmt.Errorf("record %s is a version of a series, and is appraised as a whole: %w", number, rpc.ErrInvalid)
+	}
+	items, err := s.itemsOf(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	root, err := s.ledger.State().ItemRootOf(rec.GetSeq())
+	if err != nil {
+		return nil, err
+	}
+	for _, verdict := range slices.Sorted(maps.Keys(byVerdict)) {
+		x := &registrypb.AppraisedItems{Seq: rec.GetSeq(), Root: root.GetSeq(), Ordinals: slices.Sorted(slices.Values(byVerdict[verdict]))}
+		named, err := items.named(rec, x.GetOrdinals())
+		if err != nil {
+			return nil, err
+		}
+		switch verdict {
+		case appraisal.Permanent:
+			x.KeepUntilMillis = registry.KeptForEver
+		case appraisal.Destroy:
+			err = s.itemsMayGo(rec, items, x.GetOrdinals())
+		default:
+			x.KeepUntilMillis = registry.EndOfYear(verdict).UnixMilli()
+			err = itemsMayEnd(named, verdict)
+		}
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, x)
+	}
+	return all, nil
+}
+
+// named returns the items with some ordinals, if the record still has each.
+func (items keptItems) named(rec *registrypb.Record, ordinals []uint32) (named []*keptItem, err error) {
+	for _, ordinal := range ordinals {
+		id := item.ID{Record: rec.GetNumber(), Ordinal: int(ordinal)}
+		if id.Ordinal > len(items) || items[ordinal-1].Accompanying {
+			return nil, fmt.Errorf("item %s: %w", id, rpc.ErrNotFound)
+		}
+		if items[ordinal-1].destroyed {
+			return nil, fmt.Errorf("item %s: %w", id, registry.ErrItemDestroyed)
+		}
+		named = append(named, &items[ordinal-1])
+	}
+	return named, nil
+}
+
+// itemsMayEnd is [Service.mayEnd] for items.
+func itemsMayEnd(items []*keptItem, year int) error {
+	end := registry.EndOfYear(year)
+	for _, x := range items {
+		until := x.end
+		if until == unknownEnd {
+			until = x.least
+		}
+		switch {
+		case !end.After(time.Now()):
+			return fmt.Errorf("item %s is to be kept until %d, which is over: %w", x.id, year, rpc.ErrInvalid)
+		case until == never:
+			return fmt.Errorf("item %s is kept for ever (永久), and gets no other term: %w", x.id, rpc.ErrState)
+		case end.UnixMilli() < until.millis():
+			return fmt.Errorf("item %s is kept until %s, and no term is cut short: %w", x.id, registry.FormatTime(until.millis()), rpc.ErrState)
+		}
+	}
+	return nil
+}
+
+// itemsMayGo is [Service.mayGo] for items. Each must lose a file, or the certificate of destruction would say what is not so.
+func (s *Service) itemsMayGo(rec *registrypb.Record, items keptItems, ordinals []uint32) error {
+	named, err := items.named(rec, ordinals)
+	if err != nil {
+		return err
+	}
+	staying := items.staying(among(ordinals))
+	for _, x := range named {
+		switch {
+		case x.end == unknownEnd:
+			return fmt.Errorf("item %s has no retention term: give it one first, in an appraisal: %w", x.id, rpc.ErrState)
+		case x.end == never:
+			return fmt.Errorf("item %s is kept for ever (永久), and is never destroyed: %w", x.id, rpc.ErrState)
+		case !x.end.before(time.Now()):
+			return fmt.Errorf("item %s: its retention term ends on %s, and nothing is destroyed before: %w", x.id, registry.FormatTime(x.end.millis()), rpc.ErrState)
+		case len(x.Files) == 0:
+			return fmt.Errorf("item %s is only a catalogue entry, and the catalogue stays: %w", x.id, rpc.ErrState)
+		case staying.count(x) == len(x.Files):
+			return fmt.Errorf("item %s lies in %s, which cannot be cut and is kept until its last item is due: %w", x.id, storedFile(x.Files[0]), rpc.ErrState)
+		}
+	}
+	return s.records.KeptAsOriginal(rec)
+}
+
+// itemsToRelease returns the verdicts of an appraisal under which items can be destroyed now, and how many more a hold stops.
+func (s *Service) itemsToRelease(a *registrypb.Appraisal) (free []*registrypb.AppraisedItems, held int, err error) {
+	for _, x := range a.GetItems() {
+		rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
+		switch {
+		case err != nil:
+			return nil, 0, err
+		case len(registry.ItemsToDestroy(rec, x)) == 0:
+		case registry.Held(rec):
+			held++
+		default:
+			free = append(free, x)
+		}
+	}
+	return free, held, nil
+}
+
+// itemCut is what leaves the bag of a record that loses items.
+type itemCut struct {
+	record *registrypb.Record
+	paths  []string // in snapshots
+	note   removal.Note
+}
+
+// cutItems finds out which files go with the items, and checks once more that they may.
+func (d *Destruction) cutItems(ctx context.Context) error {
+	s := d.Service
+	d.cuts = nil
+	for _, x := range d.Items {
+		rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
+		if err != nil {
+			return err
+		}
+		ordinals := registry.ItemsToDestroy(rec, x)
+		if len(ordinals) == 0 { // by another call, meanwhile
+			continue
+		}
+		items, err := s.itemsOf(ctx, rec)
+		if err != nil {
+			return err
+		}
+		root, err := s.ledger.State().ItemRootOf(rec.GetSeq())
+		if err != nil {
+			return err
+		}
+		if root.GetSeq() != x.GetRoot() {
+			err = fmt.Errorf("the items of record %s were listed anew: %w", rec.GetNumber(), rpc.ErrState)
+		} else {
+			err = s.itemsMayGo(rec, items, ordinals)
+		}
+		if err != nil {
+			return fmt.Errorf("appraisal %.6x does not hold any more; stop it, and appraise the other records again: %w", d.ID, err)
+		}
+		d.cuts = append(d.cuts, items.cut(rec, ordinals, d.ID))
+	}
+	return nil
+}
+
+func (items keptItems) cut(rec *registrypb.Record, ordinals []uint32, appraisalID []byte) itemCut {
+	staying, sums := items.staying(among(ordinals)), map[string]string{}
+	for _, ordinal := range ordinals {
+		for _, f := range items[ordinal-1].Files {
+			if _, stays := staying[storedFile(f)]; !stays {
+				sums[storage.PayloadDir+intake.StoredPath(f.Path)] = f.SHA256
+			}
+		}
+	}
+	bag := "/" + strings.Trim(rec.GetContent().GetPath(), "/") + "/"
+	c := itemCut{record: rec, note: removal.Note{Path: bag + item.NoteName(appraisalID), Content: item.FormatNote(appraisalID, sums)}}
+	for _, path := range slices.Sorted(maps.Keys(sums)) {
+		c.paths = append(c.paths, bag+path)
+	}
+	return c
+}
+
+// countItems adds to a view how many items an appraisal is to destroy, and how many of them are gone.
+func (s *Service) countItems(a *registrypb.Appraisal, v *nodepb.Disposal) error {
+	for _, x := range a.GetItems() {
+		if x.GetKeepUntilMillis() != 0 {
+			continue
+		}
+		rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
+		if err != nil {
+			return err
+		}
+		v.DestroyItems += uint32(len(x.GetOrdinals()))
+		v.DestroyedItems += uint32(len(x.GetOrdinals()) - len(registry.ItemsToDestroy(rec, x)))
+	}
+	return nil
+}
+
+// itemViews shows the items of an appraisal. They have only their IDs for a caller who may not read their record, and once its list is gone.
+func (s *Service) itemViews(ctx context.Context, a *registrypb.Appraisal) (views []*nodepb.DisposedRecord, err error) {
+	var rec *registrypb.Record
+	var items keptItems
+	for _, x := range a.GetItems() {
+		if rec == nil || rec.GetSeq() != x.GetSeq() {
+			if rec, err = s.ledger.State().RecordBySeq(x.GetSeq()); err != nil {
+				return nil, err
+			}
+			if items, err = s.shownItems(ctx, rec); err != nil {
+				return nil, err
+			}
+		}
+		staying := items.staying(among(x.GetOrdinals()))
+		for _, ordinal := range x.GetOrdinals() {
+			id := item.ID{Record: rec.GetNumber(), Ordinal: int(ordinal)}
+			v := &nodepb.DisposedRecord{Number: id.String(), Registrant: rec.GetRegistrant(), KeepUntilMillis: x.GetKeepUntilMillis(), Held: registry.Held(rec)}
+			if x.GetKeepUntilMillis() == 0 {
+				v.DestroyedAtMillis = cmp.Or(registry.ItemDestroyedAt(rec, id.Ordinal), rec.GetDestroyedAtMillis())
+			}
+			if id.Ordinal <= len(items) {
+				it := &items[ordinal-1]
+				v.Title, v.Code, v.Files = clip(it.Title), clip(it.Code), uint64(len(it.Files))
+				for _, f := range it.Files {
+					v.SizeBytes += uint64(f.SizeBytes)
+				}
+				if x.GetKeepUntilMillis() == 0 {
+					v.SharedFiles = uint32(staying.count(it))
+				}
+			}
+			views = append(views, v)
+		}
+	}
+	return views, nil
+}
+
+// shownItems returns the items of a record if the caller may see them and they can be read. An appraisal can be stopped without them.
+func (s *Service) shownItems(ctx context.Context, rec *registrypb.Record) (keptItems, error) {
+	if s.records.Opener(rpc.CallerOf(ctx).Subject, rec) == nil {
+		return nil, nil
+	}
+	items, err := s.itemsOf(ctx, rec)
+	if err == nil {
+		return items, nil
+	}
+	if ctx.Err() == nil && !errors.Is(err, registry.ErrDestroyed) {
+		s.log.Warn("an appraisal is shown without the titles of its items", "number", rec.GetNumber(), "err", err)
+	}
+	return nil, ctx.Err()
+}

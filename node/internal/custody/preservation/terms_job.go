@@ -1,0 +1,126 @@
+package preservation
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"dengbei/node/internal/holdings/records"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+const (
+	termsRetry = time.Hour // after a record's files could not be read
+
+	// termsSettle is how long after an officer's approval its verdicts are registered, or have failed.
+	termsSettle = 5 * time.Minute
+)
+
+// HasUnreadTerms reports whether reminders need the files of a record: it is older than terms by item, or its items can have different terms.
+func HasUnreadTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
+	return mayMixTerms(rec, hidden) || !sealedTermsHold(hidden)
+}
+
+// termsJob reads the terms of each such record once. The catalogue keeps them, and which records are left.
+func (s *Service) termsJob() job.Job {
+	lookBackChecked := false
+	return job.Job{
+		Name: "retention", Every: reinspectPause, Failure: job.Warn("the retention terms of some records are not read yet"),
+		Run: job.Batches(func(ctx context.Context) (int, error) {
+			if !lookBackChecked {
+				if err := s.catalogue.ShortenLookBack(ctx, s.cfg.LookBackYears); err != nil {
+					return 0, err
+				}
+				lookBackChecked = true
+			}
+			return s.ReadTerms(ctx, time.Now())
+		}),
+	}
+}
+
+// ReadTerms notes the terms of some records that wait for it, and returns how many it tried.
+func (s *Service) ReadTerms(ctx context.Context, now time.Time) (int, error) {
+	if recovering, err := s.repos.Recovering(); err != nil || recovering {
+		return 0, err
+	}
+	seqs, err := s.catalogue.UnreadTerms(ctx, now, call.MaxPageSize)
+	if err != nil {
+		return 0, err
+	}
+	for _, seq := range seqs {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		if err = errors.Join(err, s.repos.Urgent.Wait(ctx)); err != nil {
+			return 0, err
+		}
+		if unread := s.noteAllTerms(ctx, rec); unread == nil {
+			err = s.catalogue.TermsWereRead(ctx, seq, now)
+		} else if err = s.catalogue.ScheduleTerms(ctx, now.Add(termsRetry), seq); err == nil && !expected(unread) {
+			s.log.Warn("the retention terms of a record are read later", "number", rec.GetNumber(), "err", unread)
+		}
+		if err != nil {
+			return 0, err
+		}
+	}
+	return len(seqs), nil
+}
+
+// expected reports whether a record is unreadable only until its items are listed or its block is decided.
+func expected(err error) bool {
+	return errors.Is(err, rpc.ErrNotPublished) || errors.Is(err, registry.ErrBlocked)
+}
+
+func (s *Service) noteAllTerms(ctx context.Context, rec *registrypb.Record) error {
+	if gone := storage.NotDestroyed(rec); gone != nil {
+		if registry.Blocked(rec) && rec.GetPurgedAtMillis() == 0 { // the block may end
+			return gone
+		}
+		return nil
+	}
+	hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed())
+	if err != nil {
+		return err
+	}
+	if !sealedTermsHold(hidden) {
+		terms, err := s.readTerms(ctx, rec)
+		if err == nil {
+			err = s.noteTerms(ctx, rec, records.SealedTerms(hidden), terms)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	if !mayMixTerms(rec, hidden) {
+		return nil
+	}
+	items, err := s.itemsOf(ctx, rec)
+	if err != nil {
+		return err
+	}
+	return s.catalogue.PutItemTerms(ctx, s.firstEnds(rec, items))
+}
+
+// readTermsAfter schedules the records to which, or to whose items, an appraisal gives a term: some items may then be due alone. It comes
+// before the approval is proposed, so that a crash between the two loses no reminder.
+func (s *Service) readTermsAfter(ctx context.Context, a *registrypb.Appraisal) error {
+	var seqs []uint64
+	for _, x := range a.GetItems() {
+		if x.GetKeepUntilMillis() != 0 {
+			seqs = append(seqs, x.GetSeq())
+		}
+	}
+	for _, x := range a.GetRecords() {
+		if x.GetKeepUntilMillis() != 0 {
+			seqs = append(seqs, x.GetSeq())
+		}
+	}
+	if len(seqs) == 0 {
+		return nil
+	}
+	return s.catalogue.ScheduleTerms(ctx, time.Now().Add(termsSettle), seqs...)
+}

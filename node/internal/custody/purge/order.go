@@ -1,0 +1,219 @@
+package purge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/message"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+const reason = registrypb.OrderReason_ORDER_REASON_PURGE
+
+// errWaits is returned for a purge that goes on by itself when something else has happened.
+var errWaits = errors.New("the purge waits")
+
+// orderAll issues the orders of this centre's approved purges.
+func (s *Service) orderAll(ctx context.Context) (next time.Duration, _ error) {
+	state := s.c.Ledger.State()
+	purges, err := s.approved.Get(state, registry.PurgesRevision, "", func() ([]*registrypb.Purge, error) {
+		all, err := state.Purges()
+		return slices.DeleteFunc(all, func(p *registrypb.Purge) bool { return stateOf(p) != stateApproved }), err
+	})
+	failed := []error{err}
+	busy := map[string]error{} // by repository, which has one plan at a time
+	for _, p := range purges {
+		if s.c.Ledger.State().CentreOf(p.GetBlock().GetAuthority()) != s.c.Node.Centre {
+			continue
+		}
+		rec, err := state.BehindBlock(p.GetBlock().GetSeq())
+		if err != nil {
+			return 0, err
+		}
+		if registry.Held(rec) {
+			s.noteWait(rec.GetSeq(), registry.ErrHeld)
+			continue
+		}
+		if err := s.c.Storage.Objection(s.c.Node.Centre, p.GetBlock().GetId()); err != nil {
+			s.noteWait(rec.GetSeq(), err)
+			continue
+		}
+		if err = busy[rec.GetRepository()]; err == nil {
+			err = s.orderUnlessAsked(ctx, p, rec)
+		}
+		s.noteWait(rec.GetSeq(), err)
+		if busy[rec.GetRepository()] = err; errors.Is(err, errWaits) || errors.Is(err, storage.ErrAwaitsPerson) {
+			next = lookAgain
+		} else if err != nil {
+			failed = append(failed, message.New("about.record", "record", rec.GetNumber()).Wrap(err))
+		}
+	}
+	if err := errors.Join(failed...); err != nil {
+		return 0, err
+	}
+	return next, nil
+}
+
+// askAgain is how soon an unanswered request is repeated: it may be lost, or be the next guardian's turn.
+const askAgain = 10 * time.Minute
+
+// request is an attempt that has ended with a guardian's answer that a person has to agree.
+type request struct {
+	at     time.Time
+	guard  *registrypb.Guard // before it; every decision changes it
+	answer error
+}
+
+// orderUnlessAsked spares the attempts while a person decides, for each pauses registration.
+func (s *Service) orderUnlessAsked(ctx context.Context, p *registrypb.Purge, rec *registrypb.Record) error {
+	g, err := s.c.Ledger.State().Guard(s.c.Node.Centre)
+	if err != nil {
+		return err
+	}
+	if last, ok := s.asked[idOf(p)]; ok && proto.Equal(last.guard, g) && s.c.Ledger.Now().Sub(last.at).Abs() < askAgain {
+		return last.answer
+	}
+	delete(s.asked, idOf(p))
+	if err = s.order(ctx, p, rec); errors.Is(err, storage.ErrAwaitsPerson) {
+		s.asked[idOf(p)] = request{s.c.Ledger.Now(), g, err}
+	}
+	return err
+}
+
+func (s *Service) noteWait(seq uint64, why error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.waits[seq] = why
+}
+
+// order takes a record out of its centre's repositories. Its own comes last, as that order blanks the record.
+func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registrypb.Record) error {
+	if recovering, err := s.c.Repositories.Recovering(); err != nil {
+		return err
+	} else if recovering {
+		return fmt.Errorf("%w for the recovery of this centre", errWaits)
+	}
+	all, err := s.repositoriesOf(rec)
+	if err != nil {
+		return err
+	}
+	removal := storage.Removal{Reason: reason, Paths: []string{"/" + strings.Trim(rec.GetContent().GetPath(), "/"), itemlist.PathOf(rec)}}
+	var damaged []string
+	for _, r := range all {
+		c := &registrypb.ReleaseRecords{Id: p.GetBlock().GetId(), Terms: &registrypb.OrderTerms{Reason: reason, Purge: &registrypb.PurgeTerms{Seq: rec.GetSeq()}}}
+		home := r.GetId() == rec.GetRepository()
+		behind, err := s.c.Storage.BehindPlan(r, removal) // checking the plan itself pauses registration
+		if err == nil {
+			err = s.oneHolderHas(r, behind)
+		}
+		if err == nil && home {
+			err = s.name(ctx, c, p, rec, damaged)
+		}
+		if err == nil {
+			err = s.c.Storage.Rewrite(ctx, r.GetId(), func(w *storage.Rewriter) error { return s.release(ctx, w, r, removal, c, rec) })
+		}
+		if errors.Is(err, rpc.ErrLost) && !home {
+			s.c.Log.Warn("a damaged repository may still hold a purged record", "repository", r.GetId(), "number", rec.GetNumber(), "err", err)
+			damaged = append(damaged, r.GetId())
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// repositoriesOf returns the repositories that may have a record's bag or item list, its own last.
+func (s *Service) repositoriesOf(rec *registrypb.Record) ([]*registrypb.Repository, error) {
+	state := s.c.Ledger.State()
+	root, err := state.ItemRootOf(rec.GetSeq())
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		return nil, err
+	}
+	home, err := state.Repository(rec.GetRepository())
+	if err != nil {
+		return nil, err
+	}
+	all, err := state.Repositories(state.CentreOf(rec.GetAuthority()))
+	storedAgain := rec.GetRelocatedAtMillis() != 0 || root.GetReplaces() != 0
+	others := slices.DeleteFunc(all, func(r *registrypb.Repository) bool {
+		_, err := state.Head(r.GetId())
+		return r.GetId() == home.GetId() || errors.Is(err, registry.ErrNotFound) || !storedAgain && r.GetId() != root.GetRepository()
+	})
+	return append(others, home), err
+}
+
+// oneHolderHas returns [errWaits] while every holder of a repository is behind: the other records that were rewritten would have a
+// single copy. The rest need not be waited for, since a holder deletes nothing before it has the new files.
+func (s *Service) oneHolderHas(r *registrypb.Repository, behind []string) error {
+	holders, err := s.c.Storage.Behind(r, math.MaxUint64)
+	if err == nil && len(behind) > 0 && len(behind) >= len(holders) {
+		return fmt.Errorf("%w until one of the centres %s has fetched the other records of %s", errWaits, strings.Join(behind, ", "), r.GetId())
+	}
+	return err
+}
+
+// name makes c the order that names the record, with what can be found out only while the record is still there.
+func (s *Service) name(ctx context.Context, c *registrypb.ReleaseRecords, p *registrypb.Purge, rec *registrypb.Record, damaged []string) error {
+	signature, err := s.c.Keys.SignNow(s.c.Ledger.State(), func(origin string) []byte {
+		return tlog.DestructionStatement(origin, rec.GetNumber(), rec.GetSeq())
+	})
+	if err != nil {
+		return err
+	}
+	c.Records = []*registrypb.ReleasedRecord{{Seq: rec.GetSeq(), Signature: signature}}
+	if c.Sealed, err = s.sealSharing(ctx, p, rec, damaged); err != nil {
+		return err
+	}
+	c.Terms.Purge.Texts, err = s.quotingTexts(ctx, rec)
+	return err
+}
+
+// release rewrites a repository without the record, and issues the order that deletes the old files.
+func (s *Service) release(ctx context.Context, w *storage.Rewriter, r *registrypb.Repository, removal storage.Removal, c *registrypb.ReleaseRecords,
+	rec *registrypb.Record) error {
+	plan, err := w.Prepare(ctx, removal)
+	if err != nil {
+		return err
+	}
+	if plan == nil { // the content was destroyed or lost before
+		plan = &storage.Rewritten{}
+	}
+	behind, err := s.c.Storage.Behind(r, plan.Sequence)
+	if err == nil {
+		err = s.oneHolderHas(r, behind)
+	}
+	if err != nil {
+		return err
+	}
+	released := slices.Clone(plan.Surplus)
+	if report, err := digest.FromBytes(digest.SHA256, rec.GetContent().GetSealedReport()); err == nil && w.Has(storage.DocumentName(report)) {
+		released = append(released, storage.DocumentName(report))
+	}
+	if len(released)+len(c.GetRecords()) == 0 {
+		return nil
+	}
+	c.Rewritten = plan.Sequence
+	for _, m := range plan.Moves {
+		if m[1] != "" {
+			c.Moved = append(c.Moved, &registrypb.MovedSnapshot{From: m[0], To: m[1]})
+		}
+	}
+	slices.Sort(released)
+	return w.ReleaseAndDelete(ctx, released, func(m *registrypb.Manifest) error {
+		c.Manifest = m
+		return s.c.Storage.Issue(ctx, c)
+	})
+}

@@ -1,0 +1,90 @@
+package purge
+
+import (
+	"bytes"
+	"context"
+	"embed"
+	"fmt"
+	"strings"
+	"time"
+
+	"dengbei/node/handover"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/page"
+)
+
+//go:embed report.html
+var reportHTML string
+
+//go:embed locale/*.json
+var localeFiles embed.FS
+
+// report is what the template shows.
+type report struct {
+	*page.Catalogue
+	Purge     *nodepb.RecordPurge
+	Centres   []*nodepb.PurgeCentre // that may have had the record
+	Later     page.Later
+	Figures   recordinfo.Figures
+	Authority string // of the record; a successor may sign this copy
+
+	divisions *registry.DivisionTable
+}
+
+// When shows an instant in milliseconds.
+func (r *report) When(millis int64) string { return r.At(call.TimeOf(millis)) }
+
+// Centre names a centre by its code or server ID.
+func (r *report) Centre(id string) string {
+	code, _, _ := strings.Cut(id, "-")
+	return r.divisions.FullNameAt(code, r.Purge.GetBlockedAtMillis()) + " " + id
+}
+
+// Exports lists the registry snapshots that centres have exported.
+func (r *report) Exports() (all []string) {
+	for _, c := range r.Centres {
+		for _, at := range c.GetExportedAtMillis() {
+			all = append(all, r.When(at)+" · "+r.Centre(c.GetCentre()))
+		}
+	}
+	return all
+}
+
+// Report implements [nodepb.PurgesServer].
+func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*nodepb.PurgeReport, error) {
+	texts, err := page.Load(localeFiles, req.GetLang())
+	if err != nil {
+		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+	}
+	v, err := s.Show(ctx, req)
+	if err != nil {
+		return nil, err
+	}
+	state := s.c.Ledger.State()
+	r := &report{Catalogue: texts, Purge: v, divisions: state.Divisions()}
+	rec, err := state.RecordByNumber(v.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	r.Figures = s.c.Records.KeptFigures(rec.GetSeq())
+	r.Authority, _, _ = strings.Cut(v.GetNumber(), "-")
+	_, r.Later = handover.CentreAt(r.divisions, r.Authority, v.GetBlockedAtMillis())
+	r.Later = append(r.Later, page.Event{At: time.Now(), Kind: "printed", Subject: call.AccountOf(rpc.CallerOf(ctx).Subject)})
+	for _, c := range v.GetCentres() {
+		if m, err := state.MemberByServerID(c.GetCentre()); err == nil && m.GetEnrolledAtMillis() > v.GetPurgedAtMillis() && !c.GetHadFiles() {
+			r.Later = append(r.Later, page.Event{At: call.TimeOf(c.GetErasedAtMillis()), Kind: "confirmed", Subject: c.GetCentre()})
+		} else {
+			r.Centres = append(r.Centres, c)
+		}
+	}
+	var html bytes.Buffer
+	if err := page.Render(&html, reportHTML, r); err != nil {
+		return nil, err
+	}
+	file, err := s.c.Keys.SignPage(state, html.Bytes())
+	return &nodepb.PurgeReport{File: file, Purge: v}, err
+}

@@ -1,0 +1,251 @@
+package purge
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"encoding/hex"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/records"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// Server answers the calls of the Purges service.
+type Server struct {
+	nodepb.UnimplementedPurgesServer
+	*Service
+}
+
+// record returns a record of this centre for one of its officers, as the registry has it now.
+func (s *Service) record(ctx context.Context, number string) (*registrypb.Record, error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	if _, err := registry.ParseNumber(number); err != nil { // the ID of a submission would stand for its first record
+		return nil, err
+	}
+	rec, err := s.c.Records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: number, Level: nodepb.ReadLevel_LINEARIZABLE})
+	if err == nil && !s.c.Ledger.State().Keeps(s.c.Node.Centre, rec) {
+		return nil, fmt.Errorf("record %s is purged by authority %s, at its node: %w", rec.GetNumber(), s.c.Ledger.State().CentreOf(rec.GetAuthority()), rpc.ErrElsewhere)
+	}
+	return rec, err
+}
+
+// find is [Service.record] with the record's newest block.
+func (s *Service) find(ctx context.Context, number string) (*registrypb.Record, *registrypb.Purge, error) {
+	rec, err := s.record(ctx, number)
+	if err != nil {
+		return nil, nil, err
+	}
+	p, err := s.c.Ledger.State().Purge(rec.GetSeq())
+	if errors.Is(err, registry.ErrNotFound) {
+		err = message.New("about.record", "record", rec.GetNumber()).Wrap(registry.ErrNotBlocked)
+	}
+	return rec, p, err
+}
+
+func reasonOf(req *nodepb.BlockRecordRequest) (string, error) {
+	reason := strings.TrimSpace(req.GetReason())
+	if reason == "" {
+		return "", message.New("decision.no_reason").Wrap(rpc.ErrInvalid)
+	}
+	if len(reason) > records.MaxCancellationReason {
+		return "", fmt.Errorf("reason of %d bytes, at most %d: %w", len(reason), records.MaxCancellationReason, rpc.ErrInvalid)
+	}
+	return reason, nil
+}
+
+// Block implements [nodepb.PurgesServer]. Blocking a blocked record changes nothing.
+func (s Server) Block(ctx context.Context, req *nodepb.BlockRecordRequest) (*nodepb.RecordPurge, error) {
+	reason, err := reasonOf(req)
+	if err != nil {
+		return nil, err
+	}
+	rec, err := s.record(ctx, req.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.block(ctx, rec, reason)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_BlockRecord{BlockRecord: c}}); err != nil {
+		return nil, err
+	}
+	if err := s.blockConversions(ctx, rec); err != nil {
+		return nil, err
+	}
+	return s.Show(ctx, &nodepb.ShowPurgeRequest{Number: rec.GetNumber()})
+}
+
+// block returns the caller's block of a record.
+func (s *Service) block(ctx context.Context, rec *registrypb.Record, reason string) (_ *registrypb.BlockRecord, err error) {
+	if title, _, _ := recordinfo.TitleOf(s.c.Keys, rec); title != "" { // the reason outlives the purge
+		reason = strings.ReplaceAll(reason, title, "……")
+	}
+	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
+	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{keyring.HiddenReason: reason, keyring.HiddenPreparedBy: by}}
+	brief, cancel := context.WithTimeout(ctx, 5*time.Second) // a damaged report is fetched from a holder
+	defer cancel()
+	figures, err := json.Marshal(s.c.Records.ReadFigures(brief, rec))
+	if err != nil {
+		return nil, err
+	}
+	hidden.Fields[recordinfo.SealedFigures] = string(figures)
+	c := &registrypb.BlockRecord{Authority: s.c.Node.Centre, Seq: rec.GetSeq(), Id: make([]byte, tlog.SeedSize)}
+	rand.Read(hidden.Seed)
+	rand.Read(c.Id)
+	if c.Reason, err = hidden.NoticeDigest(tlog.NoticeReason, reason); err != nil {
+		return nil, err
+	}
+	if c.BlockedBy, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
+		return nil, err
+	}
+	if c.Sealed, err = s.c.Keys.SealHidden(s.c.Ledger.State(), hidden); err != nil {
+		return nil, err
+	}
+	return c, nil
+}
+
+// Approve implements [nodepb.PurgesServer].
+func (s Server) Approve(ctx context.Context, req *nodepb.ApprovePurgeRequest) (*nodepb.RecordPurge, error) {
+	rec, p, err := s.find(ctx, req.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	if !registry.Blocked(rec) || req.GetId() != hex.EncodeToString(p.GetBlock().GetId()) {
+		return nil, fmt.Errorf("record %s is not blocked, or under another block: %w", rec.GetNumber(), registry.ErrNotBlocked)
+	}
+	if registry.Held(rec) {
+		return nil, fmt.Errorf("record %s stays blocked: %w", rec.GetNumber(), registry.ErrHeld)
+	}
+	c, err := s.decision(ctx, p, "")
+	if err != nil {
+		return nil, err
+	}
+	if bytes.Equal(c.GetOfficer(), p.GetBlock().GetBlockedBy()) {
+		return nil, fmt.Errorf("%w: the officer who has blocked it cannot approve: %w",
+			message.New("about.record", "record", rec.GetNumber()), registry.ErrNotBlocked)
+	}
+	if err := errors.Join(s.blockConversions(ctx, rec), s.decideConversions(ctx, p, "")); err != nil { // the block may have been cut short
+		return nil, err
+	}
+	return s.propose(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_DecidePurge{DecidePurge: c}})
+}
+
+// Preconditions returns the checks of the methods that need two officers.
+func (s *Service) Preconditions() call.Checks {
+	return call.Checks{nodepb.Purges_Unblock_FullMethodName: call.CheckOf(s.CheckUnblock)}
+}
+
+// CheckUnblock returns why a block cannot be ended, before a second officer is asked.
+func (s *Service) CheckUnblock(ctx context.Context, req *nodepb.BlockRecordRequest) error {
+	if _, err := reasonOf(req); err != nil {
+		return err
+	}
+	switch rec, err := s.record(ctx, req.GetNumber()); {
+	case err != nil:
+		return err
+	case rec.GetPurgedAtMillis() != 0:
+		return fmt.Errorf("record %s is purged already: %w", rec.GetNumber(), rpc.ErrState)
+	case !registry.Blocked(rec):
+		return fmt.Errorf("record %s is not blocked: %w", rec.GetNumber(), rpc.ErrState)
+	}
+	return nil
+}
+
+// Unblock implements [nodepb.PurgesServer].
+func (s Server) Unblock(ctx context.Context, req *nodepb.BlockRecordRequest) (*nodepb.RecordPurge, error) {
+	if err := s.CheckUnblock(ctx, req); err != nil {
+		return nil, err
+	}
+	rec, p, err := s.find(ctx, req.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	c, err := s.decision(ctx, p, strings.TrimSpace(req.GetReason()))
+	if err != nil {
+		return nil, err
+	}
+	if err := s.decideConversions(ctx, p, strings.TrimSpace(req.GetReason())); err != nil {
+		return nil, err
+	}
+	c.Unblock = true
+	return s.propose(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_DecidePurge{DecidePurge: c}})
+}
+
+// decision returns the caller's decision on a block.
+func (s *Service) decision(ctx context.Context, p *registrypb.Purge, reason string) (*registrypb.DecidePurge, error) {
+	b, by := p.GetBlock(), call.AccountOf(rpc.CallerOf(ctx).Subject)
+	hidden, err := s.c.Keys.OpenHidden(b.GetSealed())
+	if err != nil {
+		return nil, fmt.Errorf("the block cannot be read with this centre's keys: %w: %w", rpc.ErrState, err)
+	}
+	hidden.Fields = map[string]string{keyring.HiddenDecidedBy: by, keyring.HiddenReason: reason}
+	c := &registrypb.DecidePurge{Authority: s.c.Node.Centre, Seq: b.GetSeq(), Id: b.GetId()}
+	if c.Officer, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
+		return nil, err
+	}
+	if c.DecidedBy, err = hidden.NoticeDigest(tlog.NoticeDecidedBy, by); err != nil {
+		return nil, err
+	}
+	c.Sealed, err = s.c.Keys.SealHidden(s.c.Ledger.State(), hidden)
+	return c, err
+}
+
+// propose registers a step of a purge, and shows the purge after it.
+func (s Server) propose(ctx context.Context, rec *registrypb.Record, c *registrypb.Command) (*nodepb.RecordPurge, error) {
+	if _, err := s.c.Ledger.ProposeOne(ctx, c); err != nil {
+		return nil, err
+	}
+	return s.Show(ctx, &nodepb.ShowPurgeRequest{Number: rec.GetNumber()})
+}
+
+// Show implements [nodepb.PurgesServer].
+func (s Server) Show(ctx context.Context, req *nodepb.ShowPurgeRequest) (*nodepb.RecordPurge, error) {
+	rec, p, err := s.find(ctx, req.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	return s.view(ctx, rec, p)
+}
+
+// NotInBackup returns an error matching [registry.ErrBlocked] if a repository, as it is after a manifest, may hold a blocked record.
+func (s *Service) NotInBackup(repository string, sequence uint64) error {
+	state := s.c.Ledger.State()
+	purges, err := state.Purges()
+	for _, p := range purges {
+		rec, err := state.RecordBySeq(p.GetBlock().GetSeq())
+		if err != nil {
+			return err
+		}
+		holds := slices.ContainsFunc(p.GetOrders(), func(o *registrypb.PurgeOrder) bool {
+			return o.GetRepository() == repository && o.GetManifestSequence() > sequence
+		})
+		if p.GetPurgedAtMillis() == 0 && registry.Blocked(rec) {
+			all, err := s.repositoriesOf(rec)
+			if err != nil {
+				return err
+			}
+			holds = slices.ContainsFunc(all, func(r *registrypb.Repository) bool { return r.GetId() == repository })
+		}
+		if holds && registry.Blocked(rec) {
+			return fmt.Errorf("repository %s holds record %s: %w", repository, rec.GetNumber(), registry.ErrBlocked)
+		}
+	}
+	return err
+}

@@ -1,0 +1,84 @@
+package offline
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/network/offsite"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/replication/carrier"
+)
+
+// Check implements [nodepb.OfflineSetsServer].
+func (s Server) Check(ctx context.Context, req *nodepb.CheckMediumRequest) (*nodepb.OfflineRun, error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return nil, err
+	}
+	loaded := s.loaded()
+	i := slices.IndexFunc(loaded, func(l carrier.Loaded) bool { return l.Dir() == filepath.Clean(req.GetFolder()) })
+	if i < 0 {
+		return nil, message.New("offline.not_loaded", "text", strings.Join(s.roots(), ", ")).Wrap(rpc.ErrNotFound)
+	}
+	all, err := s.c.Offsite.AllCarriers()
+	if err != nil {
+		return nil, err
+	}
+	l, known := loaded[i], all.Find(offsite.ListedNumber(all, loaded[i].Carrier))
+	run := &nodepb.OfflineRun{State: stateReading, Set: l.Set, Media: []string{l.Number}}
+	if known != nil {
+		run.TotalBytes = offsite.SizeWithParts(all, known)
+	}
+	return s.start(ctx, run, func(ctx context.Context) error {
+		if known == nil && l.Kind != "" {
+			if err := s.adopt(ctx, l); err != nil {
+				return err
+			}
+		}
+		if err := s.readBack(ctx, l.Dir()); err != nil || known == nil || !req.GetDeleteImage() {
+			return err
+		}
+		return deleteImage(known)
+	})
+}
+
+func (s *Service) read(ctx context.Context, dir string) (carrier.Reading, error) {
+	s.update(func(run *nodepb.OfflineRun) { run.State = stateReading })
+	return carrier.Read(ctx, dir, func(n int) { s.done.Add(uint64(n)) })
+}
+
+func (s *Service) readBack(ctx context.Context, dir string) error {
+	r, err := s.read(ctx, dir)
+	if err == nil {
+		err = s.c.Offsite.Register(ctx, carrier.Report{Carrier: r.Carrier, Read: true, Faults: r.Faults})
+	}
+	if err == nil && len(r.Faults) > 0 {
+		err = fmt.Errorf("carrier %s: %w: %s", r.Carrier.Number, errDamaged, strings.Join(r.Faults, "; "))
+	}
+	return err
+}
+
+// adopt registers a medium by what it says of itself. A registry that came from a set knows nothing of the medium that it was on.
+func (s *Service) adopt(ctx context.Context, l carrier.Loaded) error {
+	o, err := carrier.Open(l.Dir())
+	if err != nil {
+		return err
+	}
+	defer o.Close()
+	contents, err := o.Held()
+	if err != nil {
+		return err
+	}
+	contents.Image, contents.PartOf = "", "" // the node opens and deletes that file
+	var reports []carrier.Report
+	for _, part := range carrier.FindLoaded(carrier.WithParts(l.Dir())[1:]...) {
+		orders := map[string]uint64{part.Repository: contents.Orders[part.Repository]}
+		reports = append(reports, carrier.Report{Carrier: part.Carrier, Contents: &carrier.Contents{PartOf: l.Number, Orders: orders}})
+	}
+	return s.c.Offsite.Register(ctx, append(reports, carrier.Report{Carrier: l.Carrier, Contents: &contents})...)
+}

@@ -1,0 +1,179 @@
+package offline
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"embed"
+	"fmt"
+	"html/template"
+	"io"
+	"net/url"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/network/offsite"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/certificate"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/page"
+	"dengbei/registry/tlog"
+	"dengbei/replication/carrier"
+)
+
+//go:embed pages.html
+var pagesHTML string
+
+//go:embed locale/*.json
+var localeFiles embed.FS
+
+var texts = page.Builtin(localeFiles)
+
+// pages has the templates. Those on a medium have both languages, for nobody knows who will read them.
+var pages = sync.OnceValue(func() *template.Template {
+	both := func(key string) string { return texts("zh-CN").T(key) + " " + texts("en").T(key) }
+	return template.Must(template.New("").Funcs(template.FuncMap{"both": both, "style": texts("").Style}).Parse(pagesHTML))
+})
+
+// recordView is the page of a record on a readable medium.
+type recordView struct {
+	Number, Title, Unit, Registered, Manifest string
+	Changes                                   []string // in each language
+	Items                                     []itemView
+	tradeSecret                               bool
+	ConversionDiffers                         bool
+}
+
+type itemView struct {
+	Code, Title, Date string
+	Destroyed         bool
+	Files             []link
+}
+
+type link struct{ Text, Href string }
+
+func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error) {
+	fields := r.bag.Hidden.Fields
+	_, unit, _ := strings.Cut(fields[tlog.FieldRegistrant.String()], " ") // after its ID
+	v := &recordView{
+		Number: r.rec.GetNumber(), Title: fields[tlog.FieldTitle.String()], Unit: unit,
+		Registered: texts("").At(call.TimeOf(r.rec.GetRegisteredAtMillis())), Manifest: r.bag.Want.ManifestSHA256.Hex(),
+		tradeSecret: fields[keyring.SealedLabel] == intake.TradeSecret,
+	}
+	if changes := rpc.LaterOf(recordinfo.StandingOf(r.rec).Events(v.Number)); len(changes) > 0 {
+		for _, lang := range certificate.Languages() {
+			t, err := certificate.LoadTexts(lang)
+			if err != nil {
+				return nil, err
+			}
+			v.Changes = append(v.Changes, t.Changes(changes))
+		}
+	}
+	return v, m.c.Lists.Each(ctx, r.rec, func(id item.ID, it *item.Item) error {
+		row := itemView{Code: it.Code, Title: it.Title, Date: it.Date, Destroyed: registry.ItemDestroyedAt(r.rec, id.Ordinal) != 0}
+		for _, f := range it.Files {
+			target := url.URL{Path: "bag/" + r.names.of(storage.PayloadDir+intake.StoredPath(cmp.Or(f.Container, f.Path)))}
+			row.Files = append(row.Files, link{f.FullPath(), target.EscapedPath()})
+		}
+		if v.tradeSecret = v.tradeSecret || it.TradeSecret; !it.Accompanying {
+			v.Items = append(v.Items, row)
+		}
+		return nil
+	})
+}
+
+// indexRows is how many records one page of a medium lists.
+const indexRows = 1000
+
+// index is the list of a readable medium. Its first page is index.html, which also links the others.
+type index struct {
+	first, rows []indexRow
+	more        []link
+}
+
+type indexRow struct {
+	Number, Title, Unit, Href string
+	Partial                   bool
+	ConversionDiffers         bool
+}
+
+func (m *medium) list(row indexRow) error {
+	if len(m.index.first) < indexRows {
+		m.index.first = append(m.index.first, row)
+	} else if m.index.rows = append(m.index.rows, row); len(m.index.rows) == indexRows {
+		return m.flushIndex()
+	}
+	return nil
+}
+
+func (m *medium) flushIndex() error {
+	rows, name := m.index.rows, fmt.Sprintf("index-%d.html", len(m.index.more)+2)
+	if len(rows) == 0 {
+		return nil
+	}
+	m.index.rows, m.index.more = nil, append(m.index.more, link{rows[0].Number + " – " + rows[len(rows)-1].Number, name})
+	return m.indexPage(name, rows, []link{{m.about.Number, "index.html"}})
+}
+
+func (m *medium) addIndex() error {
+	if err := m.flushIndex(); err != nil || !m.GetReadable() {
+		return err
+	}
+	return m.indexPage("index.html", m.index.first, m.index.more)
+}
+
+func (m *medium) indexPage(name string, rows []indexRow, more []link) error {
+	_, err := m.stream(name, func(w io.Writer) error {
+		return pages().ExecuteTemplate(w, "index", struct {
+			Number, Centre, Written string
+			Rows                    []indexRow
+			More                    []link
+		}{m.about.Number, m.centreName(), texts("").At(m.about.Written), rows, more})
+	})
+	return err
+}
+
+// registerRow is a carrier in the printed register.
+type registerRow struct {
+	*carrier.Entry
+	State, Size string
+}
+
+// Print implements [nodepb.OfflineSetsServer].
+func (s Server) Print(ctx context.Context, req *nodepb.PrintSetRequest) (*nodepb.FilePiece, error) {
+	v, err := s.stock(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var rows []registerRow
+	for _, e := range v.all.Only(func(e *carrier.Entry) bool { return e.Set == req.GetSet() && e.Contents.PartOf == "" }).Entries() {
+		states := []string{"lost", "destroyed", "outdated", "given_up", "damaged", "sound", "imaged", "unread"}
+		is := []bool{e.Destruction != nil && e.Destruction.Lost, e.Destruction != nil, v.outdated[e.Number], e.GivenUp != "", !e.Holds(), e.Sound(), e.ImageRead, true}
+		size := cmp.Or(uint64(e.Contents.ImageBytes), offsite.SizeWithParts(v.all, e))
+		if image, err := os.Stat(e.Contents.Image); err == nil { // earlier releases did not register its size
+			size = uint64(image.Size())
+		}
+		rows = append(rows, registerRow{e, states[slices.Index(is, true)], fmt.Sprintf("%.1f MB", float64(size)/1e6)})
+	}
+	if len(rows) == 0 {
+		return nil, fmt.Errorf("set %.40q: %w", req.GetSet(), rpc.ErrNotFound)
+	}
+	var html bytes.Buffer
+	err = pages().ExecuteTemplate(&html, "register", struct {
+		*page.Catalogue
+		Centre, Set string
+		Now         time.Time
+		Rows        []registerRow
+	}{texts(req.GetLang()), s.centreName(), strings.ToUpper(req.GetSet()), time.Now(), rows})
+	return &nodepb.FilePiece{Data: html.Bytes()}, err
+}

@@ -1,0 +1,344 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/volumes"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+	"dengbei/replication"
+	"dengbei/replication/manifest"
+)
+
+const (
+	// recoveryPatience is how long a recovery waits, in all, for centres that do not answer: longer than a restart takes.
+	recoveryPatience = 2 * time.Minute
+
+	// Pauses between two questions to them.
+	minRecoveryPause = 200 * time.Millisecond
+	maxRecoveryPause = 10 * time.Second
+)
+
+// Files brings one repository back. What was found to be lost by an earlier recovery is looked for again: a centre that was
+// given up may have come back.
+func (r *Session) Files(ctx context.Context, repo *registrypb.Repository) error {
+	s, id := r.service, repo.GetId()
+	if r.NoKey[id] != "" {
+		return nil
+	}
+	why, err := s.repos.Closed(id)
+	if err != nil {
+		return err
+	}
+	mark := s.repos.RecoveringMark(id)
+	_, coming := os.Stat(mark)
+	if errors.Is(coming, fs.ErrNotExist) && why == "" {
+		return nil // this repository is here
+	}
+	plain, err := s.holdings.Store(id, true)
+	if err != nil {
+		return err
+	}
+	for _, f := range repo.GetFiles() {
+		if err := (storage.RepairingStore{Store: plain}).Take(ctx, f); err != nil {
+			return message.New("about.repository", "repository", id).Wrap(err)
+		}
+	}
+	store := replication.Store(plain) // what has come back before was read then
+	if why != "" {
+		store = storage.RepairingStore{Store: plain} // it may have been closed because of damage
+	}
+	chain, err := s.ledger.State().Manifests(id, 0, 0)
+	if err != nil {
+		return err
+	}
+	lost, err := r.fetch(ctx, store, repo, chain)
+	if err != nil {
+		return err
+	}
+	if lost == "" && why != "" {
+		lost = "part of it could not be had for a while; all of it is here now"
+	}
+	if lost != "" {
+		if err := s.repos.Close(id, lost); err != nil {
+			return err
+		}
+	}
+	if coming == nil && r.LostFrom[id] == 0 {
+		if err := r.dropUnregistered(ctx, id, plain.Files); err != nil {
+			return err
+		}
+	}
+	s.repos.Forget(id)
+	if err := os.Remove(mark); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return message.New("about.repository", "repository", id).Wrap(err)
+	}
+	return nil
+}
+
+// noteReverted notes that a revert has cut off the manifest of a record. Its repository is closed, or the next backup would get the same
+// number, and its receipts would seem to cover the record.
+func (r *Session) noteReverted(rec *registrypb.Record) error {
+	id, sequence := rec.GetRepository(), rec.GetManifestSequence()
+	if from := r.LostFrom[id]; from > 0 && sequence >= from {
+		return nil
+	}
+	if _, err := r.service.ledger.State().Manifest(id, sequence); !errors.Is(err, registry.ErrNotFound) {
+		return err
+	}
+	r.LostFrom[id] = sequence
+	return r.service.repos.Close(id, "it was reverted to before a break-in")
+}
+
+// dropUnregistered removes what carriers have brought and no manifest names: it may be of records that were destroyed since, and the next backup
+// would take it for its own. While a repository comes back nothing else writes into it.
+func (r *Session) dropUnregistered(ctx context.Context, id string, files volumes.Files) error {
+	set, gap, err := r.service.repos.RegisteredSet(ctx, id)
+	if err = errors.Join(err, gap); err != nil {
+		return err
+	}
+	for _, kind := range []chunkstore.Kind{chunkstore.Snapshot, chunkstore.Index, chunkstore.Pack} {
+		for e, err := range files.List(ctx, kind) {
+			if err != nil {
+				return message.New("about.repository", "repository", id).Wrap(err)
+			}
+			if _, registered := set.File(e.Name.String()); registered {
+				continue
+			}
+			if err := files.Remove(ctx, e.Name); err != nil {
+				return message.New("about.repository", "repository", id).Wrap(err)
+			}
+		}
+	}
+	return nil
+}
+
+// fetch gets every file of a repository that some centre has, and says what is lost, if anything. The repository has to be
+// closed then: its index names blobs that are nowhere, and what is handed in again must not be taken for stored.
+func (r *Session) fetch(ctx context.Context, store replication.Store, repo *registrypb.Repository, chain []*registrypb.Manifest) (lost string, err error) {
+	id := repo.GetId()
+	docs, err := r.manifests(ctx, repo, chain)
+	if err != nil {
+		return "", err
+	}
+	if len(docs) < len(chain) {
+		r.LostFrom[id] = chain[len(docs)].GetSequence()
+		lost = fmt.Sprintf("no centre has what was registered from manifest %d on", r.LostFrom[id])
+	}
+	if len(docs) == 0 {
+		return lost, nil
+	}
+	set, err := manifest.Apply(manifest.Set{}, docs...)
+	if err == nil {
+		err = set.Check(docs[len(docs)-1])
+	}
+	if err != nil {
+		return "", fmt.Errorf("manifests of %s: %w", id, err)
+	}
+	missing, err := r.gather(ctx, store, repo, slices.Collect(set.Files()), priorities(chain, docs))
+	if err != nil {
+		return "", err
+	}
+	r.Report.RepositoryFiles += uint64(set.Len())
+	r.Report.RepositoryBytes += uint64(set.SizeBytes())
+	for _, f := range missing {
+		r.Report.Lost = append(r.Report.Lost, id+" "+f.Name)
+	}
+	if len(missing) > 0 {
+		lost = fmt.Sprintf("no centre has %d of its %d files", len(missing), set.Len())
+	}
+	return lost, nil
+}
+
+// priorities ranks each pack by the most urgent records that came with it. What tells where things are in packs comes before all of them.
+func priorities(chain []*registrypb.Manifest, docs []manifest.Document) map[string]int {
+	out := map[string]int{}
+	for i, doc := range docs {
+		for _, f := range doc.Added {
+			if strings.HasPrefix(f.Name, "data/") {
+				out[f.Name] = registry.Scope(chain[i].GetScope()).Priority()
+			}
+		}
+	}
+	return out
+}
+
+// manifests returns the documents of a chain up to the first that no centre has.
+func (r *Session) manifests(ctx context.Context, repo *registrypb.Repository, chain []*registrypb.Manifest) ([]manifest.Document, error) {
+	docs := make([]manifest.Document, 0, len(chain))
+	for _, m := range chain {
+		d, err := digest.FromBytes(digest.SHA256, m.GetDigest())
+		if err != nil {
+			return nil, err
+		}
+		text, err := r.service.docs.Get(repo.GetId(), d)
+		if err != nil {
+			err = r.ask(ctx, repo, func(sources []replication.Source) (err error) {
+				text, r.quick, err = replication.FetchDocument(ctx, repo.GetId(), d, sources, r.service.docs)
+				return err
+			})
+		}
+		if errors.Is(err, storage.ErrAllAnswered) {
+			return docs, nil
+		}
+		if err != nil {
+			return nil, fmt.Errorf("manifest %d of %s: %w", m.GetSequence(), repo.GetId(), err)
+		}
+		doc, err := manifest.Parse(text)
+		if err != nil {
+			return nil, fmt.Errorf("manifest %d of %s: %w", m.GetSequence(), repo.GetId(), err)
+		}
+		docs = append(docs, doc)
+	}
+	return docs, nil
+}
+
+// gather fetches files into store and returns those that no centre has.
+func (r *Session) gather(ctx context.Context, store replication.Store, repo *registrypb.Repository, files []manifest.File, priority map[string]int) (
+	lost []manifest.File, err error) {
+	if files, err = absent(ctx, store, files); err != nil || len(files) == 0 {
+		return nil, err
+	}
+	total := uint64(len(files))
+	progress := make(chan struct{}, len(files))
+	told := make(chan error, 1)
+	go func() {
+		var done uint64
+		var err error
+		for range progress {
+			done++
+			if err == nil && (done%16 == 0 || done == total) {
+				err = r.tell("files", done, total)
+			}
+		}
+		told <- err
+	}()
+	err = r.ask(ctx, repo, func(sources []replication.Source) error {
+		report, err := replication.Gather(ctx, replication.GatherConfig{
+			Repository: repo.GetId(), Files: files, Priority: priority, Sources: sources, Store: store, Streams: 2 * len(sources), Logger: r.service.log,
+			OnFile: func(string, manifest.File) { progress <- struct{}{} },
+		})
+		r.count(report)
+		if errors.Is(err, replication.ErrIncomplete) { // what has come is not asked for again
+			files = slices.DeleteFunc(files, func(f manifest.File) bool { return !slices.Contains(report.Missing, f.Name) })
+		}
+		return err
+	})
+	close(progress)
+	if tellErr := <-told; err == nil && tellErr != nil {
+		return nil, tellErr
+	}
+	if errors.Is(err, storage.ErrAllAnswered) {
+		return files, nil
+	}
+	if err != nil {
+		return nil, fmt.Errorf("fetch repository %s: %w", repo.GetId(), err)
+	}
+	return nil, nil
+}
+
+// absent returns the files that a store lacks: those that carriers have brought are asked of nobody.
+func absent(ctx context.Context, store replication.Store, files []manifest.File) ([]manifest.File, error) {
+	var out []manifest.File
+	for _, f := range files {
+		size, ok, err := store.Has(ctx, f.Name)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return nil, fmt.Errorf("%s: %w", f.Name, err)
+		}
+		if !ok || size != f.SizeBytes {
+			out = append(out, f)
+		}
+	}
+	return out, nil
+}
+
+// count enters what one gathering did into the report.
+func (r *Session) count(report replication.GatherReport) {
+	for server, t := range report.PerSource {
+		s := r.sources[server]
+		if s == nil {
+			s = &nodepb.RecoverySource{ServerId: server}
+			r.sources[server] = s
+		}
+		s.Files += uint64(t.Files)
+		s.SizeBytes += uint64(t.Bytes)
+	}
+	for _, b := range report.Damaged {
+		r.Report.Damaged = append(r.Report.Damaged, &nodepb.Healed{File: b.Name, Source: b.Source})
+	}
+}
+
+// ask calls try with the centres that gave a receipt, then with all that may have files of the repository, until it
+// succeeds or fails for another reason than that something is missing. It gives ErrAllAnswered if every centre but those
+// given up has answered, and [rpc.ErrAway] if some have not within the recovery's patience.
+func (r *Session) ask(ctx context.Context, repo *registrypb.Repository, try func([]replication.Source) error) error {
+	receipted, all, err := r.service.holdings.Custodians(repo)
+	if err != nil {
+		return err
+	}
+	if 0 < len(receipted) && len(receipted) < len(all) {
+		if silent, err := r.askOnce(ctx, receipted, try); len(silent) == 0 && !errors.Is(err, storage.ErrAllAnswered) {
+			return err
+		}
+	}
+	for pause := minRecoveryPause; ; pause = min(2*pause, maxRecoveryPause) {
+		silent, err := r.askOnce(ctx, all, try)
+		if len(silent) == 0 || ctx.Err() != nil {
+			return err
+		}
+		if r.until.IsZero() {
+			r.until = time.Now().Add(r.Patience)
+		}
+		who := strings.Join(silent, ", ")
+		if time.Now().Add(pause).After(r.until) {
+			return fmt.Errorf("%s may have what is missing of repository %s and did not answer: see that it runs and can be reached, and "+
+				"run `dengbei recover` again, which goes on where it stopped; or give up its copies with --without and its code: %w: %v",
+				who, repo.GetId(), rpc.ErrAway, err) // what the other centre's error is to its caller is nothing to ours
+		}
+		if err := r.tell("files, waiting for "+who, 0, 0); err != nil {
+			return err
+		}
+		job.Sleep(ctx, pause)
+	}
+}
+
+// askOnce calls try with these centres. If something is missing after that it returns those whose answer is still wanted, or
+// ErrAllAnswered.
+func (r *Session) askOnce(ctx context.Context, servers []string, try func([]replication.Source) error) (silent []string, err error) {
+	sources, silent := r.service.holdings.DialAll(ctx, servers)
+	// Who delivered last goes first, so that those who do not answer hold nothing up.
+	if i := slices.IndexFunc(sources, func(s replication.Source) bool { return s.ServerID == r.quick }); i > 0 {
+		sources[0], sources[i] = sources[i], sources[0]
+	}
+	err = replication.ErrNoSource
+	if len(sources) > 0 {
+		err = try(sources)
+		var gap *replication.IncompleteError
+		if !errors.As(err, &gap) {
+			return nil, err
+		}
+		silent = append(silent, gap.Unanswered...)
+	}
+	silent = slices.DeleteFunc(silent, func(id string) bool {
+		code, _, err := registry.ParseServerID(id)
+		return err == nil && slices.Contains(r.without, code)
+	})
+	if len(silent) == 0 {
+		return nil, storage.ErrAllAnswered
+	}
+	return silent, err
+}

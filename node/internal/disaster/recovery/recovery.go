@@ -1,0 +1,543 @@
+package recovery
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/repository"
+	"dengbei/node/alarm"
+	"dengbei/node/durable"
+	"dengbei/node/escrow"
+	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/certificates"
+	"dengbei/node/internal/holdings/scheduling"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/certificate"
+	"dengbei/registry/intake"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+)
+
+// Escrow encrypts this centre's keys under the secret and registers the bundle. Repositories of every class that has an
+// agreement exist afterwards, so that the bundle covers them.
+func (s *Service) Escrow(ctx context.Context, secret identity.Secret, threshold, shares uint32) error {
+	return s.escrowKeys(ctx, cluster.Split{Secret: secret, Threshold: threshold, Shares: shares})
+}
+
+func (s *Service) escrowKeys(ctx context.Context, x cluster.Split) error {
+	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return err
+	}
+	agreements, err := s.ledger.State().Agreements(s.cfg.Centre, "")
+	if err != nil {
+		return err
+	}
+	classes := []string{storage.DefaultClass}
+	for _, a := range agreements {
+		if a.GetClass() != "" && !slices.Contains(classes, a.GetClass()) {
+			classes = append(classes, a.GetClass())
+		}
+	}
+	for _, class := range classes {
+		if _, err := s.repos.Class(ctx, class); err != nil {
+			return err
+		}
+	}
+	// Officers destroy their old shares after a split, so a damaged key must not replace the right one.
+	found, err := s.integrity.Escrowed(ctx)
+	if err := errors.Join(append(found.Faults, err)...); err != nil {
+		return fmt.Errorf("nothing is escrowed: %w", err)
+	}
+	b, err := s.escrowable()
+	if err != nil {
+		return err
+	}
+	sealed, err := b.Seal(x.Secret)
+	if err != nil {
+		return err
+	}
+	if err := s.cluster.PutEscrow(ctx, sealed, x); err != nil {
+		return err
+	}
+	// The shares count from here on: an error now would have the caller throw them away.
+	if err := s.NoteEscrowed(b); err != nil {
+		s.incidents.Raise(alarm.Escrow, message.New("escrow.list_unsaved"), err)
+	}
+	return nil
+}
+
+// escrowable returns the keys that belong into escrow, as they are now.
+func (s *Service) escrowable() (escrow.Bundle, error) {
+	b := escrow.Bundle{Centre: s.cfg.Centre, Sealing: s.keys.SealingSecrets(), Passwords: map[string]string{}}
+	repos, err := s.ledger.State().Repositories(s.cfg.Centre)
+	if err != nil {
+		return b, err
+	}
+	for _, r := range repos {
+		lost, err := s.repos.KeyLost(r.GetId())
+		if err != nil {
+			return b, err
+		}
+		if lost {
+			continue
+		}
+		password, err := identity.ReadPrivate(datadir.RepositoryPasswordPath(s.cfg, r.GetId()))
+		if errors.Is(err, fs.ErrNotExist) { // a new one would open nothing
+			return b, message.New("about.repository", "repository", r.GetId()).Wrap(rpc.ErrRecovering)
+		}
+		if err != nil {
+			return b, fmt.Errorf("password of repository %s: %w", r.GetId(), err)
+		}
+		b.Passwords[r.GetId()] = strings.TrimSpace(string(password))
+	}
+	return b, nil
+}
+
+// EscrowedFile is this centre's [datadir.EscrowedFile].
+func (s *Service) EscrowedFile() durable.JSONFile[[]string] { return datadir.EscrowedFile(s.cfg) }
+
+// NoteEscrowed stores which keys an escrow bundle covers.
+func (s *Service) NoteEscrowed(b escrow.Bundle) error {
+	list := slices.Sorted(maps.Keys(b.Passwords))
+	for _, secret := range b.Sealing {
+		k, err := identity.ParseSealingKey(secret)
+		if err != nil {
+			return fmt.Errorf("list of escrowed keys: %w", err)
+		}
+		list = append(list, k.Recipient().String())
+	}
+	return s.EscrowedFile().Save(list)
+}
+
+// NotEscrowed says which keys of this centre a disaster would take for good, for they are in no escrow, and what with them.
+func (s *Service) NotEscrowed() ([]error, error) {
+	var escrowed []string
+	if _, err := s.EscrowedFile().Load(&escrowed); err != nil {
+		return nil, fmt.Errorf("list of escrowed keys %s, which `dengbei escrow split` writes anew: %w", s.EscrowedFile().Path, err)
+	}
+	repos, err := s.ledger.State().Repositories(s.cfg.Centre)
+	if err != nil {
+		return nil, err
+	}
+	var out []error
+	keys := escrow.Bundle{Sealing: s.keys.SealingSecretsOf(escrowed)}
+	for _, r := range repos {
+		if slices.Contains(escrowed, r.GetId()) {
+			continue
+		}
+		inUse, _ := identity.ReadPrivate(datadir.RepositoryPasswordPath(s.cfg, r.GetId())) // an unreadable one matches nothing
+		if _, ok := keys.Password(r.GetId(), func(p string) bool { return p == strings.TrimSpace(string(inUse)) }); ok {
+			continue
+		}
+		lost, err := s.repos.KeyLost(r.GetId())
+		if err != nil {
+			return nil, err
+		}
+		if !lost {
+			out = append(out, message.New("escrow.password_missing", "repository", r.GetId()))
+		}
+	}
+	// A centre that was enrolled again has another key than the one in its old bundle.
+	if len(repos) > 0 && !slices.Contains(escrowed, s.keys.Own().Recipient().String()) {
+		out = append(out, message.New("escrow.sealing_key_missing"))
+	}
+	return out, nil
+}
+
+// Session rebuilds a lost centre on an empty disk: keys from escrow, files from the holders, then every record compared
+// with its certificate.
+type Session struct {
+	service *Service
+	Report  *nodepb.RecoveryReport
+	sources map[string]*nodepb.RecoverySource // by server ID
+	tell    func(phase string, done, total uint64) error
+
+	without  []string      // codes of the centres given up if they do not answer
+	Patience time.Duration // with centres that do not answer, in all
+	until    time.Time     // when it is over; zero while all have answered
+	quick    string        // who delivered last
+
+	// LostFrom is the first manifest of a repository whose document no centre has: what was registered from there on had
+	// no off-site copy.
+	LostFrom map[string]uint64
+	// NoKey are the repositories whose passwords are not to be had, and why: nobody can open a copy.
+	NoKey map[string]string
+
+	closed string // in a takeover, the centre to whose records the session is limited
+
+	oldestLost int64 // when the first of the lost records was registered, in milliseconds since 1970
+}
+
+// Recover runs a recovery. It may be repeated at any time: what is back is not fetched again. It gives [rpc.ErrAway]
+// if something is missing and a centre that may have it does not answer, except those whose codes are in without; nothing
+// counts as lost before that. secret is that of any split; nil gives up the repositories whose passwords are not here.
+func (s *Service) Recover(ctx context.Context, secret *identity.Secret, without []string, tell func(phase string, done, total uint64) error) (*nodepb.RecoveryReport, error) {
+	if !s.recoverMu.TryLock() {
+		return nil, fmt.Errorf("a recovery is running: %w", rpc.ErrState)
+	}
+	defer s.recoverMu.Unlock()
+	report, err := s.bringBack(ctx, secret, without, func(phase string, done, total uint64) error {
+		s.offsite.NoteRecovery(&nodepb.RecoveryProgress{Phase: phase, Done: done, Total: total})
+		return tell(phase, done, total)
+	})
+	end := &nodepb.RecoveryProgress{Phase: "done", Lost: uint64(len(report.GetLost()) + len(report.GetMismatches()))}
+	if err != nil {
+		end.Phase, end.Failure = "failed", strings.ToValidUTF8(err.Error(), "?")
+	}
+	s.offsite.NoteRecovery(end)
+	return report, err
+}
+
+func (s *Service) bringBack(ctx context.Context, secret *identity.Secret, without []string, tell func(string, uint64, uint64) error) (*nodepb.RecoveryReport, error) {
+	start := time.Now()
+	r := NewSession(s, without, tell)
+	if err := tell("state", 0, 0); err != nil {
+		return nil, err
+	}
+	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return nil, fmt.Errorf("bring the registry up to date: %w", err)
+	}
+	if err := r.Keys(secret); err != nil {
+		return nil, err
+	}
+	s.catalogue.Refill() // it was filled without the old sealing keys
+	repos, err := s.ledger.State().Repositories(s.cfg.Centre)
+	if err != nil {
+		return nil, err
+	}
+	if err := byUrgency(s.ledger.State(), repos); err != nil {
+		return nil, err
+	}
+	var open []error
+	for _, repo := range repos {
+		err := r.Files(ctx, repo)
+		if err != nil && !errors.Is(err, rpc.ErrAway) {
+			return nil, err
+		}
+		open = append(open, err)
+	}
+	if err := errors.Join(open...); err != nil {
+		return nil, err
+	}
+	for _, s := range r.sources {
+		r.Report.Sources = append(r.Report.Sources, s)
+	}
+	slices.SortFunc(r.Report.Sources, func(a, b *nodepb.RecoverySource) int { return strings.Compare(a.GetServerId(), b.GetServerId()) })
+	ctx, healed := storage.CollectHealed(ctx)
+	if err := r.Verify(ctx); err != nil {
+		return nil, err
+	}
+	for _, h := range healed.All() {
+		r.Report.Damaged = append(r.Report.Damaged, &nodepb.Healed{File: h.File, Source: h.Source})
+	}
+	if s.reinstate != nil {
+		if err := s.reinstate(ctx); err != nil {
+			return nil, fmt.Errorf("the records are back, but not the centre's history: run `dengbei recover` again: %w", err)
+		}
+	}
+	r.Report.Seconds = time.Since(start).Seconds()
+	s.pipeline.Poke()
+	return r.Report, r.measure(time.Now())
+}
+
+// byUrgency puts those repositories first that hold the most urgent records.
+func byUrgency(state *registry.State, repos []*registrypb.Repository) error {
+	priority := map[string]int{}
+	for _, repo := range repos {
+		manifests, err := state.Manifests(repo.GetId(), 0, 0)
+		if err != nil {
+			return err
+		}
+		priority[repo.GetId()] = scheduling.MostUrgent(manifests).Priority()
+	}
+	slices.SortStableFunc(repos, func(a, b *registrypb.Repository) int { return priority[a.GetId()] - priority[b.GetId()] })
+	return nil
+}
+
+// NewSession returns one run of a recovery. tell is told of its progress.
+func NewSession(s *Service, without []string, tell func(phase string, done, total uint64) error) *Session {
+	return &Session{service: s, Report: &nodepb.RecoveryReport{}, sources: map[string]*nodepb.RecoverySource{}, tell: tell,
+		without: without, Patience: recoveryPatience, LostFrom: map[string]uint64{}, NoKey: map[string]string{}}
+}
+
+// openEscrow returns what the newest split holds that the secret belongs to. Later ones may not be this centre's doing, or their
+// shares were never handed out.
+func (r *Session) openEscrow(secret identity.Secret) (b escrow.Bundle, err error) {
+	s := r.service
+	b, r.Report.Split, r.Report.Splits, err = OpenEscrow(s.ledger.State(), s.cfg.Centre, secret)
+	if errors.Is(err, registry.ErrNotFound) {
+		return b, fmt.Errorf("the keys of centre %s were never in escrow, so nobody can open the copies of its repositories: %w: "+
+			"`dengbei recover --without-keys` gives up what lies in them, until the registrants hand it in again, and lets the centre "+
+			"register again", s.cfg.Centre, rpc.ErrLost)
+	}
+	return b, err
+}
+
+// OpenEscrow returns the newest bundle of a centre that a secret opens, the number of its split, and how many there are. The error matches
+// [registry.ErrNotFound] if there are none.
+func OpenEscrow(state *registry.State, centre string, secret identity.Secret) (b escrow.Bundle, split, splits uint64, err error) {
+	e, err := state.Escrow(centre, 0)
+	if err != nil {
+		return b, 0, 0, err
+	}
+	splits = e.GetNumber()
+	for {
+		b, err := escrow.Open(secret, e.GetBundle(), centre)
+		if err == nil {
+			return b, e.GetNumber(), splits, nil
+		}
+		if e.GetNumber() == 1 {
+			return b, 0, splits, fmt.Errorf("the shares belong to none of the %d escrow splits of this centre: %w: %w", splits, rpc.ErrInvalid, err)
+		}
+		if e, err = state.Escrow(centre, e.GetNumber()-1); err != nil {
+			return b, 0, splits, err
+		}
+	}
+}
+
+// Keys stores what is in escrow; files that are marked as coming back keep the pipeline from writing. Repositories whose passwords
+// are neither there nor here are closed.
+func (r *Session) Keys(secret *identity.Secret) error {
+	s := r.service
+	var b escrow.Bundle
+	if secret != nil {
+		var err error
+		if b, err = r.openEscrow(*secret); err != nil {
+			return err
+		}
+		if err := s.keys.AddRecovered(b.Sealing); err != nil {
+			return err
+		}
+		if err := s.NoteEscrowed(b); err != nil {
+			return err
+		}
+	}
+	if err := s.addClosedKeys(&b); err != nil {
+		return err
+	}
+	b.Sealing = s.keys.SealingSecrets() // the present key too, if the disk is not lost
+	why := "is in no escrow"
+	if opened, all := r.Report.GetSplit(), r.Report.GetSplits(); secret == nil {
+		why = "was given up"
+	} else if opened < all {
+		why = fmt.Sprintf("is not in escrow split %d, to which the shares belong; those of a later one, up to %d, may bring it back", opened, all)
+	}
+	repos, err := s.ledger.State().Repositories(s.cfg.Centre)
+	if err != nil {
+		return err
+	}
+	for i, repo := range repos {
+		path := datadir.RepositoryPasswordPath(s.cfg, repo.GetId())
+		if _, err := os.Stat(path); err == nil || !r.covers(registry.FirstOwner(repo.GetId())) {
+			continue // back since an earlier, interrupted recovery
+		}
+		password, ok := b.Password(repo.GetId(), func(p string) bool { return storage.TryPassword(context.Background(), repo, p) == nil })
+		if !ok {
+			// It is lost, and must not take the others with it.
+			if err := s.repos.Close(repo.GetId(), "its password "+why); err != nil {
+				return err
+			}
+			r.NoKey[repo.GetId()] = why
+			continue
+		}
+		if err := datadir.WriteFile(s.repos.RecoveringMark(repo.GetId()), nil); err != nil {
+			return err
+		}
+		if err := datadir.WriteFile(path, []byte(password+"\n")); err != nil {
+			return err
+		}
+		if err := r.tell("keys", uint64(i+1), uint64(len(repos))); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Verify compares every record of this centre with its certificate, those of the most urgent units first.
+func (r *Session) Verify(ctx context.Context) error {
+	s := r.service
+	state := s.ledger.State()
+	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
+	whole := map[string]bool{} // by repository: every record is as certified
+	units, err := s.units.Units("")
+	if err != nil {
+		return err
+	}
+	priorities := map[int]bool{registry.GovUnit.Priority(): true} // which is that of a unit of which nothing is known
+	for _, u := range units {
+		priorities[registry.Scope(u.GetScope()).Priority()] = true
+	}
+	scopes := scheduling.NewPriority(s.ledger) // one for all rounds: a unit whose scope is corrected meanwhile is passed over in none
+	for _, priority := range slices.Sorted(maps.Keys(priorities)) {
+		if err := r.verifyUnits(ctx, scopes, priority, by, whole); err != nil {
+			return err
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(whole)) {
+		head, err := state.Head(id)
+		if err != nil {
+			return err
+		}
+		s.outbox.Note(life.Restored, ledger.AboutRepository(head), by, message.New("note.recovery").Text)
+		if whole[id] && r.LostFrom[id] == 0 {
+			s.outbox.Note(life.Verified, ledger.AboutRepository(head), by, message.New("note.recovery_verified").Text)
+		}
+	}
+	return nil
+}
+
+// verifyUnits compares the records of the units of one priority, and notes the repositories in which all are as certified.
+func (r *Session) verifyUnits(ctx context.Context, scopes scheduling.Priority, priority int, by string, whole map[string]bool) error {
+	s := r.service
+	state := s.ledger.State()
+	size := state.Size()
+	var seq uint64
+	for seq < size {
+		page, err := state.Records(seq, 256)
+		if err != nil {
+			return err
+		}
+		if len(page) == 0 {
+			break
+		}
+		for _, rec := range page {
+			seq = rec.GetSeq() + 1
+			if !r.covers(rec.GetAuthority()) || storage.NotDestroyed(rec) != nil || scopes.Scope(rec.GetRegistrant()).Priority() != priority {
+				continue
+			}
+			if id := rec.GetRepository(); r.NoKey[id] != "" {
+				r.lose(rec, fmt.Sprintf("%s: the password of repository %s %s; ask %s for the originals",
+					rec.GetNumber(), id, r.NoKey[id], rec.GetRegistrant()))
+				s.losses.Mark(rec, true)
+				continue
+			}
+			if err := r.noteReverted(rec); err != nil {
+				return err
+			}
+			if from := r.LostFrom[rec.GetRepository()]; from > 0 && rec.GetManifestSequence() >= from {
+				r.lose(rec, rec.GetNumber()+": registered, but no centre has its copy; ask "+rec.GetRegistrant()+" for the originals")
+				s.losses.Mark(rec, true)
+				continue
+			}
+			ok, known := r.VerifyRecord(ctx, rec)
+			if known && !ok {
+				s.outbox.Note(life.FixityFailed, ledger.AboutRecord(rec), by, message.New("note.recovery_differs").Text)
+			}
+			before, seen := whole[rec.GetRepository()]
+			whole[rec.GetRepository()] = ok && (before || !seen)
+			r.Report.Records++
+			if err := r.tell("verify", r.Report.GetRecords(), 0); err != nil {
+				return err
+			}
+			if err := ctx.Err(); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// VerifyRecord checks the bag of one record, as it comes out of the repository, against the record's certificate. known is
+// false if it could not find out: a centre that is needed for it does not answer, something is wrong with this machine, or the certificate
+// cannot be opened or is not issued yet.
+func (r *Session) VerifyRecord(ctx context.Context, rec *registrypb.Record) (holds, known bool) {
+	s := r.service
+	raw, policy, err := certificates.CertificateOf(s.ledger.State(), s.keys, rec)
+	if err != nil {
+		r.Report.Mismatches = append(r.Report.Mismatches, fmt.Sprintf("%s: no certificate: %v", rec.GetNumber(), err))
+		if errors.Is(err, rpc.ErrNotPublished) { // the newest records are the likeliest to be lost, which their registered digests tell
+			hidden, err := s.keys.OpenRecord(rec)
+			if err != nil {
+				return false, false
+			}
+			whole, known := r.verifyBag(ctx, rec, hidden.BagDigests)
+			return false, known && !whole
+		}
+		return false, true
+	}
+	verified, err := certificate.Verify(raw, policy)
+	if err != nil {
+		r.Report.Mismatches = append(r.Report.Mismatches, fmt.Sprintf("%s: certificate: %v", rec.GetNumber(), err))
+		return false, true
+	}
+	return r.verifyBag(ctx, rec, func() (intake.BagDigests, error) { return keyring.BagDigestsOf(verified.Value) })
+}
+
+// verifyBag is [Session.VerifyRecord] for given digests.
+func (r *Session) verifyBag(ctx context.Context, rec *registrypb.Record, digests func() (intake.BagDigests, error)) (holds, known bool) {
+	s := r.service
+	files, size, err := s.compareBag(ctx, rec, digests)
+	r.Report.Files += files
+	r.Report.SizeBytes += size
+	known = ctx.Err() == nil && !errors.Is(err, keyring.ErrSealed) && (err == nil || errors.Is(storage.Unreadable(err), rpc.ErrLost))
+	if known {
+		s.losses.Mark(rec, err != nil)
+	}
+	if err != nil {
+		for _, line := range strings.Split(err.Error(), "\n") {
+			r.Report.Mismatches = append(r.Report.Mismatches, rec.GetNumber()+": "+line)
+		}
+		if known && (errors.Is(err, repository.ErrDamaged) || errors.Is(err, repository.ErrNoBlob) || errors.Is(err, rpc.ErrLost)) {
+			r.lose(rec, rec.GetNumber())
+		}
+	}
+	return err == nil, known
+}
+
+// compareBag reads a record's bag from this centre's repository and compares it with the digests. It returns how much
+// payload was compared.
+func (s *Service) compareBag(ctx context.Context, rec *registrypb.Record, digests func() (intake.BagDigests, error)) (files, sizeBytes uint64, err error) {
+	own, err := s.repos.Registered(ctx, rec.GetRepository())
+	if err != nil {
+		return 0, 0, err
+	}
+	snapshot, err := digest.Parse(rec.GetSnapshot())
+	if err != nil {
+		return 0, 0, err
+	}
+	want, err := digests()
+	if err != nil {
+		return 0, 0, err
+	}
+	return storage.BagCheck{Repo: own.Repo, SM3: true}.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), want)
+}
+
+// Recover rebuilds this centre.
+func (s EscrowServer) Recover(req *nodepb.RecoverRequest, stream nodepb.Backups_RecoverServer) error {
+	if err := call.RequireOwnCentre(stream.Context(), s.cfg.Centre); err != nil {
+		return err
+	}
+	var secret *identity.Secret
+	if !req.GetWithoutKeys() {
+		given, err := s.presented()
+		if err != nil {
+			return err
+		}
+		secret = &given
+	}
+	report, err := s.Service.Recover(stream.Context(), secret, req.GetWithout(), func(phase string, done, total uint64) error {
+		return stream.Send(&nodepb.RecoverReply{Phase: phase, Done: done, Total: total})
+	})
+	if err != nil {
+		return err
+	}
+	s.ceremony.End()
+	return stream.Send(&nodepb.RecoverReply{Phase: "done", Report: report})
+}

@@ -1,0 +1,195 @@
+// Package itemlist makes, registers and reads the item lists of this centre's records.
+//
+// A delivery is parsed once, when its list is made. A new record's list is in the record's own snapshot; an older record is read again, and its
+// list gets a snapshot of its own. Whatever is read from a list later is checked against the root in the log.
+package itemlist
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/repository"
+	"dengbei/chunkstore/restore"
+	"dengbei/node/config"
+	"dengbei/node/internal/holdings/certificates"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/message"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// Lists are the item lists of a centre's records. They are safe for concurrent use.
+type Lists struct {
+	cfg    config.Config
+	ledger *ledger.Ledger
+	repos  *storage.Repositories
+	queue  *queue
+}
+
+// New returns the lists. A [Lister] registers them.
+func New(cfg config.Config, l *ledger.Ledger, repos *storage.Repositories) *Lists {
+	return &Lists{cfg: cfg, ledger: l, repos: repos, queue: newQueue(cfg, l)}
+}
+
+// Path returns where the item list of a submission's record lies in a snapshot.
+func Path(submission []byte, ordinal int) string {
+	return fmt.Sprintf("/items/%x/%d.jsonl", submission, ordinal)
+}
+
+// PathOf is [Path] for a registered record.
+func PathOf(rec *registrypb.Record) string { return Path(rec.GetSubmission(), int(rec.GetOrdinal())) }
+
+// Each gives visit every item of a record, in order. They count only if the error is nil: the list is then the registered one.
+func (l *Lists) Each(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error {
+	return l.EachLine(ctx, rec, func(id item.ID, it *item.Item, _ []byte) error { return visit(id, it) })
+}
+
+// EachLine is [Lists.Each] with each item's line, which visit must not keep.
+func (l *Lists) EachLine(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item, []byte) error) error {
+	_, _, err := l.read(ctx, rec, func(ordinal int, line []byte) error {
+		it, err := item.Parse(line)
+		if err != nil {
+			return err
+		}
+		return visit(item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, it, line)
+	})
+	return err
+}
+
+// Entry is an item that was found in the registered list of its record.
+type Entry struct {
+	ID     item.ID
+	Item   *item.Item
+	Record *registrypb.Record
+
+	line []byte
+	root *registrypb.ItemRoot
+	tree *item.Tree
+}
+
+// Find returns items of a record by their ordinals, in that order, or an error matching [rpc.ErrNotFound].
+func (l *Lists) Find(ctx context.Context, rec *registrypb.Record, ordinals ...int) ([]*Entry, error) {
+	lines := map[int][]byte{}
+	for _, ordinal := range ordinals {
+		lines[ordinal] = nil
+	}
+	root, tree, err := l.read(ctx, rec, func(ordinal int, line []byte) error {
+		if _, wanted := lines[ordinal]; wanted {
+			lines[ordinal] = bytes.Clone(line)
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	var found []*Entry
+	for _, ordinal := range ordinals {
+		e := &Entry{ID: item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, Record: rec, line: lines[ordinal], root: root, tree: tree}
+		if e.line == nil {
+			return nil, fmt.Errorf("item %s: %w", e.ID, rpc.ErrNotFound)
+		}
+		if e.Item, err = item.Parse(e.line); err != nil {
+			return nil, fmt.Errorf("item %s: %w", e.ID, err)
+		}
+		found = append(found, e)
+	}
+	return found, nil
+}
+
+// Prove renders the proof of an item and returns the policy of its checkpoint beside it, or returns an error matching [rpc.ErrNotPublished].
+func (l *Lists) Prove(e *Entry) ([]byte, *tlog.Policy, error) {
+	return certificates.ItemProofOf(l.ledger.State(), e.Record, e.root, item.Proved(e.line), e.tree.Prove(e.ID.Ordinal))
+}
+
+// EachProof gives visit the proof of every item of a record, in order.
+func (l *Lists) EachProof(ctx context.Context, rec *registrypb.Record, visit func(item.ID, []byte) error) error {
+	root, tree, err := l.read(ctx, rec, func(int, []byte) error { return nil })
+	if err != nil {
+		return err
+	}
+	return l.EachLine(ctx, rec, func(id item.ID, _ *item.Item, line []byte) error {
+		proof, _, err := l.Prove(&Entry{ID: id, Record: rec, line: line, root: root, tree: tree})
+		if err != nil {
+			return err
+		}
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		return visit(id, proof)
+	})
+}
+
+// read reads the registered list of a record. One that is lost is made again, if the record is not lost with it.
+func (l *Lists) read(ctx context.Context, rec *registrypb.Record, visit func(ordinal int, line []byte) error) (*registrypb.ItemRoot, *item.Tree, error) {
+	root, tree, err := l.readRegistered(ctx, rec, visit)
+	if errors.Is(err, errListLost) && rec.GetAuthority() == l.cfg.Centre { // a successor cannot sign another
+		l.queue.remake(rec.GetSeq())
+	}
+	return root, tree, err
+}
+
+// errListLost is returned when no sound copy of a registered list is left.
+var errListLost = errors.New("its item list is lost, and is made again from the record")
+
+func (l *Lists) readRegistered(ctx context.Context, rec *registrypb.Record, visit func(ordinal int, line []byte) error) (*registrypb.ItemRoot, *item.Tree, error) {
+	if !l.ledger.State().Keeps(l.cfg.Centre, rec) {
+		return nil, nil, fmt.Errorf("the items of record %s are at centre %s: %w", rec.GetNumber(), rec.GetAuthority(), rpc.ErrElsewhere)
+	}
+	if err := storage.NotDestroyed(rec); err != nil {
+		return nil, nil, err
+	}
+	root, err := l.ledger.State().ItemRootOf(rec.GetSeq())
+	if errors.Is(err, registry.ErrNotFound) {
+		return nil, nil, fmt.Errorf("the items of record %s are not listed yet, try again later: %w", rec.GetNumber(), rpc.ErrNotPublished)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	var visitErr error
+	tree, err := l.readStored(ctx, root.GetRepository(), root.GetSnapshot(), rec, func(ordinal int, line []byte) error {
+		visitErr = visit(ordinal, line)
+		return visitErr
+	})
+	if err == nil && tree.Root() != [32]byte(root.GetRoot()) {
+		err = digest.ErrMismatch
+	}
+	switch {
+	case err == nil:
+		return root, tree, nil
+	case visitErr != nil, ctx.Err() != nil:
+		return nil, nil, err
+	}
+	if err = storage.Unreadable(err); errors.Is(err, rpc.ErrLost) {
+		return nil, nil, fmt.Errorf("%w: %w: %w", message.New("about.record", "record", rec.GetNumber()), errListLost, err)
+	}
+	return nil, nil, fmt.Errorf("items of record %s: %w", rec.GetNumber(), err)
+}
+
+// readStored reads a record's list in a snapshot of one of this centre's repositories.
+func (l *Lists) readStored(ctx context.Context, repositoryID, snapshot string, rec *registrypb.Record, visit func(int, []byte) error) (*item.Tree, error) {
+	own, err := l.repos.Readable(ctx, repositoryID)
+	if err != nil {
+		return nil, err
+	}
+	id, err := digest.Parse(snapshot)
+	if err != nil {
+		return nil, err
+	}
+	return readIn(ctx, own.Repo, id, rec, visit)
+}
+
+func readIn(ctx context.Context, repo *repository.Repository, snapshot digest.Digest, rec *registrypb.Record, visit func(int, []byte) error) (*item.Tree, error) {
+	f, err := restore.OpenFile(ctx, repo, snapshot, PathOf(rec))
+	if err != nil {
+		return nil, err
+	}
+	defer f.Close()
+	return item.Read(f, visit)
+}

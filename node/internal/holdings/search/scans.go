@@ -1,0 +1,195 @@
+package search
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"dengbei/node/config"
+	"dengbei/node/internal/holdings/itemindex"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/render"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// scanTurn is how long OCR stays with one item before it looks for a newer one.
+const scanTurn = 5 * time.Minute
+
+// scanSettings is what officers have said about OCR after registration.
+type scanSettings struct {
+	Paused bool     `json:"paused"`
+	Hours  string   `json:"hours"`
+	Units  []string `json:"units"`
+}
+
+const settingsKind, settingsName = "full-text", "settings"
+
+func (s *Service) scanSettings() (v scanSettings, _ error) {
+	err := datadir.LoadProgress(s.cfg.Node, s.cfg.Log, settingsKind, settingsName, &v)
+	return v, err
+}
+
+// stops returns the state in which OCR must not read, or "".
+func (v scanSettings) stops() string {
+	switch {
+	case v.Paused:
+		return "paused"
+	case !(config.Link{Hours: v.Hours}).Fits(time.Now()):
+		return "outside_hours"
+	}
+	return ""
+}
+
+// ReadScans has OCR read pages of one item, and returns 1 if there was one. It stores each page, so it can stop after any.
+func (s *Service) ReadScans(ctx context.Context) (int, error) {
+	settings, err := s.scanSettings()
+	if err != nil || settings.stops() != "" {
+		return 0, err
+	}
+	next, err := s.cfg.Index.NextScanned(ctx, settings.Units, time.Now())
+	if err != nil || len(next) == 0 || s.scansYield.to(s.cfg.Busy()) {
+		return 0, err
+	}
+	if recovering, err := s.cfg.Repositories.Recovering(); err != nil || recovering {
+		return 0, err
+	}
+	e, files, began := &next[0], recordFiles{Service: s}, time.Now()
+	defer files.close()
+	stopped, err := files.recognise(ctx, e, func() bool {
+		now, err := s.scanSettings()
+		return err == nil && now.stops() == "" && slices.Equal(now.Units, settings.Units) && time.Since(began) < scanTurn && !s.cfg.Busy()
+	})
+	if stopped || ctx.Err() != nil {
+		return 1, errors.Join(err, ctx.Err())
+	}
+	if err == nil {
+		err = files.text(ctx, e)
+	}
+	if e.Failures++; err == nil && e.Failures >= textAttempts { // the rest stays unread
+		e.Waiting = 0
+	}
+	e.RetryAt, e.Partial = retryAt(e.Failures), e.Partial || err != nil
+	if e.Waiting == 0 {
+		e.RetryAt = time.Time{}
+	}
+	return 1, errors.Join(err, s.cfg.Index.PutText(ctx, next))
+}
+
+// recognise reads an item's pages from where it was stopped, as long as more says so. What is wrong with a file is no error.
+func (r *recordFiles) recognise(ctx context.Context, e *itemindex.Extraction, more func() bool) (stopped bool, err error) {
+	if err := r.open(ctx, e.Record); err != nil {
+		return false, err
+	}
+	for ; e.File < len(e.Files) && err == nil && !stopped; e.File++ {
+		f, last := e.Files[e.File], time.Now()
+		known, unknown := r.cfg.Index.Scans(ctx, e, f.SHA256)
+		if unknown != nil {
+			return false, unknown
+		}
+		keep := func(scan render.Scan) bool {
+			r.scanPages.Add(1)
+			r.scanMillis.Add(time.Since(last).Milliseconds())
+			if err = r.ask(ctx, e, e.File, scan); err == nil {
+				err = r.cfg.Index.KeepScan(ctx, e, scan)
+			}
+			last, stopped = time.Now(), err == nil && !more()
+			return err == nil && !stopped
+		}
+		errRead, failed := r.read(f, func(content io.ReaderAt) error {
+			return r.cfg.Recognise(ctx, f.Path, content, f.SizeBytes, known, keep)
+		})
+		if err = errors.Join(err, errRead); !isFinal(failed) && !errors.Is(failed, render.ErrLimit) {
+			err = errors.Join(err, failed)
+		}
+	}
+	return stopped, err
+}
+
+// FullTextServer answers the calls of the FullText service.
+type FullTextServer struct {
+	*Service
+	nodepb.UnimplementedFullTextServer
+}
+
+// Show implements [nodepb.FullTextServer].
+func (s FullTextServer) Show(ctx context.Context, req *nodepb.ShowFullTextRequest) (*nodepb.FullTextStatus, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	settings, errSettings := s.scanSettings()
+	pages, waiting, errChosen := s.cfg.Index.ScannedPages(ctx, settings.Units)
+	_, all, errAll := s.cfg.Index.ScannedPages(ctx, nil)
+	uncounted, errPending := s.cfg.Index.Pending(ctx, time.Now(), 1)
+	unlisted, errLists := s.cfg.Index.Waiting(ctx, time.Now(), 1)
+	withheld, err := s.listWithheld(ctx, req.GetItem())
+	v := &nodepb.FullTextStatus{
+		State: settings.stops(), Limits: &nodepb.FullTextLimits{Hours: settings.Hours, Units: settings.Units}, Pages: pages,
+		WaitingPages: waiting, OtherPages: all - min(all, waiting), Counting: len(uncounted)+len(unlisted) > 0, Withheld: withheld,
+	}
+	if n := s.scanPages.Load(); n > 0 {
+		v.SecondsPerPage = float64(s.scanMillis.Load()) / 1000 / float64(n)
+	}
+	switch {
+	case s.cfg.Recognise == nil:
+		v.State = "off"
+	case v.GetState() != "":
+	case waiting == 0:
+		v.State = "idle"
+	case s.cfg.Busy():
+		v.State = "yielding"
+	default:
+		v.State = "reading"
+	}
+	return v, errors.Join(errSettings, errChosen, errAll, errPending, errLists, err)
+}
+
+func (s FullTextServer) change(ctx context.Context, change func(*scanSettings)) (*nodepb.FullTextStatus, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	s.changing.Lock()
+	defer s.changing.Unlock()
+	settings, err := s.scanSettings()
+	if change(&settings); err == nil {
+		err = datadir.SaveProgress(s.cfg.Node, settingsKind, settingsName, settings)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return s.Show(ctx, &nodepb.ShowFullTextRequest{})
+}
+
+// Pause implements [nodepb.FullTextServer].
+func (s FullTextServer) Pause(ctx context.Context, _ *nodepb.PauseFullTextRequest) (*nodepb.FullTextStatus, error) {
+	return s.change(ctx, func(v *scanSettings) { v.Paused = true })
+}
+
+// Resume implements [nodepb.FullTextServer].
+func (s FullTextServer) Resume(ctx context.Context, _ *nodepb.PauseFullTextRequest) (*nodepb.FullTextStatus, error) {
+	return s.change(ctx, func(v *scanSettings) { v.Paused = false })
+}
+
+// Limit implements [nodepb.FullTextServer].
+func (s FullTextServer) Limit(ctx context.Context, req *nodepb.FullTextLimits) (*nodepb.FullTextStatus, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	valid := false // hours that cannot be read fit none
+	for hour := range int64(24) {
+		valid = valid || config.Link{Hours: req.GetHours()}.Fits(time.Unix(hour*3600, 0))
+	}
+	if !valid {
+		return nil, fmt.Errorf("hours %.20q, want two hours such as 20-6: %w", req.GetHours(), rpc.ErrInvalid)
+	}
+	for _, unit := range req.GetUnits() {
+		if _, err := s.cfg.Ledger.State().Unit(unit); err != nil {
+			return nil, err
+		}
+	}
+	return s.change(ctx, func(v *scanSettings) { v.Hours, v.Units = req.GetHours(), req.GetUnits() })
+}

@@ -1,0 +1,125 @@
+// Package search fills the item index in the background and answers searches from it. It decides what each caller may find, and
+// withholds the items in whose scans it finds a secrecy mark.
+package search
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dengbei/node/config"
+	"dengbei/node/internal/holdings/itemindex"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/render"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+)
+
+// Config is what a [Service] works with.
+type Config struct {
+	Centre       string
+	Node         config.Config
+	Log          *slog.Logger
+	Keys         *keyring.Keys
+	Peers        *rpc.Peers
+	Ledger       *ledger.Ledger
+	Outbox       *ledger.Outbox
+	Repositories *storage.Repositories
+	Lists        *itemlist.Lists
+	Index        *itemindex.Index
+
+	// Text and Recognise are [render.Renderer.Extract] and [render.Renderer.Recognise]. Without OCR the second is nil.
+	Text      func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan) (render.Extract, error)
+	Recognise func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan, keep func(render.Scan) bool) error
+
+	// Busy reports whether deliveries, off-site copies or restores are under way.
+	Busy func() bool
+}
+
+// Service indexes and searches the items of a centre. It is safe for concurrent use.
+type Service struct {
+	cfg Config
+
+	blocks registry.Memo[[]*registrypb.Purge] // that have not ended
+
+	listFailures map[uint64]int // by record; only the job for lists uses it
+	lastAdded    atomic.Int64   // when a list was last indexed, in Unix milliseconds
+
+	lastOrders map[string]uint64 // by repository; only the job that drops text uses it
+
+	listsYield, textYield, scansYield yielding
+	lastAwaited                       atomic.Int64 // when a search last waited for the index, in Unix milliseconds
+	scanPages, scanMillis             atomic.Int64 // what OCR has read since the start, and in what time
+
+	events   ledger.SignedEvents[markEvent]
+	settling sync.Mutex // held while the index's questions are brought up to date
+	changing sync.Mutex // held while the settings of OCR are changed
+}
+
+// New returns the service. Nothing is indexed before its jobs are started.
+func New(c Config) *Service {
+	events := ledger.SignedEvents[markEvent]{Outbox: c.Outbox, Keys: c.Keys, Kind: life.MarkReviewed, Domain: "dengbei/mark/v1"}
+	return &Service{cfg: c, events: events, listFailures: map[uint64]int{}, lastOrders: map[string]uint64{}}
+}
+
+// IndexOptions lets an index follow a centre's registry.
+func IndexOptions(cfg config.Config, l *ledger.Ledger, damaged func(error)) itemindex.Options {
+	return itemindex.Options{
+		Centre: cfg.Centre, Extraction: fmt.Sprint("OCR ", cfg.Viewer.Tesseract != ""), Damaged: damaged,
+		Log:       func() itemindex.Log { return l.State() },
+		TakenOver: func() []string { return l.State().Kept(cfg.Centre)[1:] },
+		UnitName:  func(unit string) string { return unitName(l, unit) },
+	}
+}
+
+func unitName(l *ledger.Ledger, unit string) string {
+	u, _ := l.State().Unit(unit) // a unit that cannot be looked up has no name
+	return u.GetName()
+}
+
+// Jobs returns the background jobs of the service. Lists, text and scans have one each, so that none waits behind the next.
+func (s *Service) Jobs() []job.Job {
+	retry := job.Backoff{First: time.Second, Max: time.Minute}
+	return []job.Job{
+		{
+			Name: "item-index", Every: 2 * time.Second, Pause: 100 * time.Millisecond, Retry: retry,
+			Changed: func() <-chan struct{} { return s.cfg.Ledger.State().Changed() },
+			Run:     job.Batches(s.IndexLists), Failure: job.Log(slog.LevelError, "items are not indexed"),
+		},
+		{
+			Name: "item-text", Every: 2 * time.Second, Pause: 100 * time.Millisecond, Retry: retry, Changed: s.cfg.Index.Changed,
+			Run: s.textJob, Failure: job.Log(slog.LevelError, "the text of items is not indexed"),
+		},
+		{
+			Name: "item-scans", Every: 5 * time.Second, Retry: retry, When: func() bool { return s.cfg.Recognise != nil },
+			Run: job.Batches(s.ReadScans), Failure: job.Warn("the text of scans is not read"),
+		},
+		{
+			Name: "item-questions", Every: 5 * time.Second, Retry: retry,
+			Run: job.Batches(s.RegisterQuestions), Failure: job.Warn("withheld items wait for the registry"),
+		},
+		s.dropTextJob(),
+	}
+}
+
+// retryAt returns when something that has failed so often is tried again.
+func retryAt(failures int) time.Time {
+	return time.Now().Add(min(time.Second<<min(failures, 10), 10*time.Minute))
+}
+
+// Server answers the calls of the ItemSearch service.
+type Server struct {
+	*Service
+	nodepb.UnimplementedItemSearchServer
+}

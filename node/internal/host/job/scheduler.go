@@ -1,0 +1,216 @@
+package job
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"dengbei/node/internal/host/incident"
+)
+
+const (
+	// pollEvery is how often [Job.Version] is read.
+	pollEvery = time.Second
+	// replacedRetry is the longest delay after a run that read a registry state which a snapshot has replaced.
+	replacedRetry = time.Second
+)
+
+// Status is what a job has done since the node started. Times are zero for "never".
+type Status struct {
+	Name        string
+	Running     bool // a run is under way
+	Skipped     bool // its latest run was: see [Job.When]
+	LastSuccess time.Time
+	LastFailure time.Time
+	LastError   error // of the last failure; a later success keeps it
+	Failures    uint64
+}
+
+// Scheduler runs jobs. It is safe for concurrent use.
+type Scheduler struct {
+	log       *slog.Logger
+	incidents *incident.Reporter
+	replaced  error
+	steps     *clockSteps
+
+	mu     sync.Mutex // guards status, held for an instant
+	status map[string]Status
+}
+
+// NewScheduler returns a scheduler that reports failures to log and incidents. replaced is the error of a run that read a registry state
+// which a snapshot has replaced.
+func NewScheduler(log *slog.Logger, incidents *incident.Reporter, replaced error) *Scheduler {
+	return &Scheduler{log: log, incidents: incidents, replaced: replaced, steps: newClockSteps(), status: map[string]Status{}}
+}
+
+// Run runs each job in its own goroutine and returns when all have ended, at the latest soon after ctx has.
+func (s *Scheduler) Run(ctx context.Context, jobs ...Job) {
+	var watching, running sync.WaitGroup
+	ctx, stop := context.WithCancel(ctx)
+	defer watching.Wait()
+	defer stop()
+	watching.Go(func() { s.steps.watch(ctx) })
+	for _, j := range jobs {
+		if j.Run == nil {
+			continue
+		}
+		s.update(j.Name, func(*Status) {})
+		running.Go(func() { s.loop(ctx, j) })
+	}
+	running.Wait()
+}
+
+// Status lists the jobs that were started, by name.
+func (s *Scheduler) Status() []Status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.SortedFunc(maps.Values(s.status), func(a, b Status) int { return cmp.Compare(a.Name, b.Name) })
+}
+
+func (s *Scheduler) update(name string, change func(*Status)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	status := s.status[name]
+	status.Name = name
+	change(&status)
+	s.status[name] = status
+}
+
+func (s *Scheduler) loop(ctx context.Context, j Job) {
+	if j.Stop != nil {
+		defer j.Stop()
+	}
+	var backoff time.Duration
+	if j.Delay > 0 {
+		watcher{steps: s.steps}.await(ctx, j.Delay)
+	}
+	for ctx.Err() == nil {
+		w := j.watch(s.steps)
+		if j.When != nil && !j.When() {
+			s.update(j.Name, func(st *Status) { st.Skipped = true })
+			w.await(ctx, j.Every)
+			continue
+		}
+		next, err := s.runOnce(ctx, j)
+		h, _ := errors.AsType[handled](err)
+		switch {
+		case h.final, err == nil && j.Once:
+			return
+		case err == nil:
+			backoff = 0
+		case errors.Is(err, s.replaced):
+			next = min(cmp.Or(j.Every, replacedRetry), replacedRetry)
+		default:
+			backoff = j.Retry.after(backoff)
+			next = cmp.Or(next, backoff)
+		}
+		if next > 0 {
+			w.changed = nil // a busy registry must not cut a backoff short
+		} else {
+			Sleep(ctx, j.Pause)
+		}
+		if w.await(ctx, cmp.Or(next, j.Every)) {
+			backoff = 0
+		}
+	}
+}
+
+// runOnce runs a job, and records and reports the result. A run that was cut off by a stop, or by a snapshot that replaced the registry
+// state, is neither a success nor a failure.
+func (s *Scheduler) runOnce(ctx context.Context, j Job) (time.Duration, error) {
+	s.update(j.Name, func(st *Status) { st.Running, st.Skipped = true, false })
+	next, err := j.Run(ctx)
+	cutOff := ctx.Err() != nil || errors.Is(err, s.replaced)
+	s.update(j.Name, func(st *Status) {
+		st.Running = false
+		switch {
+		case cutOff:
+		case err == nil:
+			st.LastSuccess = s.steps.now()
+			st.LastFailure = notAfter(st.LastFailure, st.LastSuccess)
+		default:
+			st.LastFailure, st.LastError = s.steps.now(), err
+			st.LastSuccess = notAfter(st.LastSuccess, st.LastFailure)
+			st.Failures++
+		}
+	})
+	if _, reported := errors.AsType[handled](err); err == nil || cutOff || reported {
+		return next, err
+	}
+	if r := j.Failure; r.alarm != "" {
+		s.incidents.Raise(r.alarm, r.what, err)
+	} else {
+		s.log.Log(ctx, r.level, cmp.Or(r.message, "a background job failed"), "job", j.Name, "err", err)
+	}
+	return next, err
+}
+
+// notAfter keeps an earlier result before the latest one, though the clock was set back between them.
+func notAfter(earlier, latest time.Time) time.Time {
+	if earlier.After(latest) {
+		return latest.Add(-time.Millisecond)
+	}
+	return earlier
+}
+
+// watcher holds what a job saw before a run.
+type watcher struct {
+	changed <-chan struct{}
+	settle  time.Duration
+	version func() uint64
+	seen    uint64
+	steps   *clockSteps
+}
+
+func (j Job) watch(steps *clockSteps) watcher {
+	w := watcher{steps: steps, settle: j.Settle, version: j.Version}
+	if j.Changed != nil {
+		w.changed = j.Changed()
+	}
+	if j.Version != nil {
+		w.seen = j.Version()
+	}
+	return w
+}
+
+// await returns when the next run is due: after limit, unless that is 0, or after a change. It reports whether the version is new.
+func (w watcher) await(ctx context.Context, limit time.Duration) (newVersion bool) {
+	if limit == Now {
+		return false
+	}
+	var due, poll <-chan time.Time
+	if limit > 0 {
+		t := time.NewTimer(limit)
+		defer t.Stop()
+		due = t.C
+	}
+	if w.version != nil {
+		t := time.NewTicker(pollEvery)
+		defer t.Stop()
+		poll = t.C
+	}
+	for dueAt := w.steps.now().Add(limit); ; {
+		select {
+		case <-ctx.Done():
+			return false
+		case <-w.steps.stepped():
+			if limit > 0 && Due(dueAt, w.steps.now(), limit) {
+				return false
+			}
+		case <-due:
+			return w.version != nil && w.version() != w.seen
+		case <-w.changed:
+			Sleep(ctx, w.settle)
+			return false
+		case <-poll:
+			if w.version() != w.seen {
+				return true
+			}
+		}
+	}
+}

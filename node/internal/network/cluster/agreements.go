@@ -1,0 +1,112 @@
+package cluster
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"dengbei/node/internal/host/call"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// DueAgreements are proposals that wait for this centre, and agreements that end and leave their class without that holder.
+func (s *Service) DueAgreements(now, horizon time.Time) ([]*nodepb.DueItem, error) {
+	all, err := s.ledger.State().Agreements("", "")
+	if err != nil {
+		return nil, err
+	}
+	var items []*nodepb.DueItem
+	for _, a := range all {
+		proposed := max(a.GetOwnerApprovedAtMillis(), a.GetHolderApprovedAtMillis())
+		own := a.GetOwner() == s.cfg.Centre && a.GetOwnerApprovedAtMillis() == 0 || a.GetHolder() == s.cfg.Centre && a.GetHolderApprovedAtMillis() == 0
+		until := a.GetUntilMillis()
+		goesOn := func(b *registrypb.Agreement) bool {
+			same := registry.Covers(b, a.GetClass()) || a.GetByMedia() != nil && registry.Ships(b, a.GetClass())
+			return b.GetOwner() == a.GetOwner() && b.GetHolder() == a.GetHolder() && same && registry.InForce(b, until)
+		}
+		partner := a.GetOwner()
+		if partner == s.cfg.Centre {
+			partner = a.GetHolder()
+		}
+		switch {
+		case a.GetOwner() != s.cfg.Centre && a.GetHolder() != s.cfg.Centre, a.GetEnded():
+		case own:
+			items = append(items, call.Remind(&nodepb.DueItem{Kind: "agreement", Subject: a.GetId(), Target: partner, SinceMillis: proposed},
+				message.New("due.agreement_proposed", "holder", a.GetHolder(), "owner", a.GetOwner())))
+		case until != 0 && registry.InForce(a, now.UnixMilli()) && until < horizon.UnixMilli() && !slices.ContainsFunc(all, goesOn):
+			items = append(items, call.Remind(&nodepb.DueItem{Kind: "agreement", Subject: a.GetId(), Target: partner, UntilMillis: until},
+				message.New("due.agreement_ending", "holder", a.GetHolder(), "owner", a.GetOwner())))
+		}
+	}
+	return items, nil
+}
+
+// PutAgreement proposes or approves an agreement between two centres, or ends it, for the one whose node this is.
+func (s NetworkServer) PutAgreement(ctx context.Context, req *nodepb.PutAgreementRequest) (*nodepb.PutAgreementReply, error) {
+	a := req.GetAgreement()
+	if err := s.checkParty(ctx, a); err != nil {
+		return nil, err
+	}
+	if err := s.ledger.AwaitFounded(ctx); err != nil {
+		return nil, err
+	}
+	directions := []*registrypb.Agreement{a}
+	if req.GetMutual() {
+		if a.GetByMedia() != nil || a.GetAmends() != "" {
+			return nil, fmt.Errorf("a mutual agreement is between two members, and amends none: %w", rpc.ErrInvalid)
+		}
+		directions = append(directions, &registrypb.Agreement{
+			Id: a.GetId() + "-r", Owner: a.GetHolder(), Holder: a.GetOwner(), Class: a.GetClass(),
+			FromMillis: a.GetFromMillis(), UntilMillis: a.GetUntilMillis(), Ended: a.GetEnded(),
+		})
+	}
+	for _, d := range directions { // after a failure between the two, the same request completes them
+		put := &registrypb.PutAgreement{Agreement: d, By: s.cfg.Centre}
+		if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: put}}); err != nil {
+			return nil, err
+		}
+	}
+	now, err := s.ledger.State().Agreement(a.GetId())
+	if err != nil {
+		return nil, err
+	}
+	return &nodepb.PutAgreementReply{Agreement: now}, nil
+}
+
+// Agreements lists the agreements that this centre is a party to.
+func (s NetworkServer) Agreements(ctx context.Context, req *nodepb.AgreementsRequest) (*nodepb.AgreementsReply, error) {
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return nil, err
+	}
+	if err := s.ledger.Await(ctx, req.GetLevel()); err != nil {
+		return nil, err
+	}
+	reply := &nodepb.AgreementsReply{}
+	for _, as := range [][2]string{{s.cfg.Centre, ""}, {"", s.cfg.Centre}} {
+		found, err := s.ledger.State().Agreements(as[0], as[1])
+		if err != nil {
+			return nil, err
+		}
+		reply.Agreements = append(reply.Agreements, found...)
+	}
+	return reply, nil
+}
+
+// checkParty refuses an agreement to which this centre is no party.
+func (s *Service) checkParty(ctx context.Context, a *registrypb.Agreement) error {
+	if a == nil {
+		return fmt.Errorf("no agreement in the request: %w", rpc.ErrInvalid)
+	}
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
+		return err
+	}
+	if centre := s.cfg.Centre; a.GetOwner() != centre && a.GetHolder() != centre {
+		return fmt.Errorf("an agreement between %s and %s is registered at one of them, this is %s: %w", a.GetOwner(), a.GetHolder(), centre, rpc.ErrElsewhere)
+	}
+	return nil
+}

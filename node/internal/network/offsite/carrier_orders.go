@@ -1,0 +1,174 @@
+package offsite
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
+	"dengbei/replication/carrier"
+)
+
+// releasedFile is where a file that an order has released goes on carriers.
+type releasedFile struct {
+	at      carrier.Mark
+	order   *registrypb.Release
+	content bool // it is a pack or a document
+}
+
+// releasedFiles caches [Service.releasedBy], which reads all earlier manifests.
+type releasedFiles struct {
+	mu sync.Mutex // guards of; held while manifests are read
+	of map[string][]releasedFile
+}
+
+// releasedBy returns the files that an order has released, and those from which earlier orders had repacked them.
+func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found []releasedFile, _ error) {
+	s.released.mu.Lock()
+	defer s.released.mu.Unlock()
+	key := fmt.Sprint(x.GetRepository(), " ", x.GetManifestSequence())
+	if known, ok := s.released.of[key]; ok {
+		return known, nil
+	}
+	orders, err := s.ledger.State().Releases(x.GetRepository())
+	if err != nil {
+		return nil, err
+	}
+	l, wanted := loading{service: s, repository: x.GetRepository()}, map[string]*registrypb.Release{}
+	for sequence := x.GetManifestSequence(); sequence > 0; sequence-- {
+		files, err := l.brought(ctx, sequence)
+		if errors.Is(err, rpc.ErrLost) { // it may have brought any of them
+			found = append(found, releasedFile{carrier.Mark{Manifest: sequence}, x, true})
+			continue
+		}
+		if err != nil {
+			return nil, err
+		}
+		follow := sequence == x.GetManifestSequence()
+		for i, f := range files {
+			if order := wanted[f.Name]; order != nil {
+				_, document := storage.DocumentDigest(f.Name)
+				pack := strings.HasPrefix(f.Name, "data/")
+				found, follow = append(found, releasedFile{carrier.Mark{Manifest: sequence, Files: uint64(i)}, order, pack || document}), follow || pack
+			}
+		}
+		if i := slices.IndexFunc(orders, func(o *registrypb.Release) bool { return o.GetManifestSequence() == sequence }); follow && i >= 0 {
+			doc, err := s.repos.Order(ctx, orders[i])
+			if err != nil {
+				return nil, err
+			}
+			for _, name := range doc.Released {
+				wanted[name] = orders[i]
+			}
+		}
+	}
+	if s.released.of == nil {
+		s.released.of = map[string][]releasedFile{}
+	}
+	s.released.of[key] = found
+	return found, nil
+}
+
+// isOn goes by whole backups for a plain carrier, which has their records' proofs too.
+func (f releasedFile) isOn(e *carrier.Entry) bool {
+	if e.Contents.PartOf != "" {
+		return f.content && e.Contents.Orders[e.Repository] < f.order.GetManifestSequence() && e.From.Compare(f.at) <= 0 && f.at.Compare(e.To) < 0
+	}
+	return e.Written.UnixMilli() <= f.order.GetReleasedAtMillis() && e.From.Manifest <= f.at.Manifest && e.To.Compare(carrier.Mark{Manifest: f.at.Manifest}) > 0
+}
+
+// mediumHas reports whether a medium, apart from its parts, has something that an order destroys. The catalogue and the proofs of single
+// items outlive them. A registry export has the sealed title that a purge erases.
+func (s *Service) mediumHas(e *carrier.Entry, x *registrypb.Release) bool {
+	// A medium notes only its own centre's orders, so for those of a centre that was merged with it later, the time decides.
+	erased := e.Centre != x.GetAuthority() && e.Written.UnixMilli() > x.GetReleasedAtMillis()
+	has := func(seq uint64) bool {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		return err != nil || e.Contents.Has(rec.GetAuthority(), seq) || x.GetTerms().GetPurge() != nil && seq < e.Contents.System && !erased
+	}
+	return e.Contents.Orders[x.GetRepository()] < x.GetManifestSequence() &&
+		(slices.ContainsFunc(x.GetRecords(), has) || e.Kind == carrier.Readable && slices.ContainsFunc(x.GetItemRecords(), has))
+}
+
+// AffectedCarriers returns the carriers to which something was written that an order has destroyed. A medium stands for its parts.
+func (s *Service) AffectedCarriers(ctx context.Context, all *carrier.Inventory, x *registrypb.Release) ([]*carrier.Entry, error) {
+	affected := map[string]bool{}
+	for _, e := range all.Entries() {
+		if e.Kind != "" && s.mediumHas(e, x) {
+			affected[e.Number] = true
+		} else if e.Repository == x.GetRepository() {
+			files, err := s.releasedBy(ctx, x)
+			if err != nil {
+				return nil, err
+			}
+			if slices.ContainsFunc(files, func(f releasedFile) bool { return f.isOn(e) }) {
+				affected[cmp.Or(e.Contents.PartOf, e.Number)] = true
+			}
+		}
+	}
+	return slices.DeleteFunc(slices.Clone(all.Entries()), func(e *carrier.Entry) bool { return !affected[e.Number] }), nil
+}
+
+// CarriersWith lists the carriers that still have something of what an order has destroyed, and those that had.
+func (s *Service) CarriersWith(ctx context.Context, all *carrier.Inventory, x *registrypb.Release) (left []string, destroyed []*nodepb.CarrierDestruction, _ error) {
+	affected, err := s.AffectedCarriers(ctx, all, x)
+	for _, e := range affected {
+		if !e.Gone {
+			left = append(left, e.Number)
+		} else if e.Destruction != nil {
+			destroyed = append(destroyed, DestructionOf(e))
+		}
+	}
+	return left, destroyed, err
+}
+
+// Outdated returns the numbers of the carriers that some disposal or purge wants destroyed.
+func (s *Service) Outdated(ctx context.Context, all *carrier.Inventory) (map[string]bool, error) {
+	outdated := map[string]bool{}
+	if len(all.Entries()) == 0 {
+		return outdated, nil
+	}
+	purges, err := s.ledger.State().Purges()
+	if err != nil {
+		return nil, err
+	}
+	purged := func(seq uint64) bool {
+		return slices.ContainsFunc(purges, func(p *registrypb.Purge) bool { return p.GetBlock().GetSeq() == seq && p.GetPurgedAtMillis() != 0 })
+	}
+	repositories, err := s.ledger.State().Repositories(s.cfg.Centre)
+	for _, r := range repositories {
+		orders, err := s.ledger.State().Releases(r.GetId())
+		if err != nil {
+			return nil, err
+		}
+		for _, x := range orders {
+			if !storage.IsDestruction(x) && !slices.ContainsFunc(x.GetRecords(), purged) { // a version may be purged after it has expired
+				continue
+			}
+			left, _, err := s.CarriersWith(ctx, all, x)
+			if err != nil {
+				return nil, err
+			}
+			for _, number := range left {
+				outdated[number] = true
+			}
+		}
+	}
+	return outdated, err
+}
+
+// DestructionOf returns what the witnesses have stated about a carrier, or nil.
+func DestructionOf(e *carrier.Entry) *nodepb.CarrierDestruction {
+	d := e.Destruction
+	if d == nil {
+		return nil
+	}
+	return &nodepb.CarrierDestruction{Number: e.Number, Witnesses: d.Witnesses[:], Method: e.GivenUp, Lost: d.Lost, By: d.By, AtMillis: e.ReportedAt().UnixMilli()}
+}

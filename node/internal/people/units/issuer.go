@@ -1,0 +1,54 @@
+package units
+
+import (
+	"cmp"
+	"context"
+	"errors"
+
+	"dengbei/node/account"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+)
+
+// sealedIssuer is sealed with a unit's entry if its first key was issued by another officer than the one who entered it.
+const sealedIssuer = "issuer"
+
+// Issuer returns the officer of a small archive who has issued a unit's first credential or browser link, as "<account>@<code>". That
+// officer could have kept it without a colleague's knowledge, and so does not approve what the unit asks for. Later keys take two officers.
+// It is empty under full separation, where issuing and approving are the duties of different people.
+func (s *Service) Issuer(unit string) (string, error) {
+	if s.c.Accounts.Staffing() != account.Small {
+		return "", nil
+	}
+	versions, err := s.c.Ledger.State().UnitVersions(unit)
+	if err != nil {
+		return "", err
+	}
+	u, err := s.c.Ledger.State().Unit(unit)
+	if err != nil {
+		return "", err
+	}
+	// An entry that cannot be opened was sealed by another centre or an earlier build, and names none of this centre's officers.
+	first, _ := s.c.Keys.OpenHidden(append(versions, u)[0].GetSealed())
+	last, _ := s.c.Keys.OpenHidden(u.GetSealed())
+	return cmp.Or(last.Fields[sealedIssuer], first.Fields[sealedBy]), nil
+}
+
+// noteIssuer makes the caller the [Service.Issuer] of a unit that has never had a key.
+func (s *Service) noteIssuer(ctx context.Context, unit string) error {
+	if _, err := s.c.Ledger.State().Registrant(unit); !errors.Is(err, registry.ErrNotFound) {
+		return err
+	}
+	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
+	if issuer, err := s.Issuer(unit); err != nil || issuer == by || s.c.Accounts.Staffing() != account.Small {
+		return err
+	}
+	d, err := s.draft(ctx, unit, registry.UnitCorrected, "")
+	if err != nil {
+		return err
+	}
+	d.hidden.Fields[sealedIssuer] = by
+	_, err = s.putUnit(ctx, d)
+	return err
+}

@@ -1,0 +1,83 @@
+package ledger
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"math"
+	"time"
+
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+)
+
+// sealedDecision is the field of a signed event that has its value in JSON.
+const sealedDecision = "decision"
+
+// SignedEvents are the events of one kind that decide something about a record. Each has a value of type T, sealed and signed by the
+// authority. A recovery and a merger keep them, and a purge erases them.
+type SignedEvents[T any] struct {
+	Outbox *Outbox
+	Keys   *keyring.Keys
+	Kind   life.Event
+	Domain string // the first line of what is signed
+}
+
+func (s SignedEvents[T]) statement(origin string, e *registrypb.Event, text string) []byte {
+	return fmt.Appendf(nil, "%s\n%s\n%d\n%x\n%d\n%s\n", s.Domain, origin, e.GetSeq(), e.GetId(), e.GetAtMillis(), text)
+}
+
+// Each visits those of a record, oldest first: each with its value, or with why it cannot be opened. It leaves out what is not signed.
+func (s SignedEvents[T]) Each(seq uint64, visit func(e *registrypb.Event, value *T, unopened error)) error {
+	state := s.Outbox.ledger.State()
+	var events []*registrypb.Event
+	err := state.RecordEvents(seq, []life.Event{s.Kind}, func(e *registrypb.Event) { events = append(events, e) })
+	if err != nil || len(events) == 0 {
+		return err
+	}
+	network, err := state.Network()
+	if err != nil {
+		return err
+	}
+	signed, err := keyring.SignedBy(state, s.Outbox.centre)
+	if err != nil {
+		return err
+	}
+	for _, e := range events {
+		hidden, err := s.Keys.OpenHidden(e.GetSealed())
+		value, text := new(T), hidden.Fields[sealedDecision]
+		if err != nil || signed(s.statement(network.GetOrigin(), e, text), hidden.Fields[EventSignature]) && json.Unmarshal([]byte(text), value) == nil {
+			visit(e, value, err)
+		}
+	}
+	return nil
+}
+
+// Ready returns an error while some member's build would refuse this kind as the leader.
+func (s SignedEvents[T]) Ready() error {
+	first := &registrypb.Event{Kind: string(s.Kind), Seq: math.MaxUint64} // of a record that has none
+	return s.Outbox.ledger.State().AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: first}})
+}
+
+// New returns the command for an event that comes after all that a record has.
+func (s SignedEvents[T]) New(seq uint64, value T, by, note string) (*registrypb.Command, error) {
+	e := &registrypb.Event{Seq: seq, Id: make([]byte, 16), AtMillis: time.Now().UnixMilli()}
+	rand.Read(e.Id)
+	err := s.Outbox.ledger.State().RecordEvents(seq, []life.Event{s.Kind}, func(before *registrypb.Event) {
+		e.AtMillis = max(e.GetAtMillis(), before.GetAtMillis()+1)
+	})
+	if err != nil {
+		return nil, err
+	}
+	text, err := json.Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+	_, signature, err := s.Keys.SignStatement(func(origin string) []byte { return s.statement(origin, e, string(text)) })
+	if err != nil {
+		return nil, err
+	}
+	err = s.Outbox.Fill(e, s.Kind, map[string]string{EventBy: by, EventNote: note, sealedDecision: string(text), EventSignature: signature})
+	return &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: e}}, err
+}
