@@ -431,6 +431,7 @@ func TestRulesFindBreaches(t *testing.T) {
 		{"a service to one below it", give("node/internal/accession/ingest", "node/internal/store/storage", "node/rpc"), 0, 0},
 		{"a service to one above it", give("node/internal/store/storage", "node/internal/accession/ingest"), 1, 0},
 		{"ingest to the query service", give("node/internal/accession/ingest", "node/internal/holdings/records"), 1, 0},
+		{"a group to one above it", give("node/internal/accession/importer", "node/internal/access/viewer"), 1, 0},
 		{"a service to the wiring", give("node/internal/disaster/recovery", "node"), 1, 0},
 		{"a service to the fixtures of tests", give("node/internal/disaster/recovery", "node/internal/fixture"), 1, 0},
 		{"an unknown package", give("registry/magic"), 1, 0},

@@ -9,19 +9,45 @@ import (
 	"testing"
 )
 
-// nodeLayers are the packages in node/internal from the bottom up, as in docs/architecture.md. Each imports only those before it, so none
-// sees the node itself.
-func nodeLayers() []string {
-	return []string{
-		"host/declaration", "host/areacode", "host/incident", "host/job", "host/datadir", "host/throughput", "host/call", "holdings/inspection", "render", "accession/importplan", "host/reserve", "trust/signer", "trust/keyring", "trust/approval", "trust/ledger",
-		"host/programs", "host/forwarded", "host/webcert", "host/syslog", "network/reach", "trust/chain", "people/sso", "people/features", "people/staffing", "people/superior",
-		"holdings/suspect", "store/volumes", "store/objectstore",
-		"store/storage", "store/payload", "holdings/scheduling", "network/checkpoint", "holdings/recordinfo", "holdings/certificates", "holdings/itemlist", "accession/importreport", "holdings/filelist", "accession/series", "accession/ingest",
-		"network/cluster", "network/integrity", "network/offsite", "people/browserkey", "holdings/records", "people/units", "people/matters", "access/verification", "people/succession", "holdings/itemindex", "holdings/search",
-		"access/papercheck", "access/retrieval", "access/viewer", "accession/conversion", "accession/importer", "custody/preservation", "disaster/recovery", "custody/transfer", "custody/opening", "disaster/offline",
-		"store/guard", "admin/setup", "disaster/rollback", "trust/replica", "custody/purge", "people/dualcontrol", "people/settings", "disaster/reinstate", "admin/centres", "admin/dossier", "wiring/base", "wiring",
-		"fixture", "fixture/storagetest", "fixture/servicetest", "integration", // last, for only tests use them
+// group is a folder of node/internal with its packages, from the bottom up. The package "." is the folder itself.
+type group struct {
+	folder   string
+	packages []string
+}
+
+// nodeGroups returns the groups from the bottom up, as in docs/architecture.md.
+func nodeGroups() []group {
+	return []group{
+		{"host", []string{"declaration", "areacode", "incident", "job", "datadir", "throughput", "call", "reserve",
+			"programs", "forwarded", "webcert", "syslog"}},
+		{"render", []string{"."}},
+		{"trust", []string{"signer", "keyring", "approval", "ledger", "chain", "replica"}},
+		{"store", []string{"volumes", "objectstore", "storage", "payload", "guard"}},
+		{"network", []string{"reach", "checkpoint", "cluster", "integrity", "offsite"}},
+		{"holdings", []string{"inspection", "suspect", "scheduling", "recordinfo", "certificates", "itemlist", "filelist", "records", "itemindex", "search"}},
+		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "settings"}},
+		{"accession", []string{"importplan", "importreport", "series", "ingest", "conversion", "importer"}},
+		{"access", []string{"verification", "papercheck", "retrieval", "viewer"}},
+		{"custody", []string{"preservation", "transfer", "opening", "purge"}},
+		{"disaster", []string{"recovery", "offline", "rollback", "reinstate"}},
+		{"admin", []string{"setup", "centres", "dossier"}},
+		{"wiring", []string{"base", "."}},
+
+		// Only tests use these.
+		{"fixture", []string{".", "storagetest", "servicetest"}},
+		{"integration", []string{"."}},
 	}
+}
+
+// nodeLayers returns the packages of all groups in order. Each imports only those before it, so imports between groups point one way.
+func nodeLayers() []string {
+	var layers []string
+	for _, g := range nodeGroups() {
+		for _, name := range g.packages {
+			layers = append(layers, path.Join(g.folder, name))
+		}
+	}
+	return layers
 }
 
 // nodeArrows returns the rows of [arrows] for nodeLayers.
@@ -41,6 +67,10 @@ func nodeArrows() map[string][]string {
 	}
 	table["node/internal/host/declaration"] = []string{"node/nodepb", "registry/locale"}                 // clients link it
 	table["node/internal/host/areacode"] = []string{"registry", "registry/registrypb", "registry/typed"} // the console links it
+	// Registration must not depend on the derived catalogue and index.
+	const ingest = "node/internal/accession/ingest"
+	derived := []string{"records", "itemindex", "search"}
+	table[ingest] = slices.DeleteFunc(table[ingest], func(name string) bool { return slices.Contains(derived, path.Base(name)) })
 	// The parts of the render worker read files and know nothing of the node.
 	const render = "node/internal/render"
 	table[render] = []string{render + "/document", render + "/textdiff", "registry/certificatepdf", "registry/delivery"}

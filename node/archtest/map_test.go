@@ -9,9 +9,9 @@ import (
 	"testing"
 )
 
-// docs/architecture.md has a row for each public package, and for no other.
+// docs/reference/go-packages.md has a row for each public package, and for no other.
 func TestEveryPublicPackageIsDescribed(t *testing.T) {
-	page, err := os.ReadFile(filepath.Join(root(t), "docs", "architecture.md"))
+	page, err := os.ReadFile(filepath.Join(root(t), "docs", "reference", "go-packages.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,11 +26,32 @@ func TestEveryPublicPackageIsDescribed(t *testing.T) {
 			continue
 		}
 		if !rows[p.name()] {
-			t.Errorf("package %s has no row under Public packages in docs/architecture.md: add one, or move it under internal", p.name())
+			t.Errorf("package %s has no row under Public packages in docs/reference/go-packages.md: add one, or move it under internal", p.name())
 		}
 		delete(rows, p.name())
 	}
 	for name := range rows {
-		t.Errorf("docs/architecture.md describes %s, which is no public package", name)
+		t.Errorf("docs/reference/go-packages.md describes %s, which is no public package", name)
+	}
+}
+
+// The table of groups in docs/architecture.md has the order that is enforced, from the top down.
+func TestGroupsAreDescribedInOrder(t *testing.T) {
+	page, err := os.ReadFile(filepath.Join(root(t), "docs", "architecture.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, section, _ := strings.Cut(string(page), "\n| group |")
+	section, _, _ = strings.Cut(section, "\n\n")
+
+	var got, want []string
+	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllStringSubmatch(section, -1) {
+		got = append(got, m[1])
+	}
+	for _, g := range slices.Backward(nodeGroups()) {
+		want = append(want, g.folder)
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("docs/architecture.md has the groups %q; want %q", got, want)
 	}
 }

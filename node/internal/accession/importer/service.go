@@ -24,13 +24,13 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/durable"
-	"dengbei/node/internal/access/viewer"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/people/units"
+	"dengbei/node/internal/store/payload"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -39,6 +39,11 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
+
+// Viewer draws a page of an item that officers are asked about.
+type Viewer interface {
+	PageOf(ctx context.Context, files *payload.Files, req *nodepb.ImportPageRequest, owner string, ordinal int) (*nodepb.FilePageReply, error)
+}
 
 // Config is what a [Service] works with.
 type Config struct {
@@ -53,7 +58,7 @@ type Config struct {
 	Lists        *itemlist.Lists
 	Units        *units.Service
 	Ingest       *ingest.Service
-	Viewer       *viewer.Server
+	Viewer       Viewer
 
 	Restricted func() bool           // after a rollback
 	FreeBytes  func() (int64, error) // for new submissions
