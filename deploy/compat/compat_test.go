@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -33,6 +34,8 @@ func (b build) programs() network.Programs {
 	return network.Programs{Dengbei: b.program("dengbei"), Verify: b.program("dengbei-verify")}
 }
 
+var onlyNewest = flag.Bool("newest", false, "build and test only the newest release")
+
 // Made once by TestMain.
 var (
 	current  build
@@ -41,6 +44,7 @@ var (
 )
 
 func TestMain(m *testing.M) {
+	flag.Parse()
 	os.Setenv("LC_ALL", "C.UTF-8") // the tests read English help
 	if err := buildAndRun(m); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -64,6 +68,9 @@ func buildAndRun(m *testing.M) error {
 	}
 	current = build{name: "this tree", src: root, bin: filepath.Dir(programs.Dengbei)}
 	for _, r := range release.All() {
+		if *onlyNewest && r != release.Newest() {
+			continue
+		}
 		src, bin, err := r.Build(root, cmp.Or(os.Getenv(release.EnvBuilds), dir))
 		if err != nil {
 			return err
@@ -77,8 +84,13 @@ func buildAndRun(m *testing.M) error {
 
 // since reports whether b is the release with a version, or a later one.
 func (b build) since(version string) bool {
-	first := slices.IndexFunc(released, func(r build) bool { return r.name == version })
-	return slices.Contains(released[first:], b)
+	return b.level >= releaseOf(version).Level
+}
+
+// releaseOf returns the release with a version.
+func releaseOf(version string) release.Release {
+	all := release.All()
+	return all[slices.IndexFunc(all, func(r release.Release) bool { return r.Version == version })]
 }
 
 // eachRelease runs a check against every release.
@@ -91,6 +103,9 @@ func eachRelease(t *testing.T, check func(t *testing.T, old build)) {
 func eachReleaseIf(t *testing.T, applies func(build) bool, check func(t *testing.T, old build)) {
 	t.Helper()
 	t.Parallel()
+	if !slices.ContainsFunc(released, applies) {
+		t.Skip("applies only to older releases: run it without -newest")
+	}
 	for _, old := range released {
 		if applies(old) {
 			t.Run(old.name, func(t *testing.T) {

@@ -18,7 +18,6 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"dengbei/deploy/internal/release"
 	"dengbei/registry"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
@@ -30,7 +29,7 @@ func TestEitherLeader(t *testing.T) {
 	eachRelease(t, func(t *testing.T, old build) {
 		program := filepath.Join(t.TempDir(), "leader")
 		source := filepath.Join(current.src, "deploy", "compat", "testdata", "leader", "main.go")
-		mustOutput(t, old.src, "go", slices.Concat(release.All()[slices.Index(released, old)].BuildArgs(program), []string{source})...)
+		mustOutput(t, old.src, "go", slices.Concat(releaseOf(old.name).BuildArgs(program), []string{source})...)
 		logs, err := filepath.Glob(filepath.Join(current.src, "registry", "testdata", "logs", "*.log"))
 		check(t, err)
 		// No leader is asked about these two: the first precedes all members, and the second is written into the log of a stopped node.
