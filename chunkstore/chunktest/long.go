@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-// EnvLong is the variable that has tests of many seconds run: with 1 they do. The step test of the build sets it.
+// EnvLong is the variable that has tests of many seconds run: with 1 they do. The step long of the build sets it.
 const EnvLong = "DENGBEI_LONG"
 
 // Long skips a test of many seconds unless [EnvLong] asks for it.
