@@ -16,7 +16,7 @@ import (
 // The programs are asked from outside, because where their commands are declared differs between versions. Cobra's hidden command
 // __complete parses a command line without running it.
 
-type flag struct {
+type commandFlag struct {
 	name, shorthand string
 	takesValue      bool
 }
@@ -26,7 +26,7 @@ type help struct {
 	depth    int // number of words in the command's path
 	aliases  []string
 	commands []string
-	flags    []flag
+	flags    []commandFlag
 }
 
 var (
@@ -73,9 +73,9 @@ func readHelp(program string, path []string) (help, error) {
 	return h, nil
 }
 
-func parseFlags(text string) (flags []flag) {
+func parseFlags(text string) (flags []commandFlag) {
 	for _, m := range flagLine.FindAllStringSubmatch(text, -1) {
-		flags = append(flags, flag{name: m[2], shorthand: m[1], takesValue: m[3] != ""})
+		flags = append(flags, commandFlag{name: m[2], shorthand: m[1], takesValue: m[3] != ""})
 	}
 	return flags
 }
@@ -137,11 +137,11 @@ func (c *commandChecker) walk(path []string) error {
 	return nil
 }
 
-func (c *commandChecker) compareFlags(path []string, was, is []flag) error {
-	was = slices.DeleteFunc(was, func(f flag) bool { return f.name == "help" || f.name == "version" }) // they end the completion
+func (c *commandChecker) compareFlags(path []string, was, is []commandFlag) error {
+	was = slices.DeleteFunc(was, func(f commandFlag) bool { return f.name == "help" || f.name == "version" }) // they end the completion
 	c.flags += len(was)
 	for _, f := range was {
-		if i := slices.IndexFunc(is, func(g flag) bool { return g.name == f.name }); i >= 0 {
+		if i := slices.IndexFunc(is, func(g commandFlag) bool { return g.name == f.name }); i >= 0 {
 			if is[i].takesValue != f.takesValue {
 				c.found(path, "--%s changed in whether it takes a value", f.name)
 			}
@@ -168,7 +168,7 @@ func (c *commandChecker) compareFlags(path []string, was, is []flag) error {
 }
 
 // acceptedLine returns arguments that set every flag and that the release accepts.
-func (c *commandChecker) acceptedLine(path []string, flags []flag) (args, repeatable []string, err error) {
+func (c *commandChecker) acceptedLine(path []string, flags []commandFlag) (args, repeatable []string, err error) {
 	sample := map[string]int{}
 	for {
 		args = nil

@@ -138,9 +138,15 @@ func (c *storedNetwork) conversions() func() {
 	all := c.records(c.home)
 	result := all[len(all)-1].Number + "-0001"
 	converted, proof := c.await(fmt.Sprintf(`{"converts": %q, "state": "certified"}`, original), "item", "show", result), c.proof(result, "converted")
+
+	rechecked := 1
+	if c.old.since("0.4") { // it has compared the result under the present rules
+		rechecked = 0
+	}
+
 	return func() {
 		c.await(run, "record", "conversions")
-		c.await(`{"recheck": {"equal": 1, "differing": 0, "uncompared": 0}}`, "record", "conversions")
+		c.await(fmt.Sprintf(`{"recheck": {"equal": %d, "differing": 0, "uncompared": 0}}`, rechecked), "record", "conversions")
 		c.await(shown, "item", "show", original)
 		c.await(converted, "item", "show", result)
 		c.prove(result, proof, current)
