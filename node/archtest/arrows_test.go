@@ -84,6 +84,7 @@ func arrows() map[string][]string {
 		"replication/internal/durable": {},
 
 		"registry/internal/corpus":         {"registry/structure/structuretest"},
+		"registry/internal/integration":    {},
 		"registry/structure/structuretest": {"registry/timestamp", "registry/timestamp/timestamptest"},
 		"registry/timestamp":               {"registry/typed"}, // RFC 3161 is nobody's but its own
 		"registry/timestamp/timestamptest": {},

@@ -1,3 +1,7 @@
+// The tag spares go test ./... from compiling the browser's driver.
+
+//go:build e2e
+
 package clerk_test
 
 import (

@@ -1,4 +1,4 @@
-package sheet
+package integration
 
 import (
 	"bytes"
@@ -15,24 +15,25 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/sheet"
 	"dengbei/registry/locale"
 )
 
-// imports gives one problem on each page.
-type imports struct {
+// pagedProblems gives one problem on each page.
+type pagedProblems struct {
 	nodepb.ImportsClient
 	problems map[string][]*nodepb.ImportProblem
 	err      error // of every page but the first
 }
 
-func (c imports) Show(context.Context, *nodepb.ImportRequest, ...grpc.CallOption) (*nodepb.ImportStatus, error) {
+func (c pagedProblems) Show(context.Context, *nodepb.ImportRequest, ...grpc.CallOption) (*nodepb.ImportStatus, error) {
 	return &nodepb.ImportStatus{
 		State: "planned", Settings: &nodepb.ImportSettings{Folder: "/nas"},
 		Problems: []*nodepb.ImportProblemCount{{Kind: "classified", Count: 1}, {Kind: "bad_value", Count: 2}},
 	}, nil
 }
 
-func (c imports) Problems(_ context.Context, req *nodepb.ListImportProblemsRequest, _ ...grpc.CallOption) (*nodepb.ListImportProblemsReply, error) {
+func (c pagedProblems) Problems(_ context.Context, req *nodepb.ListImportProblemsRequest, _ ...grpc.CallOption) (*nodepb.ListImportProblemsReply, error) {
 	rest := c.problems[req.GetKind()][len(req.GetPageToken()):]
 	if req.GetPageToken() != "" && c.err != nil {
 		return nil, c.err
@@ -46,7 +47,7 @@ func (c imports) Problems(_ context.Context, req *nodepb.ListImportProblemsReque
 
 func TestImportProblems(t *testing.T) {
 	day := message.New("input.day")
-	c := imports{problems: map[string][]*nodepb.ImportProblem{
+	c := pagedProblems{problems: map[string][]*nodepb.ImportProblem{
 		"classified": {{Kind: "classified", Catalogue: "/nas/目录.xlsx", Row: 7}},
 		"bad_value": {
 			{Kind: "bad_value", Row: 8, Code: "0012", Title: "=1+1", Path: "a\x01b", Detail: day.Text, DetailParts: rpc.PartsOf(day)},
@@ -54,7 +55,7 @@ func TestImportProblems(t *testing.T) {
 		},
 	}}
 	var file bytes.Buffer
-	if n, err := ImportProblems(t.Context(), c, "id", "", &file); n != 3 || err != nil {
+	if n, err := sheet.ImportProblems(t.Context(), c, "id", "", &file); n != 3 || err != nil {
 		t.Fatalf("ImportProblems = %d, %v; want 3", n, err)
 	}
 	book, err := excelize.OpenReader(&file)
@@ -67,7 +68,7 @@ func TestImportProblems(t *testing.T) {
 	}
 	for at, want := range map[string]string{
 		"汇总!B3": "2", "涉密，不导入!A2": "目录.xlsx", "涉密，不导入!C2": "7", "著录内容有误!J1": "处理记录", "著录内容有误!D2": "0012", "著录内容有误!E2": "=1+1",
-		"著录内容有误!G2": "日期请按 2027-03-31 的格式填写", "著录内容有误!G3": "something new", "著录内容有误!I3": language("").label("advice", "bad_value"),
+		"著录内容有误!G2": "日期请按 2027-03-31 的格式填写", "著录内容有误!G3": "something new", "著录内容有误!I3": message.Code("import.advice.bad_value").Label(""),
 	} {
 		sheet, cell, _ := strings.Cut(at, "!")
 		got, err := book.GetCellValue(sheet, cell)
@@ -81,15 +82,15 @@ func TestImportProblems(t *testing.T) {
 
 	file.Reset()
 	c.err = errors.New("the node is away")
-	if _, err := ImportProblems(t.Context(), c, "id", "en", &file); !errors.Is(err, c.err) || file.Len() > 0 {
+	if _, err := sheet.ImportProblems(t.Context(), c, "id", "en", &file); !errors.Is(err, c.err) || file.Len() > 0 {
 		t.Errorf("with a page that fails: %v and %d bytes; want the error and no workbook", err, file.Len())
 	}
 }
 
 func TestKindsNameSheetsAsTheReportNamesThem(t *testing.T) {
 	for _, lang := range locale.Languages() {
-		messages, err := locale.Load(os.DirFS("../message"), lang)
-		report, err2 := locale.Load(os.DirFS("../../registry/reconciliation"), lang)
+		messages, err := locale.Load(os.DirFS("../../message"), lang)
+		report, err2 := locale.Load(os.DirFS("../../../registry/reconciliation"), lang)
 		if err := errors.Join(err, err2); err != nil {
 			t.Fatal(err)
 		}

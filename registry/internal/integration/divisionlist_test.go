@@ -1,4 +1,4 @@
-package divisionlist
+package integration
 
 import (
 	"errors"
@@ -7,10 +7,11 @@ import (
 	"testing"
 
 	"dengbei/registry"
+	"dengbei/registry/divisionlist"
 	"dengbei/registry/registrypb"
 )
 
-func describe(c Changes) string {
+func describe(c divisionlist.Changes) string {
 	var all []string
 	for _, r := range c.Rows() {
 		s := fmt.Sprintf("%s %s %d<%s", r.GetCode(), r.GetName(), r.GetLevel(), r.GetParent())
@@ -44,14 +45,14 @@ func TestCompare(t *testing.T) {
 		{"a year's changes", "代码,名称,弃用时间,新代码\n430181,浏阳市,2030年,430113\n430113,浏阳区,,\n", "", "430113 浏阳区 3<430000, 430181 浏阳市 3<430000 2030>430113"},
 		{"one area", "代码,名称\n4.30100E+05,长沙市\n430121,长沙县\n430200,株洲市\n", "430121", "430100 长沙市 2<430000, 430121 长沙县 3<430100"},
 	} {
-		c, err := Compare(t.Context(), table, []byte(tt.list), tt.area)
+		c, err := divisionlist.Compare(t.Context(), table, []byte(tt.list), tt.area)
 		if got := describe(c); err != nil || got != tt.want {
 			t.Errorf("%s: %s, %v; want %s", tt.name, got, err, tt.want)
 			continue
 		}
 		next, err := table.With(c.Rows())
 		if err == nil {
-			c, err = Compare(t.Context(), next, []byte(tt.list), tt.area)
+			c, err = divisionlist.Compare(t.Context(), next, []byte(tt.list), tt.area)
 		}
 		if err != nil || len(c.Rows()) > 0 {
 			t.Errorf("%s, imported again: %s, %v; want no change", tt.name, describe(c), err)
@@ -61,19 +62,19 @@ func TestCompare(t *testing.T) {
 
 func TestBadListsNameTheCause(t *testing.T) {
 	for list, want := range map[string]string{
-		"a,b\n430100,长沙市\n":                       "代码",
-		"代码,名称\n43010,长沙市\n":                      `row 2: "43010"`,
-		"代码,名称\nO30100,长沙市\n":                     `row 2: "O30100"`,
-		"代码,名称\n,长沙市\n430121,长沙县\n":               `row 2: "" is no code`,
-		"代码,名称\n430100,\n":                        "row 2: division 430100 has no name",
-		"代码,名称\n430100,长沙市\n430100,株洲市\n":         "row 2 and row 3",
-		"代码,名称,上级代码\n430121,长沙县,430100\n":         `parent "430100"`,
-		"代码,名称,上级代码\n430121,长沙县,长沙\n":             `named "长沙"`,
-		"代码,名称,状态\n330102,上城区,弃用\n":               "give the year",
-		"代码,名称,区划代码\n430100,长沙市,430200\n":         "columns A and C",
-		"代码,名称\n" + strings.Repeat(" ", MaxBytes): "more than 3 MB",
+		"a,b\n430100,长沙市\n":                                    "代码",
+		"代码,名称\n43010,长沙市\n":                                   `row 2: "43010"`,
+		"代码,名称\nO30100,长沙市\n":                                  `row 2: "O30100"`,
+		"代码,名称\n,长沙市\n430121,长沙县\n":                            `row 2: "" is no code`,
+		"代码,名称\n430100,\n":                                     "row 2: division 430100 has no name",
+		"代码,名称\n430100,长沙市\n430100,株洲市\n":                      "row 2 and row 3",
+		"代码,名称,上级代码\n430121,长沙县,430100\n":                      `parent "430100"`,
+		"代码,名称,上级代码\n430121,长沙县,长沙\n":                          `named "长沙"`,
+		"代码,名称,状态\n330102,上城区,弃用\n":                            "give the year",
+		"代码,名称,区划代码\n430100,长沙市,430200\n":                      "columns A and C",
+		"代码,名称\n" + strings.Repeat(" ", divisionlist.MaxBytes): "more than 3 MB",
 	} {
-		if _, err := Compare(t.Context(), registry.BuiltinDivisions(), []byte(list), ""); !errors.Is(err, ErrList) || !strings.Contains(err.Error(), want) {
+		if _, err := divisionlist.Compare(t.Context(), registry.BuiltinDivisions(), []byte(list), ""); !errors.Is(err, divisionlist.ErrList) || !strings.Contains(err.Error(), want) {
 			t.Errorf("Compare(%.40q): %v; want ErrList with %s", list, err, want)
 		}
 	}

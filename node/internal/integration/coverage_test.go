@@ -1,15 +1,24 @@
-package coverage
+package integration
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"dengbei/node/coverage"
 	"dengbei/node/nodepb"
 )
 
 func TestTargets(t *testing.T) {
-	all, err := parse([]byte(Example))
+	read := func(text string) ([]*nodepb.Target, error) {
+		path := filepath.Join(t.TempDir(), "targets")
+		must(t, os.WriteFile(path, []byte(text), 0o600))
+		return coverage.Read(path)
+	}
+
+	all, err := read(coverage.Example)
 	if err != nil || len(all) != 1 {
 		t.Fatalf("the example in the help: %v, %v", all, err)
 	}
@@ -32,7 +41,7 @@ func TestTargets(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			x.Units, x.Coverage = tt.scope, &nodepb.Coverage{Units: tt.units, Enrolled: 3, InScope: 10}
-			v := Of(x, tt.at)
+			v := coverage.Of(x, tt.at)
 			if v.State != tt.want || v.InScope != 10 {
 				t.Errorf("coverage = %+v; want %s of 10", v, tt.want)
 			}
@@ -46,8 +55,8 @@ func TestTargets(t *testing.T) {
 		{"targets: [{name: a, area: Hangzhou, by: 2027-12-31, percent: 3}]", "number"},
 		{"targets: {", "yaml"},
 	} {
-		if _, err := parse([]byte(tt.text)); err == nil || !strings.Contains(err.Error(), tt.want) {
-			t.Errorf("parse(%s): %v; want %q", tt.text, err, tt.want)
+		if _, err := read(tt.text); err == nil || !strings.Contains(err.Error(), tt.want) {
+			t.Errorf("Read(%s): %v; want %q", tt.text, err, tt.want)
 		}
 	}
 }

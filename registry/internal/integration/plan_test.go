@@ -1,8 +1,7 @@
-package plan_test
+package integration
 
 import (
 	"bytes"
-	"flag"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,8 +10,6 @@ import (
 
 	"dengbei/registry/plan"
 )
-
-var update = flag.Bool("update", false, "write the golden pages anew")
 
 func example() *plan.Plan {
 	day := time.Date(2026, 11, 1, 2, 0, 0, 0, time.UTC)
@@ -39,7 +36,7 @@ func TestPages(t *testing.T) {
 			if err := plan.Render(&b, p, lang, plan.Sheets()...); err != nil {
 				t.Fatal(err)
 			}
-			golden := filepath.Join("testdata", name+"-"+lang+".html")
+			golden := filepath.Join("testdata", "plan", name+"-"+lang+".html")
 			if *update {
 				if err := os.WriteFile(golden, b.Bytes(), 0o644); err != nil {
 					t.Fatal(err)
@@ -50,7 +47,7 @@ func TestPages(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !bytes.Equal(b.Bytes(), want) {
-				t.Errorf("the page differs from %s; go test ./registry/plan -update writes it anew, look at it in a browser", golden)
+				t.Errorf("the page differs from %s; go test ./registry/internal/integration -update writes it anew, look at it in a browser", golden)
 			}
 		}
 	}

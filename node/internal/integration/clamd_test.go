@@ -1,4 +1,4 @@
-package clamd
+package integration
 
 import (
 	"bufio"
@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/clamd"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 )
@@ -26,7 +27,7 @@ func eicar() []byte {
 }
 
 // scanAll sends b in pieces and returns the verdict.
-func scanAll(t testing.TB, d *Daemon, b []byte) (string, error) {
+func scanAll(t testing.TB, d *clamd.Daemon, b []byte) (string, error) {
 	t.Helper()
 	s, err := d.Scan(t.Context())
 	if err != nil {
@@ -72,7 +73,7 @@ func TestRealDaemon(t *testing.T) {
 		cmd.Process.Kill()
 		<-ended
 	})
-	d, err := New(socket)
+	d, err := clamd.New(socket)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -146,7 +147,7 @@ func TestDaemonThatFails(t *testing.T) {
 			defer l.Close()
 			served := make(chan error, 1)
 			go func() { served <- serveOne(l, row.reply) }()
-			d, err := New(l.Addr().String())
+			d, err := clamd.New(l.Addr().String())
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -193,7 +194,7 @@ func serveOne(l net.Listener, reply string) error {
 func TestOnlyThisMachine(t *testing.T) {
 	for address, ok := range map[string]bool{"/run/clamav/clamd.ctl": true, "127.0.0.1:3310": true, "[::1]:3310": true,
 		"192.0.2.1:3310": false, "0.0.0.0:3310": false, "localhost:3310": false, "127.0.0.1": false, "clamd.ctl": false, "": false} {
-		if _, err := New(address); (err == nil) != ok || err != nil && !errors.Is(err, ErrAddress) {
+		if _, err := clamd.New(address); (err == nil) != ok || err != nil && !errors.Is(err, clamd.ErrAddress) {
 			t.Errorf("New(%q) = %v; want it taken: %t", address, err, ok)
 		}
 	}

@@ -1,13 +1,15 @@
-package weburl
+package integration
 
 import (
 	"net/http"
 	"net/http/httptest"
 	"testing"
+
+	"dengbei/node/internal/host/weburl"
 )
 
 func TestOriginIsWhatABrowserSends(t *testing.T) {
-	guarded := Handler(http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
+	guarded := weburl.Handler(http.NewCrossOriginProtection().Handler(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {})))
 	for address, want := range map[string]string{
 		"dengbei.example:443":        "https://dengbei.example",
 		"DengBei.Example":            "https://dengbei.example",
@@ -18,7 +20,7 @@ func TestOriginIsWhatABrowserSends(t *testing.T) {
 		"[2001:db8::1]":              "https://[2001:db8::1]",
 		"[2001:db8::443]:4430":       "https://[2001:db8::443]:4430",
 	} {
-		if got := Origin(address); got != want {
+		if got := weburl.Origin(address); got != want {
 			t.Errorf("Origin(%s) = %s; want %s", address, got, want)
 		}
 		for origin, status := range map[string]int{want: http.StatusOK, "https://dengbei.example:8443": http.StatusForbidden} {

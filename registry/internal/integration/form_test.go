@@ -1,4 +1,4 @@
-package form_test
+package integration
 
 import (
 	"bytes"
@@ -52,7 +52,7 @@ func TestPagesAreAsBefore(t *testing.T) {
 		if err := form.Render(&page, handover(), lang, form.Kinds()...); err != nil {
 			t.Fatal(err)
 		}
-		golden := filepath.Join("testdata", lang+".html")
+		golden := filepath.Join("testdata", "form", lang+".html")
 		if *update {
 			if err := os.WriteFile(golden, page.Bytes(), 0o644); err != nil {
 				t.Fatal(err)
@@ -63,7 +63,7 @@ func TestPagesAreAsBefore(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(page.Bytes(), want) {
-			t.Errorf("the page in %s differs from %s; go test ./registry/form -update writes it anew, look at it in a browser", lang, golden)
+			t.Errorf("the page in %s differs from %s; go test ./registry/internal/integration -update writes it anew, look at it in a browser", lang, golden)
 		}
 	}
 }

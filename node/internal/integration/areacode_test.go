@@ -1,14 +1,16 @@
-package areacode
+package integration
 
 import (
+	"os"
 	"strings"
 	"testing"
 
+	"dengbei/node/internal/host/areacode"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
-func codes(divisions []registry.Division) string {
+func divisionCodes(divisions []registry.Division) string {
 	var all []string
 	for _, d := range divisions {
 		all = append(all, d.Code)
@@ -18,17 +20,20 @@ func codes(divisions []registry.Division) string {
 
 // The built-in table wins over the list, so a difference would hide the newer name.
 func TestCountryIsTheList(t *testing.T) {
+	list, err := os.ReadFile("../host/areacode/divisions.txt")
+	must(t, err)
+
 	listed := 0
-	for line := range strings.Lines(list) {
+	for line := range strings.Lines(string(list)) {
 		if f := append(strings.Fields(line), ""); f[0] != "#" {
 			listed++
-			if d, err := Country().Of(f[0]); err != nil || !d.InUse() || d.Name != f[1] || d.Parent != f[2] {
+			if d, err := areacode.Country().Of(f[0]); err != nil || !d.InUse() || d.Name != f[1] || d.Parent != f[2] {
 				t.Errorf("%q is %+v, %v", line, d, err)
 			}
 		}
 	}
 	levels := map[registry.Level]int{}
-	for _, d := range Country().All() {
+	for _, d := range areacode.Country().All() {
 		if d.InUse() {
 			levels[d.Level]++
 		}
@@ -47,24 +52,24 @@ func TestEveryDivisionCanFoundAndBeInvited(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, d := range Country().All() {
+	for _, d := range areacode.Country().All() {
 		if !d.InUse() {
 			continue
 		}
-		name, parent, parentName := Entry(registry.BuiltinDivisions(), d.Code)
+		name, parent, parentName := areacode.Entry(registry.BuiltinDivisions(), d.Code)
 		founding, errFound := registry.FoundingDivisions(d.Code, name, parent, parentName)
-		name, parent, parentName = Entry(network, d.Code)
+		name, parent, parentName = areacode.Entry(network, d.Code)
 		invited, errInvite := network.Entry(d.Code, name, parent, parentName)
 		if errFound != nil || errInvite != nil {
-			t.Fatalf("%s: founding: %v; invitation: %v", Country().Place(d.Code), errFound, errInvite)
+			t.Fatalf("%s: founding: %v; invitation: %v", areacode.Country().Place(d.Code), errFound, errInvite)
 		}
 		for before, rows := range map[*registry.DivisionTable][]*registrypb.Division{registry.BuiltinDivisions(): founding, network: invited} {
 			after, err := before.With(rows)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if got, _ := after.Of(d.Code); got != d || after.Place(d.Code) != Country().Place(d.Code) {
-				t.Errorf("%s is entered as %s: %+v", Country().Place(d.Code), after.Place(d.Code), got)
+			if got, _ := after.Of(d.Code); got != d || after.Place(d.Code) != areacode.Country().Place(d.Code) {
+				t.Errorf("%s is entered as %s: %+v", areacode.Country().Place(d.Code), after.Place(d.Code), got)
 			}
 		}
 	}
@@ -75,7 +80,7 @@ func TestNetworksOwnRowsStay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if whole := Beside(own); whole.FullName("430181") != "湖南省浏阳市" || whole.FullName("430121") != "湖南省长沙市长沙县" {
+	if whole := areacode.Beside(own); whole.FullName("430181") != "湖南省浏阳市" || whole.FullName("430121") != "湖南省长沙市长沙县" {
 		t.Errorf("the table has %s and %s", whole.Place("430181"), whole.Place("430121"))
 	}
 }
@@ -86,21 +91,21 @@ func TestFind(t *testing.T) {
 		"朝阳区": "110105 220104", "北京朝阳区": "110105", "长春市朝阳区": "220104", "西城区": "110102", "仙桃市": "429004", "新疆石河子市": "659001",
 		"东莞市": "441900", "北京市": "110000", "": "", "下城区": "", "330103": "", "湖北省长沙县": "", "长沙": "",
 	} {
-		if named, _ := Find(text); codes(named) != want {
-			t.Errorf("Find(%q) names %q; want %q", text, codes(named), want)
+		if named, _ := areacode.Find(text); divisionCodes(named) != want {
+			t.Errorf("Find(%q) names %q; want %q", text, divisionCodes(named), want)
 		}
 	}
 	for text, want := range map[string]string{"长沙": "430100 430121", "浏阳县": "430181", "神农架": "429021", "": ""} {
-		if _, similar := Find(text); codes(similar) != want {
-			t.Errorf("%q resembles %q; want %q", text, codes(similar), want)
+		if _, similar := areacode.Find(text); divisionCodes(similar) != want {
+			t.Errorf("%q resembles %q; want %q", text, divisionCodes(similar), want)
 		}
 	}
-	for _, d := range Country().All() {
+	for _, d := range areacode.Country().All() {
 		if !d.InUse() || testing.Short() {
 			continue
 		}
-		if named, _ := Find(Country().FullName(d.Code)); codes(named) != d.Code {
-			t.Errorf("%s names %q", Country().Place(d.Code), codes(named))
+		if named, _ := areacode.Find(areacode.Country().FullName(d.Code)); divisionCodes(named) != d.Code {
+			t.Errorf("%s names %q", areacode.Country().Place(d.Code), divisionCodes(named))
 		}
 	}
 }

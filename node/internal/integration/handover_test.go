@@ -1,10 +1,12 @@
-package handover
+package integration
 
 import (
 	"strings"
 	"testing"
 
+	"dengbei/node/handover"
 	"dengbei/node/nodepb"
+	"dengbei/registry/certificate"
 	"dengbei/registry/form"
 )
 
@@ -17,8 +19,13 @@ func TestFormsTellWhatTheUnitDeclared(t *testing.T) {
 		}
 		return out
 	}
-	var h form.Handover
-	err := addPackages(&h, []*nodepb.SubmittedPackage{
+	texts, err := certificate.LoadTexts("zh-CN")
+	must(t, err)
+	formsOf := func(packages []*nodepb.SubmittedPackage) (*form.Handover, error) {
+		return handover.Of(&nodepb.Submission{Packages: packages}, nil, nil, texts)
+	}
+
+	h, err := formsOf([]*nodepb.SubmittedPackage{
 		{Title: "收文", Files: 3, SizeBytes: 5, Sha256: sum, Sm3: sum, Metadata: said("年度", "2025", "保管期限", "30年", "档号", "J001-WS·2025·D30-0001", "案卷数", "2", "档案数量", "40", "Payload-Oxum", "5.2")},
 		{Title: "发文", Files: 1, SizeBytes: 7, Sha256: sum, Sm3: sum, Metadata: said("年度", "2025", "保管期限", "永久", "Payload-Oxum", "7.1")},
 	})
@@ -31,7 +38,7 @@ func TestFormsTellWhatTheUnitDeclared(t *testing.T) {
 	if h.Files != 3 || h.Items != 0 || h.Contents[0].Files != 2 {
 		t.Errorf("the forms count %d files, %d of them in the first package, and %d items; want 3, 2, and no items since one package does not say", h.Files, h.Contents[0].Files, h.Items)
 	}
-	if err := addPackages(&h, []*nodepb.SubmittedPackage{{Sha256: "ab", Sm3: sum}}); err == nil {
+	if _, err := formsOf([]*nodepb.SubmittedPackage{{Sha256: "ab", Sm3: sum}}); err == nil {
 		t.Error("half a digest is printed")
 	}
 }

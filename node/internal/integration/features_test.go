@@ -1,4 +1,4 @@
-package features
+package integration
 
 import (
 	"context"
@@ -7,14 +7,17 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/people/features"
 	"dengbei/node/rpc"
 )
 
 func TestUsed(t *testing.T) {
+	const recheckAfter = 10 * time.Second
+
 	var used bool
 	var failure error
 	asked := 0
-	c := &Cache{Probes: []Probe{{Name: "series", Method: "Series/List", Used: func(context.Context) (bool, error) {
+	c := &features.Cache{Probes: []features.Probe{{Name: "series", Method: "Series/List", Used: func(context.Context) (bool, error) {
 		asked++
 		return used, failure
 	}}}}
