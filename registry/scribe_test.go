@@ -77,7 +77,8 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	add(entry(cmd(started, testConsent(g.t, g.s, wenzhou))))
 	add(entry(cmd(started, testClosure(shangcheng, "", shangcheng, 1)), cmd(started, testClosure(shangcheng, hangzhou, hangzhou, 2))))
 	add(entry(cmd(started, testAddress(shangcheng, 1, "192.0.2.41"))))
-	add(entry(cmd(started, testRetirement(shangcheng, testMember(shangcheng, false, 1).GetSealingRecipient(), "age1next"))))
+	const recipient = "age148tsya768z0w6en9lry7jphk9ez5w5gt22vn7rejy47vgrk533qqzs2yxf" // a leader admits only a real one
+	add(entry(cmd(started, testRetirement(shangcheng, testMember(shangcheng, false, 1).GetSealingRecipient(), recipient))))
 	add(entry(testUses()...))
 	add(entry(cmd(started, testBrowserCode(shangcheng+"/rsj", "a", false)), cmd(started, testBrowser(shangcheng+"/rsj", "a"))))
 	add(entry(cmd(started, testSuccession(g.t)), cmd(started, testCredential(shangcheng, false)), cmd(started, testCredential(shangcheng, true)),
