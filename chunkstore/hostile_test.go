@@ -294,8 +294,10 @@ func TestHostile(t *testing.T) {
 	rows = append(rows, hostilePacks()...)
 	rows = append(rows, hostileTrees()...)
 	rows = append(rows, hostilePlaces()...)
+
+	sampled := testing.Short() || os.Getenv(chunktest.EnvLong) != "1"
 	for i, row := range rows {
-		if testing.Short() && i%4 != 0 {
+		if sampled && i%4 != 0 {
 			continue
 		}
 		t.Run(row.name, func(t *testing.T) {

@@ -186,6 +186,10 @@ func TestStockResticReadsWhatWeWrite(t *testing.T) {
 		"database chunks, better, small packs": {Chunks: repository.DatabaseChunks(), PackBytes: 4 << 20, Compression: repository.CompressBetter},
 	} {
 		t.Run(name, func(t *testing.T) {
+			if name != "default" {
+				chunktest.Long(t)
+			}
+
 			t.Parallel()
 			src := t.TempDir()
 			sampleTree(t, src)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore"
+	"dengbei/chunkstore/chunktest"
 	"dengbei/chunkstore/repository"
 )
 
@@ -50,8 +51,14 @@ func TestKilledBackups(t *testing.T) {
 	write(t, src, content)
 	self, err := os.Executable()
 	must(t, err)
+
+	moments := []int{1, 4}
+	if os.Getenv(chunktest.EnvLong) == "1" {
+		moments = []int{1, 4, 8}
+	}
+
 	resumed := false
-	for _, packs := range []int{1, 4, 8} {
+	for _, packs := range moments {
 		_, files := newRepo(t, repository.Options{})
 		cmd := exec.CommandContext(t.Context(), self, "-test.run=^TestProcessToBeKilled$")
 		cmd.Env = append(os.Environ(), killedRepo+"="+files.Dir(), killedSource+"="+src)

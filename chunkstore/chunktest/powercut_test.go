@@ -429,7 +429,6 @@ func (s *scene) kept(ctx context.Context, repo *repository.Repository, steps int
 // TestPowerCuts replays the write log of each operation up to every step, with what was not synced kept, lost or torn.
 // See [chunktest.Recorder.Crashes] for the model.
 func TestPowerCuts(t *testing.T) {
-	chunktest.Long(t)
 	if testing.Short() {
 		t.Skip("power cuts are NOT replayed: -short")
 	}
@@ -451,6 +450,10 @@ func TestPowerCuts(t *testing.T) {
 		{"repair from another copy", playRepairFrom},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
+			if tt.name != "backup" {
+				chunktest.Long(t)
+			}
+
 			s := tt.play(t)
 			n := s.replay()
 			t.Logf("%d crash points, %d states, %d different ones examined, %d by stock restic, %d failures",

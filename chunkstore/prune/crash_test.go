@@ -54,6 +54,10 @@ func TestPowerGoesBetweenAnyTwoChanges(t *testing.T) {
 	}
 	for _, row := range rows {
 		t.Run(row.what, func(t *testing.T) {
+			if row.what != "repack" {
+				chunktest.Long(t)
+			}
+
 			whole := copyOf(t, template)
 			prune(t, whole, row.o)
 			want := prune(t, whole, Options{DryRun: true, Now: row.o.Now})

@@ -45,10 +45,15 @@ func TestKilledProcesses(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	rnd := rand.New(rand.NewPCG(seed, 0))
-	const kills = 18
+
+	kills := 6
+	if os.Getenv(chunktest.EnvLong) == "1" {
+		kills = 18
+	}
+
 	most := 60 * time.Millisecond
 	done, cut := 0, 0
-	for tries := 0; cut < kills && tries < 5*kills; tries++ {
+	for tries := 0; cut < kills && tries < 90; tries++ {
 		// Something to remove, something to rewrite, and something that stays.
 		r := open(t, files)
 		save(t, r, fmt.Sprint("gone", tries), fmt.Sprint("half", tries))

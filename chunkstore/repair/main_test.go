@@ -117,13 +117,13 @@ func (s *sample) damage() []check.Finding {
 	return slices.DeleteFunc(found, func(f check.Finding) bool { return f.Harmless })
 }
 
-// clean wants that neither our check nor stock restic's finds anything; with -short only ours is asked.
+// clean wants that neither our check nor stock restic's finds anything. Stock restic is asked only in a long run.
 func (s *sample) clean() {
 	s.t.Helper()
 	for _, f := range s.damage() {
 		s.t.Errorf("after the repair: %s", f)
 	}
-	if testing.Short() {
+	if testing.Short() || os.Getenv(chunktest.EnvLong) != "1" {
 		return
 	}
 	if !chunktest.HasStock() {

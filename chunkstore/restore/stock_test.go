@@ -42,6 +42,10 @@ func TestStockRepositories(t *testing.T) {
 	must(t, os.Symlink("/absolute", filepath.Join(src, "dangling")))
 	for _, compression := range []string{"auto", "off", "max"} {
 		t.Run(compression, func(t *testing.T) {
+			if compression != "auto" {
+				chunktest.Long(t)
+			}
+
 			_, files := newRepo(t, repository.Options{}) // with a key that opens fast
 			dir := files.Dir()
 			stock(t, dir, src, "backup", "--compression", compression, ".")

@@ -50,7 +50,6 @@ func copyBetween(ctx context.Context, fromDir, toDir string, begin func()) error
 
 // Processes that copy are killed at any moment; what the target has is whole after each, and the next goes on.
 func TestKilledProcesses(t *testing.T) {
-	chunktest.Long(t)
 	repo, from := chunktest.NewRepository(t, repository.Options{})
 	dir := t.TempDir()
 	for i := range 4 {
@@ -65,10 +64,15 @@ func TestKilledProcesses(t *testing.T) {
 		_, files := chunktest.NewRepository(t, repository.Options{Polynomial: repo.Config().Polynomial})
 		return files
 	}
-	const kills = 14
+
+	kills := 4
+	if os.Getenv(chunktest.EnvLong) == "1" {
+		kills = 14
+	}
+
 	most, to := 150*time.Millisecond, fresh()
 	cut, done := 0, 0
-	for tries := 0; cut < kills && tries < 5*kills; tries++ {
+	for tries := 0; cut < kills && tries < 70; tries++ {
 		ended := chunktest.Killed(t, time.Duration(rnd.Int64N(int64(most))), victimFrom+"="+from.Dir(), victimTo+"="+to.Dir())
 		n := whole(t, to)
 		if !ended {

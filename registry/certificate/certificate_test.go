@@ -77,8 +77,8 @@ func TestGoldenCertificateHolds(t *testing.T) {
 	}
 }
 
-// TestEveryChangedByteIsRefused changes each byte of a certificate into two others, one bit and one at random; with DENGBEI_LONG=1 those of
-// the shortest one into all 255 others, and with -short only every 16th.
+// TestEveryChangedByteIsRefused changes one in 16 bytes of a certificate into two others, one bit and one at random. With
+// DENGBEI_LONG=1 it changes each byte, and those of the shortest certificate into all 255 others.
 func TestEveryChangedByteIsRefused(t *testing.T) {
 	n := newNetwork(t, 3, 2)
 	t.Run("as short as it gets", func(t *testing.T) {
@@ -90,9 +90,9 @@ func TestEveryChangedByteIsRefused(t *testing.T) {
 	t.Run("with SM2 and a time-stamp", func(t *testing.T) { everyByte(t, mustBuild(t, in), n.policy(t), false) })
 }
 
-// thinned is 1, or with -short in how many positions of a file one is tried: a change takes the race detector milliseconds.
+// thinned returns the step between the tried positions of a file. Only a long run without -short tries them all.
 func thinned() int {
-	if testing.Short() {
+	if testing.Short() || os.Getenv(chunktest.EnvLong) != "1" {
 		return 16
 	}
 	return 1

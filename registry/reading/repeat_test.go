@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/chunkstore/chunktest"
 	"dengbei/registry/delivery"
 	"dengbei/registry/fournature"
 	"dengbei/registry/internal/corpus"
@@ -22,7 +23,13 @@ import (
 
 var folders = flag.String("folders", "", "list of `directories`, whose files and folders TestSameBytesGetTheSameReport inspects in place of the corpus")
 
-const rounds = 20
+// rounds returns how often each delivery is inspected.
+func rounds() int {
+	if os.Getenv(chunktest.EnvLong) == "1" || *folders != "" || corpus.Dir() != "" {
+		return 20
+	}
+	return 5
+}
 
 // reportOf inspects files as a sender does, and returns the whole report or the error.
 func reportOf(t *testing.T, all files, workers int) string {
@@ -140,7 +147,7 @@ func TestSameBytesGetTheSameReport(t *testing.T) {
 	}
 	for name, all := range deliveries {
 		first := reportOf(t, all, 1)
-		for round := 1; round < rounds; round++ {
+		for round := 1; round < rounds(); round++ {
 			if again := reportOf(t, all, 1+round%4); again != first {
 				a, b, line := strings.Split(first+"\n", "\n"), strings.Split(again+"\n", "\n"), 0
 				for line < min(len(a), len(b))-1 && a[line] == b[line] {
@@ -151,5 +158,5 @@ func TestSameBytesGetTheSameReport(t *testing.T) {
 			}
 		}
 	}
-	t.Logf("%d deliveries, each inspected %d times", len(deliveries), rounds)
+	t.Logf("%d deliveries, each inspected %d times", len(deliveries), rounds())
 }

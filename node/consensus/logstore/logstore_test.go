@@ -15,6 +15,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"dengbei/chunkstore/chunktest"
 	"dengbei/chunkstore/chunktest/ramdisk"
 )
 
@@ -314,8 +315,13 @@ func TestStoreIsALog(t *testing.T) {
 
 // Whatever write fails, and wherever the power goes, also while the store is opened: the log has what it confirmed, and of what it did not all or nothing.
 func TestFaultsAtEveryWrite(t *testing.T) {
+	seeds := uint64(9)
+	if os.Getenv(chunktest.EnvLong) == "1" {
+		seeds = 40
+	}
+
 	failed, kept := 0, 0
-	for seed := range uint64(40) {
+	for seed := range seeds {
 		d, r := newDisk(seed), rand.New(rand.NewPCG(seed, 1))
 		d.faults = []int{4, 12, 100}[seed%3]
 		s, err := d.open()

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"dengbei/chunkstore/chunktest"
 	"dengbei/node/internal/host/areacode"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -16,6 +17,20 @@ func divisionCodes(divisions []registry.Division) string {
 		all = append(all, d.Code)
 	}
 	return strings.Join(all, " ")
+}
+
+// sampledDivisions returns every 23rd division of the country, or all of them in a long run.
+func sampledDivisions() []registry.Division {
+	all := areacode.Country().All()
+	if os.Getenv(chunktest.EnvLong) == "1" {
+		return all
+	}
+
+	var sample []registry.Division
+	for i := 0; i < len(all); i += 23 {
+		sample = append(sample, all[i])
+	}
+	return sample
 }
 
 // The built-in table wins over the list, so a difference would hide the newer name.
@@ -52,7 +67,7 @@ func TestEveryDivisionCanFoundAndBeInvited(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, d := range areacode.Country().All() {
+	for _, d := range sampledDivisions() {
 		if !d.InUse() {
 			continue
 		}
@@ -100,7 +115,7 @@ func TestFind(t *testing.T) {
 			t.Errorf("%q resembles %q; want %q", text, divisionCodes(similar), want)
 		}
 	}
-	for _, d := range areacode.Country().All() {
+	for _, d := range sampledDivisions() {
 		if !d.InUse() || testing.Short() {
 			continue
 		}
