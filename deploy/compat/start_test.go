@@ -14,6 +14,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/http/cookiejar"
 	"net/url"
@@ -39,11 +40,9 @@ import (
 // officers, escrow shares, browser keys and enrolment codes must work.
 func TestStartedCentre(t *testing.T) {
 	eachReleaseIf(t, func(b build) bool { return b.since("0.2") }, func(t *testing.T, old build) {
-		ports, err := launch.FreePorts(3)
-		check(t, err)
-		c := &startedCentre{t: t, dir: filepath.Join(t.TempDir(), "centre"), listen: fmt.Sprint("127.0.0.1:", ports[0])}
+		c := newStartedCentre(t)
 		setupURL, kill := c.start(old)
-		officers := c.setUp(old, setupURL, ports[1], ports[2])
+		officers := c.setUp(old, setupURL)
 		invite := func(unit, name string) (code string) {
 			return officers[identity.Registrar].post("/console/browsers", url.Values{"unit": {"330100/" + unit}, "name": {name}}, `/unit/enrol#([\w-]+)`)
 		}
@@ -63,9 +62,7 @@ func TestStartedCentre(t *testing.T) {
 		clerk.await("/unit/browsers", "after-upgrade")
 		for _, role := range []identity.Role{identity.Operator, identity.Registrar, identity.Custodian} {
 			o := officers[role]
-			code, err := totp.GenerateCode(o.seed, time.Now().Add(30*time.Second)) // the present code may be the one that enrolled
-			check(t, err)
-			c.command(o.password+"\n"+code+"\n", "account", "sign-in", string(role))
+			c.signIn(o)
 			c.command("", "escrow", "present", o.shareFile, "--as", string(role))
 		}
 		c.command("", "escrow", "try")
@@ -74,8 +71,19 @@ func TestStartedCentre(t *testing.T) {
 
 // startedCentre is a centre under `dengbei start`.
 type startedCentre struct {
-	t           *testing.T
-	dir, listen string
+	t                    *testing.T
+	dir, listen          string
+	peerPort, gossipPort int
+}
+
+func newStartedCentre(t *testing.T) *startedCentre {
+	ports, err := launch.FreePorts(3)
+	check(t, err)
+
+	return &startedCentre{
+		t: t, dir: filepath.Join(t.TempDir(), "centre"),
+		listen: fmt.Sprint("127.0.0.1:", ports[0]), peerPort: ports[1], gossipPort: ports[2],
+	}
 }
 
 func (c *startedCentre) start(b build) (setupURL string, kill func()) {
@@ -103,53 +111,96 @@ func (c *startedCentre) start(b build) (setupURL string, kill func()) {
 	return printed.URL, kill
 }
 
-func (c *startedCentre) command(input string, args ...string) {
-	c.t.Helper()
+// try gives a command with this tree's program, and returns all that it prints.
+func (c *startedCentre) try(input string, args ...string) (string, error) {
 	cmd := exec.CommandContext(c.t.Context(), current.program("dengbei"), append(args, "--config", filepath.Join(c.dir, "node.yaml"))...)
 	cmd.Stdin = strings.NewReader(input)
-	if out, err := cmd.CombinedOutput(); err != nil {
+	out, err := cmd.CombinedOutput()
+
+	return string(out), err
+}
+
+// command is try for a command that must succeed.
+func (c *startedCentre) command(input string, args ...string) string {
+	c.t.Helper()
+
+	out, err := c.try(input, args...)
+	if err != nil {
 		c.t.Fatalf("%v: %v\n%s", args, err, out)
 	}
+
+	return out
 }
 
 type officer struct {
 	*browser
-	password, seed, shareFile string
+	account, password, seed, shareFile string
 }
 
-// setUp founds a network, enrols the officers, saves their shares and confirms the recovery sheet.
-func (c *startedCentre) setUp(old build, setupURL string, peerPort, gossipPort int) map[identity.Role]officer {
-	form := url.Values{
-		"division": {"330100"}, "authority": {"杭州市档案局"}, "archive": {"杭州市档案馆"}, "storage": {c.dir},
-		"host": {"127.0.0.1"}, "peer": {fmt.Sprint(peerPort)}, "gossip": {fmt.Sprint(gossipPort)},
-	}
+func (c *startedCentre) signIn(o officer) {
+	code, err := totp.GenerateCode(o.seed, time.Now().Add(30*time.Second)) // the present code may be the one that enrolled
+	check(c.t, err)
+
+	c.command(o.password+"\n"+code+"\n", "account", "sign-in", o.account)
+}
+
+// setUp founds a network, enrols five officers, saves their shares unencrypted and confirms the recovery sheet.
+func (c *startedCentre) setUp(old build, setupURL string) map[identity.Role]officer {
+	people := url.Values{}
 	for i, role := range account.First() {
-		form.Set(fmt.Sprint("name", i), string(role))
-		form.Set(fmt.Sprint("account", i), string(role))
+		people.Set(fmt.Sprint("name", i), string(role))
+		people.Set(fmt.Sprint("account", i), string(role))
 	}
-	installer := c.newBrowser()
-	installer.await(strings.TrimPrefix(setupURL, installer.site), "found")
-	installer.post("/setup/found", form, "")
+	installer := c.found(setupURL, people)
+
 	officers := map[identity.Role]officer{}
 	for _, role := range account.First() {
-		link := installer.await("/setup/", `/console/enrol/[^<]+`) // the first that is unused
-		o := officer{browser: c.newBrowser(), password: staff.NewPassword(), shareFile: filepath.Join(c.t.TempDir(), "share.json")}
-		o.seed = o.await(link, `id="seed">(\w+)`)
-		code, err := totp.GenerateCode(o.seed, time.Now())
-		check(c.t, err)
-		o.post(link, url.Values{"new": {o.password}, "again": {o.password}, "code": {code}}, "")
-		officers[role] = o
+		officers[role] = c.enrolNext(installer, string(role))
 	}
+
 	for _, o := range officers {
 		check(c.t, os.WriteFile(o.shareFile, []byte(o.await("/console/share/file", `(?s)^\{.*`)), 0o600))
 		if old.since("0.3") { // the sheet also waits for the shares of the CA
 			o.await("/console/share/file?ca=1", `^\{`)
 		}
 	}
-	installer.await("/setup/sheet", `name="printed"`)
-	installer.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // to the sign-in page
-	installer.post("/setup/sheet", url.Values{"printed": {"on"}}, "")
+	installer.confirmSheet()
+
 	return officers
+}
+
+// found sends the first form of the set-up, with the fields that name the people.
+func (c *startedCentre) found(setupURL string, people url.Values) (installer *browser) {
+	form := url.Values{
+		"division": {"330100"}, "authority": {"杭州市档案局"}, "archive": {"杭州市档案馆"}, "storage": {c.dir},
+		"host": {"127.0.0.1"}, "peer": {fmt.Sprint(c.peerPort)}, "gossip": {fmt.Sprint(c.gossipPort)},
+	}
+	maps.Copy(form, people)
+
+	installer = c.newBrowser()
+	installer.await(strings.TrimPrefix(setupURL, installer.site), "found")
+	installer.post("/setup/found", form, "")
+
+	return installer
+}
+
+// enrolNext uses the first link that is unused. The links are in the order of the form.
+func (c *startedCentre) enrolNext(installer *browser, name string) officer {
+	link := installer.await("/setup/", `/console/enrol/[^<]+`)
+	o := officer{browser: c.newBrowser(), account: name, password: staff.NewPassword(), shareFile: filepath.Join(c.t.TempDir(), "share")}
+	o.seed = o.await(link, `id="seed">(\w+)`)
+
+	code, err := totp.GenerateCode(o.seed, time.Now())
+	check(c.t, err)
+	o.post(link, url.Values{"new": {o.password}, "again": {o.password}, "seed": {o.seed}, "code": {code}}, "")
+
+	return o
+}
+
+func (b *browser) confirmSheet() {
+	b.await("/setup/sheet", `name="printed"`)
+	b.client.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse } // to the sign-in page
+	b.post("/setup/sheet", url.Values{"printed": {"on"}}, "")
 }
 
 // browser keeps cookies, and trusts only the web certificate that the centre had when the browser was made.
