@@ -95,9 +95,7 @@ func (c *storedNetwork) closures() func() {
 	shares := c.at(closing).splitEscrow()
 	c.run(closing, nil, "network", "division", "close")
 	c.await(`{"centres": [{"state": "offered"}]}`, "network", "division", "centres")
-	for i, role := range []string{"custodian", "registrar"} {
-		c.run(c.home, nil, "escrow", "present", shares[i].file, "--identity", shares[i].key, "--as", role)
-	}
+	c.present(shares)
 	checked := fmt.Sprintf(`{"centres": [{"code": %q, "successor": %q, "state": "checked", "records": 1}]}`, closing.Code, c.home.Code)
 	c.await(checked, "network", "division", "take-over", closing.Code)
 	closing.Destroy(c.t)
@@ -118,9 +116,12 @@ type share struct{ file, key string }
 
 // splitEscrow puts the keys of home in escrow, in two shares that are both needed.
 func (c *storedNetwork) splitEscrow() (shares [2]share) {
-	args := []string{"escrow", "split", "--threshold", "2", "--shares", "2", "--out", c.Path("escrow-" + c.home.Code)}
+	dir, err := os.MkdirTemp(c.Path(), "escrow-") // it must outlast the subtest
+	check(c.t, err)
+
+	args := []string{"escrow", "split", "--threshold", "2", "--shares", "2", "--out", filepath.Join(dir, "shares")}
 	for i := range shares {
-		shares[i].key = c.Path(fmt.Sprintf("officer-%s-%d.key", c.home.Code, i))
+		shares[i].key = filepath.Join(dir, fmt.Sprintf("officer-%d.key", i))
 		var key struct{ Recipient string }
 		check(c.t, c.CLI(c.t.Context(), &key, "escrow", "officer-key", "-o", shares[i].key))
 		args = append(args, "--officer", key.Recipient)
@@ -129,6 +130,13 @@ func (c *storedNetwork) splitEscrow() (shares [2]share) {
 	c.run(c.home, &split, args...)
 	shares[0].file, shares[1].file = split.Shares[0], split.Shares[1]
 	return shares
+}
+
+// present has two officers of home bring a share each.
+func (c *storedNetwork) present(shares [2]share) {
+	for i, role := range []string{"custodian", "registrar"} {
+		c.run(c.home, nil, "escrow", "present", shares[i].file, "--identity", shares[i].key, "--as", role)
+	}
 }
 
 // offlineSets writes the city's record to a drive. This tree adds the city's next record on a second drive, and restores both records.

@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -35,10 +36,24 @@ var kinds = []kind{
 	{"0.3", "offline sets", (*storedNetwork).offlineSets},
 	{"0.3", "linked identities", (*storedNetwork).linkedIdentities},
 	{"0.3", "chains", (*storedNetwork).chains},
+	{"0.4", "withheld items", atDistrict((*storedNetwork).withheldItems)},
+	{"0.4", "recognised text", atDistrict((*storedNetwork).recognisedText)}, // it leaves OCR paused
+	{"0.4", "imports", atDistrict((*storedNetwork).imports)},
+	{"0.4", "deletion guard", atDistrict((*storedNetwork).deletionGuard)},
+	{"0.4", "retired keys", atDistrict((*storedNetwork).retiredKeys)},
+	{"0.4", "seedings", atDistrict((*storedNetwork).seedings)},
 	{"0.3", "device keys", (*storedNetwork).deviceKeys}, // last, because its rotation outdates the policy and the chain
 }
 
-// TestReopen has a release store each kind of data that it knows. Its voters are killed and its other node is stopped, and then this
+// districtCode is a centre for the kinds that would disturb the others: a guard holds up purges, and retiring keys changes the repository.
+const districtCode = "330106"
+
+// atDistrict makes the district the home of a kind.
+func atDistrict(store func(*storedNetwork) func()) func(*storedNetwork) func() {
+	return func(c *storedNetwork) func() { return store(c.at(c.Centre(districtCode))) }
+}
+
+// TestReopen has a release store each kind of data that it knows. The county is stopped and all other nodes are killed, and then this
 // tree reads the data and continues. All kinds share one network, because founding it costs more than most of them.
 func TestReopen(t *testing.T) {
 	eachRelease(t, func(t *testing.T, old build) {
@@ -61,8 +76,11 @@ func TestReopen(t *testing.T) {
 			records[centre] = c.records(centre)
 		}
 
-		c.city.Kill(t)
-		c.home.Kill(t)
+		for _, centre := range c.Centres {
+			if centre != c.county {
+				centre.Kill(t)
+			}
+		}
 		c.county.Stop(t)
 		c.Programs = current.programs()
 		for _, centre := range c.Centres {
@@ -100,11 +118,21 @@ func startStored(t *testing.T, old build) *storedNetwork {
 		specs[1].More = c.device.configuration() + c.provider.configuration()
 		specs = append(specs, network.Spec{Code: closingCode, Name: "拱墅区", Holders: []string{home.Code}})
 	}
+	if old.since("0.4") {
+		c.source = t.TempDir()
+		carriers := fmt.Sprintf("carriers: {folders: [%q]}\n", c.drives)
+		imports := fmt.Sprintf("import: {folders: [%q]}\n", c.source)
+		specs[2].More = carriers
+		specs = append(specs, network.Spec{Code: districtCode, Name: "西湖区", Holders: []string{city.Code}, More: carriers + imports})
+	}
 	for i := range specs {
 		specs[i].Timing = "wan" // neither of two voters may be taken for lost on a busy machine
 	}
 	c.testNetwork = startReleased(t, old, specs)
 	c.city, c.home, c.county = c.Centres[0], c.Centres[1], c.Centres[2]
+	if old.since("0.4") {
+		c.useFakeTesseract(c.Centre(districtCode))
+	}
 	return c
 }
 

@@ -31,7 +31,8 @@ type storedNetwork struct {
 
 	device      *device   // has the authority keys of home
 	provider    *provider // signs the officers of home in
-	drives      string    // directory for the offline sets of city
+	drives      string    // directory for the offline sets of city, and the district's seeding
+	source      string    // directory from which the district imports
 	transferred string    // number of a record in the archive's custody
 }
 
