@@ -186,7 +186,9 @@ func (s *State) Admit(c *registrypb.Command) error {
 	case *registrypb.Command_ChangeDivisions, *registrypb.Command_ConsentDivisions:
 		return nil // Apply checks all of it
 	case *registrypb.Command_RecoverNetwork:
-		return fmt.Errorf("recovery of a network is nothing to propose, `dengbei network recover` writes it into the log: %w", ErrMalformed)
+		return s.admitRecovery(k.RecoverNetwork)
+	case *registrypb.Command_ConfirmDecisions:
+		return nil // Apply stores nothing of it
 	default:
 		return fmt.Errorf("command %T: %w", k, ErrUnknownKind)
 	}

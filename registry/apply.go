@@ -241,6 +241,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.consentDivisions(k.ConsentDivisions)
 	case *registrypb.Command_RecoverNetwork:
 		return t.recoverNetwork(k.RecoverNetwork)
+	case *registrypb.Command_ConfirmDecisions:
+		return t.confirmDecisions(k.ConfirmDecisions)
 	default:
 		panic(fmt.Sprintf("registry: command of kind %T has no rule in this build: install a complete release, then restart", k))
 	}

@@ -74,15 +74,8 @@ func (t *tx) rotateLogKey(c *registrypb.RotateLogKey) Result {
 	if c.GetVkey() != "" && (c.GetVkey() == t.net.GetLogVkey() || c.GetVkey() == t.net.GetNextLogVkey()) {
 		return Result{Existing: true}
 	}
-	if tlog.CheckLogKey(c.GetVkey(), t.net.GetOrigin()) != nil {
-		return refuse(RejectMalformed, "key of the log %q", c.GetVkey())
-	}
-	k := policyKey{c.GetVkey(), "log"}
-	if purpose, ok := t.value(k.place()); ok {
-		return refuse(RejectKeyTaken, "key of the log: a key of %s", purpose)
-	}
-	if !signedByAll(LogKeyStatement(t.net.GetOrigin(), c.GetVkey()), [][]byte{c.GetSignature()}, []ed25519.PublicKey{tlog.PublicKey(c.GetVkey())}) {
-		return refuse(RejectSignature, "key of the log")
+	if r := t.checkLogKey(c); r.Reject != RejectNone {
+		return r
 	}
 	copies := map[string][]byte{}
 	for _, x := range c.GetCopies() {
@@ -103,8 +96,23 @@ func (t *tx) rotateLogKey(c *registrypb.RotateLogKey) Result {
 			t.changeMember(m, func(m *registrypb.Member) { m.SealedLogKey = sealed })
 		}
 	}
-	t.claim([]policyKey{k})
+	t.claim([]policyKey{{c.GetVkey(), "log"}})
 	t.changeNetwork(func(n *registrypb.Network) { n.NextLogVkey, n.LogKeyAtMillis = c.GetVkey(), t.meta.now })
+	return Result{}
+}
+
+// checkLogKey refuses a key that is malformed, has been used, or has not signed for itself.
+func (t *tx) checkLogKey(c *registrypb.RotateLogKey) Result {
+	if tlog.CheckLogKey(c.GetVkey(), t.net.GetOrigin()) != nil {
+		return refuse(RejectMalformed, "key of the log %q", c.GetVkey())
+	}
+	k := policyKey{c.GetVkey(), "log"}
+	if purpose, ok := t.value(k.place()); ok {
+		return refuse(RejectKeyTaken, "key of the log: a key of %s", purpose)
+	}
+	if !signedByAll(LogKeyStatement(t.net.GetOrigin(), c.GetVkey()), [][]byte{c.GetSignature()}, []ed25519.PublicKey{tlog.PublicKey(c.GetVkey())}) {
+		return refuse(RejectSignature, "key of the log")
+	}
 	return Result{}
 }
 

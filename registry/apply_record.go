@@ -159,7 +159,7 @@ func CaseFits(sealedCase []byte, records int) bool {
 
 // takeSerials takes the next n serials of an authority's year and returns the first.
 func (t *tx) takeSerials(authority string, year, n int) uint64 {
-	return t.count(key(keyCounter, authority, uint16(year)), uint64(n)) + 1
+	return t.count(key(keyCounter, authority, uint16(year)), uint64(n)) + 1 + t.skippedSerials(year)
 }
 
 // addRecord appends r's leaf to the log and stores r with its indexes.

@@ -34,6 +34,9 @@ func (t *tx) recoverNetwork(c *registrypb.RecoverNetwork) Result {
 	if !t.signedByCA(RecoveryStatement(t.net.GetOrigin(), c), c.GetSignature()) {
 		return refuse(RejectSignature, "recovery by %q", cmp.Or(survivor, newcomer.GetCode()))
 	}
+	if r := t.checkContinuation(c); r.Reject != RejectNone {
+		return r
+	}
 	for _, m := range lost {
 		if Active(m) {
 			t.revoke(m, c.GetReason())
@@ -41,11 +44,16 @@ func (t *tx) recoverNetwork(c *registrypb.RecoverNetwork) Result {
 	}
 	t.changeNetwork(func(n *registrypb.Network) {
 		n.Quorum = c.GetQuorum()
-		n.RecoveredAtMillis = max(t.meta.now, 1) // 0 would mean never
+		if !keepsMajority(c) {
+			n.RecoveredAtMillis = max(t.meta.now, 1) // 0 would mean never
+		}
 	})
 	if newcomer != nil {
 		t.claim(policyKeys(newcomer))
 		survivor = t.addMember(newcomer, true)
+	}
+	if c.GetContinuation() != nil {
+		t.applyContinuation(c.GetContinuation())
 	}
 	return Result{Member: survivor}
 }

@@ -63,7 +63,11 @@ func unknownField(c *registrypb.Command) protowire.Number {
 	case *registrypb.Command_MoveCa:
 		return unknownIn(k.MoveCa)
 	case *registrypb.Command_RecoverNetwork:
-		return max(unknownIn(k.RecoverNetwork), unknownInMember(k.RecoverNetwork.GetMember()))
+		x := k.RecoverNetwork.GetContinuation()
+		return max(unknownIn(k.RecoverNetwork, x, x.GetNotice(), x.GetLogKey(), x.GetJump()), unknownInEach(x.GetLogKey().GetCopies()),
+			unknownInMember(k.RecoverNetwork.GetMember()))
+	case *registrypb.Command_ConfirmDecisions:
+		return unknownIn(k.ConfirmDecisions)
 	case *registrypb.Command_PutRegistrant:
 		r := k.PutRegistrant.GetRegistrant()
 		return max(unknownIn(k.PutRegistrant, r), unknownInEach(r.GetBrowsers()))

@@ -111,6 +111,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_PutTimestamp{PutTimestamp: k}
 	case *registrypb.Unit:
 		c.Kind = &registrypb.Command_PutUnit{PutUnit: &registrypb.PutUnit{Unit: k}}
+	case *registrypb.ConfirmDecisions:
+		c.Kind = &registrypb.Command_ConfirmDecisions{ConfirmDecisions: k}
 	case *registrypb.RetireKeys:
 		c.Kind = &registrypb.Command_RetireKeys{RetireKeys: k}
 	case *registrypb.RotateKeys:

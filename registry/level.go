@@ -3,6 +3,7 @@ package registry
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"dengbei/registry/registrypb"
@@ -10,7 +11,7 @@ import (
 
 // BuildLevel is how new this build is. It rises with each release that has a kind of command, or a field of one, which the release before
 // cannot read; what came with it is then named in levelOf.
-const BuildLevel = 6
+const BuildLevel = 7
 
 // divisionsLevel is the level from which on the table of divisions is in the registry.
 const divisionsLevel = 4
@@ -20,6 +21,9 @@ const holdersLevel = 5
 
 // levelOf returns the lowest level whose builds can read a command.
 func levelOf(c *registrypb.Command) uint32 {
+	if c.GetRecoverNetwork().GetContinuation() != nil || c.GetConfirmDecisions() != nil {
+		return continuationLevel
+	}
 	if c.GetAssignRecords() != nil || c.GetPutTransferStep().GetWithoutUnit() {
 		return assignmentLevel
 	}
@@ -178,7 +182,8 @@ func (s *State) AdmitLevel(c *registrypb.Command) error {
 		return err
 	}
 	older, err := s.members(func(m *registrypb.Member) bool {
-		return Active(m) && LevelOf(m) < level && MemberID(m) != c.GetInviteMember().GetReplaces() // a lost machine cannot be upgraded
+		lost := MemberID(m) == c.GetInviteMember().GetReplaces() || slices.Contains(c.GetRecoverNetwork().GetLost(), MemberID(m))
+		return Active(m) && LevelOf(m) < level && !lost // a lost machine cannot be upgraded
 	})
 	if err != nil || len(older) == 0 {
 		return err

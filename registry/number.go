@@ -8,7 +8,7 @@ import (
 	"dengbei/registry/internal/division"
 )
 
-// Number is a registration number: unique in the network, gap-free per authority and year, never reused.
+// Number is a registration number: unique in the network, never reused, and gap-free per authority and year but for a recovery's jump.
 //
 // It is printed as <authority>-<year>-<serial>-<check>: six digits, four digits, at least six digits, and the check
 // digit of ISO 7064 MOD 11,10 over all digits before it. A number has one spelling.

@@ -153,6 +153,9 @@ func RecoveryStatement(origin string, c *registrypb.RecoverNetwork) []byte {
 	if c.GetMember() != nil {
 		b = appendMember(b, c.GetMember())
 	}
+	if c.GetContinuation() != nil {
+		b = appendContinuation(b, c.GetContinuation())
+	}
 	return b
 }
 

@@ -119,6 +119,7 @@ type Command struct {
 	//	*Command_ReleaseRecords
 	//	*Command_PutDeletion
 	//	*Command_PutGuardStep
+	//	*Command_ConfirmDecisions
 	//	*Command_PutDrill
 	//	*Command_PutPlan
 	//	*Command_PutLogbookHead
@@ -590,6 +591,15 @@ func (x *Command) GetPutGuardStep() *GuardStep {
 	return nil
 }
 
+func (x *Command) GetConfirmDecisions() *ConfirmDecisions {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ConfirmDecisions); ok {
+			return x.ConfirmDecisions
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPutDrill() *Drill {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_PutDrill); ok {
@@ -1004,6 +1014,10 @@ type Command_PutGuardStep struct {
 	PutGuardStep *GuardStep `protobuf:"bytes,240,opt,name=put_guard_step,json=putGuardStep,proto3,oneof"`
 }
 
+type Command_ConfirmDecisions struct {
+	ConfirmDecisions *ConfirmDecisions `protobuf:"bytes,241,opt,name=confirm_decisions,json=confirmDecisions,proto3,oneof"`
+}
+
 type Command_PutDrill struct {
 	PutDrill *Drill `protobuf:"bytes,112,opt,name=put_drill,json=putDrill,proto3,oneof"`
 }
@@ -1195,6 +1209,8 @@ func (*Command_ReleaseRecords) isCommand_Kind() {}
 func (*Command_PutDeletion) isCommand_Kind() {}
 
 func (*Command_PutGuardStep) isCommand_Kind() {}
+
+func (*Command_ConfirmDecisions) isCommand_Kind() {}
 
 func (*Command_PutDrill) isCommand_Kind() {}
 
@@ -5316,16 +5332,17 @@ func (x *MoveCA) GetSignature() []byte {
 	return nil
 }
 
-// RecoverNetwork ends the loss of most voters: one centre goes on, and those that were lost are revoked. No leader proposes it: it is
-// written into the log of the centre that goes on, while its node stands still.
+// RecoverNetwork ends the loss of most voters: one centre goes on, and those that were lost are revoked. It is written into the log of
+// the centre that goes on, while its node stands still. A leader proposes it only with a continuation that has no log key.
 type RecoverNetwork struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Survivor      string                 `protobuf:"bytes,1,opt,name=survivor,proto3" json:"survivor,omitempty"` // server ID of the voter that goes on; empty with member
 	Lost          []string               `protobuf:"bytes,2,rep,name=lost,proto3" json:"lost,omitempty"`         // server IDs
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
-	Quorum        uint32                 `protobuf:"varint,4,opt,name=quorum,proto3" json:"quorum,omitempty"`      // cosignatures a checkpoint needs from now on; 0 = a majority of the voters
-	Member        *Member                `protobuf:"bytes,5,opt,name=member,proto3" json:"member,omitempty"`       // begins again when every centre was lost; serial, voter and enrolled_at are assigned by Apply
-	Signature     []byte                 `protobuf:"bytes,6,opt,name=signature,proto3" json:"signature,omitempty"` // of the CA: ECDSA with SHA-256 over the recovery statement
+	Quorum        uint32                 `protobuf:"varint,4,opt,name=quorum,proto3" json:"quorum,omitempty"`            // cosignatures a checkpoint needs from now on; 0 = a majority of the voters
+	Member        *Member                `protobuf:"bytes,5,opt,name=member,proto3" json:"member,omitempty"`             // the new machine of a lost centre; serial, voter and enrolled_at are assigned by Apply
+	Signature     []byte                 `protobuf:"bytes,6,opt,name=signature,proto3" json:"signature,omitempty"`       // of the CA: ECDSA with SHA-256 over the recovery statement
+	Continuation  *Continuation          `protobuf:"bytes,7,opt,name=continuation,proto3" json:"continuation,omitempty"` // level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5402,6 +5419,358 @@ func (x *RecoverNetwork) GetSignature() []byte {
 	return nil
 }
 
+func (x *RecoverNetwork) GetContinuation() *Continuation {
+	if x != nil {
+		return x.Continuation
+	}
+	return nil
+}
+
+// LossNotice is the CA's word that servers are lost. It can be checked without a registry.
+type LossNotice struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Lost             []string               `protobuf:"bytes,1,rep,name=lost,proto3" json:"lost,omitempty"`                                                 // server IDs
+	Successor        string                 `protobuf:"bytes,2,opt,name=successor,proto3" json:"successor,omitempty"`                                       // server ID of the member that continues, and has the CA from then on
+	CredentialSha256 []byte                 `protobuf:"bytes,3,opt,name=credential_sha256,json=credentialSha256,proto3" json:"credential_sha256,omitempty"` // of that member's key
+	Signature        []byte                 `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"`                                       // of the CA: ECDSA with SHA-256 over the loss statement
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *LossNotice) Reset() {
+	*x = LossNotice{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *LossNotice) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*LossNotice) ProtoMessage() {}
+
+func (x *LossNotice) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use LossNotice.ProtoReflect.Descriptor instead.
+func (*LossNotice) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
+}
+
+func (x *LossNotice) GetLost() []string {
+	if x != nil {
+		return x.Lost
+	}
+	return nil
+}
+
+func (x *LossNotice) GetSuccessor() string {
+	if x != nil {
+		return x.Successor
+	}
+	return ""
+}
+
+func (x *LossNotice) GetCredentialSha256() []byte {
+	if x != nil {
+		return x.CredentialSha256
+	}
+	return nil
+}
+
+func (x *LossNotice) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
+// Continuation says how the network goes on after a declared loss. Where a majority of the voters is left, it has only the notice.
+type Continuation struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Notice        *LossNotice            `protobuf:"bytes,1,opt,name=notice,proto3" json:"notice,omitempty"`
+	LogKey        *RotateLogKey          `protobuf:"bytes,2,opt,name=log_key,json=logKey,proto3" json:"log_key,omitempty"`        // in force at once
+	Followers     []string               `protobuf:"bytes,3,rep,name=followers,proto3" json:"followers,omitempty"`                // server IDs of the survivors whose state leads to this entry
+	EndIndex      uint64                 `protobuf:"varint,4,opt,name=end_index,json=endIndex,proto3" json:"end_index,omitempty"` // of the Raft log before the recovery
+	Jump          *SerialJump            `protobuf:"bytes,5,opt,name=jump,proto3" json:"jump,omitempty"`                          // absent if no confirmed entry can be missing
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Continuation) Reset() {
+	*x = Continuation{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Continuation) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Continuation) ProtoMessage() {}
+
+func (x *Continuation) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Continuation.ProtoReflect.Descriptor instead.
+func (*Continuation) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
+}
+
+func (x *Continuation) GetNotice() *LossNotice {
+	if x != nil {
+		return x.Notice
+	}
+	return nil
+}
+
+func (x *Continuation) GetLogKey() *RotateLogKey {
+	if x != nil {
+		return x.LogKey
+	}
+	return nil
+}
+
+func (x *Continuation) GetFollowers() []string {
+	if x != nil {
+		return x.Followers
+	}
+	return nil
+}
+
+func (x *Continuation) GetEndIndex() uint64 {
+	if x != nil {
+		return x.EndIndex
+	}
+	return 0
+}
+
+func (x *Continuation) GetJump() *SerialJump {
+	if x != nil {
+		return x.Jump
+	}
+	return nil
+}
+
+// SerialJump skips the registration numbers that missing entries may have used.
+type SerialJump struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Year             uint32                 `protobuf:"varint,1,opt,name=year,proto3" json:"year,omitempty"`
+	Skipped          uint64                 `protobuf:"varint,2,opt,name=skipped,proto3" json:"skipped,omitempty"`                                             // serials of every authority in that year
+	KnownUntilMillis int64                  `protobuf:"varint,3,opt,name=known_until_millis,json=knownUntilMillis,proto3" json:"known_until_millis,omitempty"` // registry time of the last known entry
+	Restricts        bool                   `protobuf:"varint,4,opt,name=restricts,proto3" json:"restricts,omitempty"`                                         // a centre gives out and destroys nothing until it has confirmed its decisions
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *SerialJump) Reset() {
+	*x = SerialJump{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SerialJump) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SerialJump) ProtoMessage() {}
+
+func (x *SerialJump) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SerialJump.ProtoReflect.Descriptor instead.
+func (*SerialJump) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
+}
+
+func (x *SerialJump) GetYear() uint32 {
+	if x != nil {
+		return x.Year
+	}
+	return 0
+}
+
+func (x *SerialJump) GetSkipped() uint64 {
+	if x != nil {
+		return x.Skipped
+	}
+	return 0
+}
+
+func (x *SerialJump) GetKnownUntilMillis() int64 {
+	if x != nil {
+		return x.KnownUntilMillis
+	}
+	return 0
+}
+
+func (x *SerialJump) GetRestricts() bool {
+	if x != nil {
+		return x.Restricts
+	}
+	return false
+}
+
+// NetworkRecovery is a continuation as the state keeps it.
+type NetworkRecovery struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Continuation  *Continuation          `protobuf:"bytes,1,opt,name=continuation,proto3" json:"continuation,omitempty"` // without the log key
+	AtMillis      int64                  `protobuf:"varint,2,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
+	Unconfirmed   []string               `protobuf:"bytes,3,rep,name=unconfirmed,proto3" json:"unconfirmed,omitempty"` // after a jump: codes of the centres that have not confirmed their decisions
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NetworkRecovery) Reset() {
+	*x = NetworkRecovery{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NetworkRecovery) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NetworkRecovery) ProtoMessage() {}
+
+func (x *NetworkRecovery) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NetworkRecovery.ProtoReflect.Descriptor instead.
+func (*NetworkRecovery) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
+}
+
+func (x *NetworkRecovery) GetContinuation() *Continuation {
+	if x != nil {
+		return x.Continuation
+	}
+	return nil
+}
+
+func (x *NetworkRecovery) GetAtMillis() int64 {
+	if x != nil {
+		return x.AtMillis
+	}
+	return 0
+}
+
+func (x *NetworkRecovery) GetUnconfirmed() []string {
+	if x != nil {
+		return x.Unconfirmed
+	}
+	return nil
+}
+
+// ConfirmDecisions says that a centre has entered again the purges, blocks and holds that recoveries may have lost.
+type ConfirmDecisions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Serial        uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"`
+	Recoveries    uint32                 `protobuf:"varint,3,opt,name=recoveries,proto3" json:"recoveries,omitempty"` // it holds for so many of the network's recoveries, from the first
+	Signature     string                 `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"`    // of the centre's authority over the member statement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmDecisions) Reset() {
+	*x = ConfirmDecisions{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmDecisions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmDecisions) ProtoMessage() {}
+
+func (x *ConfirmDecisions) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmDecisions.ProtoReflect.Descriptor instead.
+func (*ConfirmDecisions) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
+}
+
+func (x *ConfirmDecisions) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *ConfirmDecisions) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *ConfirmDecisions) GetRecoveries() uint32 {
+	if x != nil {
+		return x.Recoveries
+	}
+	return 0
+}
+
+func (x *ConfirmDecisions) GetSignature() string {
+	if x != nil {
+		return x.Signature
+	}
+	return ""
+}
+
 // PutSM2Key says that an authority signs with SM2 too from now on, beside its Ed25519 key.
 type PutSM2Key struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5415,7 +5784,7 @@ type PutSM2Key struct {
 
 func (x *PutSM2Key) Reset() {
 	*x = PutSM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5427,7 +5796,7 @@ func (x *PutSM2Key) String() string {
 func (*PutSM2Key) ProtoMessage() {}
 
 func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5440,7 +5809,7 @@ func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSM2Key.ProtoReflect.Descriptor instead.
 func (*PutSM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *PutSM2Key) GetAuthority() string {
@@ -5482,7 +5851,7 @@ type SM2Key struct {
 
 func (x *SM2Key) Reset() {
 	*x = SM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5494,7 +5863,7 @@ func (x *SM2Key) String() string {
 func (*SM2Key) ProtoMessage() {}
 
 func (x *SM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5507,7 +5876,7 @@ func (x *SM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SM2Key.ProtoReflect.Descriptor instead.
 func (*SM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *SM2Key) GetVkey() string {
@@ -5544,7 +5913,7 @@ type Timestamp struct {
 
 func (x *Timestamp) Reset() {
 	*x = Timestamp{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5556,7 +5925,7 @@ func (x *Timestamp) String() string {
 func (*Timestamp) ProtoMessage() {}
 
 func (x *Timestamp) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5569,7 +5938,7 @@ func (x *Timestamp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timestamp.ProtoReflect.Descriptor instead.
 func (*Timestamp) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *Timestamp) GetAuthority() string {
@@ -5661,6 +6030,7 @@ type Network struct {
 	NextLogVkey                    string                 `protobuf:"bytes,43,opt,name=next_log_vkey,json=nextLogVkey,proto3" json:"next_log_vkey,omitempty"`                                                             // takes the place of log_vkey once every voter has it
 	LogKeyAtMillis                 int64                  `protobuf:"varint,44,opt,name=log_key_at_millis,json=logKeyAtMillis,proto3" json:"log_key_at_millis,omitempty"`                                                 // when the newest key of the log was made; 0 = at the founding
 	RecoveredAtMillis              int64                  `protobuf:"varint,60,opt,name=recovered_at_millis,json=recoveredAtMillis,proto3" json:"recovered_at_millis,omitempty"`                                          // last time that most voters were lost and the network went on; 0 = never
+	Recoveries                     []*NetworkRecovery     `protobuf:"bytes,61,rep,name=recoveries,proto3" json:"recoveries,omitempty"`                                                                                    // those with a continuation, oldest first
 	FormerCaCertificates           [][]byte               `protobuf:"bytes,70,rep,name=former_ca_certificates,json=formerCaCertificates,proto3" json:"former_ca_certificates,omitempty"`                                  // the newest first
 	CountersignDisposalSinceMillis int64                  `protobuf:"varint,96,opt,name=countersign_disposal_since_millis,json=countersignDisposalSinceMillis,proto3" json:"countersign_disposal_since_millis,omitempty"` // since when orders of a disposal need a countersignature; 0 = they need none
 	GossipGeneration               uint64                 `protobuf:"varint,71,opt,name=gossip_generation,json=gossipGeneration,proto3" json:"gossip_generation,omitempty"`                                               // how many gossip keys there were before the present one
@@ -5670,7 +6040,7 @@ type Network struct {
 
 func (x *Network) Reset() {
 	*x = Network{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5682,7 +6052,7 @@ func (x *Network) String() string {
 func (*Network) ProtoMessage() {}
 
 func (x *Network) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5695,7 +6065,7 @@ func (x *Network) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Network.ProtoReflect.Descriptor instead.
 func (*Network) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Network) GetName() string {
@@ -5810,6 +6180,13 @@ func (x *Network) GetRecoveredAtMillis() int64 {
 	return 0
 }
 
+func (x *Network) GetRecoveries() []*NetworkRecovery {
+	if x != nil {
+		return x.Recoveries
+	}
+	return nil
+}
+
 func (x *Network) GetFormerCaCertificates() [][]byte {
 	if x != nil {
 		return x.FormerCaCertificates
@@ -5847,7 +6224,7 @@ type PolicyNote struct {
 
 func (x *PolicyNote) Reset() {
 	*x = PolicyNote{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5859,7 +6236,7 @@ func (x *PolicyNote) String() string {
 func (*PolicyNote) ProtoMessage() {}
 
 func (x *PolicyNote) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5872,7 +6249,7 @@ func (x *PolicyNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyNote.ProtoReflect.Descriptor instead.
 func (*PolicyNote) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *PolicyNote) GetSeq() uint64 {
@@ -5936,7 +6313,7 @@ type AuthorityKey struct {
 
 func (x *AuthorityKey) Reset() {
 	*x = AuthorityKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5948,7 +6325,7 @@ func (x *AuthorityKey) String() string {
 func (*AuthorityKey) ProtoMessage() {}
 
 func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5961,7 +6338,7 @@ func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityKey.ProtoReflect.Descriptor instead.
 func (*AuthorityKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *AuthorityKey) GetCode() string {
@@ -6000,7 +6377,7 @@ type RotateKeys struct {
 
 func (x *RotateKeys) Reset() {
 	*x = RotateKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6012,7 +6389,7 @@ func (x *RotateKeys) String() string {
 func (*RotateKeys) ProtoMessage() {}
 
 func (x *RotateKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6025,7 +6402,7 @@ func (x *RotateKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeys.ProtoReflect.Descriptor instead.
 func (*RotateKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *RotateKeys) GetCode() string {
@@ -6084,7 +6461,7 @@ type RetireKeys struct {
 
 func (x *RetireKeys) Reset() {
 	*x = RetireKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6096,7 +6473,7 @@ func (x *RetireKeys) String() string {
 func (*RetireKeys) ProtoMessage() {}
 
 func (x *RetireKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6109,7 +6486,7 @@ func (x *RetireKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireKeys.ProtoReflect.Descriptor instead.
 func (*RetireKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RetireKeys) GetCode() string {
@@ -6159,7 +6536,7 @@ type RotateLogKey struct {
 
 func (x *RotateLogKey) Reset() {
 	*x = RotateLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6171,7 +6548,7 @@ func (x *RotateLogKey) String() string {
 func (*RotateLogKey) ProtoMessage() {}
 
 func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6184,7 +6561,7 @@ func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKey.ProtoReflect.Descriptor instead.
 func (*RotateLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RotateLogKey) GetVkey() string {
@@ -6219,7 +6596,7 @@ type LogKeyCopy struct {
 
 func (x *LogKeyCopy) Reset() {
 	*x = LogKeyCopy{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6231,7 +6608,7 @@ func (x *LogKeyCopy) String() string {
 func (*LogKeyCopy) ProtoMessage() {}
 
 func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6244,7 +6621,7 @@ func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogKeyCopy.ProtoReflect.Descriptor instead.
 func (*LogKeyCopy) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *LogKeyCopy) GetCode() string {
@@ -6281,7 +6658,7 @@ type ConfirmLogKey struct {
 
 func (x *ConfirmLogKey) Reset() {
 	*x = ConfirmLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6293,7 +6670,7 @@ func (x *ConfirmLogKey) String() string {
 func (*ConfirmLogKey) ProtoMessage() {}
 
 func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6306,7 +6683,7 @@ func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmLogKey.ProtoReflect.Descriptor instead.
 func (*ConfirmLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *ConfirmLogKey) GetCode() string {
@@ -6346,7 +6723,7 @@ type NoteKeys struct {
 
 func (x *NoteKeys) Reset() {
 	*x = NoteKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6358,7 +6735,7 @@ func (x *NoteKeys) String() string {
 func (*NoteKeys) ProtoMessage() {}
 
 func (x *NoteKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6371,7 +6748,7 @@ func (x *NoteKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteKeys.ProtoReflect.Descriptor instead.
 func (*NoteKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{63}
 }
 
 // Invitation is a token that was given out.
@@ -6385,7 +6762,7 @@ type Invitation struct {
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[59]
+	mi := &file_registry_registrypb_command_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6397,7 +6774,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[59]
+	mi := &file_registry_registrypb_command_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6410,7 +6787,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{59}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *Invitation) GetInvite() *InviteMember {
@@ -6440,7 +6817,7 @@ type RewriteBackup struct {
 
 func (x *RewriteBackup) Reset() {
 	*x = RewriteBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	mi := &file_registry_registrypb_command_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6452,7 +6829,7 @@ func (x *RewriteBackup) String() string {
 func (*RewriteBackup) ProtoMessage() {}
 
 func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	mi := &file_registry_registrypb_command_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6465,7 +6842,7 @@ func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewriteBackup.ProtoReflect.Descriptor instead.
 func (*RewriteBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{60}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *RewriteBackup) GetAuthority() string {
@@ -6517,7 +6894,7 @@ type ReleaseRecords struct {
 
 func (x *ReleaseRecords) Reset() {
 	*x = ReleaseRecords{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[61]
+	mi := &file_registry_registrypb_command_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6529,7 +6906,7 @@ func (x *ReleaseRecords) String() string {
 func (*ReleaseRecords) ProtoMessage() {}
 
 func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[61]
+	mi := &file_registry_registrypb_command_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6542,7 +6919,7 @@ func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRecords.ProtoReflect.Descriptor instead.
 func (*ReleaseRecords) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{61}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *ReleaseRecords) GetAuthority() string {
@@ -6635,7 +7012,7 @@ type AuthorityChain struct {
 
 func (x *AuthorityChain) Reset() {
 	*x = AuthorityChain{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[62]
+	mi := &file_registry_registrypb_command_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6647,7 +7024,7 @@ func (x *AuthorityChain) String() string {
 func (*AuthorityChain) ProtoMessage() {}
 
 func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[62]
+	mi := &file_registry_registrypb_command_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6660,7 +7037,7 @@ func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityChain.ProtoReflect.Descriptor instead.
 func (*AuthorityChain) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{62}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *AuthorityChain) GetAuthority() string {
@@ -6697,7 +7074,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xd1(\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xa8)\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -6750,7 +7127,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0erewrite_backup\x18d \x01(\v2\".dengbei.registry.v1.RewriteBackupH\x00R\rrewriteBackup\x12N\n" +
 	"\x0frelease_records\x18e \x01(\v2#.dengbei.registry.v1.ReleaseRecordsH\x00R\x0ereleaseRecords\x12B\n" +
 	"\fput_deletion\x18f \x01(\v2\x1d.dengbei.registry.v1.DeletionH\x00R\vputDeletion\x12G\n" +
-	"\x0eput_guard_step\x18\xf0\x01 \x01(\v2\x1e.dengbei.registry.v1.GuardStepH\x00R\fputGuardStep\x129\n" +
+	"\x0eput_guard_step\x18\xf0\x01 \x01(\v2\x1e.dengbei.registry.v1.GuardStepH\x00R\fputGuardStep\x12U\n" +
+	"\x11confirm_decisions\x18\xf1\x01 \x01(\v2%.dengbei.registry.v1.ConfirmDecisionsH\x00R\x10confirmDecisions\x129\n" +
 	"\tput_drill\x18p \x01(\v2\x1a.dengbei.registry.v1.DrillH\x00R\bputDrill\x126\n" +
 	"\bput_plan\x18q \x01(\v2\x19.dengbei.registry.v1.PlanH\x00R\aputPlan\x12L\n" +
 	"\x10put_logbook_head\x18x \x01(\v2 .dengbei.registry.v1.LogbookHeadH\x00R\x0eputLogbookHead\x12@\n" +
@@ -7194,14 +7572,44 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06MoveCA\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x1c\n" +
-	"\tsignature\x18\x03 \x01(\fR\tsignature\"\xc3\x01\n" +
+	"\tsignature\x18\x03 \x01(\fR\tsignature\"\x8a\x02\n" +
 	"\x0eRecoverNetwork\x12\x1a\n" +
 	"\bsurvivor\x18\x01 \x01(\tR\bsurvivor\x12\x12\n" +
 	"\x04lost\x18\x02 \x03(\tR\x04lost\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x16\n" +
 	"\x06quorum\x18\x04 \x01(\rR\x06quorum\x123\n" +
 	"\x06member\x18\x05 \x01(\v2\x1b.dengbei.registry.v1.MemberR\x06member\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignature\"v\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\x12E\n" +
+	"\fcontinuation\x18\a \x01(\v2!.dengbei.registry.v1.ContinuationR\fcontinuation\"\x89\x01\n" +
+	"\n" +
+	"LossNotice\x12\x12\n" +
+	"\x04lost\x18\x01 \x03(\tR\x04lost\x12\x1c\n" +
+	"\tsuccessor\x18\x02 \x01(\tR\tsuccessor\x12+\n" +
+	"\x11credential_sha256\x18\x03 \x01(\fR\x10credentialSha256\x12\x1c\n" +
+	"\tsignature\x18\x04 \x01(\fR\tsignature\"\xf3\x01\n" +
+	"\fContinuation\x127\n" +
+	"\x06notice\x18\x01 \x01(\v2\x1f.dengbei.registry.v1.LossNoticeR\x06notice\x12:\n" +
+	"\alog_key\x18\x02 \x01(\v2!.dengbei.registry.v1.RotateLogKeyR\x06logKey\x12\x1c\n" +
+	"\tfollowers\x18\x03 \x03(\tR\tfollowers\x12\x1b\n" +
+	"\tend_index\x18\x04 \x01(\x04R\bendIndex\x123\n" +
+	"\x04jump\x18\x05 \x01(\v2\x1f.dengbei.registry.v1.SerialJumpR\x04jump\"\x86\x01\n" +
+	"\n" +
+	"SerialJump\x12\x12\n" +
+	"\x04year\x18\x01 \x01(\rR\x04year\x12\x18\n" +
+	"\askipped\x18\x02 \x01(\x04R\askipped\x12,\n" +
+	"\x12known_until_millis\x18\x03 \x01(\x03R\x10knownUntilMillis\x12\x1c\n" +
+	"\trestricts\x18\x04 \x01(\bR\trestricts\"\x97\x01\n" +
+	"\x0fNetworkRecovery\x12E\n" +
+	"\fcontinuation\x18\x01 \x01(\v2!.dengbei.registry.v1.ContinuationR\fcontinuation\x12\x1b\n" +
+	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x12 \n" +
+	"\vunconfirmed\x18\x03 \x03(\tR\vunconfirmed\"|\n" +
+	"\x10ConfirmDecisions\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
+	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x1e\n" +
+	"\n" +
+	"recoveries\x18\x03 \x01(\rR\n" +
+	"recoveries\x12\x1c\n" +
+	"\tsignature\x18\x04 \x01(\tR\tsignature\"v\n" +
 	"\tPutSM2Key\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x12\n" +
 	"\x04vkey\x18\x02 \x01(\tR\x04vkey\x12\x19\n" +
@@ -7221,7 +7629,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0frenew_at_millis\x18\b \x01(\x03R\rrenewAtMillis\x12\x1c\n" +
 	"\tsignature\x18\t \x01(\tR\tsignature\x120\n" +
 	"\x14registered_at_millis\x18\n" +
-	" \x01(\x03R\x12registeredAtMillis\"\xcd\x05\n" +
+	" \x01(\x03R\x12registeredAtMillis\"\x93\x06\n" +
 	"\aNetwork\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06origin\x18\x02 \x01(\tR\x06origin\x12%\n" +
@@ -7238,7 +7646,10 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0eauthority_keys\x18* \x01(\x04R\rauthorityKeys\x12\"\n" +
 	"\rnext_log_vkey\x18+ \x01(\tR\vnextLogVkey\x12)\n" +
 	"\x11log_key_at_millis\x18, \x01(\x03R\x0elogKeyAtMillis\x12.\n" +
-	"\x13recovered_at_millis\x18< \x01(\x03R\x11recoveredAtMillis\x124\n" +
+	"\x13recovered_at_millis\x18< \x01(\x03R\x11recoveredAtMillis\x12D\n" +
+	"\n" +
+	"recoveries\x18= \x03(\v2$.dengbei.registry.v1.NetworkRecoveryR\n" +
+	"recoveries\x124\n" +
 	"\x16former_ca_certificates\x18F \x03(\fR\x14formerCaCertificates\x12I\n" +
 	"!countersign_disposal_since_millis\x18` \x01(\x03R\x1ecountersignDisposalSinceMillis\x12+\n" +
 	"\x11gossip_generation\x18G \x01(\x04R\x10gossipGenerationJ\x04\b3\x104\"\xbf\x01\n" +
@@ -7331,7 +7742,7 @@ func file_registry_registrypb_command_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_command_proto_rawDescData
 }
 
-var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 63)
+var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
 var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Entry)(nil),               // 0: dengbei.registry.v1.Entry
 	(*Command)(nil),             // 1: dengbei.registry.v1.Command
@@ -7380,65 +7791,70 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Escrow)(nil),              // 44: dengbei.registry.v1.Escrow
 	(*MoveCA)(nil),              // 45: dengbei.registry.v1.MoveCA
 	(*RecoverNetwork)(nil),      // 46: dengbei.registry.v1.RecoverNetwork
-	(*PutSM2Key)(nil),           // 47: dengbei.registry.v1.PutSM2Key
-	(*SM2Key)(nil),              // 48: dengbei.registry.v1.SM2Key
-	(*Timestamp)(nil),           // 49: dengbei.registry.v1.Timestamp
-	(*Network)(nil),             // 50: dengbei.registry.v1.Network
-	(*PolicyNote)(nil),          // 51: dengbei.registry.v1.PolicyNote
-	(*AuthorityKey)(nil),        // 52: dengbei.registry.v1.AuthorityKey
-	(*RotateKeys)(nil),          // 53: dengbei.registry.v1.RotateKeys
-	(*RetireKeys)(nil),          // 54: dengbei.registry.v1.RetireKeys
-	(*RotateLogKey)(nil),        // 55: dengbei.registry.v1.RotateLogKey
-	(*LogKeyCopy)(nil),          // 56: dengbei.registry.v1.LogKeyCopy
-	(*ConfirmLogKey)(nil),       // 57: dengbei.registry.v1.ConfirmLogKey
-	(*NoteKeys)(nil),            // 58: dengbei.registry.v1.NoteKeys
-	(*Invitation)(nil),          // 59: dengbei.registry.v1.Invitation
-	(*RewriteBackup)(nil),       // 60: dengbei.registry.v1.RewriteBackup
-	(*ReleaseRecords)(nil),      // 61: dengbei.registry.v1.ReleaseRecords
-	(*AuthorityChain)(nil),      // 62: dengbei.registry.v1.AuthorityChain
-	(*PutPasses)(nil),           // 63: dengbei.registry.v1.PutPasses
-	(*PutUnit)(nil),             // 64: dengbei.registry.v1.PutUnit
-	(*Declaration)(nil),         // 65: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 66: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 67: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 68: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 69: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 70: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 71: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 72: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 73: dengbei.registry.v1.Deletion
-	(*GuardStep)(nil),           // 74: dengbei.registry.v1.GuardStep
-	(*Drill)(nil),               // 75: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 76: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 77: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 78: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 79: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 80: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 81: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 82: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 83: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 84: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 85: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 86: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 87: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 88: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 89: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 90: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 91: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 92: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 93: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 94: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 95: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 96: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 97: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 98: dengbei.registry.v1.Browser
-	(*ItemRoot)(nil),            // 99: dengbei.registry.v1.ItemRoot
-	(*RecordAssignment)(nil),    // 100: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 101: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 102: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 103: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 104: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 105: dengbei.registry.v1.OrderTerms
+	(*LossNotice)(nil),          // 47: dengbei.registry.v1.LossNotice
+	(*Continuation)(nil),        // 48: dengbei.registry.v1.Continuation
+	(*SerialJump)(nil),          // 49: dengbei.registry.v1.SerialJump
+	(*NetworkRecovery)(nil),     // 50: dengbei.registry.v1.NetworkRecovery
+	(*ConfirmDecisions)(nil),    // 51: dengbei.registry.v1.ConfirmDecisions
+	(*PutSM2Key)(nil),           // 52: dengbei.registry.v1.PutSM2Key
+	(*SM2Key)(nil),              // 53: dengbei.registry.v1.SM2Key
+	(*Timestamp)(nil),           // 54: dengbei.registry.v1.Timestamp
+	(*Network)(nil),             // 55: dengbei.registry.v1.Network
+	(*PolicyNote)(nil),          // 56: dengbei.registry.v1.PolicyNote
+	(*AuthorityKey)(nil),        // 57: dengbei.registry.v1.AuthorityKey
+	(*RotateKeys)(nil),          // 58: dengbei.registry.v1.RotateKeys
+	(*RetireKeys)(nil),          // 59: dengbei.registry.v1.RetireKeys
+	(*RotateLogKey)(nil),        // 60: dengbei.registry.v1.RotateLogKey
+	(*LogKeyCopy)(nil),          // 61: dengbei.registry.v1.LogKeyCopy
+	(*ConfirmLogKey)(nil),       // 62: dengbei.registry.v1.ConfirmLogKey
+	(*NoteKeys)(nil),            // 63: dengbei.registry.v1.NoteKeys
+	(*Invitation)(nil),          // 64: dengbei.registry.v1.Invitation
+	(*RewriteBackup)(nil),       // 65: dengbei.registry.v1.RewriteBackup
+	(*ReleaseRecords)(nil),      // 66: dengbei.registry.v1.ReleaseRecords
+	(*AuthorityChain)(nil),      // 67: dengbei.registry.v1.AuthorityChain
+	(*PutPasses)(nil),           // 68: dengbei.registry.v1.PutPasses
+	(*PutUnit)(nil),             // 69: dengbei.registry.v1.PutUnit
+	(*Declaration)(nil),         // 70: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 71: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 72: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 73: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 74: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 75: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 76: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 77: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 78: dengbei.registry.v1.Deletion
+	(*GuardStep)(nil),           // 79: dengbei.registry.v1.GuardStep
+	(*Drill)(nil),               // 80: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 81: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 82: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 83: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 84: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 85: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 86: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 87: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 88: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 89: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 90: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 91: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 92: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 93: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 94: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 95: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 96: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 97: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 98: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 99: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 100: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 101: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 102: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 103: dengbei.registry.v1.Browser
+	(*ItemRoot)(nil),            // 104: dengbei.registry.v1.ItemRoot
+	(*RecordAssignment)(nil),    // 105: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 106: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 107: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 108: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 109: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 110: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -7457,105 +7873,112 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	32,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
 	33,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
 	34,  // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
-	63,  // 16: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
+	68,  // 16: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
 	45,  // 17: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
 	8,   // 18: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
 	9,   // 19: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
 	10,  // 20: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
 	11,  // 21: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
 	12,  // 22: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
-	47,  // 23: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
-	49,  // 24: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	64,  // 25: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
-	53,  // 26: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
-	54,  // 27: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
-	55,  // 28: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	57,  // 29: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	58,  // 30: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	52,  // 23: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
+	54,  // 24: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
+	69,  // 25: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	58,  // 26: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
+	59,  // 27: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
+	60,  // 28: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	62,  // 29: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	63,  // 30: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
 	35,  // 31: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
 	46,  // 32: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	65,  // 33: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	66,  // 34: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	67,  // 35: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	68,  // 36: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	69,  // 37: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	70,  // 38: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	71,  // 39: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	72,  // 40: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	60,  // 41: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	61,  // 42: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	73,  // 43: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	74,  // 44: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
-	75,  // 45: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	76,  // 46: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	77,  // 47: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	78,  // 48: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	79,  // 49: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 50: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	62,  // 51: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	80,  // 52: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	81,  // 53: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	82,  // 54: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	83,  // 55: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	84,  // 56: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	85,  // 57: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 58: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	86,  // 59: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	87,  // 60: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	88,  // 61: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	29,  // 62: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	89,  // 63: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	90,  // 64: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	91,  // 65: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	92,  // 66: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	93,  // 67: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	94,  // 68: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	95,  // 69: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	96,  // 70: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 71: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	97,  // 72: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 73: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 74: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 75: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	98,  // 76: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 77: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 78: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	37,  // 79: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 80: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 81: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 82: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 83: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 84: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	28,  // 85: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 86: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26,  // 87: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	24,  // 88: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	30,  // 89: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	99,  // 90: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 91: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	28,  // 92: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	31,  // 93: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	32,  // 94: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	100, // 95: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	26,  // 96: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	71,  // 97: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	101, // 98: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	37,  // 99: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	42,  // 100: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 101: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	56,  // 102: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 103: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 104: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	102, // 105: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	103, // 106: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 107: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	104, // 108: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	105, // 109: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	110, // [110:110] is the sub-list for method output_type
-	110, // [110:110] is the sub-list for method input_type
-	110, // [110:110] is the sub-list for extension type_name
-	110, // [110:110] is the sub-list for extension extendee
-	0,   // [0:110] is the sub-list for field type_name
+	70,  // 33: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	71,  // 34: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	72,  // 35: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	73,  // 36: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	74,  // 37: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	75,  // 38: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	76,  // 39: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	77,  // 40: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	65,  // 41: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	66,  // 42: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	78,  // 43: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	79,  // 44: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
+	51,  // 45: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
+	80,  // 46: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	81,  // 47: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	82,  // 48: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	83,  // 49: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	84,  // 50: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 51: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	67,  // 52: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	85,  // 53: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	86,  // 54: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	87,  // 55: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	88,  // 56: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	89,  // 57: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	90,  // 58: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 59: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	91,  // 60: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	92,  // 61: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	93,  // 62: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	29,  // 63: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	94,  // 64: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	95,  // 65: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	96,  // 66: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	97,  // 67: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	98,  // 68: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	99,  // 69: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	100, // 70: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	101, // 71: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 72: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	102, // 73: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 74: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 75: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 76: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	103, // 77: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 78: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 79: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	37,  // 80: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 81: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 82: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 83: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 84: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 85: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	28,  // 86: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 87: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26,  // 88: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	24,  // 89: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	30,  // 90: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	104, // 91: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 92: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	28,  // 93: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	31,  // 94: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	32,  // 95: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	105, // 96: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	26,  // 97: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	76,  // 98: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	106, // 99: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	37,  // 100: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	42,  // 101: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 102: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	48,  // 103: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	47,  // 104: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	60,  // 105: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	49,  // 106: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	48,  // 107: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	50,  // 108: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	61,  // 109: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 110: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 111: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	107, // 112: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	108, // 113: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 114: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	109, // 115: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	110, // 116: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	117, // [117:117] is the sub-list for method output_type
+	117, // [117:117] is the sub-list for method input_type
+	117, // [117:117] is the sub-list for extension type_name
+	117, // [117:117] is the sub-list for extension extendee
+	0,   // [0:117] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -7624,6 +8047,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_ReleaseRecords)(nil),
 		(*Command_PutDeletion)(nil),
 		(*Command_PutGuardStep)(nil),
+		(*Command_ConfirmDecisions)(nil),
 		(*Command_PutDrill)(nil),
 		(*Command_PutPlan)(nil),
 		(*Command_PutLogbookHead)(nil),
@@ -7657,7 +8081,7 @@ func file_registry_registrypb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_command_proto_rawDesc), len(file_registry_registrypb_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   63,
+			NumMessages:   68,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -94,6 +94,10 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.PutUnit.GetUnit().GetAuthority()
 	case *registrypb.Command_MoveCa:
 		code = k.MoveCa.GetCode()
+	case *registrypb.Command_RecoverNetwork:
+		return nil // any survivor may pass on what the CA has signed
+	case *registrypb.Command_ConfirmDecisions:
+		code = k.ConfirmDecisions.GetCode()
 	case *registrypb.Command_RetireKeys:
 		code = k.RetireKeys.GetCode()
 	case *registrypb.Command_RotateKeys:
