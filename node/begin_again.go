@@ -4,15 +4,17 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"time"
 
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/recovery"
+	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/internal/disaster/snapshot"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/trust/keyring"
@@ -39,23 +41,23 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 	if err := cluster.FreshDataDir(cfg); err != nil {
 		return nil, err
 	}
-	d, err := readSnapshot(dir)
+	d, err := snapshot.Read(dir)
 	if err == nil {
-		err = d.expect(o.Digest)
+		err = snapshot.Expect(d, o.Digest)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
-	if err := beginImport(cfg); err != nil {
+	if err := snapshot.BeginImport(cfg); err != nil {
 		return nil, err
 	}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, os.RemoveAll(cfg.Path("raft")))
 		}
-		err = errors.Join(err, os.RemoveAll(importingDir(cfg)))
+		err = errors.Join(err, os.RemoveAll(snapshot.ImportDir(cfg)))
 	}()
-	state, err := loadSnapshot(ctx, dir, d, filepath.Join(importingDir(cfg), "state"))
+	state, err := snapshot.Load(ctx, dir, d, filepath.Join(snapshot.ImportDir(cfg), "state"))
 	if err != nil {
 		return nil, err
 	}
@@ -65,7 +67,7 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 		return nil, err
 	}
 	if o.CASecret != nil {
-		o.CA = filepath.Join(importingDir(cfg), "ca")
+		o.CA = filepath.Join(snapshot.ImportDir(cfg), "ca")
 		if err := cluster.OpenCAInto(o.CA, state, *o.CASecret); err != nil {
 			return nil, err
 		}
@@ -84,7 +86,7 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 				"policy files: they hold as they are", err)
 		}
 	}
-	if err := seedFrom(cfg, d, state); err != nil {
+	if err := snapshot.Seed(cfg, d, state); err != nil {
 		return nil, err
 	}
 	member, entry, err := inherit(cfg, state, ca, o)
@@ -113,23 +115,6 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 		return nil, err
 	}
 	return &cluster.Founded{ServerID: id, Origin: d.Origin, CAFingerprint: fmt.Sprintf("%x", ca.Fingerprint())}, nil
-}
-
-// beginImport removes what an interrupted import has left, and nothing else: a registry that is there may be the last one.
-func beginImport(cfg config.Config) error {
-	_, err := os.Stat(importingDir(cfg))
-	if err == nil {
-		err = os.RemoveAll(cfg.Path("raft"))
-	}
-	if err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	for _, dir := range []string{"raft", "state"} {
-		if _, err := os.Stat(cfg.Path(dir)); !errors.Is(err, fs.ErrNotExist) {
-			return errors.Join(fmt.Errorf("%s holds a registry: use an empty data_dir: %w", cfg.Path(dir), rpc.ErrState), err)
-		}
-	}
-	return os.MkdirAll(importingDir(cfg), 0o700)
 }
 
 // inherit takes the keys of this centre from escrow, and the log's with them. It returns the new member and the entry that enrols it.
@@ -179,11 +164,11 @@ func inherit(cfg config.Config, state *registry.State, ca *identity.CA, o BeginO
 	if m.SealedLogKey, err = identity.Seal(logKey, k.Own().Recipient()); err != nil {
 		return nil, nil, err
 	}
-	entry, id, err := tryRecovery(state, ca, &registrypb.RecoverNetwork{Member: m, Lost: lost, Reason: o.Reason})
+	entry, err := replacement.Try(state, ca, &registrypb.RecoverNetwork{Member: m, Lost: lost, Reason: o.Reason}, time.Now().UnixMilli())
 	if err != nil {
 		return nil, nil, err
 	}
-	m, err = state.MemberByServerID(id)
+	m, err = state.Member(cfg.Centre)
 	return m, entry, err
 }
 
@@ -193,19 +178,4 @@ func force(cfg config.Config, serverID string, entry []byte, above uint64) error
 		return err
 	}
 	return errors.Join(log.Force(serverID, entry, above), log.Close())
-}
-
-// importingDir is where a node's own disk holds a snapshot's registry while it is imported.
-func importingDir(cfg config.Config) string { return cfg.Path("importing") }
-
-// seedFrom makes the registry in importingDir the first snapshot of a node's Raft.
-func seedFrom(cfg config.Config, d *RegistrySnapshot, state *registry.State) error {
-	return consensus.Seed(cfg.Path("raft"), d.point(), func(w io.Writer) error {
-		files := filepath.Join(importingDir(cfg), "checkpoint")
-		applied, err := state.Checkpoint(files)
-		if err != nil {
-			return err
-		}
-		return registry.WriteSnapshot(w, files, applied)
-	})
 }

@@ -1,7 +1,6 @@
 package node
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +12,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/network/reach"
@@ -268,7 +268,7 @@ func (r *rescue) plan(state *registry.State) error {
 	if s.Quorum = network.GetQuorum(); int(s.Quorum) > len(s.Voters) {
 		s.Quorum = 0
 	}
-	ca, err := r.ca.Current()
+	ca, err := r.ca.In(state)
 	if err != nil {
 		return err
 	}
@@ -276,41 +276,18 @@ func (r *rescue) plan(state *registry.State) error {
 		r.block("the network's CA is not here, and it signs who is given up: bring the copy that was kept off-line with `dengbei network take-ca`, and run this again")
 		return nil
 	}
-	if next, err := identity.LoadNextCA(r.cfg.Path("ca")); err == nil && bytes.Equal(next.Cert.Raw, network.GetCaCertificate()) {
-		ca = next // it takes over in an entry that is not applied yet
-	}
 	command := &registrypb.RecoverNetwork{Survivor: r.serverID, Lost: s.Revoked, Reason: r.options.Reason, Quorum: s.Quorum}
-	r.command, _, err = tryRecovery(state, ca, command)
+	r.command, err = replacement.Try(state, ca, command, time.Now().UnixMilli())
 	return err
-}
-
-// tryRecovery has the CA sign the command and applies it to a copy of the registry. It returns the entry to write, and the server ID of the
-// centre that goes on.
-func tryRecovery(state *registry.State, ca *identity.CA, c *registrypb.RecoverNetwork) (entry []byte, serverID string, err error) {
-	network, err := state.Network()
-	if err != nil {
-		return nil, "", err
-	}
-	if c.Signature, err = ca.Sign(registry.RecoveryStatement(network.GetOrigin(), c)); err != nil {
-		return nil, "", err
-	}
-	entry, err = registry.EncodeEntry(&registrypb.Command{
-		AtMillis: max(time.Now().UnixMilli(), state.NowMillis()), Kind: &registrypb.Command_RecoverNetwork{RecoverNetwork: c},
-	})
-	if err != nil {
-		return nil, "", err
-	}
-	results := state.Apply([]registry.LogEntry{{Index: state.Applied() + 1, Data: entry}})
-	if err := results[0][0].Err(); err != nil {
-		return nil, "", fmt.Errorf("the registry would refuse the recovery: %w", err)
-	}
-	return entry, results[0][0].Member, nil
 }
 
 // judge names everything that speaks against going on from here.
 func (r *rescue) judge(state *registry.State) error {
 	if !r.survey.Here.Voter {
-		r.block("this centre has no vote: run this at a voter, %s", strings.Join(r.voters, " or "))
+		r.block("this centre has no vote: run this at a voter, %s; if none is left, start this node and choose \"A centre is lost\" in its console", strings.Join(r.voters, " or "))
+	}
+	if err := r.services.Declared.Uncommitted(); err != nil {
+		r.block("%v", err)
 	}
 	if r.services.Verdict.Diverged() {
 		r.block("a majority of the voters has contradicted this centre's registry: run this at another voter; or take an export at another centre " +

@@ -27,7 +27,9 @@ import (
 	"dengbei/node/gossip"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/papercheck"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/disaster/rollback"
+	"dengbei/node/internal/disaster/snapshot"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/forwarded"
 	"dengbei/node/internal/host/incident"
@@ -118,7 +120,8 @@ type Node struct {
 	dualControl *dualcontrol.Service
 
 	webCertificate webcert.Store
-	webListener    net.Listener // left by the set-up pages; nil: the node listens itself
+	webListener    net.Listener       // left by the set-up pages; nil: the node listens itself
+	shares         replacement.Shares // likewise
 
 	// What the node reports of itself.
 	logbook   *logbook.Book
@@ -193,7 +196,9 @@ func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
 	}
 	n.mux = identity.NewMux(peerListener, identity.ServerTLS(n.cred, n.trust, identity.ProtoRaft, identity.ProtoGRPC), log)
 	onClose(n.mux.Close)
-	n.mux.Allow(identity.ProtoRaft, n.members.MayVote)
+	n.mux.Allow(identity.ProtoRaft, func(p identity.Peer) error {
+		return errors.Join(n.members.MayVote(p), n.services.Declared.MayAccept(p))
+	})
 	n.mux.Known(n.known)
 	n.mux.Refused(n.oversight.Credential)
 	grpcListener := n.mux.Listener(identity.ProtoGRPC)
@@ -274,7 +279,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if n.network, err = datadir.LoadNetwork(n.cfg); err != nil {
 		return err
 	}
-	if err := os.RemoveAll(importingDir(n.cfg)); err != nil { // of an import that was cut off behind its last step
+	if err := os.RemoveAll(snapshot.ImportDir(n.cfg)); err != nil { // of an import that was cut off behind its last step
 		return err
 	}
 	n.serverID = registry.MemberID(n.network.GetMember())
@@ -330,6 +335,9 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 		return err
 	}
 	onClose(n.fsm.Close)
+	if err := n.services.Declared.Load(n.cfg, n.fsm.State); err != nil {
+		return err
+	}
 	known := append([]*registrypb.Member{n.network.GetMember()}, n.network.GetMembers()...) // the first counts, which has this centre's present keys
 	n.members = cluster.NewMembership(known, n.fsm.State)
 	n.trust.Vet = n.members.Vet
@@ -357,6 +365,9 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 	if err := n.services.OpenLinks(n.cfg, n.fsm.State); err != nil {
 		return err
 	}
+	if err := n.services.Declared.Resume(n.cfg, n.serverID); err != nil {
+		return err
+	}
 	timing := consensus.WAN()
 	if n.cfg.Timing == "lan" {
 		timing = consensus.LAN()
@@ -365,6 +376,9 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 	r, err := consensus.Start(consensus.Config{
 		Dir: n.cfg.Path("raft"), StateDir: n.cfg.Path("state"), ServerID: n.serverID, FSM: n.fsm, Listener: n.mux.Listener(identity.ProtoRaft),
 		Dial: func(ctx context.Context, serverID string) (net.Conn, error) {
+			if err := n.services.Declared.MayDial(serverID); err != nil {
+				return nil, err
+			}
 			address, err := n.members.Resolve(serverID)
 			if err != nil {
 				return nil, err

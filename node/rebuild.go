@@ -11,6 +11,7 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/config"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/host/programs"
 	"dengbei/node/internal/trust/replica"
@@ -31,16 +32,16 @@ const (
 // A node that finds its state damaged stops, rebuilds it and starts again, without another call of ready. It also
 // starts again when its operator changes its addresses.
 func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Addresses)) error {
-	return run(ctx, cfg, nil, log, ready)
+	return run(ctx, cfg, nil, nil, log, ready)
 }
 
-// run takes over web, unless that is nil, as the web port's listener.
-func run(ctx context.Context, cfg config.Config, web net.Listener, log *slog.Logger, ready func(Addresses)) error {
+// run takes over web, unless that is nil, as the web port's listener. shares are those of the set-up form.
+func run(ctx context.Context, cfg config.Config, web net.Listener, shares replacement.Shares, log *slog.Logger, ready func(Addresses)) error {
 	var repaired *registry.DamageError
 	var previous *config.Config // until the one after it has served
 	for rebuilds := 0; ; rebuilds++ {
 		n, began, served := newNode(programs.Find(ctx, cfg), log), time.Now(), false
-		n.repaired, n.webListener = repaired, web
+		n.repaired, n.webListener, n.shares = repaired, web, shares
 		err := n.serve(ctx, func(a Addresses) {
 			if ready != nil {
 				ready(a)

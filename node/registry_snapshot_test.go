@@ -13,6 +13,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/snapshot"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
@@ -58,14 +59,14 @@ func edit(t *testing.T, path string, f func([]byte) []byte) {
 func sealAgain(t *testing.T, dir string) {
 	t.Helper()
 	var manifest strings.Builder
-	for _, name := range snapshotFiles() {
+	for _, name := range snapshot.Files() {
 		b, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			t.Fatal(err)
 		}
 		fmt.Fprintf(&manifest, "%x  %s\n", sha256.Sum256(b), name)
 	}
-	edit(t, filepath.Join(dir, snapshotManifest), func([]byte) []byte { return []byte(manifest.String()) })
+	edit(t, filepath.Join(dir, snapshot.ManifestFile), func([]byte) []byte { return []byte(manifest.String()) })
 }
 
 func TestSnapshotIsCheckedAndImported(t *testing.T) {
@@ -97,31 +98,31 @@ func TestSnapshotIsCheckedAndImported(t *testing.T) {
 		digest string
 		want   string
 	}{
-		{"a bit of the registry", whole, func(t *testing.T, dir string) { edit(t, filepath.Join(dir, snapshotState), flip) }, "", snapshotState},
-		{"a bit of the checkpoint", whole, func(t *testing.T, dir string) { edit(t, filepath.Join(dir, snapshotCheckpoint), flip) }, "", snapshotCheckpoint},
-		{"a bit of the description", whole, func(t *testing.T, dir string) { edit(t, filepath.Join(dir, snapshotDescription), flip) }, "", snapshotDescription},
-		{"a missing file", whole, func(t *testing.T, dir string) { os.Remove(filepath.Join(dir, snapshotPolicy)) }, "", snapshotPolicy},
-		{"no manifest", whole, func(t *testing.T, dir string) { os.Remove(filepath.Join(dir, snapshotManifest)) }, "", snapshotManifest},
+		{"a bit of the registry", whole, func(t *testing.T, dir string) { edit(t, filepath.Join(dir, snapshot.StateFile), flip) }, "", snapshot.StateFile},
+		{"a bit of the checkpoint", whole, func(t *testing.T, dir string) { edit(t, filepath.Join(dir, snapshot.CheckpointFile), flip) }, "", snapshot.CheckpointFile},
+		{"a bit of the description", whole, func(t *testing.T, dir string) { edit(t, filepath.Join(dir, snapshot.DescriptionFile), flip) }, "", snapshot.DescriptionFile},
+		{"a missing file", whole, func(t *testing.T, dir string) { os.Remove(filepath.Join(dir, snapshot.PolicyFile)) }, "", snapshot.PolicyFile},
+		{"no manifest", whole, func(t *testing.T, dir string) { os.Remove(filepath.Join(dir, snapshot.ManifestFile)) }, "", snapshot.ManifestFile},
 		{"a manifest of less", whole, func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, snapshotManifest), func(b []byte) []byte { return b[bytes.IndexByte(b, '\n')+1:] })
+			edit(t, filepath.Join(dir, snapshot.ManifestFile), func(b []byte) []byte { return b[bytes.IndexByte(b, '\n')+1:] })
 		}, "", "names other files"},
 		{"another digest", whole, func(*testing.T, string) {}, strings.Repeat("0", 64), "its digest is " + d.Digest},
 		{"a later format", whole, func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, snapshotDescription), replace("snapshot/v1", "snapshot/v2"))
+			edit(t, filepath.Join(dir, snapshot.DescriptionFile), replace("snapshot/v1", "snapshot/v2"))
 			sealAgain(t, dir)
 		}, "", "this build reads"},
 		{"a registry that ends early", whole, func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, snapshotState), func(b []byte) []byte { return b[:len(b)-1] })
+			edit(t, filepath.Join(dir, snapshot.StateFile), func(b []byte) []byte { return b[:len(b)-1] })
 			sealAgain(t, dir)
 		}, "", "holds no registry"},
 		{"a description of another registry", whole, func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, snapshotDescription), replace(`"log_size": `, `"log_size": 1`))
+			edit(t, filepath.Join(dir, snapshot.DescriptionFile), replace(`"log_size": `, `"log_size": 1`))
 			sealAgain(t, dir)
 		}, "", "does not describe"},
 		{"another policy", whole, func(t *testing.T, dir string) {
-			edit(t, filepath.Join(dir, snapshotPolicy), replace("voters 1", "voters 2"))
+			edit(t, filepath.Join(dir, snapshot.PolicyFile), replace("voters 1", "voters 2"))
 			sealAgain(t, dir)
-		}, "", snapshotPolicy},
+		}, "", snapshot.PolicyFile},
 		{"a changed record", otherRecords, func(*testing.T, string) {}, "", "was changed"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -169,7 +170,7 @@ func TestSnapshotIsCheckedAndImported(t *testing.T) {
 		})
 	}
 	c := enrolled(t, func(*nodepb.EnrolReply) {})
-	if err := os.MkdirAll(filepath.Join(importingDir(c), "state", "left by a crash"), 0o700); err != nil {
+	if err := os.MkdirAll(filepath.Join(snapshot.ImportDir(c), "state", "left by a crash"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := ImportSnapshot(t.Context(), c, whole, d.Digest); err != nil {
@@ -178,7 +179,7 @@ func TestSnapshotIsCheckedAndImported(t *testing.T) {
 	if _, err := ImportSnapshot(t.Context(), c, whole, ""); !errors.Is(err, consensus.ErrBootstrapped) {
 		t.Errorf("ImportSnapshot again = %v; want ErrBootstrapped", err)
 	}
-	if _, err := os.Stat(importingDir(c)); !errors.Is(err, os.ErrNotExist) {
+	if _, err := os.Stat(snapshot.ImportDir(c)); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the import has left something: %v", err)
 	}
 }
@@ -255,7 +256,7 @@ func TestBeginAgain(t *testing.T) {
 		if _, err := BeginAgain(t.Context(), cfg, from, good); !errors.Is(err, datadir.ErrEnrolled) {
 			t.Errorf("BeginAgain in a network's directory = %v; want ErrEnrolled", err)
 		}
-		if err := errors.Join(os.Rename(datadir.NetworkPath(cfg), datadir.NetworkPath(cfg)+".late"), os.Mkdir(importingDir(cfg), 0o700)); err != nil {
+		if err := errors.Join(os.Rename(datadir.NetworkPath(cfg), datadir.NetworkPath(cfg)+".late"), os.Mkdir(snapshot.ImportDir(cfg), 0o700)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/disaster/offline"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/disaster/reinstate"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/holdings/records"
@@ -121,6 +122,9 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 
 func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterEnrolmentServer(s, cluster.EnrolmentServer{Service: n.services.Cluster})
+	nodepb.RegisterLostCentresServer(s, replacement.LostCentresServer{Service: n.services.Replacement})
+	nodepb.RegisterReplacementServer(s, replacement.Server{Service: n.services.Replacement})
+	nodepb.RegisterSurvivorsServer(s, replacement.SurvivorsServer{Service: n.services.Replacement})
 	nodepb.RegisterNetworkServer(s, n.networkService())
 	nodepb.RegisterDivisionsServer(s, cluster.DivisionsServer{Service: n.services.Cluster})
 	nodepb.RegisterClosuresServer(s, recovery.ClosuresServer{Service: n.services.Recovery, Papers: n.services.Certificates})

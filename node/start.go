@@ -14,6 +14,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/console"
 	"dengbei/node/internal/admin/setup"
+	"dengbei/node/internal/disaster/replacement"
 )
 
 // StartOptions say where [Prepare] finds a centre, or sets one up.
@@ -40,8 +41,9 @@ func NewSetupToken(dir string) (SetupAccess, error) {
 type Prepared struct {
 	Config config.Config
 
-	web      net.Listener      // of the set-up pages, for the node to go on with; may be nil
-	announce func(SetupAccess) // nil if a token was announced already
+	web      net.Listener       // of the set-up pages, for the node to go on with; may be nil
+	shares   replacement.Shares // that the form of a recovery has taken
+	announce func(SetupAccess)  // nil if a token was announced already
 }
 
 // Prepare returns the centre in a directory. In an empty one it first serves the set-up pages, until their form is accepted. announce is
@@ -74,6 +76,7 @@ func (p *Prepared) setUp(ctx context.Context, dir, listen string, log *slog.Logg
 		p.announce(SetupAccess(access))
 		p.announce = nil
 	})
+	p.shares = wizard.Shares()
 	if err == nil && wizard.ListensAt(p.Config.Web.Listen) {
 		p.web = l
 		return nil
@@ -83,7 +86,7 @@ func (p *Prepared) setUp(ctx context.Context, dir, listen string, log *slog.Logg
 
 // Run is [Run] for this centre. It may be called once.
 func (p *Prepared) Run(ctx context.Context, log *slog.Logger, ready func(Addresses)) error {
-	return run(ctx, p.Config, p.web, log, func(a Addresses) {
+	return run(ctx, p.Config, p.web, p.shares, log, func(a Addresses) {
 		if p.announce != nil && setup.UnderWay(p.Config) {
 			if access, err := setup.Resume(p.Config, a.Web); err != nil {
 				log.Error("set-up cannot continue in a new browser", "err", err)

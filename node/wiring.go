@@ -19,11 +19,12 @@ func (n *Node) parts() *wiring.Parts {
 		},
 		Network: n.network, CA: n.ca, Cred: n.cred, Trust: n.trust, Members: n.members, Mux: n.mux, Peers: n.peers, Gossip: n.gossip,
 		Accounts: n.accounts, Reviews: n.reviews, Losses: n.losses, Quarantine: n.quarantine,
-		Logbook: n.logbook, Oversight: n.oversight, Rollback: n.rollback,
+		Logbook: n.logbook, Oversight: n.oversight, Rollback: n.rollback, Shares: n.shares,
 
 		Observer: observer{n}, OpenBucket: objectstore.Open, FreeBytes: n.freeBytes, Digest: n.digestOf, Export: n.exportTo,
 		ReadLogbookCopy: n.readLogbookAt, UseNotifications: n.useNotifications, RestartWith: n.restartWith, DialPeer: n.dialPeer,
 		Notifies: func() bool { return len(n.notifier.Load().Outcomes()) > 0 },
+		Restart:  func() { n.restartWith(withConsoleChanges(n.cfg.Current())) },
 	}
 }
 

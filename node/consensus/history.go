@@ -175,6 +175,9 @@ func (r *Raft) Point(applied uint64) (Point, error) { return r.history().point(a
 // that entry: it says something else there, or begins later.
 func (r *Raft) Entries(index, term uint64, f func(Entry) error) error {
 	h := r.history()
+	if snap, err := h.snapshot(); err == nil && snap.Index == index && snap.Term == term { // the log may begin right after it
+		return h.entries(index+1, f)
+	}
 	if here, err := h.term(index); index > 0 && (err != nil || here != term) {
 		return fmt.Errorf("entry %d of term %d, here %d: %w", index, term, here, errors.Join(ErrOtherLog, err))
 	}

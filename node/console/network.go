@@ -53,10 +53,12 @@ func (c *console) network(v *visit) error {
 	if p.Manages = p.Holder.GetMember().GetCode() == c.me.GetCode(); p.Manages {
 		p.Actions = c.jobLinks(v, "", []string{"members/invite", "divisions/import"})
 	}
+	further := []string{"members/lost"} // also for the last member, whose partner waits to be recovered
 	if len(all.GetMembers()) > 1 {
-		for _, l := range c.jobLinks(v, "", []string{"members/connections"}) {
-			p.Actions = append(p.Actions, routine.Link{Text: l.Text, Href: l.Href, Plain: true})
-		}
+		further = []string{"members/connections", "members/lost"}
+	}
+	for _, l := range c.jobLinks(v, "", further) {
+		p.Actions = append(p.Actions, routine.Link{Text: l.Text, Href: l.Href, Plain: true})
 	}
 	centres := map[string]string{}
 	for _, status := range all.GetMembers() {

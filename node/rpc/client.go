@@ -65,6 +65,9 @@ type Client struct {
 	Carriers      nodepb.CarriersClient
 	Divisions     nodepb.DivisionsClient
 	Closures      nodepb.ClosuresClient
+	LostCentres   nodepb.LostCentresClient
+	Replacement   nodepb.ReplacementClient
+	Survivors     nodepb.SurvivorsClient
 	Placement     nodepb.PlacementClient
 	Peering       nodepb.PeeringClient
 	Registrants   nodepb.RegistrantsClient
@@ -204,6 +207,9 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Carriers:      nodepb.NewCarriersClient(conn),
 		Divisions:     nodepb.NewDivisionsClient(conn),
 		Closures:      nodepb.NewClosuresClient(conn),
+		LostCentres:   nodepb.NewLostCentresClient(conn),
+		Replacement:   nodepb.NewReplacementClient(conn),
+		Survivors:     nodepb.NewSurvivorsClient(conn),
 		Placement:     nodepb.NewPlacementClient(conn),
 		Drills:        nodepb.NewDrillsClient(conn),
 		Recovery:      nodepb.NewRecoveryClient(conn),

@@ -23,6 +23,7 @@ import (
 	"dengbei/node/internal/disaster/offline"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/disaster/reinstate"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/holdings/filelist"
@@ -173,6 +174,10 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Credential: p.Cred, Trust: p.Trust, Accounts: p.Accounts, Members: p.Members, Mux: p.Mux, Peers: p.Peers, Gossip: p.Gossip,
 		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner,
 	})
+	s.Replacement = replacement.New(replacement.Config{
+		Node: c.Config, ServerID: c.ServerID, Store: &s.Declared, CA: p.CA, Credential: p.Cred, Mux: p.Mux, Peers: p.Peers, Raft: c.Raft,
+		Ledger: c.Ledger, Cluster: s.Cluster, Diverged: s.Verdict.Diverged, Restart: p.Restart,
+	})
 	s.Reach, s.Syslog = reach.New(s.ReachConfig(p)), syslog.New(c.Config, p.Logbook)
 	s.Integrity = integrity.New(integrity.Config{
 		Node: c.Config, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, CA: p.CA, Accounts: p.Accounts,
@@ -299,7 +304,8 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Offsite: s.Offsite, Info: s.Info, Retrieval: s.Retrieval, Recovery: s.Recovery, Audit: p.Oversight.Note, Export: p.Export,
 	})
 	s.Setup, err = setup.Open(setup.Config{
-		Node: c.Config, Log: c.Log, Network: p.Network, Credential: p.Cred, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
+		Shares: p.Shares,
+		Node:   c.Config, Log: c.Log, Network: p.Network, Credential: p.Cred, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
 		Cluster: s.Cluster, Offsite: s.Offsite, Info: s.Info, Units: s.Units, Recovery: s.Recovery, Audit: p.Oversight.Note,
 		Superior: s.Superior, Rename: s.Administration.Rename, Notifies: p.Notifies, FormerAuthority: s.Reinstate.FormerAuthority,
 	})
@@ -344,6 +350,7 @@ func (s *Services) ReachConfig(p *Parts) reach.Config {
 	return reach.Config{
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Credential: p.Cred, Trust: p.Trust, Members: p.Members,
 		Peers: p.Peers, Gossip: p.Gossip, Raft: c.Raft, Ledger: c.Ledger, HasQuorum: s.Cluster.HasQuorum, Audit: p.Oversight.Note,
+		IsRecoveryCode: s.Declared.IsRecoveryCode,
 	}
 }
 

@@ -26,6 +26,7 @@ import (
 	"dengbei/node/internal/disaster/offline"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/disaster/reinstate"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/holdings/filelist"
@@ -86,6 +87,7 @@ type Parts struct {
 	Logbook    *logbook.Book
 	Oversight  *oversight.Oversight
 	Rollback   *rollback.Store
+	Shares     replacement.Shares // from the set-up form; empty after any other start
 
 	Observer         replication.Observer                         // may be nil
 	OpenBucket       volumes.OpenBucket                           // needed only for a volume in an object store
@@ -97,6 +99,7 @@ type Parts struct {
 	Notifies         func() bool                                             // whether any notification rule is in force
 	UseNotifications func(config.Notifications)
 	RestartWith      func(config.Config)
+	Restart          func() // with the present configuration
 }
 
 // Services are the services of a centre and the parts that only they use. The zero value needs a Base.
@@ -125,6 +128,8 @@ type Services struct {
 	Checkpoint     *checkpoint.Service
 	Lister         *itemlist.Lister
 	Cluster        *cluster.Service
+	Declared       replacement.Store // loaded by the caller, before Raft starts
+	Replacement    *replacement.Service
 	Reach          *reach.Service
 	Syslog         *syslog.Sender
 	Integrity      *integrity.Checker

@@ -64,5 +64,5 @@ func form(path, method, command string, run func(*Request) error) Job {
 func Jobs() []Job {
 	return slices.Concat(memberJobs(), addressJobs(), divisionJobs(), agreementJobs(), unitJobs(), accountJobs(), policyJobs(), escrowJobs(), keyJobs(), settingsJobs(), reinstateJobs(),
 		reportJobs(), recordJobs(), conversionJobs(), purgeJobs(), disposalJobs(), transferJobs(), mediaJobs(), batchJobs(), administrationJobs(), volumeJobs(),
-		offlineJobs(), openingJobs(), guardJobs(), chainJobs(), superiorJobs(), lowerShareJobs(), fullTextJobs())
+		offlineJobs(), openingJobs(), guardJobs(), chainJobs(), superiorJobs(), lowerShareJobs(), fullTextJobs(), lostCentreJobs())
 }

@@ -16,6 +16,8 @@ import (
 	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/message"
 	"dengbei/registry"
 	"dengbei/registry/typed"
 )
@@ -52,6 +54,8 @@ type form struct {
 	Distinct bool   `json:"distinct,omitempty"` // officers with similar names are different people
 	Superior bool   `json:"superior,omitempty"` // with two people, the third share goes to an officer of the superior, not into an envelope
 	Keeper   string `json:"keeper,omitempty"`   // of the envelope
+
+	shares replacement.Shares // of a recovery; never stored
 }
 
 // blankForm proposes the ports that lie as far below the web port as the defaults do.
@@ -90,9 +94,10 @@ func readForm(w way, values url.Values) form {
 // problem is what a person has to correct, as a text of the catalogue.
 type problem struct {
 	Key, Value string
-	Role       identity.Role // in place of Value
-	Candidates []string      // divisions that may be meant
-	Detail     string        // in English, for whoever is asked for help
+	Role       identity.Role    // in place of Value
+	Candidates []string         // divisions that may be meant
+	Cause      *message.Message // says what is wrong, in either language
+	Detail     string           // in English, for whoever is asked for help
 }
 
 // Error implements error.

@@ -77,7 +77,7 @@ func (s *Service) splitAgainIfLost() error {
 // escrow splits again after a crash: nobody gets a share before it has ended.
 func (s *Service) escrow(ctx context.Context, p *progress) error {
 	holders := p.holders()
-	if err := s.c.Recovery.SplitAmong(ctx, holders, p.threshold()); err != nil {
+	if err := s.c.Recovery.SplitAfterSetup(ctx, holders, p.threshold()); err != nil {
 		return err
 	}
 	if err := s.note("ESCROW", s.c.Node.Centre); err != nil {

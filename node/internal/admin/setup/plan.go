@@ -16,6 +16,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/store/guard"
@@ -91,10 +92,16 @@ func (p plan) carryOut(ctx context.Context, dir string) error {
 	if err := makeDataDir(c.DataDir); err != nil {
 		return err
 	}
-	var err error
-	if p.Form.Way == wayFound {
+	err := replacement.Discard(c) // no other way may start on the log of an interrupted recovery
+	if err != nil {
+		return err
+	}
+	switch p.Form.Way {
+	case wayFound:
 		_, err = cluster.Found(c, cluster.FoundOptions{Name: p.Network})
-	} else {
+	case wayRecover:
+		err = replacement.WithCode(ctx, c, p.Form.Invitation, p.Form.shares)
+	default:
 		_, err = cluster.Enrol(ctx, c, p.Form.Invitation, true)
 	}
 	if err != nil && !errors.Is(err, datadir.ErrEnrolled) {
@@ -162,6 +169,9 @@ func (p plan) discard(next plan) error {
 		return nil
 	}
 	c := p.config()
+	if err := replacement.Discard(c); err != nil {
+		return err
+	}
 	for _, path := range []string{c.Path("ca"), c.Path("keys"), datadir.CredentialsDir(c), cluster.GossipKeyPath(c), cluster.FoundingPath(c)} {
 		if err := os.RemoveAll(path); err != nil {
 			return err

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"dengbei/node/internal/host/weburl"
+	"dengbei/node/message"
 	"dengbei/registry/locale"
 )
 
@@ -38,10 +39,20 @@ var templates = sync.OnceValue(func() map[string]*template.Template {
 			return s
 		}
 		functions := template.FuncMap{"t": text, "lang": func() string { return lang }, "origin": weburl.Origin, "ordinal": ordinal}
+		functions["cause"] = func(m *message.Message) string { return wordCause(lang, m) }
 		all[lang] = template.Must(template.New("pages").Funcs(functions).ParseFS(files, "pages/*.html")) // they are part of the program
 	}
 	return all
 })
+
+// wordCause words the parts of a message that have a code. The details have the whole.
+func wordCause(lang string, m *message.Message) string {
+	if lang == "en" {
+		return m.Text
+	}
+	text, _ := message.Translator{}.Detail(m)
+	return text
+}
 
 func ordinal(index int) int { return index + 1 }
 

@@ -17,6 +17,7 @@ import (
 	"dengbei/node/durable"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/recovery"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
@@ -47,6 +48,7 @@ type Config struct {
 	Units        *units.Service
 	Recovery     *recovery.Service
 	Superior     *superior.Service
+	Shares       replacement.Shares // that the form of a recovery has taken; cleared once they are presented
 
 	Audit    func(logbook.Entry) error
 	Rename   func(context.Context, *nodepb.InstitutionNames) error
@@ -200,13 +202,13 @@ func (s *Service) advance(ctx context.Context) (time.Duration, error) {
 	if !p.Examined {
 		return soon, s.examine(ctx)
 	}
-	if len(p.Officers) == 0 {
-		return soon, nil
-	}
 	if p.recovering() {
 		if err := s.recoverCentre(ctx); err != nil {
 			return afterRecovery, err
 		}
+		return soon, nil
+	}
+	if len(p.Officers) == 0 {
 		return soon, nil
 	}
 	s.restoreNames(ctx, p)
@@ -234,7 +236,17 @@ func (s *Service) examine(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return s.change(func(p *progress) { p.Examined, p.Lost = true, lost })
+
+	// Before the officers are asked for: the old keys open their accounts and roles.
+	var refusal string
+	if given := s.c.Shares.Of(s.c.Network.GetNetwork(), s.c.Node.Centre); lost && len(given) > 0 {
+		if err := s.c.Recovery.PresentFromSetup(given); err != nil {
+			refusal = err.Error()
+		}
+	}
+	clear(s.c.Shares)
+
+	return s.change(func(p *progress) { p.Examined, p.Lost, p.SharesRefused = true, lost, refusal })
 }
 
 // mostDetails bounds the problems of a recovery that the page lists.

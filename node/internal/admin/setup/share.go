@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"dengbei/node/internal/host/beijing"
@@ -38,6 +39,8 @@ func (s *Service) shareState(p *progress, name string) string {
 	case p == nil || p.officer(name) == nil:
 	case p.recovering() && slices.Contains(s.c.Recovery.Presenters(), name):
 		return "presented"
+	case p.recovering() && s.hasFormShares():
+		return "preparing"
 	case p.recovering():
 		return "wanted"
 	case !p.Escrowed:
@@ -55,6 +58,11 @@ func (s *Service) shareState(p *progress, name string) string {
 		}
 	}
 	return state
+}
+
+// hasFormShares reports whether the recovery runs on the shares of the set-up form, so that no officer has to present one.
+func (s *Service) hasFormShares() bool {
+	return slices.ContainsFunc(s.c.Recovery.Presenters(), func(holder string) bool { return strings.HasSuffix(holder, "@setup") })
 }
 
 // sharesLost reports whether a restart has lost uncollected shares of set-up's own split. Set-up then splits again, so that it does not end

@@ -54,7 +54,7 @@ type statusPage struct {
 	SplitAgain               bool
 	Recovery                 *nodepb.RecoveryProgress // nil until it has begun
 	Recovered                *recovered
-	Failure                  string
+	Failure, SharesRefused   string
 	Complete                 bool
 	Split                    *nodepb.SplitStatus
 }
@@ -106,6 +106,7 @@ func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name 
 		Shares: len(p.holders()), Threshold: p.threshold(), Staffing: s.c.Accounts.Staffing(), SplitAgain: p.SplitAgain,
 		Examined: p.Examined, Lost: p.Lost, Escrowed: p.Escrowed, Recovery: s.c.Offsite.RecoveryProgress(), Recovered: p.Recovered, Complete: s.complete(p),
 	}
+	page.SharesRefused = p.SharesRefused
 	if last := s.failure.Load(); failure != nil {
 		page.Failure = failure.Error()
 	} else if last != nil {

@@ -13,14 +13,17 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/areacode"
 	"dengbei/node/internal/network/reach"
+	"dengbei/node/message"
 	"dengbei/node/rpc"
 )
 
@@ -32,10 +35,18 @@ type Wizard struct {
 	Guard    func(http.Handler) http.Handler
 	Log      *slog.Logger
 
-	done     chan struct{} // closed when the configuration is written
-	mu       sync.Mutex    // held while a form is carried out; guards the rest
-	attempt  *plan         // the last one; nil if there was none
-	finished bool
+	done    chan struct{} // closed when the configuration is written
+	mu      sync.Mutex    // guards the rest
+	last    *submission   // nil before the first form
+	attempt *plan         // the last one; nil if there was none. It belongs to the submission while that runs
+}
+
+// Shares returns those that the form of a recovery has taken, after [Wizard.Run].
+func (w *Wizard) Shares() replacement.Shares {
+	if w.attempt == nil {
+		return nil
+	}
+	return w.attempt.Form.shares
 }
 
 // Run returns the configuration once it is written. announce is called when the pages are served, which they are not if an
@@ -77,6 +88,7 @@ func (w *Wizard) serve(ctx context.Context, announce func(Access)) error {
 		return err
 	}
 	w.done = make(chan struct{})
+	defer w.stop()
 	server := &http.Server{
 		Handler: w.Guard(w.handler()), TLSConfig: &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{certificate}},
 		TLSNextProto:      map[string]func(*http.Server, *tls.Conn, http.Handler){}, // HTTP/1 alone, as the node
@@ -183,8 +195,8 @@ func (w *Wizard) show(out http.ResponseWriter, r *http.Request) {
 	defer w.mu.Unlock()
 	chosen := way(r.PathValue("way"))
 	switch {
-	case w.finished:
-		render(out, r, http.StatusOK, "starting", nil)
+	case w.last != nil && !w.last.reported:
+		w.report(out, r)
 	case chosen == "":
 		render(out, r, http.StatusOK, "ways", ways())
 	case !slices.Contains(ways(), chosen):
@@ -204,36 +216,6 @@ func (w *Wizard) show(out http.ResponseWriter, r *http.Request) {
 		f.Way = chosen
 		render(out, r, http.StatusOK, "form", w.formPage(f, nil))
 	}
-}
-
-const maxFormBytes = 64 << 10
-
-func (w *Wizard) submit(out http.ResponseWriter, r *http.Request) {
-	r.Body = http.MaxBytesReader(out, r.Body, maxFormBytes)
-	chosen := way(r.PathValue("way"))
-	err := r.ParseForm()
-	if _, large := errors.AsType[*http.MaxBytesError](err); large {
-		http.Error(out, "填写的内容过长，请返回修改。\nThe form is too large. Go back and shorten it.", http.StatusRequestEntityTooLarge)
-		return
-	}
-	if err != nil || !slices.Contains(ways(), chosen) {
-		refuse(out, r)
-		return
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	if !w.finished {
-		f := readForm(chosen, r.PostForm)
-		if err := w.accept(r.Context(), f); err != nil {
-			w.Log.Warn("set-up refused the form", "err", err)
-			render(out, r, http.StatusUnprocessableEntity, "form", w.formPage(f, problemOf(err, f)))
-			return
-		}
-		w.finished = true
-		defer close(w.done)
-	}
-	out.Header().Set("Connection", "close")
-	render(out, r, http.StatusOK, "starting", nil)
 }
 
 func (w *Wizard) accept(ctx context.Context, f form) error {
@@ -288,9 +270,14 @@ func problemOf(err error, f form) *problem {
 	} else if ok {
 		return &problem{Key: "problem.outgoing", Value: e.Address, Detail: err.Error()}
 	}
+	if cause := message.Of(err); f.Way == wayRecover && slices.ContainsFunc(cause.Parts, isAboutLoss) {
+		return &problem{Key: "problem.recovery", Cause: cause, Detail: err.Error()}
+	}
 	if f.Way == wayFound {
 		return &problem{Key: "problem.other", Detail: err.Error()}
 	}
 	key := map[string]string{"INVITATION": "problem.invitation", "INVITATION_USED": "problem.spent", "INVITATION_EXPIRED": "problem.spent"}[rpc.Reason(err)]
 	return &problem{Key: cmp.Or(key, "problem.unreachable"), Detail: err.Error()}
 }
+
+func isAboutLoss(p message.Part) bool { return strings.HasPrefix(string(p.Code), "loss.") }

@@ -139,6 +139,41 @@ func (s *Service) PresentAs(ctx context.Context, holder string, text []byte) (*n
 	return reply, nil
 }
 
+// PresentFromSetup takes the shares that were entered before any account existed, and opens the sealing keys with them. It keeps none
+// after a failure, so that officers can present the right ones.
+func (s *Service) PresentFromSetup(shares []identity.Share) (err error) {
+	defer func() {
+		if err != nil {
+			s.ForgetShares()
+		}
+	}()
+
+	newest, _ := s.ledger.State().Escrow(s.cfg.Centre, 0) // OpenEscrow reports a failure
+	for i, share := range shares {
+		if s.caEscrowOf(share.SplitID()) != nil {
+			continue
+		}
+		// The ceremony tries splits in the order of their holders, so the newest comes first.
+		holder := fmt.Sprintf("current-%d@setup", i+1)
+		if outdated(share.SplitID(), newest) {
+			holder = fmt.Sprintf("earlier-%d@setup", i+1)
+		}
+		if _, err := s.ceremony.Present(holder, share); err != nil {
+			return err
+		}
+	}
+
+	secret, err := s.PresentedSecret()
+	if err != nil {
+		return err
+	}
+	b, _, _, err := OpenEscrow(s.ledger.State(), s.cfg.Centre, secret)
+	if err != nil {
+		return err
+	}
+	return s.keys.AddRecovered(b.Sealing)
+}
+
 // isOfEnvelope goes by the holders that the registry names. While older builds are members it names none, and a small archive's third
 // share is taken for the envelope's.
 func (s *Service) isOfEnvelope(share identity.Share) bool {

@@ -216,3 +216,14 @@ func (s *Service) splitAgain(ctx context.Context) error {
 	}
 	return nil
 }
+
+// SplitAfterSetup is [Service.SplitAmong], and also replaces a CA that came from shares. Each holder gets one file for both.
+func (s *Service) SplitAfterSetup(ctx context.Context, holders []string, threshold int) error {
+	if !s.cluster.HoldsRecoveredCA(ctx) {
+		return s.SplitAmong(ctx, holders, threshold)
+	}
+
+	s.splitting.Lock()
+	defer s.splitting.Unlock()
+	return s.handOut(ctx, holders, threshold, ofCentre, ofSuccessor)
+}

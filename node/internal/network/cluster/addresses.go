@@ -84,8 +84,8 @@ func (m *Membership) checkAnswers(c *registrypb.ChangeAddress) error {
 	return err
 }
 
-// membersAsDialled returns the active members with the peer addresses in use, for a new member. A change may not be registered yet.
-func (s *Service) membersAsDialled() (all []*registrypb.Member, _ error) {
+// MembersAsDialled returns the active members with the peer addresses in use, for a new member. A change may not be registered yet.
+func (s *Service) MembersAsDialled() (all []*registrypb.Member, _ error) {
 	members, err := s.members.state().Members()
 	for _, x := range members {
 		x = proto.CloneOf(x)

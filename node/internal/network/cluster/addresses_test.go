@@ -22,7 +22,7 @@ func TestInviteeGetsUnregisteredAddresses(t *testing.T) {
 	other, err := state.Member("330100")
 	fixture.Must(t, err)
 	inviter.members.UseAddress(other, "127.0.0.1:3")
-	named, err := inviter.membersAsDialled()
+	named, err := inviter.MembersAsDialled()
 	fixture.Must(t, err)
 
 	invitee := NewMembership(named, replica)

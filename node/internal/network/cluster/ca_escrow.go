@@ -87,6 +87,11 @@ func (s *Service) EscrowSuccessor(ctx context.Context, x Split) (string, error) 
 // HoldsCA reports whether the network's CA is on this machine.
 func (s *Service) HoldsCA() bool { return s.ca.Present() && s.CAHolder() == s.serverID }
 
+// HoldsRecoveredCA reports whether that CA came from escrow, and has to be replaced.
+func (s *Service) HoldsRecoveredCA(ctx context.Context) bool {
+	return s.HoldsCA() && errors.Is(s.CheckCA(ctx), errRecoveredCA)
+}
+
 // CAFingerprint returns that of the network's present CA.
 func (s *Service) CAFingerprint() string {
 	network, _ := s.ledger.State().Network() // before there is one, nothing matches

@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"crypto/sha256"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"time"
@@ -100,7 +101,7 @@ func (s EnrolmentServer) Enrol(ctx context.Context, req *nodepb.EnrolRequest) (*
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
-	if reply.Members, err = s.membersAsDialled(); err != nil {
+	if reply.Members, err = s.MembersAsDialled(); err != nil {
 		return nil, err
 	}
 	s.log.Info("centre enrolled", "centre", registry.MemberID(enrolled), "voter", enrolled.GetVoter())
@@ -164,6 +165,16 @@ func (s NetworkServer) Invite(ctx context.Context, req *nodepb.InviteRequest) (*
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
+	return s.InviteWith(ctx, req, nil)
+}
+
+// NewToken returns a token that leads a centre to this node, which shows a credential of ca.
+func (s *Service) NewToken(code string, ca *x509.Certificate) (identity.Token, error) {
+	return identity.NewToken(s.network.GetNetwork(), code, identity.Fingerprint(ca), s.invitingAddresses()...)
+}
+
+// InviteWith is [NetworkServer.Invite] with a given token, or with a new one if that is nil.
+func (s *Service) InviteWith(ctx context.Context, req *nodepb.InviteRequest, token *identity.Token) (*nodepb.InviteReply, error) {
 	ca, err := s.CA(ctx)
 	if err != nil {
 		return nil, err
@@ -203,9 +214,12 @@ func (s NetworkServer) Invite(ctx context.Context, req *nodepb.InviteRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	token, err := identity.NewToken(s.network.GetNetwork(), req.GetCode(), ca.Fingerprint(), s.invitingAddresses()...)
-	if err != nil {
-		return nil, err
+	if token == nil {
+		fresh, err := s.NewToken(req.GetCode(), ca.Cert)
+		if err != nil {
+			return nil, err
+		}
+		token = &fresh
 	}
 	hash := token.SecretHash()
 	invite := &registrypb.InviteMember{

@@ -47,6 +47,18 @@ func (l *LocalCA) set(ca *identity.CA) {
 // Present reports whether this machine had a CA when the node started, or has recovered one since. The network may know another holder.
 func (l *LocalCA) Present() bool { return l.present.Load() }
 
+// In is [LocalCA.Current] for a copy of the registry with entries that are not applied yet. The CA's successor may take over in those.
+func (l *LocalCA) In(state *registry.State) (*identity.CA, error) {
+	network, err := state.Network()
+	if err != nil {
+		return nil, err
+	}
+	if next, err := identity.LoadNextCA(l.dir); err == nil && bytes.Equal(next.Cert.Raw, network.GetCaCertificate()) {
+		return next, nil
+	}
+	return l.Current()
+}
+
 // Current returns the CA that lies on this machine, nil if none does. Once the registry names its successor, that takes its place.
 func (l *LocalCA) Current() (*identity.CA, error) {
 	l.mu.Lock()

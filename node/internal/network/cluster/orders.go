@@ -74,6 +74,11 @@ func (s *Service) gone(ctx context.Context, m *registrypb.Member) error {
 	if g, err := s.ledger.State().Guard(m.GetCode()); err != nil || len(g.GetStops()) > 0 {
 		return err // a server that was taken over may well answer
 	}
+	return s.CheckGone(ctx, id)
+}
+
+// CheckGone returns an error matching [rpc.ErrState] if a server answers here, or follows the leader.
+func (s *Service) CheckGone(ctx context.Context, id string) error {
 	answer := s.greet(ctx, id)
 	for end := time.Now().Add(missedWithin); ; job.Sleep(ctx, time.Second) {
 		h, err := s.health(ctx)

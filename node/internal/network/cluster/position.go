@@ -146,6 +146,11 @@ const maxEntriesBytes = 1 << 20
 
 // Entries sends the end of this node's log to a centre whose own is shorter.
 func (s PeeringServer) Entries(req *nodepb.EntriesRequest, stream nodepb.Peering_EntriesServer) error {
+	return s.SendEntries(req, stream.Send)
+}
+
+// SendEntries is [PeeringServer.Entries] for any recipient.
+func (s *Service) SendEntries(req *nodepb.EntriesRequest, send func(*nodepb.EntriesReply) error) error {
 	batch, size := &nodepb.EntriesReply{}, 0
 	err := s.raft.Entries(req.GetAfterIndex(), req.GetAfterTerm(), func(e consensus.Entry) error {
 		batch.Entries = append(batch.Entries, &nodepb.LogEntry{Index: e.Index, Term: e.Term, Type: uint32(e.Type), Data: e.Data})
@@ -154,7 +159,7 @@ func (s PeeringServer) Entries(req *nodepb.EntriesRequest, stream nodepb.Peering
 		}
 		full := batch
 		batch, size = &nodepb.EntriesReply{}, 0
-		return stream.Send(full)
+		return send(full)
 	})
 	if errors.Is(err, consensus.ErrOtherLog) {
 		return fmt.Errorf("%w: %w", rpc.ErrState, err)
@@ -162,7 +167,7 @@ func (s PeeringServer) Entries(req *nodepb.EntriesRequest, stream nodepb.Peering
 	if err != nil || len(batch.GetEntries()) == 0 {
 		return err
 	}
-	return stream.Send(batch)
+	return send(batch)
 }
 
 // divergence records whose log differs from the network's after an outage.
@@ -225,8 +230,13 @@ func (s *Service) Heed(voter string, err error) {
 	if !errors.Is(err, rpc.ErrDenied) {
 		return
 	}
-	out := fmt.Errorf("%s answers: %w: %s", voter, err, backByInvitation)
+	s.leave(fmt.Errorf("%s answers: %w: %s", voter, err, backByInvitation))
+}
+
+// leave ends this run's proposing and signing.
+func (s *Service) leave(out error) {
 	if s.divergence.PutOut(out) {
+		s.keys.Stop(message.New("network.left_out").Wrap(rpc.ErrState))
 		s.cosigner.Stop(out)
 		s.incidents.Halt(alarm.LeftOut, message.New("network.left_out"), out)
 	}

@@ -94,12 +94,22 @@ func (r *reconciler) mayJoin(ctx context.Context, ids []string) (map[string]bool
 		if err != nil {
 			return may, err
 		}
+		continues = continues || r.committedBefore(id, at.GetAppliedIndex())
 		may[id] = continues
 		if r.divergence.Refuse(id, !continues) {
 			r.log.Error("a centre has a registry that the network went on without", "centre", id, "applied", at.GetAppliedIndex())
 		}
 	}
 	return may, nil
+}
+
+// committedBefore reports whether the last recovery has checked a member's state. This log may begin too late to compare it.
+func (r *reconciler) committedBefore(id string, applied uint64) bool {
+	network, _ := r.ledger.State().Network() // one that cannot be read has no recovery
+	return slices.ContainsFunc(network.GetRecoveries(), func(x *registrypb.NetworkRecovery) bool {
+		c := x.GetContinuation()
+		return x.GetAtMillis() == network.GetRecoveredAtMillis() && slices.Contains(c.GetFollowers(), id) && applied <= c.GetEndIndex()
+	})
 }
 
 // settle makes of one member in Raft what it is in the registry. It returns whether it has touched the voters.

@@ -199,31 +199,40 @@ func (s *Service) rotateLogKey(ctx context.Context) (vkey string, err error) {
 	if err != nil {
 		return "", err
 	}
-	skey, vkey, err := tlog.GenerateLogKey(s.network.GetOrigin())
+	c, err := NewLogKey(s.network.GetOrigin(), voters, all)
 	if err != nil {
 		return "", err
 	}
-	signature, err := tlog.SignStatement(skey, registry.LogKeyStatement(s.network.GetOrigin(), vkey))
+	_, err = s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_RotateLogKey{RotateLogKey: c}})
+	return c.GetVkey(), err
+}
+
+// NewLogKey draws a key for the log, and seals it to voters after the lines with the present keys.
+func NewLogKey(origin string, voters []*registrypb.Member, present string) (*registrypb.RotateLogKey, error) {
+	skey, vkey, err := tlog.GenerateLogKey(origin)
 	if err != nil {
-		return "", err
+		return nil, err
+	}
+	signature, err := tlog.SignStatement(skey, registry.LogKeyStatement(origin, vkey))
+	if err != nil {
+		return nil, err
 	}
 	c := &registrypb.RotateLogKey{Vkey: vkey}
 	if c.Signature, err = base64.StdEncoding.DecodeString(signature); err != nil {
-		return "", err
+		return nil, err
 	}
 	for _, m := range voters {
 		r, err := identity.ParseRecipient(m.GetSealingRecipient())
 		if err != nil {
-			return "", fmt.Errorf("sealing key of %s: %w", registry.MemberID(m), err)
+			return nil, fmt.Errorf("sealing key of %s: %w", registry.MemberID(m), err)
 		}
-		sealed, err := identity.Seal([]byte(all+skey+"\n"), r)
+		sealed, err := identity.Seal([]byte(present+skey+"\n"), r)
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		c.Copies = append(c.Copies, &registrypb.LogKeyCopy{Code: m.GetCode(), Serial: m.GetSerial(), Sealed: sealed})
 	}
-	_, err = s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_RotateLogKey{RotateLogKey: c}})
-	return vkey, err
+	return c, nil
 }
 
 // confirmLogKey says that this voter has the log's next key, if it has and has not said so.

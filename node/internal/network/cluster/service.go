@@ -80,6 +80,7 @@ func New(c Config) *Service {
 		raft: c.Raft, ledger: c.Ledger, cosigner: c.Cosigner,
 	}
 	s.clock = s.newClock()
+	s.stopIfLost()
 	return s
 }
 
@@ -89,7 +90,7 @@ func (s *Service) Jobs() []job.Job {
 	return []job.Job{
 		s.FoundingJob(s.raft.Bootstrap), s.ConsultJob(), s.TakeCAJob(), s.levelJob(),
 		r.job(), s.clock.job(), s.clock.followerJob(), s.divergenceJob(), s.revocationsJob(), s.voteJob(),
-		s.keysJob(), s.credentialsJob(), s.untrustedJob(), s.gossipKeyJob(),
+		s.keysJob(), s.credentialsJob(), s.untrustedJob(), s.gossipKeyJob(), s.noticeJob(),
 	}
 }
 

@@ -34,19 +34,20 @@ type Members interface {
 
 // Config is what a [Service] works with.
 type Config struct {
-	Node       config.Config
-	Log        *slog.Logger
-	ServerID   string
-	Keys       *keyring.Keys
-	Credential *identity.Current
-	Trust      *identity.Trust
-	Members    Members
-	Peers      *rpc.Peers
-	Gossip     *gossip.Gossip
-	Raft       *consensus.Raft
-	Ledger     *ledger.Ledger
-	HasQuorum  func() bool
-	Audit      func(logbook.Entry) error
+	Node           config.Config
+	Log            *slog.Logger
+	ServerID       string
+	Keys           *keyring.Keys
+	Credential     *identity.Current
+	Trust          *identity.Trust
+	Members        Members
+	Peers          *rpc.Peers
+	Gossip         *gossip.Gossip
+	Raft           *consensus.Raft
+	Ledger         *ledger.Ledger
+	HasQuorum      func() bool
+	IsRecoveryCode func(tokenSHA256 []byte) bool // of a loss that was declared here; may be nil
+	Audit          func(logbook.Entry) error
 }
 
 // Service keeps this node in touch with the others. It is safe for concurrent use.

@@ -31,6 +31,7 @@ type Keys struct {
 	sm2          bool // new signing keys get an SM2 key
 	signer       config.Signer
 	signerFault  atomic.Pointer[error]
+	stopped      atomic.Pointer[error]
 
 	// registered returns this centre as the registry knows it. That tells which of the signing keys are the present ones; nil, or nil for an
 	// answer, stands for the first.
@@ -175,6 +176,9 @@ func loadOrCreateNoteKey(path, name string, generate func(name string) (skey, vk
 
 // Signing returns the keys that this centre signs with now.
 func (k *Keys) Signing() (*SigningKeys, error) {
+	if why := k.stopped.Load(); why != nil {
+		return nil, *why
+	}
 	var m *registrypb.Member
 	if k.registered != nil {
 		m = k.registered()
@@ -193,6 +197,9 @@ func (k *Keys) Signing() (*SigningKeys, error) {
 	}
 	return k.signing[i], nil
 }
+
+// Stop makes [Keys.Signing] fail until the node is restarted.
+func (k *Keys) Stop(why error) { k.stopped.Store(&why) }
 
 // find returns the place of the signing keys with an authority key, or -1. k.mu is held.
 func (k *Keys) find(vkey string) int {

@@ -1,0 +1,131 @@
+package routine
+
+import (
+	"slices"
+
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+)
+
+func lostCentreJobs() []Job {
+	return []Job{
+		form("members/lost", "LostCentres/Declare", "", lostCentres),
+		form("members/withdraw-loss", "LostCentres/Withdraw", "", withdrawLoss),
+	}
+}
+
+// lostCentres takes the declaration of a loss, and from then on says how its recovery goes on.
+func lostCentres(r *Request) error {
+	again := r.Post || r.value("again") != ""
+	reply, err := r.LostCentres.Show(r.Ctx, &nodepb.ShowLostCentresRequest{Centres: again})
+	if err != nil {
+		return err
+	}
+
+	d := reply.GetDeclared()
+	if d != nil && !again {
+		showDeclared(r, d)
+	}
+	if code := reply.GetCommittedTo(); code != "" && (d == nil || code != d.GetCode() && code != r.Me.GetCode()) {
+		s := r.section("")
+		s.Mood, s.Text, s.Actions = look, []string{r.Text("loss.committed", r.Centre(code))}, r.links(code, "members/withdraw-loss")
+	}
+	if d != nil && !again {
+		return nil
+	}
+	return declareLoss(r, reply.GetCentres())
+}
+
+func declareLoss(r *Request, centres []*nodepb.CentreContact) error {
+	s := r.table("", "loss.no_others", "column.centre", "column.state")
+	var all, silent []Choice
+	for _, c := range centres {
+		choice, state := Choice{Value: c.GetCode(), Text: r.Centre(c.GetCode())}, "loss.answers"
+		if !c.GetAnswers() {
+			silent, state = append(silent, choice), "loss.silent"
+		}
+		if c.GetRevoked() {
+			state = "loss.revoked"
+		}
+
+		name := text(choice.Text)
+		if c.GetHasCa() {
+			name.Note = r.Text("members.founder")
+		}
+		s.row(name, text(r.Text(state)))
+		all = append(all, choice)
+	}
+	if len(all) == 0 {
+		return nil
+	}
+
+	// The node refuses a centre that answers, and says so: that may have changed since the page was shown.
+	proposed := ""
+	if len(silent) == 1 {
+		proposed = silent[0].Value
+	}
+	f := r.form()
+	req := &nodepb.DeclareLostRequest{Code: f.Select("lost_centre", proposed, required, all)}
+	if len(silent) > 1 {
+		req.AlsoLost = slices.DeleteFunc(f.Several("also_lost", nil, silent), func(code string) bool { return code == req.GetCode() })
+	}
+	req.Reason = f.Text("reason", "", required)
+	f.Confirm("lost_for_good")
+	if !f.Accepted() {
+		return nil
+	}
+
+	r.page.Back = "members/lost"
+	return r.done(failure(r.LostCentres.Declare(r.Ctx, req)))
+}
+
+func showDeclared(r *Request, d *nodepb.DeclaredLoss) {
+	centre := r.Centre(d.GetCode())
+	s := r.result(look, r.Text("loss.declared", centre), r.Text("loss.way."+d.GetWay()))
+	switch {
+	case !d.GetReady():
+		s.Text, s.Progress = append(s.Text, r.Text("loss.preparing")), &Progress{Stage: "preparing " + d.GetWaitsFor()}
+		if d.GetWaitsFor() != "" {
+			s.Text = append(s.Text, r.Text("loss.waits_for", r.translated(d.GetWaitsFor())))
+		}
+	case d.GetRecoveryCode() == "":
+		s.Text = append(s.Text, r.Text("loss.code_with", r.Name(d.GetBy())))
+	default:
+		s.Text = append(s.Text, r.Text("loss.code", moment(d.GetExpiresAtMillis())))
+		s.Secret = d.GetRecoveryCode()
+		s.Files = []File{{Name: "recovery-code-" + d.GetCode() + ".txt", Content: []byte(s.Secret + "\n")}}
+	}
+
+	next := r.section("loss.next")
+	next.Text = []string{r.Text("loss.next.machine", centre)}
+	if holder := d.GetCaCentre(); holder != d.GetCode() && holder != r.Me.GetCode() {
+		next.Text = append(next.Text, r.Text("loss.next.ca", r.Centre(holder)))
+	}
+	if d.GetIncomplete() {
+		next.Text = append(next.Text, r.Text("loss.next.incomplete"))
+	}
+	next.Text = append(next.Text, r.Text("loss.next.old_server"))
+
+	next.Actions = []Link{{Text: r.Text("loss.again"), Href: "members/lost?again=1", Plain: true}}
+	if d.GetWithdrawable() {
+		next.Actions = append(next.Actions, r.links(d.GetCode(), "members/withdraw-loss")...)
+	}
+}
+
+// translated puts a text of the node into the reader's language.
+func (r *Request) translated(note string) string {
+	if r.Lang == "en" {
+		return note
+	}
+	return message.Translator{}.Note(note)
+}
+
+func withdrawLoss(r *Request) error {
+	r.fact(r.section(""), "column.centre", r.Centre(r.id()))
+	f := r.form()
+	f.Confirm("machine_given_up")
+	if !f.Accepted() {
+		return nil
+	}
+	return r.done(failure(r.LostCentres.Withdraw(r.Ctx, &nodepb.WithdrawLostRequest{Code: r.id()})))
+}

@@ -1,0 +1,147 @@
+package replacement
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/snapshot"
+	"dengbei/node/internal/host/job"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+)
+
+// SurvivorsServer answers other centres.
+type SurvivorsServer struct {
+	nodepb.UnimplementedSurvivorsServer
+	*Service
+}
+
+// Export implements [nodepb.SurvivorsServer].
+func (s SurvivorsServer) Export(_ *nodepb.ExportRequest, stream nodepb.Survivors_ExportServer) error {
+	return s.export(stream.Send)
+}
+
+func (s *Service) export(send func(*nodepb.ExportReply) error) error {
+	if s.c.Diverged() {
+		return message.New("loss.diverged").Wrap(rpc.ErrState)
+	}
+	return snapshot.Export(s.c.Ledger.State(), s.c.Raft.Point, send)
+}
+
+// Commit implements [nodepb.SurvivorsServer].
+func (s SurvivorsServer) Commit(ctx context.Context, req *nodepb.CommitToRecoveryRequest) (*nodepb.RecoveryCommitment, error) {
+	return s.commit(ctx, req)
+}
+
+func (s *Service) commit(ctx context.Context, req *nodepb.CommitToRecoveryRequest) (*nodepb.RecoveryCommitment, error) {
+	notice := req.GetNotice()
+	if err := s.c.Cluster.VerifyNotice(notice, req.GetCaCertificates()); err != nil {
+		return nil, err
+	}
+	if !s.c.Store.isOpen(notice) {
+		return nil, errChanged
+	}
+	if err := s.checkSilent(ctx, notice.GetLost()); err != nil {
+		return nil, err
+	}
+	if err := s.checkNoLeader(ctx); err != nil {
+		return nil, err
+	}
+
+	// The position is read last: from here on, the lost servers can add nothing to this log.
+	if err := s.c.Store.commit(notice); err != nil {
+		return nil, err
+	}
+	s.c.Mux.CloseProto(identity.ProtoRaft, func(identity.Subject) bool { return true })
+
+	position, err := s.ownPosition(ctx)
+	if err != nil {
+		return nil, err
+	}
+	voters, err := s.voters()
+	return &nodepb.RecoveryCommitment{ServerId: s.c.ServerID, Position: position, Voters: voters}, err
+}
+
+// leaderTimeout is longer than a node takes to notice that its leader is gone.
+const leaderTimeout = 15 * time.Second
+
+func (s *Service) checkNoLeader(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
+	defer cancel()
+
+	for s.c.Cluster.HasQuorum() {
+		if ctx.Err() != nil {
+			return message.New("loss.has_leader").Wrap(rpc.ErrState)
+		}
+		job.Sleep(ctx, 200*time.Millisecond)
+	}
+	return nil
+}
+
+// commitAll has every survivor commit to a notice. The first is asked alone: it decides between two recoveries that start at once, and the
+// other one then holds no commitment.
+func (s *Service) commitAll(ctx context.Context, req *nodepb.CommitToRecoveryRequest) ([]*nodepb.RecoveryCommitment, error) {
+	ids, err := s.survivors(req.GetNotice().GetLost())
+	if err != nil {
+		return nil, err
+	}
+	if !slices.Contains(ids, s.c.ServerID) {
+		return nil, errChanged
+	}
+
+	all, failures := make([]*nodepb.RecoveryCommitment, len(ids)), make([]error, len(ids))
+	if all[0], err = s.commitAt(ctx, ids[0], req); err != nil {
+		return nil, err
+	}
+
+	var asking sync.WaitGroup
+	for i := 1; i < len(ids); i++ {
+		asking.Go(func() { all[i], failures[i] = s.commitAt(ctx, ids[i], req) })
+	}
+	asking.Wait()
+	return all, cmp.Or(failures...)
+}
+
+func (s *Service) commitAt(ctx context.Context, serverID string, req *nodepb.CommitToRecoveryRequest) (*nodepb.RecoveryCommitment, error) {
+	if serverID == s.c.ServerID {
+		return s.commit(ctx, req)
+	}
+	conn, err := s.c.Peers.Conn(serverID)
+	if err != nil {
+		return nil, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	reply, err := nodepb.NewSurvivorsClient(conn).Commit(ctx, req)
+	if err != nil {
+		return nil, fromSurvivor(serverID, err)
+	}
+	reply.ServerId = serverID // no centre answers for another
+	return reply, nil
+}
+
+// Notice implements [nodepb.SurvivorsServer].
+func (s SurvivorsServer) Notice(_ context.Context, req *nodepb.LossNoticeRequest) (*nodepb.LossNoticeReply, error) {
+	network, err := s.c.Ledger.State().Network()
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		return nil, err
+	}
+	for _, r := range network.GetRecoveries() {
+		if notice := r.GetContinuation().GetNotice(); slices.Contains(notice.GetLost(), req.GetServerId()) {
+			return &nodepb.LossNoticeReply{Notice: notice, Registered: true}, nil
+		}
+	}
+
+	if notice := s.c.Store.commitment(); slices.Contains(notice.GetLost(), req.GetServerId()) {
+		return &nodepb.LossNoticeReply{Notice: notice}, nil
+	}
+	return &nodepb.LossNoticeReply{}, nil
+}
