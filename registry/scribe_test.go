@@ -590,6 +590,12 @@ func (g *scribe) recovery() *registrypb.RecoverNetwork {
 	} else {
 		c.Survivor = ServerID(hangzhou, g.serial(hangzhou))
 	}
+	if c.GetMember() == nil && c.GetQuorum() != 1 {
+		notice := &registrypb.LossNotice{Lost: c.GetLost(), Successor: c.GetSurvivor()}
+		notice.Signature = sayAsCA(LossStatement(testOrigin, notice))
+		jump := &registrypb.SerialJump{Year: uint32(Year(g.at)), Skipped: 1000}
+		c.Continuation = &registrypb.Continuation{Notice: notice, LogKey: testLogKey(g.t, g.s, int(g.at)), Jump: jump}
+	}
 	return c
 }
 

@@ -1,0 +1,160 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"dengbei/node/config"
+	"dengbei/node/consensus"
+	"dengbei/node/escrow"
+	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/network/cluster"
+	"dengbei/node/launch"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// liveCentre is a whole node with its ports and jobs, in this process.
+type liveCentre struct {
+	t    *testing.T
+	cfg  config.Config
+	run  atomic.Pointer[Node] // the last one that came up
+	stop func()
+}
+
+func newLiveCentre(t *testing.T, code string) *liveCentre {
+	t.Helper()
+	ports, err := launch.FreePorts(3)
+	fixture.Must(t, err)
+	endpoint := func(port int) config.Endpoint {
+		address := fmt.Sprint("127.0.0.1:", port)
+		return config.Endpoint{Listen: address, Advertise: address}
+	}
+
+	cfg := config.Default()
+	cfg.DataDir, cfg.Centre, cfg.Timing, cfg.ReserveBytes = filepath.Join(t.TempDir(), "data"), code, "lan", 0
+	cfg.Peer, cfg.Gossip, cfg.Web = endpoint(ports[0]), endpoint(ports[1]), endpoint(ports[2])
+	return &liveCentre{t: t, cfg: cfg}
+}
+
+// start runs the node until it is stopped, or until it asks for a restart, which is left to the test.
+func (c *liveCentre) start() {
+	c.t.Helper()
+	n := newNode(c.cfg, slog.New(slog.DiscardHandler))
+
+	ctx, cancel := context.WithCancel(context.Background())
+	up, ended := make(chan struct{}), make(chan error, 1)
+	go func() { ended <- n.serve(ctx, func(Addresses) { close(up) }) }()
+	select {
+	case <-up:
+	case err := <-ended:
+		cancel()
+		c.t.Fatalf("start %s: %v", c.cfg.Centre, err)
+	}
+
+	c.run.Store(n)
+	c.stop = sync.OnceFunc(func() {
+		cancel()
+		if err := <-ended; err != nil {
+			c.t.Errorf("stop %s: %v", c.cfg.Centre, err)
+		}
+	})
+	c.t.Cleanup(c.stop)
+}
+
+func (c *liveCentre) node() *Node { return c.run.Load() }
+
+func (c *liveCentre) network() *registrypb.Network {
+	network, _ := c.node().ledger.State().Network() // nil until the replica has it
+	return network
+}
+
+// as returns the context of a call by an operator.
+func (c *liveCentre) as(account string) context.Context {
+	subject := c.node().services.Cluster.AccountSubject(c.node().serverID, account, identity.Operator)
+	return rpc.WithCaller(c.t.Context(), identity.Peer{Subject: subject, Verified: true})
+}
+
+// await waits longer than [fixture.Until], for elections and promotions.
+func await(t *testing.T, what string, holds func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); !holds(); time.Sleep(50 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			t.Fatalf("still waiting for %s", what)
+		}
+	}
+}
+
+// newLiveNetwork starts a founder and a further centre for each vote. It returns them with the founder's three share files.
+func newLiveNetwork(t *testing.T, votes ...bool) ([]*liveCentre, replacement.Shares) {
+	t.Helper()
+	founder := newLiveCentre(t, "330000")
+	_, err := cluster.Found(founder.cfg, cluster.FoundOptions{Name: "test"})
+	fixture.Must(t, err)
+	founder.start()
+
+	all := []*liveCentre{founder}
+	for i, vote := range votes {
+		c := newLiveCentre(t, fmt.Sprintf("330%d00", i+1))
+		invitation, err := founder.node().services.Cluster.InviteWith(t.Context(), &nodepb.InviteRequest{Code: c.cfg.Centre, Voter: vote}, nil)
+		fixture.Must(t, err)
+		_, err = cluster.Enrol(t.Context(), c.cfg, invitation.GetToken(), false)
+		fixture.Must(t, err)
+		c.start()
+		all = append(all, c)
+	}
+
+	files := founder.split()
+	awaitWhole(t, all...)
+	return all, files
+}
+
+// split puts the centre's keys and the CA into escrow, for two of three holders.
+func (c *liveCentre) split() (files replacement.Shares) {
+	c.t.Helper()
+	own, ownShares, err := identity.Split("test", c.cfg.Centre, 3, 2)
+	fixture.Must(c.t, err)
+	fixture.Must(c.t, c.node().Escrow(c.t.Context(), own, 2, 3))
+
+	ca, caShares, err := identity.Split("test", c.cfg.Centre, 3, 2)
+	fixture.Must(c.t, err)
+	fixture.Must(c.t, c.node().services.Cluster.EscrowCA(c.t.Context(), cluster.Split{Secret: ca, Threshold: 2, Shares: 3}))
+
+	for i := range ownShares {
+		files = append(files, escrow.File{Centre: &ownShares[i], CA: &caShares[i]})
+	}
+	return files
+}
+
+// awaitWhole waits until just these centres are members, in Raft as in the registry, and a checkpoint covers the whole log.
+func awaitWhole(t *testing.T, all ...*liveCentre) {
+	t.Helper()
+	for _, c := range all {
+		n := c.node()
+		await(t, "the whole network at "+n.serverID, func() bool {
+			if !n.services.Cluster.HasQuorum() || n.ledger.Await(t.Context(), nodepb.ReadLevel_LINEARIZABLE) != nil {
+				return false
+			}
+			state := n.ledger.State()
+			servers, _ := n.raft.Servers()
+			published, _ := state.LatestCheckpoint()
+
+			differs := func(other *liveCentre) bool {
+				m, err := state.MemberByServerID(other.node().serverID)
+				return err != nil || !slices.Contains(servers, consensus.Server{ID: registry.MemberID(m), Voter: m.GetVoter()})
+			}
+			return len(servers) == len(all) && !slices.ContainsFunc(all, differs) && published.GetSize() == state.Size()
+		})
+	}
+}
