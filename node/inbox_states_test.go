@@ -44,7 +44,7 @@ func waitingStates() map[string]func(*testing.T, *office) {
 	soon := time.Now().Add(30 * 24 * time.Hour).UnixMilli()
 	return map[string]func(*testing.T, *office){
 		"decision correction own_correction case": func(t *testing.T, o *office) {
-			rec := intake.Record{Title: "社保办件", Metadata: []intake.Element{{Name: "办结时间", Value: fmt.Sprintf("%d-10-12", time.Now().Year()-2)}}}
+			rec := intake.Record{Title: "社保办件", Metadata: []intake.Element{{Name: "办结时间", Value: fmt.Sprintf("%d-10-12", registry.Year(time.Now().UnixMilli())-2)}}}
 			id := o.Hand(t, unit, rec, "正文.txt", "一", time.Now())
 			fixture.Must(t, o.Pipeline.Inspect(t.Context(), id))
 			o.waits("decision", staff, `href="/submissions/`+id.Hex()+`"`, "社保办件", "某单位")

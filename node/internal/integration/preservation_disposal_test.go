@@ -187,7 +187,7 @@ func TestARecordThatHasToStayAfterAllIsNotDestroyed(t *testing.T) {
 		}
 		return d.GetId(), err
 	}
-	next := time.Now().Year() + 1
+	next := registry.Year(time.Now().UnixMilli()) + 1
 	for i, meanwhile := range []func() error{
 		func() error { _, err := approved(next+1, records[0]); return err },
 		func() error {

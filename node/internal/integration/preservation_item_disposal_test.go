@@ -12,6 +12,7 @@ import (
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/appraisal"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
@@ -80,7 +81,7 @@ func TestNoRecordIsDestroyedBeforeItsLastItem(t *testing.T) {
 		return files
 	}
 	const old = "20010305,10年"
-	nextYear := time.Now().Year() + 1
+	nextYear := registry.Year(time.Now().UnixMilli()) + 1
 
 	extended := c.Listed("table", table(old, old, old, old, old, old, old))
 	whole, err := c.Decide(appraisal.Destroy, extended.GetNumber())
@@ -106,7 +107,7 @@ func TestNoRecordIsDestroyedBeforeItsLastItem(t *testing.T) {
 
 	// One unknown term leaves the record's unknown, and an appraisal may give that one a short term.
 	unknown := c.Listed("table", table("20010305,长期", "20200305,30年"))
-	if _, err := c.Decide(time.Now().Year()+11, unknown.GetNumber()); err != nil {
+	if _, err := c.Decide(registry.Year(time.Now().UnixMilli())+11, unknown.GetNumber()); err != nil {
 		t.Fatal(err)
 	}
 	if got := c.Due(13 * 366); slices.Contains(got, unknown.GetNumber()) || got[0] != "第1件 shares 0" {

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
+	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"
 )
@@ -97,7 +98,7 @@ func TestItemTermsAreReadOnce(t *testing.T) {
 	c.Rewire(t)
 	read("after a start", later, 0, 1)
 
-	if _, err := c.Decide(time.Now().Year()+1, servicetest.ItemID(even, 2)); err != nil {
+	if _, err := c.Decide(registry.Year(time.Now().UnixMilli())+1, servicetest.ItemID(even, 2)); err != nil {
 		t.Fatal(err)
 	}
 	read("one item has got a longer term", later, 1, 2)

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/registry"
 	"dengbei/registry/intake"
 )
 
 func TestCasesAreDue(t *testing.T) {
 	t.Parallel()
 	c := servicetest.NewCentre(t)
-	year := time.Now().Year()
+	year := registry.Year(time.Now().UnixMilli())
 	completed := intake.Record{Title: "办件", Metadata: []intake.Element{{Name: "办结时间", Value: fmt.Sprintf("%d-10-12", year-1)}}}
 	id := c.Hand(t, "330000/unit", completed, "正文.txt", "一", time.Now())
 	deadline := c.Units.Deadlines().Case(time.Date(year-1, 10, 12, 0, 0, 0, 0, time.UTC))
