@@ -24,7 +24,7 @@ func testContinuation(t testing.TB, s *State) *registrypb.RecoverNetwork {
 	}
 }
 
-func testConfirmation(by string, recoveries uint32) *registrypb.ConfirmDecisions {
+func testDecisions(by string, recoveries uint32) *registrypb.ConfirmDecisions {
 	c := &registrypb.ConfirmDecisions{Code: shangcheng, Serial: 2, Recoveries: recoveries}
 	c.Signature = sayAs(by, DecisionsStatement(testOrigin, c))
 	return c
@@ -101,11 +101,11 @@ func TestEachCentreConfirmsOnlyItsOwnDecisions(t *testing.T) {
 		want error
 		left []string
 	}{
-		{"by another authority", testConfirmation(wenzhou, 1), ErrSignature, all},
-		{"from before the recovery", testConfirmation(shangcheng, 0), nil, all},
-		{"for a recovery to come", testConfirmation(shangcheng, 2), ErrMalformed, all},
-		{"its own", testConfirmation(shangcheng, 1), nil, others},
-		{"again after a lost reply", testConfirmation(shangcheng, 1), nil, others},
+		{"by another authority", testDecisions(wenzhou, 1), ErrSignature, all},
+		{"from before the recovery", testDecisions(shangcheng, 0), nil, all},
+		{"for a recovery to come", testDecisions(shangcheng, 2), ErrMalformed, all},
+		{"its own", testDecisions(shangcheng, 1), nil, others},
+		{"again after a lost reply", testDecisions(shangcheng, 1), nil, others},
 	} {
 		err := l.apply(cmd(started, tt.give))[0].Err()
 		if got := must(l.s.Network())(t).GetRecoveries()[0].GetUnconfirmed(); !errors.Is(err, tt.want) || !slices.Equal(got, tt.left) {

@@ -81,7 +81,7 @@ func declareLoss(r *Request, centres []*nodepb.CentreContact) error {
 
 func showDeclared(r *Request, d *nodepb.DeclaredLoss) {
 	centre := r.Centre(d.GetCode())
-	s := r.result(look, r.Text("loss.declared", centre), r.Text("loss.way."+d.GetWay()))
+	s := r.result(look, r.Text("loss.declared", centre), r.Text("loss_way."+d.GetWay()))
 	switch {
 	case !d.GetReady():
 		s.Text, s.Progress = append(s.Text, r.Text("loss.preparing")), &Progress{Stage: "preparing " + d.GetWaitsFor()}
@@ -97,14 +97,14 @@ func showDeclared(r *Request, d *nodepb.DeclaredLoss) {
 	}
 
 	next := r.section("loss.next")
-	next.Text = []string{r.Text("loss.next.machine", centre)}
+	next.Text = []string{r.Text("loss.next_machine", centre)}
 	if holder := d.GetCaCentre(); holder != d.GetCode() && holder != r.Me.GetCode() {
-		next.Text = append(next.Text, r.Text("loss.next.ca", r.Centre(holder)))
+		next.Text = append(next.Text, r.Text("loss.next_ca", r.Centre(holder)))
 	}
 	if d.GetIncomplete() {
-		next.Text = append(next.Text, r.Text("loss.next.incomplete"))
+		next.Text = append(next.Text, r.Text("loss.next_incomplete"))
 	}
-	next.Text = append(next.Text, r.Text("loss.next.old_server"))
+	next.Text = append(next.Text, r.Text("loss.next_old_server"))
 
 	next.Actions = []Link{{Text: r.Text("loss.again"), Href: "members/lost?again=1", Plain: true}}
 	if d.GetWithdrawable() {

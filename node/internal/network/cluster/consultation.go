@@ -26,11 +26,6 @@ func (s *Service) ConsultJob() job.Job {
 		Name: "consult-voters", Once: true, Retry: job.Backoff{First: 200 * time.Millisecond, Max: 10 * time.Second},
 		Failure: job.Log(slog.LevelDebug, "other centres not consulted yet"),
 		Run: job.Plain(func(ctx context.Context) error {
-			if s.isVoter() {
-				if err := s.askForNotices(ctx); err != nil { // a forged notice must not keep this centre from signing
-					s.log.Warn("a loss notice was not heeded", "err", err)
-				}
-			}
 			err := s.ConsultOnce(ctx, ask)
 			if errors.Is(err, rpc.ErrDiverged) && ctx.Err() == nil { // each time: it comes back after it was acknowledged
 				s.incidents.Raise(alarm.Diverged, message.New("log.diverged"), err)

@@ -53,13 +53,27 @@ func (s *Service) stopIfLost() {
 	}
 }
 
-// noticeJob asks whether this server was declared lost. The first time is left to [Service.ConsultJob], before anything is countersigned.
+// noticeJob asks whether this server was declared lost. The first time is left to [Service.afterNotices].
 func (s *Service) noticeJob() job.Job {
 	return job.Job{
 		Name: "loss-notices", Delay: divergenceEvery, Every: divergenceEvery, Failure: job.Warn("the other centres are not asked for loss notices"),
 		When: func() bool { return s.isVoter() || !s.HasQuorum() }, // no leader serves a revoked member
 		Run:  job.Plain(s.askForNotices),
 	}
+}
+
+// afterNotices has a voter ask for loss notices before each run of the job that lets it countersign.
+func (s *Service) afterNotices(consult job.Job) job.Job {
+	run := consult.Run
+	consult.Run = func(ctx context.Context) (time.Duration, error) {
+		if s.isVoter() {
+			if err := s.askForNotices(ctx); err != nil { // a forged notice must not keep this centre from signing
+				s.log.Warn("a loss notice was not heeded", "err", err)
+			}
+		}
+		return run(ctx)
+	}
+	return consult
 }
 
 func (s *Service) isVoter() bool { return s.cred.Load().Subject.Has(identity.Voter) }

@@ -88,7 +88,7 @@ func New(c Config) *Service {
 func (s *Service) Jobs() []job.Job {
 	r := &reconciler{ledger: s.ledger, raft: s.raft, peers: s.peers, divergence: &s.divergence, log: s.log}
 	return []job.Job{
-		s.FoundingJob(s.raft.Bootstrap), s.ConsultJob(), s.TakeCAJob(), s.levelJob(),
+		s.FoundingJob(s.raft.Bootstrap), s.afterNotices(s.ConsultJob()), s.TakeCAJob(), s.levelJob(),
 		r.job(), s.clock.job(), s.clock.followerJob(), s.divergenceJob(), s.revocationsJob(), s.voteJob(),
 		s.keysJob(), s.credentialsJob(), s.untrustedJob(), s.gossipKeyJob(), s.noticeJob(),
 	}
