@@ -102,6 +102,8 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	add(entry(cmd(started+20, testUnit(ArchiveUnit(shangcheng))),
 		cmd(started+20, testImport("import", shangcheng, 1, max(1, g.next(RepositoryID(shangcheng, "standard", 1)))))))
 	add(entry(cmd(started+20, g.guard(shangcheng, registrypb.GuardStep_ON))))
+	add(entry(cmd(started+20, testInvitation("330110", 1, false)), cmd(started+20, testEnrolment("330110", 1))))
+	add(entry(cmd(started+20, g.continuation("330110")), cmd(started+20, testDecisions(shangcheng, 1))))
 	for most := 100 * n; n > 0 || len(reached) < outcomes; {
 		if n < -most {
 			g.t.Fatalf("%d commands reached only the outcomes %v", most, reached)
@@ -590,13 +592,18 @@ func (g *scribe) recovery() *registrypb.RecoverNetwork {
 	} else {
 		c.Survivor = ServerID(hangzhou, g.serial(hangzhou))
 	}
-	if c.GetMember() == nil && c.GetQuorum() != 1 {
-		notice := &registrypb.LossNotice{Lost: c.GetLost(), Successor: c.GetSurvivor()}
-		notice.Signature = sayAsCA(LossStatement(testOrigin, notice))
-		jump := &registrypb.SerialJump{Year: uint32(Year(g.at)), Skipped: 1000}
-		c.Continuation = &registrypb.Continuation{Notice: notice, LogKey: testLogKey(g.t, g.s, int(g.at)), Jump: jump}
-	}
 	return c
+}
+
+// continuation goes on without a centre at the founder, with a jump.
+func (g *scribe) continuation(code string) *registrypb.RecoverNetwork {
+	lost := []string{MemberID(must(g.s.Member(code))(g.t))}
+	notice := &registrypb.LossNotice{Lost: lost, Successor: ServerID(hangzhou, 1)}
+	notice.Signature = sayAsCA(LossStatement(testOrigin, notice))
+
+	jump := &registrypb.SerialJump{Year: uint32(Year(started)), Skipped: 1000}
+	return &registrypb.RecoverNetwork{Survivor: notice.GetSuccessor(), Lost: lost, Reason: "fire", Quorum: 1,
+		Continuation: &registrypb.Continuation{Notice: notice, LogKey: testLogKey(g.t, g.s, 1000), Jump: jump}}
 }
 
 // damage empties or cuts one field somewhere in a command.

@@ -37,7 +37,7 @@ func TestEnrolmentStatementHoldsWhatAMemberSays(t *testing.T) {
 			case protoreflect.Sint32Kind:
 				m.Set(f, protoreflect.ValueOfInt32(7))
 			case protoreflect.Uint32Kind:
-				m.Set(f, protoreflect.ValueOfUint32(7))
+				m.Set(f, protoreflect.ValueOfUint32(uint32(m.Get(f).Uint())+1))
 			default:
 				t.Fatalf("%s is of kind %s, which this test does not know", f.Name(), f.Kind())
 			}
