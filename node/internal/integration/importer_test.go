@@ -258,8 +258,9 @@ func TestAnImportSetsFaultyItemsAsideAndTakesThemLater(t *testing.T) {
 	must(t, os.Remove(h.file(6)))
 	h.run()
 	h.want("done 4/0/4/1 bad_file:6 classified:8 no_files:7 question:3 question:5")
-	if left := h.Ingest.PendingImports(); len(left) > 0 || len(h.imports.Due()) != 2 {
-		t.Errorf("the quarantine has %v, and the reminders are %v; want nothing, and those of the questions and the end", left, h.imports.Due())
+	fixture.Until(t, "an empty quarantine", func() bool { return len(h.Ingest.PendingImports()) == 0 }) // it is freed after the registration
+	if due := h.imports.Due(); len(due) != 2 {
+		t.Errorf("the reminders are %v; want those of the questions and the end", due)
 	}
 	asked := h.problems("question")[0]
 	page := &nodepb.ImportPageRequest{Id: h.id, Item: asked.GetItem(), Path: asked.GetPath()}
