@@ -123,6 +123,9 @@ func (n *Node) serveMetrics(w http.ResponseWriter, r *http.Request) {
 // oversee has a call written into the logbook, and counted.
 func (n *Node) oversee(c rpc.Call, refused error) (rpc.End, error) {
 	began := time.Now()
+	if refused == nil {
+		refused = n.services.Decisions.Restrict(c.Method)
+	}
 	end, err := n.oversight.Call(c, refused)
 	if err != nil {
 		n.metrics.Call(c.Method, err, time.Since(began))

@@ -122,6 +122,7 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 
 func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterEnrolmentServer(s, cluster.EnrolmentServer{Service: n.services.Cluster})
+	nodepb.RegisterLaterDecisionsServer(s, n.services.Decisions)
 	nodepb.RegisterLostCentresServer(s, replacement.LostCentresServer{Service: n.services.Replacement})
 	nodepb.RegisterReplacementServer(s, replacement.Server{Service: n.services.Replacement})
 	nodepb.RegisterSurvivorsServer(s, replacement.SurvivorsServer{Service: n.services.Replacement})

@@ -1480,7 +1480,7 @@ const file_node_nodepb_custody_proto_rawDesc = "" +
 	"\x11ExportTransferEnd\x12\x16\n" +
 	"\x06sha256\x18\x01 \x01(\fR\x06sha256\x12\x14\n" +
 	"\x05items\x18\x02 \x01(\x04R\x05items\x12\x18\n" +
-	"\aomitted\x18\x03 \x03(\tR\aomitted2\x8c\t\n" +
+	"\aomitted\x18\x03 \x03(\tR\aomitted2\x8f\t\n" +
 	"\aCustody\x12m\n" +
 	"\x03Due\x12&.dengbei.node.v1.DueForTransferRequest\x1a$.dengbei.node.v1.DueForTransferReply\"\x18\u0083\x1c\x11\n" +
 	"\x04\x06\a\t\n" +
@@ -1511,9 +1511,9 @@ const file_node_nodepb_custody_proto_rawDesc = "" +
 	"\x02\x06\a\x10\x00\x1a\x02id\x12g\n" +
 	"\bWithdraw\x12(.dengbei.node.v1.WithdrawTransferRequest\x1a .dengbei.node.v1.CustodyTransfer\"\x0f\u0083\x1c\v\n" +
 	"\x03\x06\a\n" +
-	"\x18\x03\"\x02id\x12q\n" +
-	"\x06Export\x12&.dengbei.node.v1.ExportTransferRequest\x1a$.dengbei.node.v1.ExportTransferReply\"\x17\u0083\x1c\x13\n" +
-	"\x01\a\x18\x03\"\x02id2\b\n" +
+	"\x18\x03\"\x02id\x12t\n" +
+	"\x06Export\x12&.dengbei.node.v1.ExportTransferRequest\x1a$.dengbei.node.v1.ExportTransferReply\"\x1a\u0083\x1c\x16\n" +
+	"\x01\a\x12\x01\b\x18\x03\"\x02id2\b\n" +
 	"\x02\x06\a\x1a\x02id0\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (

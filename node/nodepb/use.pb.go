@@ -1972,7 +1972,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x04 \x01(\x04R\tsizeBytes\x12\x18\n" +
 	"\amissing\x18\x05 \x01(\x04R\amissing\x12\x1a\n" +
-	"\bverified\x18\x06 \x01(\bR\bverified2\x9e\x06\n" +
+	"\bverified\x18\x06 \x01(\bR\bverified2\x9f\x06\n" +
 	"\x04Uses\x12P\n" +
 	"\aRequest\x12\x1b.dengbei.node.v1.UseRequest\x1a\x14.dengbei.node.v1.Use\"\x12\u0083\x1c\x0e\n" +
 	"\x03\x06\a\n" +
@@ -1991,19 +1991,19 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x02\x06\a\x12\x01\x02\x18\x02\x90\x02\x01\x12Z\n" +
 	"\x04Plan\x12\x1f.dengbei.node.v1.RestoreRequest\x1a\x1c.dengbei.node.v1.RestorePlan\"\x13\u0083\x1c\x0f\n" +
 	"\x02\a\n" +
-	"\x12\x02\x03\x05\x18\x02\"\x03use\x12\x93\x01\n" +
-	"\aRestore\x12\x1f.dengbei.node.v1.RestoreRequest\x1a\x1d.dengbei.node.v1.RestoreReply\"F\u0083\x1cB\n" +
+	"\x12\x02\x03\x05\x18\x02\"\x03use\x12\x94\x01\n" +
+	"\aRestore\x12\x1f.dengbei.node.v1.RestoreRequest\x1a\x1d.dengbei.node.v1.RestoreReply\"G\u0083\x1cC\n" +
 	"\x02\a\n" +
-	"\x12\x01\x03\x18\x03\"\x03use22\n" +
+	"\x12\x02\x03\b\x18\x03\"\x03use22\n" +
 	"\x02\x06\a*\x03use*\arestore2\x1eif there is no request for use0\x01\x12d\n" +
 	"\aConfirm\x12&.dengbei.node.v1.ConfirmRestoreRequest\x1a\x19.dengbei.node.v1.Restored\"\x16\u0083\x1c\x12\n" +
 	"\x02\a\n" +
-	"\x12\x01\x03\x18\x03\"\arestore2\xc3\x01\n" +
+	"\x12\x01\x03\x18\x03\"\arestore2\xc4\x01\n" +
 	"\aReaders\x12`\n" +
 	"\x05Check\x12#.dengbei.node.v1.CheckReaderRequest\x1a!.dengbei.node.v1.CheckReaderReply\"\x0f\u0083\x1c\v\n" +
-	"\x02\x06\a\x12\x03\x04\x03\x05\x18\x02\x12V\n" +
-	"\x05Serve\x12#.dengbei.node.v1.ServeReaderRequest\x1a\x14.dengbei.node.v1.Use\"\x12\u0083\x1c\x0e\n" +
-	"\x02\x06\a\x12\x02\x04\x03\x18\x03\"\x02idB\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x02\x06\a\x12\x03\x04\x03\x05\x18\x02\x12W\n" +
+	"\x05Serve\x12#.dengbei.node.v1.ServeReaderRequest\x1a\x14.dengbei.node.v1.Use\"\x13\u0083\x1c\x0f\n" +
+	"\x02\x06\a\x12\x03\x04\x03\b\x18\x03\"\x02idB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_use_proto_rawDescOnce sync.Once

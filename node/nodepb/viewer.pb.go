@@ -760,7 +760,7 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\x05pages\x18\x03 \x01(\rR\x05pages\x12\x18\n" +
 	"\aproblem\x18\x04 \x01(\tR\aproblem\x12\x16\n" +
 	"\x06detail\x18\x05 \x01(\tR\x06detail\x12\x14\n" +
-	"\x05notes\x18\x06 \x03(\tR\x05notes2\xc5\x03\n" +
+	"\x05notes\x18\x06 \x03(\tR\x05notes2\xc6\x03\n" +
 	"\x06Viewer\x12s\n" +
 	"\x0fSubmissionFiles\x12'.dengbei.node.v1.SubmissionFilesRequest\x1a\x1e.dengbei.node.v1.FileListReply\"\x17\u0083\x1c\x10\n" +
 	"\x04\x06\a\t\n" +
@@ -769,11 +769,11 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\x04\x06\a\t\n" +
 	"\x12\x02\x02\x03\x18\x02\"\x06number\x90\x02\x01\x12k\n" +
 	"\x0eSubmissionPage\x12&.dengbei.node.v1.SubmissionPageRequest\x1a\x1e.dengbei.node.v1.FilePageReply\"\x11\u0083\x1c\r\n" +
-	"\x02\x06\a\x12\x01\x03\x18\x02\"\x02id\x12h\n" +
+	"\x02\x06\a\x12\x01\x03\x18\x02\"\x02id\x12i\n" +
 	"\n" +
-	"RecordPage\x12\".dengbei.node.v1.RecordPageRequest\x1a\x1e.dengbei.node.v1.FilePageReply\"\x16\u0083\x1c\x12\n" +
+	"RecordPage\x12\".dengbei.node.v1.RecordPageRequest\x1a\x1e.dengbei.node.v1.FilePageReply\"\x17\u0083\x1c\x13\n" +
 	"\x03\x06\a\n" +
-	"\x12\x01\x03\x18\x02\"\x06numberB\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x12\x02\x03\b\x18\x02\"\x06numberB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_viewer_proto_rawDescOnce sync.Once

@@ -68,6 +68,9 @@ type Client struct {
 	LostCentres   nodepb.LostCentresClient
 	Replacement   nodepb.ReplacementClient
 	Survivors     nodepb.SurvivorsClient
+
+	LaterDecisions nodepb.LaterDecisionsClient
+
 	Placement     nodepb.PlacementClient
 	Peering       nodepb.PeeringClient
 	Registrants   nodepb.RegistrantsClient
@@ -210,6 +213,9 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		LostCentres:   nodepb.NewLostCentresClient(conn),
 		Replacement:   nodepb.NewReplacementClient(conn),
 		Survivors:     nodepb.NewSurvivorsClient(conn),
+
+		LaterDecisions: nodepb.NewLaterDecisionsClient(conn),
+
 		Placement:     nodepb.NewPlacementClient(conn),
 		Drills:        nodepb.NewDrillsClient(conn),
 		Recovery:      nodepb.NewRecoveryClient(conn),

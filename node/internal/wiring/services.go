@@ -20,6 +20,7 @@ import (
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/custody/transfer"
+	"dengbei/node/internal/disaster/decisions"
 	"dengbei/node/internal/disaster/offline"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/disaster/reinstate"
@@ -290,6 +291,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Lists: s.Lists, Records: s.Records, Successions: s.Successions, Units: s.Units, Retrieval: s.Retrieval,
 		Preservation: s.Preservation,
 	})
+	s.Decisions = &decisions.Server{Member: p.Network.GetMember(), Keys: c.Keys, Ledger: c.Ledger, AuditDir: c.Config.Path("logbooks", c.ServerID)}
 	s.SingleSignOn = sso.New(c.Config, p.Accounts, c.Log)
 	s.Staffing = staffing.New(staffing.Config{
 		Centre: c.Config.Centre, Accounts: p.Accounts, Ledger: c.Ledger, Auditor: s.Superior.Auditor, StandIn: s.Superior.StandIn,

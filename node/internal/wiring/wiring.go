@@ -23,6 +23,7 @@ import (
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/custody/transfer"
+	"dengbei/node/internal/disaster/decisions"
 	"dengbei/node/internal/disaster/offline"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/disaster/reinstate"
@@ -155,6 +156,7 @@ type Services struct {
 	Settings       *settings.Server
 	Administration settings.Administration
 	Statements     settings.Statements
+	Decisions      *decisions.Server
 	Reinstate      *reinstate.Service
 	Recovery       *recovery.Service
 	Transfers      *transfer.Service

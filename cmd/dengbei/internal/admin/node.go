@@ -21,7 +21,7 @@ import (
 func nodeCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "node", Short: "run, enrol and examine this machine's node"}
 	cmd.AddCommand(nodeRunCommand(a), nodeEnrolCommand(a), nodeDoctorCommand(a), nodeSupportCommand(a), nodeRollbackCommand(a), nodeReleaseCommand(a),
-		nodeRecoveredCommand(a), nodeReinstateCommand(a))
+		nodeLaterDecisionsCommand(a), nodeRecoveredCommand(a), nodeReinstateCommand(a))
 	return cmd
 }
 

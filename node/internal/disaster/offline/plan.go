@@ -100,6 +100,9 @@ func (s *Service) checkWrite(ctx context.Context, req *nodepb.WriteSetRequest) e
 	if recovering, err := s.c.Repositories.Recovering(); err != nil || recovering {
 		return cmp.Or(err, rpc.ErrRecovering)
 	}
+	if err := s.c.Ledger.CheckDecisions(s.c.Node.Centre); err != nil && req.GetReadable() {
+		return err
+	}
 	escrowed, err := s.escrowed()
 	if !escrowed && !req.GetReadable() && !req.GetWithoutEscrow() {
 		return message.New("offline.no_escrow").Wrap(rpc.ErrState)

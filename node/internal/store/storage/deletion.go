@@ -333,6 +333,11 @@ func (s *Service) followOwn(ctx context.Context, x *registrypb.Release) (done bo
 // mayDelete reports whether the time of an order has come at a holder. A disposal has waited before it was ordered, a purge does not
 // wait, and any other order waits here. Under a guard nothing ends that wait.
 func (s *Service) mayDelete(g *registrypb.Guard, x *registrypb.Release, later []*registrypb.Release) (bool, error) {
+	// A recovery may have lost this centre's stop. Only a purge goes on, with the earlier orders whose files may have its content.
+	if u, err := s.ledger.Unconfirmed(s.cfg.Centre); err != nil || u.Restricts && !isPurge(x) && !slices.ContainsFunc(later, isPurge) {
+		return false, err
+	}
+
 	endsWait := func(y *registrypb.Release) bool { // what a later order destroys may lie in these files too
 		if !IsDestruction(y) || s.ledger.State().VerifyOrder(y) != nil {
 			return false

@@ -42,6 +42,10 @@ func orderCommand(c *registrypb.ReleaseRecords) *registrypb.Command {
 // reason, and the holder of a surplus copy.
 func (s *Service) Issue(ctx context.Context, c *registrypb.ReleaseRecords) (err error) {
 	reason := c.GetTerms().GetReason()
+	if err := s.ledger.CheckDecisions(s.cfg.Centre); err != nil && reason != registrypb.OrderReason_ORDER_REASON_PURGE {
+		return err
+	}
+
 	c.Authority, c.Terms.IssuedAtMillis = s.cfg.Centre, s.ledger.Now().UnixMilli()
 	if err := s.CanIssue(); errors.Is(err, registry.ErrLevel) && reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL {
 		c.Terms = nil

@@ -116,6 +116,10 @@ func (s *Service) IsLeaving(repository string) (bool, error) {
 // followCopyOrders deletes the surplus copies here that orders have released. The steps are: note the repository, withdraw the receipt,
 // delete. After a crash the note says what is left to delete, and no receipt stands for a copy that is not whole.
 func (s *Service) followCopyOrders(ctx context.Context) error {
+	if u, err := s.ledger.Unconfirmed(s.cfg.Centre); err != nil || u.Restricts {
+		return err
+	}
+
 	var leaving leavingCopies
 	if err := datadir.LoadProgress(s.cfg, s.log, "orders", "surplus-copies", &leaving); err != nil {
 		return err

@@ -1,0 +1,73 @@
+package node
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"dengbei/node/access"
+	"dengbei/node/config"
+	"dengbei/node/identity"
+	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/nodepb"
+	"dengbei/registry/registrypb"
+)
+
+func TestNothingLeavesBeforeLaterDecisionsAreConfirmed(t *testing.T) {
+	t.Parallel()
+	media := t.TempDir()
+	c, ctx := newTestCentre(t, servicetest.Waiting(0), func(c *config.Config) { c.Carriers.Folders = []string{media} }), t.Context()
+	c.staffSmall(t)
+	first, second := c.serveTwo(t, c.guard(), c.registerServices)
+	records := c.Expired(t, "held", "classified", "expired")
+	c.Certify(t)
+	_, err := first.Disposals.Hold(ctx, &nodepb.HoldRecordRequest{Number: records[0].GetNumber(), Reason: "诉讼"})
+	fixture.Must(t, err)
+
+	const refusal = "decisions.unconfirmed"
+	c.Jump(t, "330100", false)
+	fixture.Must(t, c.ledger.CheckDecisions("330000"))
+	c.Jump(t, "330200", true)
+
+	for _, short := range strings.Fields("Uses/Restore Items/Get Readers/Serve Viewer/RecordPage Openings/Publish Custody/Export Disposals/Release") {
+		method := access.Full(short)
+		wantRefusal(t, short, invoke(ctx, first, method, newMessage(access.Descriptor(method).Input())), refusal)
+	}
+	_, err = first.OfflineSets.Write(ctx, &nodepb.WriteSetRequest{Set: "r", Readable: true, Medium: "drive", Folder: media, OwnDisk: true})
+	wantRefusal(t, "a readable set", err, refusal)
+	_, err = (&resticDoor{n: c.Node}).open(c.Caller(t, zhang, identity.Custodian), records[0].GetRepository())
+	wantRefusal(t, "restic", err, refusal)
+	for number, name := range registrypb.OrderReason_name {
+		if reason := registrypb.OrderReason(number); reason != registrypb.OrderReason_ORDER_REASON_PURGE {
+			wantRefusal(t, name, c.base.Storage.Issue(ctx, &registrypb.ReleaseRecords{Terms: &registrypb.OrderTerms{Reason: reason}}), refusal)
+		}
+	}
+
+	// Submissions, blocks and purges go on.
+	c.RegisteredRecords(t, "new")
+	c.FinishPurge(t, c.Block(t, records[1].GetNumber()))
+
+	hasTask := func() bool {
+		inbox, err := first.Inbox.List(ctx, &nodepb.DueRequest{})
+		fixture.Must(t, err)
+		return slices.ContainsFunc(inbox.GetItems(), func(i *nodepb.DueItem) bool { return i.GetKind() == "later_decisions" })
+	}
+	shown, err := first.LaterDecisions.Show(ctx, &nodepb.ShowLaterDecisionsRequest{})
+	if logged := shown.GetLogged(); err != nil || !hasTask() || len(logged) != 1 || logged[0].GetObject() != records[0].GetNumber() {
+		t.Fatalf("Show = %v, %v; want a task, and the hold from the audit log", shown, err)
+	}
+
+	_, err = first.LaterDecisions.Confirm(ctx, &nodepb.ConfirmLaterDecisionsRequest{Recoveries: 1})
+	wantRefusal(t, "a confirmation for the first recovery alone", err, "decisions.changed")
+	_, err = first.LaterDecisions.Confirm(ctx, &nodepb.ConfirmLaterDecisionsRequest{Recoveries: shown.GetRecoveries()})
+	wantRefusal(t, "before the approval", c.ledger.CheckDecisions("330000"), refusal)
+	_, err = second.Reviews.Decide(ctx, &nodepb.DecideReviewRequest{Id: waitingID(t, err), Approve: true})
+	fixture.Must(t, err)
+
+	fixture.Must(t, c.services.Decisions.Restrict(nodepb.Uses_Restore_FullMethodName))
+	if d := c.Destroyed(t, records[2]); hasTask() || d.GetState() != preservation.DisposalDone {
+		t.Errorf("after the confirmation, the disposal is %s; want it done, and no task", d.GetState())
+	}
+}
