@@ -282,6 +282,13 @@ func TestFilesOfAFailedBackupAreReleased(t *testing.T) {
 		t.Errorf("the owner has %d bytes, the holder %d; want the leftovers gone at the owner only", atOwner, atHolder)
 	}
 	w.pass(t, 2*oneDay)
+	w.Jump(t, "330900", true)
+	w.settle(t)
+	if _, atHolder := holder.onDisk(t, own.ID); atHolder < lost {
+		t.Error("the holder has deleted before it confirmed its later decisions")
+	}
+	w.confirmDecisions(t)
+	holder.confirmDecisions(t)
 	w.settle(t)
 	if _, atHolder := holder.onDisk(t, own.ID); atHolder != atOwner {
 		t.Errorf("after its wait the holder has %d bytes; want the owner's %d", atHolder, atOwner)
@@ -446,6 +453,10 @@ func TestSurplusCopyIsDeletedOnceOthersHaveIt(t *testing.T) {
 	w.addHolder(t, "330300", oneDay)
 	want("before its wait is over", all)
 	w.pass(t, oneDay)
+	w.Jump(t, "330900", true)
+	want("before later decisions are confirmed", all)
+	w.confirmDecisions(t)
+	leaving.confirmDecisions(t)
 	want("after that", nil)
 
 	agreement("330100-again", false, "330000", "330100")

@@ -12,6 +12,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
+	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -70,4 +71,17 @@ func TestNothingLeavesBeforeLaterDecisionsAreConfirmed(t *testing.T) {
 	if d := c.Destroyed(t, records[2]); hasTask() || d.GetState() != preservation.DisposalDone {
 		t.Errorf("after the confirmation, the disposal is %s; want it done, and no task", d.GetState())
 	}
+}
+
+// confirmDecisions stands for the two officers of a centre.
+func (n *Node) confirmDecisions(t *testing.T) {
+	t.Helper()
+	own, err := n.ledger.State().Member(n.cfg.Centre)
+	fixture.Must(t, err)
+
+	c := &registrypb.ConfirmDecisions{Code: own.GetCode(), Serial: own.GetSerial(), Recoveries: 1}
+	_, c.Signature, err = n.keys.SignStatement(func(origin string) []byte { return registry.DecisionsStatement(origin, c) })
+	fixture.Must(t, err)
+	_, err = n.ledger.ProposeOne(t.Context(), &registrypb.Command{Kind: &registrypb.Command_ConfirmDecisions{ConfirmDecisions: c}})
+	fixture.Must(t, err)
 }

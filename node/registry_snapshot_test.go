@@ -17,9 +17,9 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/tlog"
 )
 
 // exportOf writes the registry of a node that stands still.
@@ -188,7 +188,6 @@ func TestSnapshotIsCheckedAndImported(t *testing.T) {
 func TestBeginAgain(t *testing.T) {
 	t.Parallel()
 	var secret identity.Secret
-	var logKey string
 	old := stoppedCentre(t, func(t *testing.T, c *testCentre) {
 		publishing(t, c)
 		var err error
@@ -201,9 +200,6 @@ func TestBeginAgain(t *testing.T) {
 		if err := c.services.Recovery.Escrow(t.Context(), secret, 2, 3); err != nil {
 			t.Fatal(err)
 		}
-		if logKey, err = c.logSecret(); err != nil {
-			t.Fatal(err)
-		}
 	})
 	from := exportOf(t, old)
 	otherCA, err := identity.CreateCA("test")
@@ -214,7 +210,6 @@ func TestBeginAgain(t *testing.T) {
 	if err := otherCA.Save(strange); err != nil {
 		t.Fatal(err)
 	}
-	newer := tlog.FormatProof(tlog.ProofFile{Checkpoint: fixture.SignedAt(t, logKey, 6, [32]byte{1})})
 	cfg := old
 	cfg.DataDir = filepath.Join(t.TempDir(), "data")
 	good := BeginOptions{CA: old.Path("ca"), Secret: secret, Reason: "flood"}
@@ -225,7 +220,7 @@ func TestBeginAgain(t *testing.T) {
 	}{
 		{"with another CA", func(o *BeginOptions) { o.CA = strange }, "another CA"},
 		{"with shares of something else", func(o *BeginOptions) { o.Secret[0] ^= 1 }, "none of the 1 escrow splits"},
-		{"with a certificate that proves more", func(o *BeginOptions) { o.Certificates = [][]byte{newer} }, "found a new network"},
+		{"with a file that is no certificate", func(o *BeginOptions) { o.Certificates = [][]byte{[]byte("text")} }, "certificate 1"},
 		{"with another digest", func(o *BeginOptions) { o.Digest = "0" }, "its digest is"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -274,8 +269,12 @@ func TestBeginAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if n, err := registry.ParseNumber(rec.GetNumber()); err != nil || n.Serial != 6 {
-		t.Errorf("record %s at %d, %v; want the sixth", rec.GetNumber(), size-1, err)
+	jumps, err := ledger.Jumps(c.ledger.State())
+	if err != nil || len(jumps) != 1 || jumps[0].GetRestricts() {
+		t.Fatalf("jumps %v, %v; want one without a restriction", jumps, err)
+	}
+	if n, err := registry.ParseNumber(rec.GetNumber()); err != nil || n.Serial != 6+jumps[0].GetSkipped() {
+		t.Errorf("record %s at %d, %v; want the sixth, after the jump", rec.GetNumber(), size-1, err)
 	}
 	if err := c.services.Checkpoint.NewPublisher().Publish(t.Context()); err != nil {
 		t.Error(err)

@@ -175,6 +175,20 @@ func private(t *testing.T, dir string) {
 // checkNumbers makes sure that the numbers of each authority run on without a gap.
 func checkNumbers(t *testing.T, at *network.Centre, all []*delivery) {
 	t.Helper()
+	for authority, list := range serialsOf(t, at, all) {
+		slices.Sort(list)
+		for i, serial := range list {
+			if serial != uint64(i+1) {
+				t.Errorf("numbers of %s: %v; want them from 1 without a gap", authority, list)
+				break
+			}
+		}
+	}
+}
+
+// serialsOf gives deliveries their numbers, and returns the serials by authority.
+func serialsOf(t *testing.T, at *network.Centre, all []*delivery) map[string][]uint64 {
+	t.Helper()
 	serials := map[string][]uint64{}
 	for _, d := range all {
 		r, err := at.Registrar.Records.Show(t.Context(), &nodepb.ShowRecordRequest{Number: d.ID})
@@ -188,15 +202,7 @@ func checkNumbers(t *testing.T, at *network.Centre, all []*delivery) {
 		}
 		serials[number.Authority] = append(serials[number.Authority], number.Serial)
 	}
-	for authority, list := range serials {
-		slices.Sort(list)
-		for i, serial := range list {
-			if serial != uint64(i+1) {
-				t.Errorf("numbers of %s: %v; want them from 1 without a gap", authority, list)
-				break
-			}
-		}
-	}
+	return serials
 }
 
 // certificates fetches the certificates of deliveries from one centre and checks each under the policy of its time.
@@ -318,7 +324,10 @@ func TestRegistryCarriedAway(t *testing.T) {
 	after := pack(t, n.Centres, "重建后", 3)
 	handIn(t.Context(), after, 3).wait(t)
 	registered(t, n, time.Minute)
-	checkNumbers(t, city, append(slices.DeleteFunc(slices.Clone(before), func(d *delivery) bool { return d.centre != city }), after...))
+	checkNumbers(t, city, before)
+	if serials := serialsOf(t, city, after)[city.Code]; slices.Min(serials) <= 1_000_000 || slices.Max(serials)-slices.Min(serials) != 2 {
+		t.Errorf("new serials %v; want three in a row after the jump", serials)
+	}
 	certificates(t, n, city, after)
 	county, err := n.Join(t.Context(), network.Spec{Code: "330102", Name: "杭州市上城区", Longitude: 120.170, Latitude: 30.250, Bare: true})
 	if err != nil {

@@ -140,6 +140,7 @@ func (s *shelf) recoverAll(t *testing.T, discs []string) {
 			t.Errorf("the certificate of %s has changed", number)
 		}
 	}
+	want(0, "node later-decisions", "may be missing")
 	want(0, "carrier set check"+at(discs[3]), "done")
 	want(0, "carrier set list", `3/3\s+3\s+`+discs[0])
 }

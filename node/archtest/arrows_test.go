@@ -96,8 +96,8 @@ func arrows() map[string][]string {
 		"replication/replicationpb":   {},
 		"replication/replicationtest": {"chunkstore/digest", "replication", "replication/manifest"},
 
-		"node/escrow":    {"node/identity", "registry/typed"}, // the keys that people keep, on a node or without one
-		"node/clamd":     {"registry/fournature"},             // a scanner for it
+		"node/escrow":    {"node/durable", "node/identity", "registry/typed"}, // the keys that people keep, on a node or without one
+		"node/clamd":     {"registry/fournature"},                             // a scanner for it
 		"node/durable":   {},
 		"node/witness":   {"node/durable", "registry/tlog"}, // it holds a key and promises of its own
 		"node/logbook":   {"node/durable", "registry/tlog"}, // the hash over its heads is the registry's

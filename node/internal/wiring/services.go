@@ -306,8 +306,8 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Offsite: s.Offsite, Info: s.Info, Retrieval: s.Retrieval, Recovery: s.Recovery, Audit: p.Oversight.Note, Export: p.Export,
 	})
 	s.Setup, err = setup.Open(setup.Config{
-		Shares: p.Shares,
-		Node:   c.Config, Log: c.Log, Network: p.Network, Credential: p.Cred, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
+		Shares: p.Shares, Offline: s.Offline,
+		Node: c.Config, Log: c.Log, Network: p.Network, Credential: p.Cred, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
 		Cluster: s.Cluster, Offsite: s.Offsite, Info: s.Info, Units: s.Units, Recovery: s.Recovery, Audit: p.Oversight.Note,
 		Superior: s.Superior, Rename: s.Administration.Rename, Notifies: p.Notifies, FormerAuthority: s.Reinstate.FormerAuthority,
 	})

@@ -129,11 +129,11 @@ func snapshotImportCommand(a *cli.App) *cobra.Command {
 		Long: `Let the node of a centre that was just enrolled, and never ran, begin with an exported registry: it gets only what came later from the
 others. Use it where the registry is large and the line is slow.
 
-If every centre of the network is gone, --all-lost begins the network again from the export, on an empty machine, for a centre that was a
-voter. Besides the export you need the network's CA, as a copy (--ca) or its shares (--ca-share), and shares of that centre's keys with the officers'
+If every centre of the network is gone, --all-lost begins the network again from the export, on an empty machine, for any of its
+centres. Besides the export you need the network's CA, as a copy (--ca) or its shares (--ca-share), and shares of that centre's keys with the officers'
 passphrases or keys (--share, --identity). A file from the console has both shares: name it under --share and under --ca-share.
-What was registered after the export is gone. Bring the newest certificates that anybody has (--certificate):
-if one proves that the network went on after the export, this one is refused, for its numbers would be given to other records.`,
+What was registered after the export is gone. The serial numbers jump, so that none names two records, and the log gets a new key.
+Bring the newest certificates that anybody has (--certificate): the jump goes beyond them.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := loadConfig(file)
@@ -178,6 +178,7 @@ if one proves that the network went on after the export, this one is refused, fo
 			return a.Print(v, func(w io.Writer) {
 				fmt.Fprintf(w, "%s is the only centre of its network now, and goes on with the log %s\n", v.ServerID, v.Origin)
 				fmt.Fprintln(w, "next\tstart this node, run `dengbei recover`, split its keys again, and invite the other centres")
+				fmt.Fprintln(w, "\tbefore anything is given out or destroyed, enter later purges, blocks and holds again: `dengbei node later-decisions`")
 			})
 		},
 	}

@@ -1,9 +1,7 @@
 package backup
 
 import (
-	"archive/tar"
 	"cmp"
-	"compress/gzip"
 	"context"
 	"errors"
 	"fmt"
@@ -12,12 +10,10 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"filippo.io/age"
 
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/durable"
 	"dengbei/node/escrow"
 	"dengbei/replication/carrier"
 )
@@ -65,16 +61,12 @@ func (v *joinedSet) decrypt(ctx context.Context, dir string, keys escrow.Bundle)
 	if len(proofs)+len(system) == 0 {
 		return nil
 	}
-	identities, err := age.ParseIdentities(strings.NewReader(strings.Join(keys.Sealing, "\n")))
-	if err != nil {
-		return err
-	}
 	for i, name := range append(proofs, system...) {
 		into := carrier.Certificates
 		if i >= len(proofs) {
 			into = carrier.System
 		}
-		err := unpack(filepath.Join(dir, name), filepath.Join(dir, into), identities)
+		err := keys.Unpack(filepath.Join(dir, name), filepath.Join(dir, into))
 		switch _, otherKey := errors.AsType[*age.NoIdentityMatchError](err); {
 		case otherKey:
 			v.Unopened = append(v.Unopened, name)
@@ -87,40 +79,4 @@ func (v *joinedSet) decrypt(ctx context.Context, dir string, keys escrow.Bundle)
 		}
 	}
 	return nil
-}
-
-// unpack extracts the regular files of an encrypted .tar.gz file.
-func unpack(file, dir string, identities []age.Identity) error {
-	f, err := os.Open(file)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	plain, err := age.Decrypt(f, identities...)
-	if err != nil {
-		return err
-	}
-	z, err := gzip.NewReader(plain)
-	if err != nil {
-		return err
-	}
-	for t := tar.NewReader(z); ; {
-		h, err := t.Next()
-		if errors.Is(err, io.EOF) {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		if h.Typeflag != tar.TypeReg || !filepath.IsLocal(h.Name) {
-			continue
-		}
-		target := filepath.Join(dir, h.Name)
-		if err := os.MkdirAll(filepath.Dir(target), 0o700); err != nil {
-			return err
-		}
-		if err := durable.ExportStream(target, 0o600, true, func(w io.Writer) error { _, err := io.Copy(w, t); return err }); err != nil {
-			return err
-		}
-	}
 }

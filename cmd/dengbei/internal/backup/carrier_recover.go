@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"iter"
-	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -305,7 +304,7 @@ func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares []str
 	}
 	var keys escrow.Bundle
 	if len(shares) > 0 {
-		if keys, err = keysOn(j.Escrow(), secret); err != nil {
+		if keys, err = escrow.OpenAll(j.Escrow(), secret); err != nil {
 			return v, err
 		}
 		if err := v.Set.decrypt(ctx, to, keys); err != nil {
@@ -345,26 +344,6 @@ func (f keysOnly) List(ctx context.Context, kind chunkstore.Kind) iter.Seq2[chun
 		return func(func(chunkstore.Entry, error) bool) {}
 	}
 	return f.Files.List(ctx, kind)
-}
-
-// keysOn returns what the shares open of the bundles that lay on carriers.
-func keysOn(bundles [][]byte, secret identity.Secret) (escrow.Bundle, error) {
-	out := escrow.Bundle{Passwords: map[string]string{}}
-	err := identity.ErrSealed
-	for _, sealed := range bundles {
-		b, failed := escrow.Open(secret, sealed, "")
-		if failed != nil {
-			continue
-		}
-		err = nil
-		maps.Copy(out.Passwords, b.Passwords)
-		out.Sealing = append(out.Sealing, b.Sealing...)
-	}
-	if err != nil {
-		return out, fmt.Errorf("the shares open none of the %d escrow bundles on these carriers: take one that was written after that split: %w",
-			len(bundles), err)
-	}
-	return out, nil
 }
 
 func carrierRestoreCommand(a *cli.App) *cobra.Command {

@@ -134,7 +134,9 @@ func (k *Checker) Check(ctx context.Context, q Question, t *certificate.Texts) (
 	a := &Answer{Facts: []certificate.Row{
 		{Name: label, Value: p.name}, {Name: t.Text("web.authority"), Value: cmp.Or(authority, t.Text("certificate.authority_of", "area", area))},
 	}}
-	if err := describe(ctx, p, a); err != nil {
+	if err := describe(ctx, p, a); errors.Is(err, ErrNoMatch) {
+		return a, cmp.Or(verification.CheckLostCheckpoint(k.c.Ledger.State(), q.Proof), err)
+	} else if err != nil {
 		return a, err
 	}
 	return a, k.status(p, a)
@@ -150,6 +152,9 @@ func (k *Checker) find(ctx context.Context, number string) (*registrypb.Record, 
 	state := k.c.Ledger.State()
 	if authority, _, _ := strings.Cut(number, "-"); state.CentreOf(authority) != k.c.Node.Centre {
 		return nil, &verification.ElsewhereError{Authority: authority}
+	}
+	if err := verification.CheckJump(state, number); err != nil {
+		return nil, err
 	}
 	rec, err := state.RecordByNumber(number)
 	if errors.Is(err, registry.ErrNotFound) || err == nil && recordinfo.StandingOf(rec).Withheld() {

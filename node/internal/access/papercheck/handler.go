@@ -166,6 +166,10 @@ func (h *Handler) refuseHolder(w http.ResponseWriter, r *http.Request, err error
 		status, text = http.StatusTooManyRequests, func(t *certificate.Texts) string { return t.Text("web.too_often") }
 	case errors.Is(err, rpc.ErrDenied):
 		status, text = http.StatusForbidden, func(t *certificate.Texts) string { return t.Text("web.officer") }
+	case errors.Is(err, verification.ErrInJump):
+		status, text = http.StatusNotFound, func(t *certificate.Texts) string { return t.Text("web.in_jump") }
+	case errors.Is(err, verification.ErrLostCheckpoint):
+		status, text = http.StatusNotFound, func(t *certificate.Texts) string { return t.Text("web.lost_checkpoint") }
 	case errors.Is(err, ErrNoMatch), errors.Is(err, rpc.ErrNotFound):
 		status, text = http.StatusNotFound, func(t *certificate.Texts) string { return t.Text("web.no_match") }
 	case errors.Is(err, ErrTrust):

@@ -523,6 +523,9 @@ func (f *Findings) record(ctx context.Context, i Inquiry) error {
 	if err := f.service.speaksFor(number); err != nil {
 		return err
 	}
+	if err := CheckJump(f.service.c.Ledger.State(), number); err != nil {
+		return err
+	}
 	rec, err := f.service.c.Ledger.State().RecordByNumber(number)
 	if err == nil && i.registrant != "" && registry.CurrentUnit(rec) != i.registrant {
 		f.seqs, err = append(f.seqs, rec.GetSeq()), registry.ErrNotFound
@@ -641,10 +644,16 @@ func (f *Findings) certificate(ctx context.Context, i Inquiry) error {
 	x := certificate.Finding{Subject: certificate.SubjectCertificate, Asked: digest.Of(raw).String(), Result: certificate.No}
 	i.Question.Certificate = x.Asked
 	number, _ := c.Value(tlog.FieldNumber)
+	if err := CheckJump(f.service.c.Ledger.State(), number); err != nil {
+		return err
+	}
 	rec, err := f.service.c.Ledger.State().RecordByNumber(number)
 	genuine := false
 	if err == nil {
 		genuine, err = f.service.genuine(raw, rec)
+	}
+	if err == nil && !genuine {
+		err = CheckLostCheckpoint(f.service.c.Ledger.State(), raw)
 	}
 	switch {
 	case errors.Is(err, registry.ErrNotFound), errors.Is(err, registry.ErrNumber):

@@ -55,6 +55,9 @@ type form struct {
 	Superior bool   `json:"superior,omitempty"` // with two people, the third share goes to an officer of the superior, not into an envelope
 	Keeper   string `json:"keeper,omitempty"`   // of the envelope
 
+	Media   []string `json:"media,omitempty"`    // folders of an offline set, in the place of a recovery code
+	AllLost bool     `json:"all_lost,omitempty"` // no server of that set's network will run again
+
 	shares replacement.Shares // of a recovery; never stored
 }
 
@@ -81,6 +84,9 @@ func readForm(w way, values url.Values) form {
 		Unlisted: unlisted{Code: ascii("code"), Name: text("name"), City: ascii("parent"), CityName: text("parent_name")},
 		Officers: readOfficers(values), Distinct: values.Has("distinct"), PublicURL: strings.ToLower(ascii("public_url")),
 		Superior: w != wayFound && text("third") == "superior", Keeper: text("keeper"),
+	}
+	if w == wayRecover {
+		f.Media, f.AllLost = readFolders(values), text("all_lost") != ""
 	}
 	if w == wayRecover && !values.Has("name0") { // they are asked for once the registry names the share holders
 		f.Officers = nil
@@ -133,6 +139,12 @@ func (f form) plan(dir string, listen *net.TCPAddr, used string) (plan, error) {
 
 // identify finds the centre's code and its network's name.
 func (p *plan) identify() error {
+	if len(p.Form.Media) > 0 {
+		return p.identifyBySet()
+	}
+	if p.Form.Way == wayRecover && p.Form.Invitation == "" {
+		return &problem{Key: "problem.code_or_media"}
+	}
 	if p.Form.Way != wayFound {
 		token, err := identity.ParseToken(p.Form.Invitation)
 		if err != nil {

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/offline"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
@@ -39,6 +40,9 @@ type plan struct {
 	Ports     ports           `json:"ports"`
 	Longitude float64         `json:"longitude"`
 	Latitude  float64         `json:"latitude"`
+
+	Media  offline.Reload  `json:"media,omitzero"`
+	source *offline.Source // of a recovery from a set; it has the shares, and is never stored
 }
 
 type ports struct {
@@ -100,7 +104,7 @@ func (p plan) carryOut(ctx context.Context, dir string) error {
 	case wayFound:
 		_, err = cluster.Found(c, cluster.FoundOptions{Name: p.Network})
 	case wayRecover:
-		err = replacement.WithCode(ctx, c, p.Form.Invitation, p.Form.shares)
+		err = p.replaceServer(ctx, c)
 	default:
 		_, err = cluster.Enrol(ctx, c, p.Form.Invitation, true)
 	}
@@ -114,6 +118,7 @@ func (p plan) carryOut(ctx context.Context, dir string) error {
 		return err
 	}
 	begun := progress{Archive: p.Form.Archive}
+	begun.Media.Reload = p.Media
 	begun.staff(p.Form)
 	if err := progressFile(c).Save(begun); err != nil {
 		return err

@@ -28,6 +28,8 @@ type progress struct {
 	Recovered *recovered `json:"recovered,omitempty"`
 	Escrowed  bool       `json:"escrowed,omitempty"` // the bundle that the officers' shares open is registered
 
+	Media mediaProgress `json:"media,omitzero"`
+
 	SharesRefused string `json:"shares_refused,omitempty"` // why those of the form did not open the keys
 
 	SplitAgain bool `json:"split_again,omitempty"` // shares that were saved earlier in this set-up are outdated

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/offline"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/holdings/recordinfo"
@@ -46,6 +47,7 @@ type Config struct {
 	Offsite      *offsite.Service
 	Info         *recordinfo.Reader
 	Units        *units.Service
+	Offline      *offline.Service
 	Recovery     *recovery.Service
 	Superior     *superior.Service
 	Shares       replacement.Shares // that the form of a recovery has taken; cleared once they are presented
@@ -257,17 +259,26 @@ func (s *Service) recoverCentre(ctx context.Context) error {
 	if last := s.c.Offsite.RecoveryProgress(); last.GetPhase() == "done" { // the operator has run it, perhaps giving up a holder
 		return s.change(func(p *progress) { p.Recovered = &recovered{Problems: last.GetLost()} })
 	}
+	if m := s.current().Media; m.Used() {
+		return s.recoverFromSet(ctx, m)
+	}
+
 	secret, err := s.c.Recovery.PresentedSecret()
 	if errors.Is(err, identity.ErrTooFewShares) {
 		return nil
 	}
-	if err == nil {
-		err = s.note("RECOVER", s.c.Node.Centre)
-	}
 	if err != nil {
 		return err
 	}
-	report, err := s.c.Recovery.Recover(ctx, &secret, nil, func(string, uint64, uint64) error { return nil })
+	return s.recoverWith(ctx, &secret)
+}
+
+// recoverWith runs the recovery. secret is nil if the keys are back already.
+func (s *Service) recoverWith(ctx context.Context, secret *identity.Secret) error {
+	if err := s.note("RECOVER", s.c.Node.Centre); err != nil {
+		return err
+	}
+	report, err := s.c.Recovery.Recover(ctx, secret, nil, func(string, uint64, uint64) error { return nil })
 	if err != nil {
 		return err
 	}

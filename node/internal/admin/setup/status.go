@@ -25,6 +25,7 @@ func (s *Service) Pages() http.Handler {
 	pages.HandleFunc("POST "+prefix+"names", s.correctNames)
 	pages.HandleFunc("GET "+prefix+"officers", s.askOfficers)
 	pages.HandleFunc("POST "+prefix+"officers", s.askOfficers)
+	pages.HandleFunc("POST "+prefix+"media", s.supplyMedia)
 	pages.HandleFunc("POST "+prefix+"third", s.chooseThird)
 	pages.Handle("GET "+prefix+"setup.js", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { http.ServeFileFS(w, r, files, "pages/setup.js") }))
 	pages.Handle(prefix+"{form}", http.RedirectHandler(prefix, http.StatusSeeOther)) // a window that still shows the form
@@ -53,6 +54,7 @@ type statusPage struct {
 	Examined, Lost, Escrowed bool
 	SplitAgain               bool
 	Recovery                 *nodepb.RecoveryProgress // nil until it has begun
+	Media                    mediaProgress
 	Recovered                *recovered
 	Failure, SharesRefused   string
 	Complete                 bool
@@ -106,7 +108,7 @@ func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name 
 		Shares: len(p.holders()), Threshold: p.threshold(), Staffing: s.c.Accounts.Staffing(), SplitAgain: p.SplitAgain,
 		Examined: p.Examined, Lost: p.Lost, Escrowed: p.Escrowed, Recovery: s.c.Offsite.RecoveryProgress(), Recovered: p.Recovered, Complete: s.complete(p),
 	}
-	page.SharesRefused = p.SharesRefused
+	page.SharesRefused, page.Media = p.SharesRefused, p.Media
 	if last := s.failure.Load(); failure != nil {
 		page.Failure = failure.Error()
 	} else if last != nil {

@@ -273,7 +273,7 @@ func problemOf(err error, f form) *problem {
 	if cause := message.Of(err); f.Way == wayRecover && slices.ContainsFunc(cause.Parts, isAboutLoss) {
 		return &problem{Key: "problem.recovery", Cause: cause, Detail: err.Error()}
 	}
-	if f.Way == wayFound {
+	if f.Way == wayFound || len(f.Media) > 0 {
 		return &problem{Key: "problem.other", Detail: err.Error()}
 	}
 	key := map[string]string{"INVITATION": "problem.invitation", "INVITATION_USED": "problem.spent", "INVITATION_EXPIRED": "problem.spent"}[rpc.Reason(err)]

@@ -72,7 +72,7 @@ func (s *Service) adopt(ctx context.Context, l carrier.Loaded) error {
 	defer o.Close()
 	contents, err := o.Held()
 	if err != nil {
-		return err
+		return fmt.Errorf("contents of medium %s: %w: %w", l.Number, rpc.ErrInvalid, err)
 	}
 	contents.Image, contents.PartOf = "", "" // the node opens and deletes that file
 	var reports []carrier.Report

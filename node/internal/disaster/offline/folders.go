@@ -66,8 +66,7 @@ func (s *Service) loaded() (all []carrier.Loaded) {
 		dirs = append(dirs, t.GetPath())
 	}
 	for _, l := range carrier.FindLoaded(append(dirs, s.roots()...)...) {
-		isPart := slices.ContainsFunc(all, func(m carrier.Loaded) bool { return m.Dir() == filepath.Dir(l.Dir()) })
-		if !isPart && !strings.Contains(l.Dir(), workPrefix) && utf8.ValidString(l.Dir()) {
+		if !isPartOf(l, all) && !strings.Contains(l.Dir(), workPrefix) && utf8.ValidString(l.Dir()) {
 			all = append(all, l)
 		}
 	}

@@ -83,7 +83,7 @@ func (m *medium) addSystem(ctx context.Context) error {
 	if err := m.put("data/"+carrier.System, files...); err != nil {
 		return err
 	}
-	return m.copy("data/"+carrier.System+"system.tar.gz.age", staged)
+	return m.copy(systemFile, staged)
 }
 
 // exportSystem writes the configuration file and a registry snapshot as an encrypted archive.

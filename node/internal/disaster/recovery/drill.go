@@ -10,7 +10,6 @@ import (
 	"iter"
 	"os"
 	"slices"
-	"sort"
 	"strings"
 	"sync"
 	"syscall"
@@ -310,19 +309,21 @@ func (s *Service) drawRecord(x *registrypb.Receipt, seed []byte, began time.Time
 		return nil, err
 	}
 	type series struct {
-		authority string
-		year      int
-		count     uint64
+		authority    string
+		year         int
+		first, count uint64
 	}
 	var all []series
 	var total uint64
 	for year := registry.Year(network.GetFoundedAtMillis()); year <= registry.Year(state.NowMillis()); year++ {
 		for _, authority := range state.Kept(s.cfg.Centre) {
-			count, err := s.serials(authority, year)
+			runs, err := ledger.SerialRuns(state, authority, year)
 			if err != nil {
 				return nil, err
 			}
-			all, total = append(all, series{authority, year, count}), total+count
+			for _, run := range runs {
+				all, total = append(all, series{authority, year, run.First, run.Count}), total+run.Count
+			}
 		}
 	}
 	for i := range uint64(drillDraws) {
@@ -335,7 +336,7 @@ func (s *Service) drawRecord(x *registrypb.Receipt, seed []byte, began time.Time
 				at -= sr.count
 				continue
 			}
-			rec, err := state.RecordByNumber(registry.Number{Authority: sr.authority, Year: sr.year, Serial: at + 1}.String())
+			rec, err := state.RecordByNumber(registry.Number{Authority: sr.authority, Year: sr.year, Serial: sr.first + at}.String())
 			if err != nil {
 				return nil, err
 			}
@@ -346,24 +347,6 @@ func (s *Service) drawRecord(x *registrypb.Receipt, seed []byte, began time.Time
 		}
 	}
 	return nil, nil
-}
-
-// serials returns how many records an authority has registered in a year: their numbers have no gap.
-func (s *Service) serials(authority string, year int) (uint64, error) {
-	var failed error
-	there := func(serial int) bool {
-		_, err := s.ledger.State().RecordByNumber(registry.Number{Authority: authority, Year: year, Serial: uint64(serial)}.String())
-		if err != nil && !errors.Is(err, registry.ErrNotFound) {
-			failed = err
-		}
-		return err == nil
-	}
-	limit := 1
-	for there(limit) {
-		limit *= 2
-	}
-	count := sort.Search(limit, func(i int) bool { return !there(i + 1) })
-	return uint64(count), failed
 }
 
 // errUntried is returned for a drill that says nothing about the copy: the holder did not answer, or something is wrong here.

@@ -165,9 +165,25 @@ func (s *Service) take(ctx context.Context, x *nodepb.BroughtFile, stream nodepb
 	if err != nil {
 		return fmt.Errorf("file %.80q of a carrier: %w: %w", x.GetName(), rpc.ErrInvalid, err)
 	}
-	store, err := s.holdings.Store(x.GetRepository(), true)
+	in, err := s.incoming(ctx, x.GetRepository(), f)
 	if err != nil {
 		return err
+	}
+	if in == nil {
+		return stream.Send(&nodepb.BringReply{})
+	}
+	defer in.Close()
+	if err := stream.Send(&nodepb.BringReply{Wanted: true}); err != nil {
+		return err
+	}
+	return s.receive(ctx, in, f, stream)
+}
+
+// incoming returns where a carrier's file is written to, or nil if it is not needed.
+func (s *Service) incoming(ctx context.Context, repository string, f manifest.File) (replication.Incoming, error) {
+	store, err := s.holdings.Store(repository, true)
+	if err != nil {
+		return nil, err
 	}
 	var to replication.Store = store
 	_, here, err := store.Has(ctx, f.Name)
@@ -175,12 +191,10 @@ func (s *Service) take(ctx context.Context, x *nodepb.BroughtFile, stream nodepb
 		to = storage.RepairingStore{Store: store}
 		_, here, err = to.Has(ctx, f.Name)
 	}
-	if err != nil {
-		return err
+	if err != nil || here || offsite.Everywhere(f.Name) { // the registry has config and keys
+		return nil, err
 	}
-	if here || offsite.Everywhere(f.Name) { // the registry has config and keys
-		return stream.Send(&nodepb.BringReply{})
-	}
+
 	in, err := to.Receive(ctx, f)
 	if err == nil && in.Offset() > 0 { // part of it has come from elsewhere; the carrier begins at the beginning
 		if err = in.Discard(); err == nil {
@@ -188,13 +202,9 @@ func (s *Service) take(ctx context.Context, x *nodepb.BroughtFile, stream nodepb
 		}
 	}
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer in.Close()
-	if err := stream.Send(&nodepb.BringReply{Wanted: true}); err != nil {
-		return err
-	}
-	return s.receive(ctx, in, f, stream)
+	return in, nil
 }
 
 // receive writes the content of a file. One that is damaged on its carrier costs that file alone.

@@ -106,6 +106,8 @@ type Terms struct {
 	Lost      []string // server IDs
 	Reason    string
 	Restricts bool // after a jump, centres give out and destroy nothing until their officers have confirmed their decisions
+
+	LaterSerial uint64 // the highest of this year that is known to be in the missing entries
 }
 
 // command returns the recovery by a successor with its signed loss notice, as it stands where a majority is left.
@@ -154,6 +156,7 @@ func (d *draft) force(ca *identity.CA, c *registrypb.RecoverNetwork, t Terms, co
 	x.EndIndex = d.end().GetAfterIndex()
 	if incomplete {
 		x.Jump = jumpAfter(d.state.NowMillis(), now)
+		x.Jump.Skipped += t.LaterSerial
 		x.Jump.Restricts = t.Restricts
 	}
 

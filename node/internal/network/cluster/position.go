@@ -97,31 +97,36 @@ func Agrees(state *registry.State, of *nodepb.PositionReply) error {
 // BearsOut returns an error matching [rpc.ErrDiverged] if a certificate stands on a checkpoint that is none of this log. Only the log's own
 // signature counts, with any key that it has had: who countersigned may be long gone.
 func BearsOut(state *registry.State, raw []byte) error {
-	keys, err := state.LogKeys()
+	cp, err := SignedCheckpoint(state, raw)
 	if err != nil {
 		return err
+	}
+	return Agrees(state, &nodepb.PositionReply{PublishedSize: cp.Size, PublishedRoot: cp.Root[:]})
+}
+
+// SignedCheckpoint returns the checkpoint of a proof, if any key of this log has signed it.
+func SignedCheckpoint(state *registry.State, raw []byte) (none tlog.Checkpoint, _ error) {
+	keys, err := state.LogKeys()
+	if err != nil {
+		return none, err
 	}
 	var verifiers []note.Verifier
 	for _, vkey := range keys {
 		v, err := note.NewVerifier(vkey)
 		if err != nil {
-			return fmt.Errorf("log key: %w", err)
+			return none, fmt.Errorf("log key: %w", err)
 		}
 		verifiers = append(verifiers, v)
 	}
 	proof, err := tlog.ParseProof(raw)
 	if err != nil {
-		return fmt.Errorf("certificate: %w", err)
+		return none, fmt.Errorf("certificate: %w", err)
 	}
 	signed, err := note.Open(proof.Checkpoint, note.VerifierList(verifiers...))
 	if err != nil {
-		return fmt.Errorf("certificate of another log: %w: %w", tlog.ErrMalformed, err)
+		return none, fmt.Errorf("certificate of another log: %w: %w", tlog.ErrMalformed, err)
 	}
-	cp, err := tlog.ParseCheckpoint(signed.Text)
-	if err != nil {
-		return err
-	}
-	return Agrees(state, &nodepb.PositionReply{PublishedSize: cp.Size, PublishedRoot: cp.Root[:]})
+	return tlog.ParseCheckpoint(signed.Text)
 }
 
 // Position says how far this node is, and why the caller is not taken back, if it is not.
