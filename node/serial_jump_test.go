@@ -56,13 +56,14 @@ func TestCertificateNewerThanTheRegistryIsNotCalledFalse(t *testing.T) {
 		fixture.Must(t, err)
 
 		c.Certify(t)
-		certifiedLater = c.CertificateOf(t, c.Number(t, id))
+		certifiedLater = c.CertificateOf(t, c.RecordsOf(t, id)[0].GetNumber())
 
 		c.Jump(t, "330100", false) // so that the next number lies beyond a usual jump
 		c.Jump(t, "330200", false)
-		later := c.RegisteredRecords(t, "not in the export")[0]
+		later := c.Accepted(t, "not in the export")
+		c.Register(t)
 		c.Certify(t)
-		registeredLater = c.CertificateOf(t, later.GetNumber())
+		registeredLater = c.CertificateOf(t, c.RecordsOf(t, later)[0].GetNumber())
 	})
 
 	cfg := old
@@ -73,6 +74,7 @@ func TestCertificateNewerThanTheRegistryIsNotCalledFalse(t *testing.T) {
 	c.Certify(t)
 	_, err = c.Recovery.Recover(t.Context(), &secret, nil, func(string, uint64, uint64) error { return nil })
 	fixture.Must(t, err)
+	c.Certify(t) // statements wait for the keys
 
 	texts, err := certificate.LoadTexts(certificate.DefaultLanguage)
 	fixture.Must(t, err)

@@ -71,8 +71,10 @@ func (d *resticDoor) open(ctx context.Context, id string) (http.Handler, error) 
 	if caller := rpc.CallerOf(ctx).Subject; caller.Code != r.GetOwner() {
 		return nil, fmt.Errorf("%s is of centre %s, and %s is not: %w", id, r.GetOwner(), caller, rpc.ErrDenied)
 	}
-	if err := cmp.Or(n.ledger.CheckDecisions(r.GetOwner()), n.ledger.CheckDecisions(n.cfg.Centre)); err != nil {
-		return nil, fmt.Errorf("%w: %w", err, rpc.ErrDenied)
+	for _, centre := range []string{r.GetOwner(), n.cfg.Centre} {
+		if err := n.ledger.CheckDecisions(centre); err != nil {
+			return nil, fmt.Errorf("%w: %w", err, rpc.ErrDenied)
+		}
 	}
 	sequence, err := n.wholeUpTo(r)
 	if err != nil {

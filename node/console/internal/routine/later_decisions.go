@@ -20,14 +20,17 @@ func laterDecisions(r *Request) error {
 		s.Text = append(s.Text, r.Text("later.restricted"))
 	}
 	s.Text = append(s.Text, r.Text("later.how"))
-	for _, page := range []string{"records", "disposals", "openings"} {
-		s.Actions = append(s.Actions, Link{Text: r.Text("later." + page), Href: page, Plain: true})
+	s.Actions = []Link{
+		{Text: r.Text("later.records"), Href: "records", Plain: true},
+		{Text: r.Text("later.disposals"), Href: "disposals", Plain: true},
+		{Text: r.Text("later.openings"), Href: "openings", Plain: true},
 	}
 
 	s = r.table("later.logged", "later.not_logged", "later.at", "later.by", "later.decision", "later.record")
 	s.Text = []string{r.Text("later.incomplete")}
+	names := map[string]string{"Purges/Block": "later.block", "Purges/Approve": "later.purge", "Disposals/Hold": "later.hold"}
 	for _, e := range reply.GetLogged() {
-		s.row(text(moment(e.GetAtMillis())), text(r.Name(e.GetActor())), text(r.word("later", e.GetAction())), r.record(e.GetObject(), ""))
+		s.row(text(moment(e.GetAtMillis())), text(r.Name(e.GetActor())), text(r.Text(names[e.GetAction()])), r.record(e.GetObject(), ""))
 	}
 
 	f := r.form()
