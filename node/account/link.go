@@ -42,14 +42,26 @@ func (s *Store) AssignByLink(a Assignment, secret string, now time.Time) error {
 }
 
 // AssignFirst is [Store.AssignByLink] for the officers of a new centre, where nobody is there yet to issue a password. The link's secret is
-// the one-time password too.
+// the one-time password too. For an account whose holder has enrolled, the error matches [ErrConflict].
 func (s *Store) AssignFirst(a Assignment, secret string, now time.Time) error {
 	return s.assignByLink(a, secret, true, now)
 }
 
+// NeedsFirstLink reports whether an account is missing, or has never been enrolled and has no link that works.
+func (s *Store) NeedsFirstLink(name string, now time.Time) bool {
+	e, exists := s.entry(name)
+	return !exists || e.Active() && !e.claimed() && !now.Before(e.Link.Until)
+}
+
+// claimed reports whether the holder has ever set the account's factors. In a small archive that comes before the first sign-in.
+func (e entry) claimed() bool { return len(e.LinkUses) > 0 || !e.SignedIn.IsZero() }
+
 func (s *Store) assignByLink(a Assignment, secret string, isPassword bool, now time.Time) error {
 	a.Key = ""
 	return s.change(func(c *content) error {
+		if isPassword && c.Accounts[a.Name].claimed() {
+			return fmt.Errorf("%s has enrolled already: %w", a.Name, ErrConflict)
+		}
 		if err := c.assign(a, newSeed(), now); err != nil {
 			return err
 		}

@@ -53,3 +53,29 @@ func TestEnrolmentLink(t *testing.T) {
 
 	want(t, "a name of two lines", s.Assignable(Assignment{Name: "x", Role: identity.Registrar, FullName: "a\nb"}), ErrRule)
 }
+
+func TestFirstLinkNeverReplacesAnEnrolment(t *testing.T) {
+	s, secret, seed := newClerk(t, "key").Store, NewLinkSecret(), newSeed()
+	keeper := Assignment{Name: "keeper", Role: identity.Custodian, Replace: true}
+	needs := func(what string, at time.Time, wanted bool) {
+		t.Helper()
+		if got := s.NeedsFirstLink(keeper.Name, at); got != wanted {
+			t.Errorf("NeedsFirstLink %s = %t", what, got)
+		}
+	}
+
+	needs("without an account", noon, true)
+	want(t, "small archive", s.SetStaffing(Small), nil)
+	want(t, "assign", s.AssignFirst(keeper, secret, noon), nil)
+	needs("while the link works", noon, false)
+	needs("once it has expired", noon.Add(LinkValid), true)
+
+	code, err := totp.GenerateCode(seed, noon)
+	want(t, "code", err, nil)
+	want(t, "enrol", s.Enrol(Confirmation{Account: keeper.Name, Secret: secret, NewPassword: password, Seed: seed, Code: code}, noon), nil)
+	needs("between enrolment and sign-in", noon.Add(LinkValid), false)
+	want(t, "assign again", s.AssignFirst(keeper, NewLinkSecret(), noon), ErrConflict)
+
+	_, _, err = s.SignIn(Attempt{Account: keeper.Name, Password: password, Code: code, From: office}, noon)
+	want(t, "sign in", err, nil)
+}

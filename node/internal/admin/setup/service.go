@@ -66,6 +66,8 @@ type Service struct {
 	failure atomic.Pointer[string]             // of the job's last attempt
 	offered atomic.Pointer[nodepb.SharesReply] // with the superior's officers
 
+	issuing sync.Mutex // held while links are made, so that two open pages do not replace each other's
+
 	mu       sync.Mutex // guards progress, and is held while it is written
 	progress *progress  // nil when no set-up is under way; replaced, never changed
 }
@@ -123,17 +125,21 @@ func (s *Service) note(reason, object string) error {
 	return s.c.Audit(logbook.Entry{Action: action, Outcome: logbook.Done, Reason: reason, Object: object})
 }
 
-// issueLinks gives a working link to each officer who has never signed in: a first one, or one in place of an expired one.
+// issueLinks gives a working link to each officer who has never enrolled: a first one, or one in place of an expired one.
 func (s *Service) issueLinks() error {
+	s.issuing.Lock()
+	defer s.issuing.Unlock()
+
 	p := s.current()
 	if p == nil {
 		return nil
 	}
 	for _, o := range p.Officers {
-		a, exists := s.c.Accounts.Get(o.Account)
-		if _, err := s.c.Accounts.OpenLink(o.Link, time.Now()); err == nil || exists && (!a.SignedIn.IsZero() || !a.Active()) {
+		if !s.c.Accounts.NeedsFirstLink(o.Account, time.Now()) {
 			continue
 		}
+
+		a, exists := s.c.Accounts.Get(o.Account)
 		secret := account.NewLinkSecret()
 		err := s.change(func(p *progress) { p.officer(o.Account).Link = secret })
 		if err == nil {
