@@ -91,12 +91,12 @@ func TestAuditLogIsSearchedByWhatItShows(t *testing.T) {
 		text      string
 		want, not []string
 	}{
-		{number, trail, []string{"恢复并下载", "开始", "库"}},
+		{number, trail, []string{"调取档案", "开始", "库"}},
 		{first, trail, nil},
 		{strings.ReplaceAll(intake.ReceiptNumber(submission), "-", " "), trail, nil},
-		{other.GetNumber(), []string{"李明 恢复并下载档案 完成", "王芳 作出复核决定", "复核人：王芳"}, []string{"按件下载", "在线浏览"}},
+		{other.GetNumber(), []string{"李明 调取档案 完成", "王芳 作出复核决定", "复核人：王芳"}, []string{"按件下载", "在线浏览"}},
 		{number + " 李明", []string{"审批利用申请"}, []string{"提出利用申请"}},
-		{"李明", []string{"在线浏览", "恢复并下载档案 待复核"}, []string{"失败", "按件下载", "查看一件的著录"}},
+		{"李明", []string{"在线浏览", "调取档案 待复核"}, []string{"失败", "按件下载", "查看一件的著录"}},
 		{"在线浏览", []string{"李明"}, []string{"利用申请"}},
 		{"查看一件", []string{"李明 查看一件的著录 件 " + first}, nil},
 		{"DOWNLOAD items", []string{"按件下载"}, nil},

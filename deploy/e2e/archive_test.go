@@ -123,7 +123,7 @@ func (w *walk) replaceHolder(c *started) (outdated string) {
 		c.shares[role] = w.as(c, role, "share").collectShare()
 	}
 	w.as(c, identity.Auditor, "share").click("#try").look("try-mine").chooseShare(outdated).click("#job .main").sees("已过时")
-	w.as(c, identity.Auditor, "escrow/try-mine").chooseShare(c.shares[identity.Auditor]).click("#job .main").sees("试开成功")
+	w.as(c, identity.Auditor, "escrow/try-mine").chooseShare(c.shares[identity.Auditor]).click("#job .main").sees("验证成功")
 	w.as(c, identity.Custodian, "share").until(`document.querySelectorAll("#uses tbody tr").length == 2`).sees("127.0.0.1").look("my-share")
 	w.reload(c, identity.Operator, "escrow", `document.querySelectorAll("section.good").length == 2`)
 	w.b.sees("加密密钥已于").look("retired")

@@ -141,6 +141,9 @@ func (s *shift) submit(role identity.Role, page string, fields ...string) *brows
 
 func (s *shift) done(role identity.Role, page string, fields ...string) *browser {
 	s.b.t.Helper()
+	if strings.HasPrefix(page, "settings/") {
+		return s.submit(role, page, fields...).sees("已保存。")
+	}
 	return s.submit(role, page, fields...).sees("已办结：")
 }
 
@@ -445,7 +448,7 @@ func (s *shift) escrowJobs(t *testing.T) {
 	for i, role := range keepers {
 		s.submit(role, "escrow/present", "share", filepath.Join(shares, fmt.Sprintf("share-%d.age", i+1)), "share_key", keys[i]).sees(fmt.Sprintf("现有 %d 份", i+1))
 	}
-	s.submit(operator, "escrow/try").sees("试开成功")
+	s.submit(operator, "escrow/try").sees("验证成功")
 	s.done(operator, "escrow/contacts", "contacts", "值班室 0571-1234")
 	s.visit(operator, "escrow/plan").sees("值班室 0571-1234")
 }

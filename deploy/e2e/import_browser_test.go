@@ -125,7 +125,7 @@ func (x *importing) allowFolder() {
 	x.look("imports-empty").click("#new").sees("请系统管理员")
 	x.look("import-no-folder")
 	x.as(identity.Operator, "settings/change").fill("[name=import_folders]", "/没有这个文件夹").click("#job .main").sees("读不到文件夹").
-		fill("[name=import_folders]", filepath.Dir(x.old.dir)).click("#job .main").sees("已办结")
+		fill("[name=import_folders]", filepath.Dir(x.old.dir)).click("#job .main").sees("已保存。")
 }
 
 // choose goes through the first two steps without JavaScript, which looking at a page needs.

@@ -108,6 +108,9 @@ func (c *console) jobLinks(v *visit, id string, paths []string) []routine.Link {
 
 // jobNotice says what came of the job that has sent the browser here.
 func jobNotice(v *visit) string {
+	if strings.HasPrefix(v.r.URL.Query().Get("done"), "settings/") {
+		return v.l.text("notice.saved")
+	}
 	for outcome, key := range map[string]string{"done": "notice.done", "waits": "notice.waits", "collect": "notice.collect", "prepared": "notice.prepared"} {
 		if title := "job." + v.r.URL.Query().Get(outcome); v.l.has(title) {
 			return v.l.text(key, v.l.text(title))

@@ -33,7 +33,7 @@ func (r *Request) proposalName(p *nodepb.RecoveredProposal) string {
 // settingLabel names a key of the configuration as its form does, or else by the first clause of its explanation, if it has one.
 func (r *Request) settingLabel(key string) string {
 	explained := config.Explain(key, r.Lang)
-	return cmp.Or(r.optional("field."+key), explained[:strings.IndexAny(explained+"。", "：，；。（:,;(")])
+	return cmp.Or(r.optional("setting."+key), r.optional("field."+strings.ReplaceAll(key, ".", "_")), explained[:strings.IndexAny(explained+"。", "：，；。（:,;(")])
 }
 
 // settingValue puts the YAML below a key into words.
