@@ -359,7 +359,8 @@ func (s *smallCounty) replaceColleague(*testing.T) {
 func (s *smallCounty) splitAgain(*testing.T) {
 	c := s.county
 	s.outdated = c.shares[leaves]
-	s.as(c, stays, "escrow").sees("账户已注销").click("[href$=among]").press("[value=liuyang]").press("[value='custodian@430100']").
+	s.as(c, stays, "escrow").sees("账户已注销").click("[href$=among]").until(`document.querySelector("[value=liuyang]").checked`).
+		press("[value='custodian@430100']").
 		press("[name=holders]:checked:not([value=zhangmin], [value=liuyang], [value*='@'])").until(`document.querySelector("[name=threshold]").value == 2`)
 	s.shot("split")
 	s.byTwo(c, leaves)

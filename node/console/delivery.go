@@ -72,6 +72,20 @@ func (c *console) declared(v *visit, whole bool) (*nodepb.Submission, error) {
 	return s, err
 }
 
+// Declared returns the packages. After a recovery they are known only from the registered records.
+func (p submissionPage) Declared() []*nodepb.SubmittedPackage {
+	if len(p.GetPackages()) > 0 {
+		return p.GetPackages()
+	}
+
+	// A record that is blocked or cannot be read has no digest here, and no description.
+	registered := p.GetHandover().GetPackages()
+	if slices.ContainsFunc(registered, func(x *nodepb.SubmittedPackage) bool { return x.GetSm3() == "" }) {
+		return nil
+	}
+	return registered
+}
+
 // Waits reports whether an officer has to decide.
 func (p submissionPage) Waits() bool { return p.GetState() == "inspected" }
 

@@ -61,7 +61,7 @@ func (c *console) name(v *visit, id string) string {
 	if m := accountID.FindStringSubmatch(id); m != nil {
 		return c.person(v, m[1], m[2])
 	}
-	if m := repositoryID.FindStringSubmatch(id); m != nil && !isItem(id) && !centreID.MatchString(m[2]) {
+	if m := repositoryID.FindStringSubmatch(id); m != nil && !isItem(id) && !recordNumber.MatchString(id) && !centreID.MatchString(m[2]) {
 		name := v.l.text("name.repository", cmp.Or(c.divisions(v).Name(m[1]), m[1]), v.l.word("class", m[2]), m[3])
 		if m[4] != "" {
 			return v.l.text("name.series_repository", name, m[4])

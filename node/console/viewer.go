@@ -29,6 +29,7 @@ type fileList struct {
 	Records bool             // the files belong to several records
 	Offset  uint32
 	Number  string // of the record; empty for a submission
+	Decided bool   // nothing is left to confirm
 }
 
 // Closed returns the reasons for which files of the list cannot be viewed, each once.
@@ -86,7 +87,8 @@ func (c *console) submissionFiles(v *visit, s *nodepb.Submission) *fileList {
 		return nil
 	}
 	l.Records = s.GetRecords() > 1
-	if undecided := s.GetState() == "received" || s.GetState() == "inspected"; undecided && c.may("Viewer/SubmissionPage") {
+	l.Decided = s.GetState() != "received" && s.GetState() != "inspected"
+	if !l.Decided && c.may("Viewer/SubmissionPage") {
 		l.Viewer = c.path("submissions", s.GetId(), "view")
 	}
 	return l
@@ -104,7 +106,8 @@ func (c *console) recordFiles(v *visit, rec *nodepb.Record) *fileList {
 	if l == nil {
 		return nil
 	}
-	if l.Number = number; c.may("Viewer/RecordPage") {
+	l.Number, l.Decided = number, true
+	if c.may("Viewer/RecordPage") {
 		l.Viewer = c.path("records", number, "view")
 	}
 	return l

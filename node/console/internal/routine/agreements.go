@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/nodepb"
+	"dengbei/node/review"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -108,13 +109,18 @@ func agreements(r *Request) error {
 	if err != nil {
 		return err
 	}
+	waiting := r.waitingRequests("Network/PutAgreement")
 	candidates, err := r.prospects()
 	r.page.Actions = r.links("", "agreements/propose")
 	s := r.table("", "agreements.none", "field.partner", "field.direction", "column.class", "people.until", "column.state", "people.action")
 	for _, a := range all {
 		partner, direction, state := a.describe(r)
 		var actions Cell
-		if a.waitsFor(r.Me.GetCode()) {
+		switch {
+		case !a.waitsFor(r.Me.GetCode()):
+		case slices.Contains(waiting, review.Describe(a.request(false))):
+			state.Text = r.Text("agreement.in_review")
+		default:
 			actions.Links = r.buttons(a.GetId(), "agreements/accept")
 		}
 		if standing := a.prospect(r, candidates); !a.over() && standing.Mood == look {
@@ -126,6 +132,21 @@ func agreements(r *Request) error {
 		s.row(Cell{Text: partner, Note: a.GetId()}, text(direction), text(r.class(a.GetClass())), text(r.lastDay(a.GetUntilMillis())), state, actions)
 	}
 	return err
+}
+
+// waitingRequests returns the calls of a method that wait for a second officer, as [review.Describe] words them.
+func (r *Request) waitingRequests(method string) (requests []string) {
+	if !r.May("Reviews/List") {
+		return nil
+	}
+
+	list, _ := r.Reviews.List(r.Ctx, &nodepb.ListReviewsRequest{}) // without it a button stays, which joins the same review
+	for _, x := range list.GetReviews() {
+		if x.GetMethod() == method && x.GetState() == string(review.Waiting) {
+			requests = append(requests, x.GetRequest())
+		}
+	}
+	return requests
 }
 
 func proposeAgreement(r *Request) error {

@@ -2,6 +2,7 @@ package routine
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"dengbei/node/escrow"
@@ -30,7 +31,7 @@ func (r *Request) split(heading, never string, x *nodepb.SplitStatus) *Section {
 			s.Mood, state = look, Cell{Text: r.Text("escrow.uncollected"), Mood: look}
 		}
 		name := text(r.word("role", holderName(r.Console, h.GetName())))
-		if note := outsideNote(r.Console, h.GetAccount()); note != "" {
+		if note := outsideNote(r.Console, h.GetAccount()); note != "" && !r.page.says(note) {
 			s.Text = append(s.Text, note)
 		}
 		tried := first(x.GetTrials(), func(t *nodepb.ShareTrial) bool { return int(t.GetIndex()) == i+1 })
@@ -45,6 +46,10 @@ func (r *Request) split(heading, never string, x *nodepb.SplitStatus) *Section {
 		s.Text = append(s.Text, r.Text("escrow.earlier_held"))
 	}
 	return s
+}
+
+func (p *Page) says(text string) bool {
+	return slices.ContainsFunc(p.Sections, func(s *Section) bool { return slices.Contains(s.Text, text) })
 }
 
 func holderName(c Console, name string) string {
@@ -94,6 +99,27 @@ func PresentedShares(c Console, centre string, x *nodepb.SplitStatus) *Section {
 	return s
 }
 
+// proposedHolders returns the accounts of the last split. Officers without a share take the places of those who have left, unless there
+// are more of them than places: then people have to choose.
+func proposedHolders(last []*nodepb.ShareHolder, officers []Choice) []string {
+	var staying, others []string
+	for _, h := range last {
+		if !h.GetClosed() {
+			staying = append(staying, h.GetAccount())
+		}
+	}
+	for _, o := range officers {
+		if !slices.Contains(staying, o.Value) {
+			others = append(others, o.Value)
+		}
+	}
+
+	if len(staying)+len(others) > len(last) {
+		return staying
+	}
+	return append(staying, others...)
+}
+
 // holdersForm asks among whom to split. It proposes the holders and the threshold of the last split.
 func (r *Request) holdersForm() (*Form, *nodepb.SplitAmongRequest, error) {
 	all, err1 := r.Shares.Show(r.Ctx, &nodepb.ShowSharesRequest{WithSuperior: true})
@@ -101,10 +127,7 @@ func (r *Request) holdersForm() (*Form, *nodepb.SplitAmongRequest, error) {
 	if err := cmp.Or(err1, err2); err != nil {
 		return nil, nil, err
 	}
-	var former []string
-	for _, h := range all.GetCentre().GetHolders() {
-		former = append(former, h.GetAccount())
-	}
+	proposed := proposedHolders(all.GetCentre().GetHolders(), officers)
 	note := r.Text("escrow.superior_means") // beside the first of them
 	for _, o := range all.GetSuperiorOfficers() {
 		_, code, _ := strings.Cut(o.GetAccount(), "@")
@@ -117,7 +140,7 @@ func (r *Request) holdersForm() (*Form, *nodepb.SplitAmongRequest, error) {
 		threshold = 2
 	}
 	f := r.form()
-	req := &nodepb.SplitAmongRequest{Holders: f.Several("holders", former, officers)}
+	req := &nodepb.SplitAmongRequest{Holders: f.Several("holders", proposed, officers)}
 	n := len(req.GetHolders())
 	f.Want(n >= 3 && n <= identity.MaxShares, "escrow.holder_count", identity.MaxShares)
 	req.Threshold = uint32(f.Number("threshold", int64(cmp.Or(all.GetCentre().GetThreshold(), threshold)), 2, int64(max(2, n-1))))
@@ -163,6 +186,7 @@ func presentCA(r *Request) error {
 	if r.page.Sections = append(r.page.Sections, s); all.GetCa().GetMissing() == 0 {
 		r.page.Actions = r.links("", "escrow/replace-ca")
 	}
+	r.page.Actions = append(r.page.Actions, r.links("", "members/lost")...)
 	f := r.form()
 	upload := shareUpload(f, true)
 	if f.Submit = r.Text("share.present"); !f.Accepted() {

@@ -108,11 +108,8 @@ func setPlace(r *Request) error {
 	if v == nil {
 		return r.refuse("settings.read_only")
 	}
-	unknown := v.GetLongitude() == 0 && v.GetLatitude() == 0 && !r.Post
-	v.Longitude, v.Latitude = f.Decimal("longitude", v.GetLongitude(), -180, 180), f.Decimal("latitude", v.GetLatitude(), -90, 90)
-	if f.Want(v.GetLongitude() != 0 || v.GetLatitude() != 0, "place.zero"); unknown {
-		f.Fields[1].Value, f.Fields[2].Value = "", ""
-	}
+	v.Longitude, v.Latitude = f.Coordinates(v.GetLongitude(), v.GetLatitude(), required)
+	f.Want(v.GetLongitude() != 0 || v.GetLatitude() != 0, "place.zero")
 	v.HazardZone = f.Text("hazard_zone", v.GetHazardZone(), optional)
 	if f.Submit = r.Text("place.save"); !f.Accepted() {
 		return nil

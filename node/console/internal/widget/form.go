@@ -151,7 +151,24 @@ func (f *Form) Count(name string, most int64) uint32 {
 
 // Decimal is a number within limits.
 func (f *Form) Decimal(name string, initial float64, least, most int64) float64 {
-	x := f.add("number", name, strconv.FormatFloat(initial, 'f', -1, 64), Required)
+	return f.decimal(f.add("number", name, strconv.FormatFloat(initial, 'f', -1, 64), Required), least, most)
+}
+
+// Coordinates are two fields, of which both or none are filled in. An unknown place is 0, 0, and is shown as empty.
+func (f *Form) Coordinates(longitude, latitude float64, need Need) (float64, float64) {
+	var east, north string
+	if longitude != 0 || latitude != 0 {
+		east, north = strconv.FormatFloat(longitude, 'f', -1, 64), strconv.FormatFloat(latitude, 'f', -1, 64)
+	}
+
+	x, y := f.add("number", "longitude", east, need), f.add("number", "latitude", north, need)
+	if x.Value == "" && y.Value == "" {
+		return 0, 0
+	}
+	return f.decimal(x, -180, 180), f.decimal(y, -90, 90)
+}
+
+func (f *Form) decimal(x *Field, least, most int64) float64 {
 	n, err := strconv.ParseFloat(typed.Compact(x.Value), 64)
 	f.Mark(x, err == nil && !math.IsNaN(n) && float64(least) <= n && n <= float64(most), "form.range", least, most)
 	return n

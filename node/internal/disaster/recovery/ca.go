@@ -27,6 +27,11 @@ func (s *Service) caEscrowOf(split string) *registry.CAEscrow {
 // PresentCA implements [nodepb.SharesServer]. It keeps no share that is known to be of a centre's keys.
 func (s SharesServer) PresentCA(ctx context.Context, req *nodepb.PresentCARequest) (*nodepb.SharesReply, error) {
 	return s.after(ctx, func() error {
+		// Shares are not combined where they are of no use.
+		if err := s.cluster.MayTakeCA(); err != nil {
+			return err
+		}
+
 		share, err := identity.ParseShare(req.GetShare())
 		if err != nil {
 			return fmt.Errorf("%w: %w", rpc.ErrInvalid, err)

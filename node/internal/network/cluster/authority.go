@@ -107,7 +107,7 @@ func TakeCA(cfg config.Config, dir string) error {
 func voterCredential(cfg config.Config) (*identity.Credential, error) {
 	own, err := identity.Load(datadir.CredentialsDir(cfg), NodeCredential)
 	if err == nil && !own.Subject.Has(identity.Voter) { // whatever it was when it enrolled
-		return nil, fmt.Errorf("centre %s is no voter, and who has the CA gives new voters the key of the log: take it to a voter: %w", cfg.Centre, rpc.ErrState)
+		return nil, message.New("ca.take_needs_vote").Wrap(rpc.ErrState) // who has the CA gives new voters the key of the log
 	}
 	return own, err
 }

@@ -98,10 +98,15 @@ func (s *Service) CAFingerprint() string {
 	return fmt.Sprintf("%x", sha256.Sum256(network.GetCaCertificate()))
 }
 
-// MayTakeCA refuses at a centre that is no voter.
+// MayTakeCA refuses at a centre that is no voter, or has no quorum.
 func (s *Service) MayTakeCA() error {
-	_, err := voterCredential(s.cfg)
-	return err
+	if _, err := voterCredential(s.cfg); err != nil {
+		return err
+	}
+	if !s.HasQuorum() {
+		return message.New("ca.take_needs_quorum").Wrap(rpc.ErrState)
+	}
+	return nil
 }
 
 // TakeOver is [RecoverCA] on a running node. It can be repeated, and after a crash the next start completes it.
