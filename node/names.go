@@ -36,6 +36,17 @@ func (n *Node) namesFor(caller identity.Subject, ids []string) map[string]string
 	return names
 }
 
+// formerNamesFor is [Node.namesFor] for the earlier holders of accounts.
+func (n *Node) formerNamesFor(caller identity.Subject, ids []string) ([]*nodepb.FormerName, error) {
+	var officers []string
+	for _, id := range ids[:min(len(ids), maxNames)] {
+		if _, centre, ok := strings.Cut(id, "@"); ok && (centre == n.cfg.Centre || caller.Officer()) {
+			officers = append(officers, id)
+		}
+	}
+	return n.services.Reinstate.FormerNames(officers)
+}
+
 // nameOf returns the name of a centre, of a unit, or of an officer "<account>@<code>"; nothing if it knows none.
 // The name of a natural person who submits records is sealed, and not returned.
 func (n *Node) nameOf(id string) string {

@@ -76,6 +76,9 @@ func (s accountsService) Me(ctx context.Context, req *nodepb.MeRequest) (me *nod
 	if p.Subject.Officer() && !me.GetVisitor() {
 		me.Staffing = string(s.n.accounts.Staffing())
 	}
+	if me.FormerNames, err = s.n.formerNamesFor(p.Subject, req.GetNameOf()); err != nil {
+		return nil, err
+	}
 	me.Duties = s.n.services.Superior.Duties(p)
 	if req.GetWithOfficers() && p.Subject.Officer() && !me.GetVisitor() {
 		me.Officers = s.n.officerChoices()

@@ -67,6 +67,8 @@ type entry struct {
 	LinkUses  []LinkUse `json:"link_uses,omitempty"`
 	Seen      time.Time `json:"seen,omitzero"` // its last call; not in Account, whose digest the audit log compares
 
+	FormerNames []FormerName `json:"former_names,omitempty"`
+
 	OwnSeed     bool              `json:"own_seed,omitempty"`     // its holder drew Seed, so no other officer has seen it
 	WrongProofs int               `json:"wrong_proofs,omitempty"` // given to [Store.Enrol] since the last sign-in
 	Approvals   map[string]string `json:"approvals,omitempty"`    // hashes of the approvers' codes, by the account that this one invites
@@ -267,6 +269,9 @@ func (c *content) assign(a Assignment, seed string, now time.Time) error {
 		e.reset(NewOneTimePassword(), now) // which nobody is told
 		e.External = External{}
 	}
+	if e.FullName != "" && a.FullName != "" && a.FullName != e.FullName {
+		e.FormerNames = append(slices.Clip(e.FormerNames), FormerName{e.FullName, now})
+	}
 	e.Role, e.Key, e.Seed, e.Link, e.FullName = a.Role, a.Key, seed, link{}, cmp.Or(a.FullName, e.FullName)
 	e.Further, e.OwnSeed = a.Further, false
 	c.Accounts[a.Name] = e
@@ -322,7 +327,7 @@ func (s *Store) CloseAccount(name string) error {
 		}
 		e := c.Accounts[name]
 		e.Closed = true
-		c.Accounts[name] = entry{Account: e.Account}
+		c.Accounts[name] = entry{Account: e.Account, FormerNames: e.FormerNames}
 		c.endSessions(name)
 		return nil
 	})

@@ -2,7 +2,9 @@ package account
 
 import (
 	"regexp"
+	"slices"
 	"strings"
+	"time"
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
@@ -24,4 +26,16 @@ func bareName(name string) string {
 		return notHan.ReplaceAllString(name, "")
 	}
 	return strings.ToLower(notLetter.ReplaceAllString(name, ""))
+}
+
+// FormerName is the full name that an account had until it was given another.
+type FormerName struct {
+	FullName string    `json:"full_name"`
+	Until    time.Time `json:"until"`
+}
+
+// FormerNames returns those of an account, oldest first.
+func (s *Store) FormerNames(name string) []FormerName {
+	e, _ := s.entry(name)
+	return slices.Clone(e.FormerNames)
 }

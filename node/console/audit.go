@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"strings"
+	"time"
 
 	"dengbei/node/console/internal/auditlog"
 	"dengbei/node/logbook"
@@ -130,10 +131,9 @@ func (a auditConsole) Lines(req *nodepb.ReadLogbookRequest, take func([]byte) er
 }
 
 // Name implements [auditlog.Console].
-func (a auditConsole) Name(id string) string { return a.c.name(a.v, id) }
-
-// Person implements [auditlog.Console].
-func (a auditConsole) Person(account, centre string) string { return a.c.person(a.v, account, centre) }
+func (a auditConsole) Name(id string, at time.Time) string {
+	return a.c.nameAt(a.v, id, at.UnixMilli())
+}
 
 // LookUp implements [auditlog.Console].
 func (a auditConsole) LookUp(id string) string { return a.c.lookUp(a.v, id) }

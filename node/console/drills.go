@@ -66,7 +66,7 @@ func (c *console) drill(v *visit) error {
 		return v.give("drill-"+r.ID+".txt", d.GetReport())
 	}
 	if strings.Contains(r.By, "@") {
-		r.By = jobConsole{c, v}.Name(r.By)
+		r.By = jobConsole{c, v}.NameAt(r.By, r.Began.UnixMilli())
 	}
 	for i, x := range r.Trials {
 		r.Trials[i].Repository = c.name(v, x.Repository)

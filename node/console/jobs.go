@@ -147,6 +147,14 @@ func (j jobConsole) Name(id string) string {
 	return j.c.name(j.v, id)
 }
 
+// NameAt implements [routine.Console].
+func (j jobConsole) NameAt(id string, millis int64) string {
+	if name := j.c.nameAt(j.v, id, millis); !j.c.fetchNames(j.v) {
+		return name
+	}
+	return j.c.nameAt(j.v, id, millis)
+}
+
 // Explain implements [routine.Console].
 func (j jobConsole) Explain(err error) string {
 	_, key := classify(err)

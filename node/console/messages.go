@@ -26,7 +26,7 @@ func (c *console) translator(v *visit) message.Translator {
 	return message.Translator{Word: func(kind, value string) string {
 		switch kind {
 		case "centre", "name", "repository":
-			return c.name(v, value)
+			return c.nameAt(v, value, 0)
 		case "person":
 			return c.person(v, value, c.me.GetCode())
 		}

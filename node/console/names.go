@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -15,7 +16,8 @@ import (
 
 // names are those of units and people, for one visit. A page is rendered once to find the IDs that it has, and again with their names.
 type names struct {
-	known   map[string]string // empty if the node knows none
+	known   map[string]string               // empty if the node knows none
+	former  map[string][]*nodepb.FormerName // of accounts, oldest first
 	unasked []string
 }
 
@@ -24,7 +26,7 @@ func (c *console) lookUp(v *visit, id string) string {
 	name, asked := v.names.known[id]
 	if !asked {
 		if v.names.known == nil {
-			v.names.known = map[string]string{}
+			v.names.known, v.names.former = map[string]string{}, map[string][]*nodepb.FormerName{}
 		}
 		v.names.known[id], v.names.unasked = "", append(v.names.unasked, id)
 	}
@@ -42,6 +44,9 @@ func (c *console) fetchNames(v *visit) (found bool) {
 		for _, id := range ids {
 			v.names.known[id] = me.GetNames()[id]
 			found = found || v.names.known[id] != ""
+		}
+		for _, f := range me.GetFormerNames() {
+			v.names.former[f.GetId()], found = append(v.names.former[f.GetId()], f), true
 		}
 	}
 	v.names.unasked = nil
@@ -92,7 +97,47 @@ func (c *console) person(v *visit, account, centre string) string {
 	if own, code, ok := strings.Cut(account, "@"); ok { // of a superior centre
 		account, centre = own, code
 	}
-	name := certificate.Printable(cmp.Or(c.lookUp(v, account+"@"+centre), c.lookUp(v, centre+"/"+account)))
+	return c.holder(v, account, centre, c.lookUp(v, account+"@"+centre))
+}
+
+// nameAt is [console.name] for one who acted at an instant, or 0 if that is not known. An account may have had another holder then.
+func (c *console) nameAt(v *visit, id string, millis int64) string {
+	m := accountID.FindStringSubmatch(id)
+	if m == nil {
+		return c.name(v, id)
+	}
+
+	account, centre := m[1], m[2]
+	serial, _ := strconv.ParseUint(strings.TrimPrefix(m[3], "-"), 10, 64) // most IDs have none
+	present := c.lookUp(v, account+"@"+centre)
+	return c.holder(v, account, centre, holderAt(v.names.former[account+"@"+centre], present, serial, millis))
+}
+
+// holderAt returns the name that an account had, or "" if that is not certain. The serial of an enrolment counts before the time, since
+// the clocks of two machines differ.
+func holderAt(former []*nodepb.FormerName, present string, serial uint64, millis int64) string {
+	var possible []string
+	for _, f := range former {
+		if serial != 0 && f.GetSerial() != serial {
+			continue
+		}
+		if serial != 0 && f.GetLast() {
+			present = f.GetName()
+		} else if millis < f.GetUntilMillis() {
+			possible = append(possible, f.GetName())
+		}
+	}
+
+	possible = slices.Compact(append(possible, present))
+	if millis == 0 && len(possible) > 1 {
+		return ""
+	}
+	return possible[0]
+}
+
+// holder words an account whose holder has a full name, which may be empty.
+func (c *console) holder(v *visit, account, centre, fullName string) string {
+	name := certificate.Printable(cmp.Or(fullName, c.lookUp(v, centre+"/"+account)))
 	if name == "" {
 		name = v.l.word("role", account)
 	}

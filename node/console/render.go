@@ -57,6 +57,7 @@ func (r *renderer) functions() template.FuncMap {
 		"event":  func(s string) string { return r.v.l.shared.Text("event." + strings.ToLower(s)) },
 		"step":   func(s string) string { return supervision.Words(s, r.v.l.lang) },
 		"name":   func(id string) string { return r.c.name(r.v, id) },
+		"nameAt": func(id string, millis int64) string { return r.c.nameAt(r.v, id, millis) },
 		"person": func(account string) string { return r.c.person(r.v, account, r.c.me.GetCode()) },
 		"format": func(name string) string { return certificate.Printable(fournature.FormatName(name, r.v.l.lang)) },
 		"note":   func(text string) string { return r.c.plain(r.c.note(r.v, text)) },

@@ -572,7 +572,8 @@ type MeReply struct {
 	Staffing      string                 `protobuf:"bytes,14,opt,name=staffing,proto3" json:"staffing,omitempty"`                                                                        // of the centre that answers, for its officers: separate or small
 	// if asked for, the optional features that the centre, or the unit, uses: series, conversions, restore, verifications, supervision,
 	// assessments, centres, media, volumes
-	Features      []string `protobuf:"bytes,15,rep,name=features,proto3" json:"features,omitempty"`
+	Features      []string      `protobuf:"bytes,15,rep,name=features,proto3" json:"features,omitempty"`
+	FormerNames   []*FormerName `protobuf:"bytes,16,rep,name=former_names,json=formerNames,proto3" json:"former_names,omitempty"` // of the officers in name_of; for each the oldest first
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -719,6 +720,90 @@ func (x *MeReply) GetFeatures() []string {
 	return nil
 }
 
+func (x *MeReply) GetFormerNames() []*FormerName {
+	if x != nil {
+		return x.FormerNames
+	}
+	return nil
+}
+
+// FormerName says who had an account before it was renamed, or before its centre was recovered.
+type FormerName struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`          // "<account>@<code>"
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`      // empty if it is not known
+	Serial        uint64                 `protobuf:"varint,3,opt,name=serial,proto3" json:"serial,omitempty"` // of the centre's enrolment
+	UntilMillis   int64                  `protobuf:"varint,4,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`
+	Last          bool                   `protobuf:"varint,5,opt,name=last,proto3" json:"last,omitempty"` // it held until that enrolment ended
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FormerName) Reset() {
+	*x = FormerName{}
+	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FormerName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FormerName) ProtoMessage() {}
+
+func (x *FormerName) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FormerName.ProtoReflect.Descriptor instead.
+func (*FormerName) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *FormerName) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *FormerName) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *FormerName) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *FormerName) GetUntilMillis() int64 {
+	if x != nil {
+		return x.UntilMillis
+	}
+	return 0
+}
+
+func (x *FormerName) GetLast() bool {
+	if x != nil {
+		return x.Last
+	}
+	return false
+}
+
 // Duty is what an officer does for a lower centre, by its last report.
 type Duty struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -735,7 +820,7 @@ type Duty struct {
 
 func (x *Duty) Reset() {
 	*x = Duty{}
-	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	mi := &file_node_nodepb_account_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -747,7 +832,7 @@ func (x *Duty) String() string {
 func (*Duty) ProtoMessage() {}
 
 func (x *Duty) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[7]
+	mi := &file_node_nodepb_account_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -760,7 +845,7 @@ func (x *Duty) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Duty.ProtoReflect.Descriptor instead.
 func (*Duty) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Duty) GetCentre() string {
@@ -825,7 +910,7 @@ type Named struct {
 
 func (x *Named) Reset() {
 	*x = Named{}
-	mi := &file_node_nodepb_account_proto_msgTypes[8]
+	mi := &file_node_nodepb_account_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -837,7 +922,7 @@ func (x *Named) String() string {
 func (*Named) ProtoMessage() {}
 
 func (x *Named) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[8]
+	mi := &file_node_nodepb_account_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -850,7 +935,7 @@ func (x *Named) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Named.ProtoReflect.Descriptor instead.
 func (*Named) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *Named) GetId() string {
@@ -889,7 +974,7 @@ type SessionsRequest struct {
 
 func (x *SessionsRequest) Reset() {
 	*x = SessionsRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[9]
+	mi := &file_node_nodepb_account_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -901,7 +986,7 @@ func (x *SessionsRequest) String() string {
 func (*SessionsRequest) ProtoMessage() {}
 
 func (x *SessionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[9]
+	mi := &file_node_nodepb_account_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -914,7 +999,7 @@ func (x *SessionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionsRequest.ProtoReflect.Descriptor instead.
 func (*SessionsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{10}
 }
 
 type SessionsReply struct {
@@ -926,7 +1011,7 @@ type SessionsReply struct {
 
 func (x *SessionsReply) Reset() {
 	*x = SessionsReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[10]
+	mi := &file_node_nodepb_account_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -938,7 +1023,7 @@ func (x *SessionsReply) String() string {
 func (*SessionsReply) ProtoMessage() {}
 
 func (x *SessionsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[10]
+	mi := &file_node_nodepb_account_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -951,7 +1036,7 @@ func (x *SessionsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SessionsReply.ProtoReflect.Descriptor instead.
 func (*SessionsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *SessionsReply) GetSessions() []*Session {
@@ -970,7 +1055,7 @@ type RevokeRequest struct {
 
 func (x *RevokeRequest) Reset() {
 	*x = RevokeRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[11]
+	mi := &file_node_nodepb_account_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -982,7 +1067,7 @@ func (x *RevokeRequest) String() string {
 func (*RevokeRequest) ProtoMessage() {}
 
 func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[11]
+	mi := &file_node_nodepb_account_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -995,7 +1080,7 @@ func (x *RevokeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeRequest.ProtoReflect.Descriptor instead.
 func (*RevokeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *RevokeRequest) GetId() string {
@@ -1013,7 +1098,7 @@ type RevokeReply struct {
 
 func (x *RevokeReply) Reset() {
 	*x = RevokeReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[12]
+	mi := &file_node_nodepb_account_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1025,7 +1110,7 @@ func (x *RevokeReply) String() string {
 func (*RevokeReply) ProtoMessage() {}
 
 func (x *RevokeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[12]
+	mi := &file_node_nodepb_account_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1038,7 +1123,7 @@ func (x *RevokeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeReply.ProtoReflect.Descriptor instead.
 func (*RevokeReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{13}
 }
 
 type AddTokenRequest struct {
@@ -1053,7 +1138,7 @@ type AddTokenRequest struct {
 
 func (x *AddTokenRequest) Reset() {
 	*x = AddTokenRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[13]
+	mi := &file_node_nodepb_account_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1065,7 +1150,7 @@ func (x *AddTokenRequest) String() string {
 func (*AddTokenRequest) ProtoMessage() {}
 
 func (x *AddTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[13]
+	mi := &file_node_nodepb_account_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1078,7 +1163,7 @@ func (x *AddTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddTokenRequest.ProtoReflect.Descriptor instead.
 func (*AddTokenRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *AddTokenRequest) GetName() string {
@@ -1117,7 +1202,7 @@ type ListAccountsRequest struct {
 
 func (x *ListAccountsRequest) Reset() {
 	*x = ListAccountsRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[14]
+	mi := &file_node_nodepb_account_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1129,7 +1214,7 @@ func (x *ListAccountsRequest) String() string {
 func (*ListAccountsRequest) ProtoMessage() {}
 
 func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[14]
+	mi := &file_node_nodepb_account_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1142,7 +1227,7 @@ func (x *ListAccountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsRequest.ProtoReflect.Descriptor instead.
 func (*ListAccountsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{15}
 }
 
 type ListAccountsReply struct {
@@ -1154,7 +1239,7 @@ type ListAccountsReply struct {
 
 func (x *ListAccountsReply) Reset() {
 	*x = ListAccountsReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[15]
+	mi := &file_node_nodepb_account_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1166,7 +1251,7 @@ func (x *ListAccountsReply) String() string {
 func (*ListAccountsReply) ProtoMessage() {}
 
 func (x *ListAccountsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[15]
+	mi := &file_node_nodepb_account_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1179,7 +1264,7 @@ func (x *ListAccountsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListAccountsReply.ProtoReflect.Descriptor instead.
 func (*ListAccountsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListAccountsReply) GetAccounts() []*Account {
@@ -1203,7 +1288,7 @@ type AddAccountRequest struct {
 
 func (x *AddAccountRequest) Reset() {
 	*x = AddAccountRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[16]
+	mi := &file_node_nodepb_account_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1215,7 +1300,7 @@ func (x *AddAccountRequest) String() string {
 func (*AddAccountRequest) ProtoMessage() {}
 
 func (x *AddAccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[16]
+	mi := &file_node_nodepb_account_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1228,7 +1313,7 @@ func (x *AddAccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAccountRequest.ProtoReflect.Descriptor instead.
 func (*AddAccountRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AddAccountRequest) GetAccount() string {
@@ -1286,7 +1371,7 @@ type AddAccountReply struct {
 
 func (x *AddAccountReply) Reset() {
 	*x = AddAccountReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[17]
+	mi := &file_node_nodepb_account_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1298,7 +1383,7 @@ func (x *AddAccountReply) String() string {
 func (*AddAccountReply) ProtoMessage() {}
 
 func (x *AddAccountReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[17]
+	mi := &file_node_nodepb_account_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1311,7 +1396,7 @@ func (x *AddAccountReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AddAccountReply.ProtoReflect.Descriptor instead.
 func (*AddAccountReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *AddAccountReply) GetCertificate() []byte {
@@ -1358,7 +1443,7 @@ type AccountRequest struct {
 
 func (x *AccountRequest) Reset() {
 	*x = AccountRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[18]
+	mi := &file_node_nodepb_account_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1370,7 +1455,7 @@ func (x *AccountRequest) String() string {
 func (*AccountRequest) ProtoMessage() {}
 
 func (x *AccountRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[18]
+	mi := &file_node_nodepb_account_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1383,7 +1468,7 @@ func (x *AccountRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccountRequest.ProtoReflect.Descriptor instead.
 func (*AccountRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *AccountRequest) GetAccount() string {
@@ -1402,7 +1487,7 @@ type ResetReply struct {
 
 func (x *ResetReply) Reset() {
 	*x = ResetReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[19]
+	mi := &file_node_nodepb_account_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1414,7 +1499,7 @@ func (x *ResetReply) String() string {
 func (*ResetReply) ProtoMessage() {}
 
 func (x *ResetReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[19]
+	mi := &file_node_nodepb_account_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1427,7 +1512,7 @@ func (x *ResetReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResetReply.ProtoReflect.Descriptor instead.
 func (*ResetReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ResetReply) GetOneTimePassword() string {
@@ -1447,7 +1532,7 @@ type LimitRequest struct {
 
 func (x *LimitRequest) Reset() {
 	*x = LimitRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[20]
+	mi := &file_node_nodepb_account_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1459,7 +1544,7 @@ func (x *LimitRequest) String() string {
 func (*LimitRequest) ProtoMessage() {}
 
 func (x *LimitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[20]
+	mi := &file_node_nodepb_account_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1472,7 +1557,7 @@ func (x *LimitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitRequest.ProtoReflect.Descriptor instead.
 func (*LimitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *LimitRequest) GetAccount() string {
@@ -1503,7 +1588,7 @@ type VisitorRequest struct {
 
 func (x *VisitorRequest) Reset() {
 	*x = VisitorRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[21]
+	mi := &file_node_nodepb_account_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1515,7 +1600,7 @@ func (x *VisitorRequest) String() string {
 func (*VisitorRequest) ProtoMessage() {}
 
 func (x *VisitorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[21]
+	mi := &file_node_nodepb_account_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1528,7 +1613,7 @@ func (x *VisitorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisitorRequest.ProtoReflect.Descriptor instead.
 func (*VisitorRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *VisitorRequest) GetAccount() string {
@@ -1583,7 +1668,7 @@ type VisitorReply struct {
 
 func (x *VisitorReply) Reset() {
 	*x = VisitorReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[22]
+	mi := &file_node_nodepb_account_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1595,7 +1680,7 @@ func (x *VisitorReply) String() string {
 func (*VisitorReply) ProtoMessage() {}
 
 func (x *VisitorReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[22]
+	mi := &file_node_nodepb_account_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1608,7 +1693,7 @@ func (x *VisitorReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use VisitorReply.ProtoReflect.Descriptor instead.
 func (*VisitorReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *VisitorReply) GetLimits() *Limits {
@@ -1656,7 +1741,7 @@ type Review struct {
 
 func (x *Review) Reset() {
 	*x = Review{}
-	mi := &file_node_nodepb_account_proto_msgTypes[23]
+	mi := &file_node_nodepb_account_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1668,7 +1753,7 @@ func (x *Review) String() string {
 func (*Review) ProtoMessage() {}
 
 func (x *Review) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[23]
+	mi := &file_node_nodepb_account_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1681,7 +1766,7 @@ func (x *Review) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Review.ProtoReflect.Descriptor instead.
 func (*Review) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Review) GetId() string {
@@ -1856,7 +1941,7 @@ type ListReviewsRequest struct {
 
 func (x *ListReviewsRequest) Reset() {
 	*x = ListReviewsRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[24]
+	mi := &file_node_nodepb_account_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1868,7 +1953,7 @@ func (x *ListReviewsRequest) String() string {
 func (*ListReviewsRequest) ProtoMessage() {}
 
 func (x *ListReviewsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[24]
+	mi := &file_node_nodepb_account_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1881,7 +1966,7 @@ func (x *ListReviewsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReviewsRequest.ProtoReflect.Descriptor instead.
 func (*ListReviewsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListReviewsRequest) GetAll() bool {
@@ -1915,7 +2000,7 @@ type ListReviewsReply struct {
 
 func (x *ListReviewsReply) Reset() {
 	*x = ListReviewsReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[25]
+	mi := &file_node_nodepb_account_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1927,7 +2012,7 @@ func (x *ListReviewsReply) String() string {
 func (*ListReviewsReply) ProtoMessage() {}
 
 func (x *ListReviewsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[25]
+	mi := &file_node_nodepb_account_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1940,7 +2025,7 @@ func (x *ListReviewsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReviewsReply.ProtoReflect.Descriptor instead.
 func (*ListReviewsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListReviewsReply) GetReviews() []*Review {
@@ -1968,7 +2053,7 @@ type DecideReviewRequest struct {
 
 func (x *DecideReviewRequest) Reset() {
 	*x = DecideReviewRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[26]
+	mi := &file_node_nodepb_account_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1980,7 +2065,7 @@ func (x *DecideReviewRequest) String() string {
 func (*DecideReviewRequest) ProtoMessage() {}
 
 func (x *DecideReviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[26]
+	mi := &file_node_nodepb_account_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1993,7 +2078,7 @@ func (x *DecideReviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideReviewRequest.ProtoReflect.Descriptor instead.
 func (*DecideReviewRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{26}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *DecideReviewRequest) GetId() string {
@@ -2069,7 +2154,7 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\aname_of\x18\x02 \x03(\tR\x06nameOf\x12#\n" +
 	"\rwith_officers\x18\x03 \x01(\bR\fwithOfficers\x12\x19\n" +
 	"\bunits_of\x18\x04 \x03(\tR\aunitsOf\x12#\n" +
-	"\rwith_features\x18\x05 \x01(\bR\fwithFeatures\"\xc0\x05\n" +
+	"\rwith_features\x18\x05 \x01(\bR\fwithFeatures\"\x80\x06\n" +
 	"\aMeReply\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -2087,14 +2172,22 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x0eauthority_name\x18\f \x01(\tR\rauthorityName\x12\x14\n" +
 	"\x05roles\x18\r \x03(\tR\x05roles\x12\x1a\n" +
 	"\bstaffing\x18\x0e \x01(\tR\bstaffing\x12\x1a\n" +
-	"\bfeatures\x18\x0f \x03(\tR\bfeatures\x1a:\n" +
+	"\bfeatures\x18\x0f \x03(\tR\bfeatures\x12>\n" +
+	"\fformer_names\x18\x10 \x03(\v2\x1b.dengbei.node.v1.FormerNameR\vformerNames\x1a:\n" +
 	"\fColumnsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
 	"\n" +
 	"NamesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xbb\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x7f\n" +
+	"\n" +
+	"FormerName\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06serial\x18\x03 \x01(\x04R\x06serial\x12!\n" +
+	"\funtil_millis\x18\x04 \x01(\x03R\vuntilMillis\x12\x12\n" +
+	"\x04last\x18\x05 \x01(\bR\x04last\"\xbb\x01\n" +
 	"\x04Duty\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x18\n" +
 	"\aauditor\x18\x02 \x01(\bR\aauditor\x12\x19\n" +
@@ -2253,7 +2346,7 @@ func file_node_nodepb_account_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_account_proto_rawDescData
 }
 
-var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_node_nodepb_account_proto_goTypes = []any{
 	(*Account)(nil),             // 0: dengbei.node.v1.Account
 	(*Limits)(nil),              // 1: dengbei.node.v1.Limits
@@ -2262,82 +2355,84 @@ var file_node_nodepb_account_proto_goTypes = []any{
 	(*NewSession)(nil),          // 4: dengbei.node.v1.NewSession
 	(*MeRequest)(nil),           // 5: dengbei.node.v1.MeRequest
 	(*MeReply)(nil),             // 6: dengbei.node.v1.MeReply
-	(*Duty)(nil),                // 7: dengbei.node.v1.Duty
-	(*Named)(nil),               // 8: dengbei.node.v1.Named
-	(*SessionsRequest)(nil),     // 9: dengbei.node.v1.SessionsRequest
-	(*SessionsReply)(nil),       // 10: dengbei.node.v1.SessionsReply
-	(*RevokeRequest)(nil),       // 11: dengbei.node.v1.RevokeRequest
-	(*RevokeReply)(nil),         // 12: dengbei.node.v1.RevokeReply
-	(*AddTokenRequest)(nil),     // 13: dengbei.node.v1.AddTokenRequest
-	(*ListAccountsRequest)(nil), // 14: dengbei.node.v1.ListAccountsRequest
-	(*ListAccountsReply)(nil),   // 15: dengbei.node.v1.ListAccountsReply
-	(*AddAccountRequest)(nil),   // 16: dengbei.node.v1.AddAccountRequest
-	(*AddAccountReply)(nil),     // 17: dengbei.node.v1.AddAccountReply
-	(*AccountRequest)(nil),      // 18: dengbei.node.v1.AccountRequest
-	(*ResetReply)(nil),          // 19: dengbei.node.v1.ResetReply
-	(*LimitRequest)(nil),        // 20: dengbei.node.v1.LimitRequest
-	(*VisitorRequest)(nil),      // 21: dengbei.node.v1.VisitorRequest
-	(*VisitorReply)(nil),        // 22: dengbei.node.v1.VisitorReply
-	(*Review)(nil),              // 23: dengbei.node.v1.Review
-	(*ListReviewsRequest)(nil),  // 24: dengbei.node.v1.ListReviewsRequest
-	(*ListReviewsReply)(nil),    // 25: dengbei.node.v1.ListReviewsReply
-	(*DecideReviewRequest)(nil), // 26: dengbei.node.v1.DecideReviewRequest
-	nil,                         // 27: dengbei.node.v1.MeReply.ColumnsEntry
-	nil,                         // 28: dengbei.node.v1.MeReply.NamesEntry
-	(*MessagePart)(nil),         // 29: dengbei.node.v1.MessagePart
+	(*FormerName)(nil),          // 7: dengbei.node.v1.FormerName
+	(*Duty)(nil),                // 8: dengbei.node.v1.Duty
+	(*Named)(nil),               // 9: dengbei.node.v1.Named
+	(*SessionsRequest)(nil),     // 10: dengbei.node.v1.SessionsRequest
+	(*SessionsReply)(nil),       // 11: dengbei.node.v1.SessionsReply
+	(*RevokeRequest)(nil),       // 12: dengbei.node.v1.RevokeRequest
+	(*RevokeReply)(nil),         // 13: dengbei.node.v1.RevokeReply
+	(*AddTokenRequest)(nil),     // 14: dengbei.node.v1.AddTokenRequest
+	(*ListAccountsRequest)(nil), // 15: dengbei.node.v1.ListAccountsRequest
+	(*ListAccountsReply)(nil),   // 16: dengbei.node.v1.ListAccountsReply
+	(*AddAccountRequest)(nil),   // 17: dengbei.node.v1.AddAccountRequest
+	(*AddAccountReply)(nil),     // 18: dengbei.node.v1.AddAccountReply
+	(*AccountRequest)(nil),      // 19: dengbei.node.v1.AccountRequest
+	(*ResetReply)(nil),          // 20: dengbei.node.v1.ResetReply
+	(*LimitRequest)(nil),        // 21: dengbei.node.v1.LimitRequest
+	(*VisitorRequest)(nil),      // 22: dengbei.node.v1.VisitorRequest
+	(*VisitorReply)(nil),        // 23: dengbei.node.v1.VisitorReply
+	(*Review)(nil),              // 24: dengbei.node.v1.Review
+	(*ListReviewsRequest)(nil),  // 25: dengbei.node.v1.ListReviewsRequest
+	(*ListReviewsReply)(nil),    // 26: dengbei.node.v1.ListReviewsReply
+	(*DecideReviewRequest)(nil), // 27: dengbei.node.v1.DecideReviewRequest
+	nil,                         // 28: dengbei.node.v1.MeReply.ColumnsEntry
+	nil,                         // 29: dengbei.node.v1.MeReply.NamesEntry
+	(*MessagePart)(nil),         // 30: dengbei.node.v1.MessagePart
 }
 var file_node_nodepb_account_proto_depIdxs = []int32{
 	1,  // 0: dengbei.node.v1.Account.limits:type_name -> dengbei.node.v1.Limits
 	2,  // 1: dengbei.node.v1.NewSession.session:type_name -> dengbei.node.v1.Session
 	1,  // 2: dengbei.node.v1.MeReply.limits:type_name -> dengbei.node.v1.Limits
-	27, // 3: dengbei.node.v1.MeReply.columns:type_name -> dengbei.node.v1.MeReply.ColumnsEntry
-	7,  // 4: dengbei.node.v1.MeReply.duties:type_name -> dengbei.node.v1.Duty
-	28, // 5: dengbei.node.v1.MeReply.names:type_name -> dengbei.node.v1.MeReply.NamesEntry
-	8,  // 6: dengbei.node.v1.MeReply.officers:type_name -> dengbei.node.v1.Named
-	8,  // 7: dengbei.node.v1.MeReply.units:type_name -> dengbei.node.v1.Named
-	2,  // 8: dengbei.node.v1.SessionsReply.sessions:type_name -> dengbei.node.v1.Session
-	0,  // 9: dengbei.node.v1.ListAccountsReply.accounts:type_name -> dengbei.node.v1.Account
-	1,  // 10: dengbei.node.v1.LimitRequest.limits:type_name -> dengbei.node.v1.Limits
-	1,  // 11: dengbei.node.v1.VisitorReply.limits:type_name -> dengbei.node.v1.Limits
-	29, // 12: dengbei.node.v1.Review.failure_parts:type_name -> dengbei.node.v1.MessagePart
-	23, // 13: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
-	3,  // 14: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
-	5,  // 15: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
-	9,  // 16: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
-	11, // 17: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
-	13, // 18: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
-	14, // 19: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
-	16, // 20: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
-	18, // 21: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
-	20, // 22: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
-	18, // 23: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
-	18, // 24: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
-	18, // 25: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
-	21, // 26: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
-	18, // 27: dengbei.node.v1.AccountRescue.Link:input_type -> dengbei.node.v1.AccountRequest
-	24, // 28: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
-	26, // 29: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
-	4,  // 30: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
-	6,  // 31: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
-	10, // 32: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
-	12, // 33: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
-	4,  // 34: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
-	15, // 35: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
-	17, // 36: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
-	19, // 37: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
-	0,  // 38: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
-	0,  // 39: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
-	0,  // 40: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
-	0,  // 41: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
-	22, // 42: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
-	17, // 43: dengbei.node.v1.AccountRescue.Link:output_type -> dengbei.node.v1.AddAccountReply
-	25, // 44: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
-	23, // 45: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
-	30, // [30:46] is the sub-list for method output_type
-	14, // [14:30] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	28, // 3: dengbei.node.v1.MeReply.columns:type_name -> dengbei.node.v1.MeReply.ColumnsEntry
+	8,  // 4: dengbei.node.v1.MeReply.duties:type_name -> dengbei.node.v1.Duty
+	29, // 5: dengbei.node.v1.MeReply.names:type_name -> dengbei.node.v1.MeReply.NamesEntry
+	9,  // 6: dengbei.node.v1.MeReply.officers:type_name -> dengbei.node.v1.Named
+	9,  // 7: dengbei.node.v1.MeReply.units:type_name -> dengbei.node.v1.Named
+	7,  // 8: dengbei.node.v1.MeReply.former_names:type_name -> dengbei.node.v1.FormerName
+	2,  // 9: dengbei.node.v1.SessionsReply.sessions:type_name -> dengbei.node.v1.Session
+	0,  // 10: dengbei.node.v1.ListAccountsReply.accounts:type_name -> dengbei.node.v1.Account
+	1,  // 11: dengbei.node.v1.LimitRequest.limits:type_name -> dengbei.node.v1.Limits
+	1,  // 12: dengbei.node.v1.VisitorReply.limits:type_name -> dengbei.node.v1.Limits
+	30, // 13: dengbei.node.v1.Review.failure_parts:type_name -> dengbei.node.v1.MessagePart
+	24, // 14: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
+	3,  // 15: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
+	5,  // 16: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
+	10, // 17: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
+	12, // 18: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
+	14, // 19: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
+	15, // 20: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
+	17, // 21: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
+	19, // 22: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
+	21, // 23: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
+	19, // 24: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
+	19, // 25: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
+	19, // 26: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
+	22, // 27: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
+	19, // 28: dengbei.node.v1.AccountRescue.Link:input_type -> dengbei.node.v1.AccountRequest
+	25, // 29: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
+	27, // 30: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
+	4,  // 31: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
+	6,  // 32: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
+	11, // 33: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
+	13, // 34: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
+	4,  // 35: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
+	16, // 36: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
+	18, // 37: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
+	20, // 38: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
+	0,  // 39: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
+	0,  // 40: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
+	0,  // 41: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
+	0,  // 42: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
+	23, // 43: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
+	18, // 44: dengbei.node.v1.AccountRescue.Link:output_type -> dengbei.node.v1.AddAccountReply
+	26, // 45: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
+	24, // 46: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
+	31, // [31:47] is the sub-list for method output_type
+	15, // [15:31] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_account_proto_init() }
@@ -2353,7 +2448,7 @@ func file_node_nodepb_account_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_account_proto_rawDesc), len(file_node_nodepb_account_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -702,6 +702,7 @@ type StaffReport struct {
 	Alarms        uint32                 `protobuf:"varint,6,opt,name=alarms,proto3" json:"alarms,omitempty"`                                                                          // that wait for the auditor
 	Shares        map[string]string      `protobuf:"bytes,7,rep,name=shares,proto3" json:"shares,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // by holder at a superior centre: as Duty.share
 	Recovering    bool                   `protobuf:"varint,8,opt,name=recovering,proto3" json:"recovering,omitempty"`                                                                  // it waits for shares
+	FormerNames   []*FormerName          `protobuf:"bytes,9,rep,name=former_names,json=formerNames,proto3" json:"former_names,omitempty"`                                              // with officers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -792,6 +793,13 @@ func (x *StaffReport) GetRecovering() bool {
 	return false
 }
 
+func (x *StaffReport) GetFormerNames() []*FormerName {
+	if x != nil {
+		return x.FormerNames
+	}
+	return nil
+}
+
 var File_node_nodepb_superior_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_superior_proto_rawDesc = "" +
@@ -842,7 +850,7 @@ const file_node_nodepb_superior_proto_rawDesc = "" +
 	"\x05share\x18\x03 \x01(\fB\x03\x80\x01\x01R\x05share\"\x19\n" +
 	"\x17SuperiorOfficersRequest\"K\n" +
 	"\x15SuperiorOfficersReply\x122\n" +
-	"\bofficers\x18\x01 \x03(\v2\x16.dengbei.node.v1.NamedR\bofficers\"\xfe\x02\n" +
+	"\bofficers\x18\x01 \x03(\v2\x16.dengbei.node.v1.NamedR\bofficers\"\xbe\x03\n" +
 	"\vStaffReport\x12\x16\n" +
 	"\x06serial\x18\x01 \x01(\x04R\x06serial\x12\x1a\n" +
 	"\bstaffing\x18\x02 \x01(\tR\bstaffing\x128\n" +
@@ -853,7 +861,8 @@ const file_node_nodepb_superior_proto_rawDesc = "" +
 	"\x06shares\x18\a \x03(\v2(.dengbei.node.v1.StaffReport.SharesEntryR\x06shares\x12\x1e\n" +
 	"\n" +
 	"recovering\x18\b \x01(\bR\n" +
-	"recovering\x1a9\n" +
+	"recovering\x12>\n" +
+	"\fformer_names\x18\t \x03(\v2\x1b.dengbei.node.v1.FormerNameR\vformerNames\x1a9\n" +
 	"\vSharesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x012\x98\x03\n" +
@@ -921,17 +930,18 @@ var file_node_nodepb_superior_proto_goTypes = []any{
 	(*StaffReport)(nil),              // 11: dengbei.node.v1.StaffReport
 	nil,                              // 12: dengbei.node.v1.StaffReport.SharesEntry
 	(*Named)(nil),                    // 13: dengbei.node.v1.Named
-	(*AcknowledgeRequest)(nil),       // 14: dengbei.node.v1.AcknowledgeRequest
-	(*ListLogbooksRequest)(nil),      // 15: dengbei.node.v1.ListLogbooksRequest
-	(*ReadLogbookRequest)(nil),       // 16: dengbei.node.v1.ReadLogbookRequest
-	(*Review)(nil),                   // 17: dengbei.node.v1.Review
-	(*ListReviewsReply)(nil),         // 18: dengbei.node.v1.ListReviewsReply
-	(*AlarmsReply)(nil),              // 19: dengbei.node.v1.AlarmsReply
-	(*ShareFile)(nil),                // 20: dengbei.node.v1.ShareFile
-	(*TryShareReply)(nil),            // 21: dengbei.node.v1.TryShareReply
-	(*PresentReply)(nil),             // 22: dengbei.node.v1.PresentReply
-	(*ListLogbooksReply)(nil),        // 23: dengbei.node.v1.ListLogbooksReply
-	(*ReadLogbookReply)(nil),         // 24: dengbei.node.v1.ReadLogbookReply
+	(*FormerName)(nil),               // 14: dengbei.node.v1.FormerName
+	(*AcknowledgeRequest)(nil),       // 15: dengbei.node.v1.AcknowledgeRequest
+	(*ListLogbooksRequest)(nil),      // 16: dengbei.node.v1.ListLogbooksRequest
+	(*ReadLogbookRequest)(nil),       // 17: dengbei.node.v1.ReadLogbookRequest
+	(*Review)(nil),                   // 18: dengbei.node.v1.Review
+	(*ListReviewsReply)(nil),         // 19: dengbei.node.v1.ListReviewsReply
+	(*AlarmsReply)(nil),              // 20: dengbei.node.v1.AlarmsReply
+	(*ShareFile)(nil),                // 21: dengbei.node.v1.ShareFile
+	(*TryShareReply)(nil),            // 22: dengbei.node.v1.TryShareReply
+	(*PresentReply)(nil),             // 23: dengbei.node.v1.PresentReply
+	(*ListLogbooksReply)(nil),        // 24: dengbei.node.v1.ListLogbooksReply
+	(*ReadLogbookReply)(nil),         // 25: dengbei.node.v1.ReadLogbookReply
 }
 var file_node_nodepb_superior_proto_depIdxs = []int32{
 	2,  // 0: dengbei.node.v1.AppointmentsReply.appointed:type_name -> dengbei.node.v1.Appointed
@@ -943,41 +953,42 @@ var file_node_nodepb_superior_proto_depIdxs = []int32{
 	2,  // 6: dengbei.node.v1.StaffReport.appointed:type_name -> dengbei.node.v1.Appointed
 	13, // 7: dengbei.node.v1.StaffReport.officers:type_name -> dengbei.node.v1.Named
 	12, // 8: dengbei.node.v1.StaffReport.shares:type_name -> dengbei.node.v1.StaffReport.SharesEntry
-	0,  // 9: dengbei.node.v1.Appointments.Show:input_type -> dengbei.node.v1.ShowAppointmentsRequest
-	4,  // 10: dengbei.node.v1.Appointments.Appoint:input_type -> dengbei.node.v1.AppointRequest
-	5,  // 11: dengbei.node.v1.Appointments.Refer:input_type -> dengbei.node.v1.ReferRequest
-	14, // 12: dengbei.node.v1.Appointments.Acknowledge:input_type -> dengbei.node.v1.AcknowledgeRequest
-	6,  // 13: dengbei.node.v1.Duties.Reviews:input_type -> dengbei.node.v1.DutyRequest
-	6,  // 14: dengbei.node.v1.Duties.Decide:input_type -> dengbei.node.v1.DutyRequest
-	6,  // 15: dengbei.node.v1.Duties.Alarms:input_type -> dengbei.node.v1.DutyRequest
-	6,  // 16: dengbei.node.v1.Duties.Acknowledge:input_type -> dengbei.node.v1.DutyRequest
-	6,  // 17: dengbei.node.v1.Duties.CollectShare:input_type -> dengbei.node.v1.DutyRequest
-	7,  // 18: dengbei.node.v1.Duties.TryShare:input_type -> dengbei.node.v1.TryLowerShareRequest
-	8,  // 19: dengbei.node.v1.Duties.PresentShare:input_type -> dengbei.node.v1.PresentLowerShareRequest
-	15, // 20: dengbei.node.v1.LowerLogbooks.List:input_type -> dengbei.node.v1.ListLogbooksRequest
-	16, // 21: dengbei.node.v1.LowerLogbooks.Read:input_type -> dengbei.node.v1.ReadLogbookRequest
-	9,  // 22: dengbei.node.v1.Superiors.Officers:input_type -> dengbei.node.v1.SuperiorOfficersRequest
-	11, // 23: dengbei.node.v1.Superiors.Report:input_type -> dengbei.node.v1.StaffReport
-	1,  // 24: dengbei.node.v1.Appointments.Show:output_type -> dengbei.node.v1.AppointmentsReply
-	1,  // 25: dengbei.node.v1.Appointments.Appoint:output_type -> dengbei.node.v1.AppointmentsReply
-	17, // 26: dengbei.node.v1.Appointments.Refer:output_type -> dengbei.node.v1.Review
-	1,  // 27: dengbei.node.v1.Appointments.Acknowledge:output_type -> dengbei.node.v1.AppointmentsReply
-	18, // 28: dengbei.node.v1.Duties.Reviews:output_type -> dengbei.node.v1.ListReviewsReply
-	17, // 29: dengbei.node.v1.Duties.Decide:output_type -> dengbei.node.v1.Review
-	19, // 30: dengbei.node.v1.Duties.Alarms:output_type -> dengbei.node.v1.AlarmsReply
-	19, // 31: dengbei.node.v1.Duties.Acknowledge:output_type -> dengbei.node.v1.AlarmsReply
-	20, // 32: dengbei.node.v1.Duties.CollectShare:output_type -> dengbei.node.v1.ShareFile
-	21, // 33: dengbei.node.v1.Duties.TryShare:output_type -> dengbei.node.v1.TryShareReply
-	22, // 34: dengbei.node.v1.Duties.PresentShare:output_type -> dengbei.node.v1.PresentReply
-	23, // 35: dengbei.node.v1.LowerLogbooks.List:output_type -> dengbei.node.v1.ListLogbooksReply
-	24, // 36: dengbei.node.v1.LowerLogbooks.Read:output_type -> dengbei.node.v1.ReadLogbookReply
-	10, // 37: dengbei.node.v1.Superiors.Officers:output_type -> dengbei.node.v1.SuperiorOfficersReply
-	2,  // 38: dengbei.node.v1.Superiors.Report:output_type -> dengbei.node.v1.Appointed
-	24, // [24:39] is the sub-list for method output_type
-	9,  // [9:24] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	14, // 9: dengbei.node.v1.StaffReport.former_names:type_name -> dengbei.node.v1.FormerName
+	0,  // 10: dengbei.node.v1.Appointments.Show:input_type -> dengbei.node.v1.ShowAppointmentsRequest
+	4,  // 11: dengbei.node.v1.Appointments.Appoint:input_type -> dengbei.node.v1.AppointRequest
+	5,  // 12: dengbei.node.v1.Appointments.Refer:input_type -> dengbei.node.v1.ReferRequest
+	15, // 13: dengbei.node.v1.Appointments.Acknowledge:input_type -> dengbei.node.v1.AcknowledgeRequest
+	6,  // 14: dengbei.node.v1.Duties.Reviews:input_type -> dengbei.node.v1.DutyRequest
+	6,  // 15: dengbei.node.v1.Duties.Decide:input_type -> dengbei.node.v1.DutyRequest
+	6,  // 16: dengbei.node.v1.Duties.Alarms:input_type -> dengbei.node.v1.DutyRequest
+	6,  // 17: dengbei.node.v1.Duties.Acknowledge:input_type -> dengbei.node.v1.DutyRequest
+	6,  // 18: dengbei.node.v1.Duties.CollectShare:input_type -> dengbei.node.v1.DutyRequest
+	7,  // 19: dengbei.node.v1.Duties.TryShare:input_type -> dengbei.node.v1.TryLowerShareRequest
+	8,  // 20: dengbei.node.v1.Duties.PresentShare:input_type -> dengbei.node.v1.PresentLowerShareRequest
+	16, // 21: dengbei.node.v1.LowerLogbooks.List:input_type -> dengbei.node.v1.ListLogbooksRequest
+	17, // 22: dengbei.node.v1.LowerLogbooks.Read:input_type -> dengbei.node.v1.ReadLogbookRequest
+	9,  // 23: dengbei.node.v1.Superiors.Officers:input_type -> dengbei.node.v1.SuperiorOfficersRequest
+	11, // 24: dengbei.node.v1.Superiors.Report:input_type -> dengbei.node.v1.StaffReport
+	1,  // 25: dengbei.node.v1.Appointments.Show:output_type -> dengbei.node.v1.AppointmentsReply
+	1,  // 26: dengbei.node.v1.Appointments.Appoint:output_type -> dengbei.node.v1.AppointmentsReply
+	18, // 27: dengbei.node.v1.Appointments.Refer:output_type -> dengbei.node.v1.Review
+	1,  // 28: dengbei.node.v1.Appointments.Acknowledge:output_type -> dengbei.node.v1.AppointmentsReply
+	19, // 29: dengbei.node.v1.Duties.Reviews:output_type -> dengbei.node.v1.ListReviewsReply
+	18, // 30: dengbei.node.v1.Duties.Decide:output_type -> dengbei.node.v1.Review
+	20, // 31: dengbei.node.v1.Duties.Alarms:output_type -> dengbei.node.v1.AlarmsReply
+	20, // 32: dengbei.node.v1.Duties.Acknowledge:output_type -> dengbei.node.v1.AlarmsReply
+	21, // 33: dengbei.node.v1.Duties.CollectShare:output_type -> dengbei.node.v1.ShareFile
+	22, // 34: dengbei.node.v1.Duties.TryShare:output_type -> dengbei.node.v1.TryShareReply
+	23, // 35: dengbei.node.v1.Duties.PresentShare:output_type -> dengbei.node.v1.PresentReply
+	24, // 36: dengbei.node.v1.LowerLogbooks.List:output_type -> dengbei.node.v1.ListLogbooksReply
+	25, // 37: dengbei.node.v1.LowerLogbooks.Read:output_type -> dengbei.node.v1.ReadLogbookReply
+	10, // 38: dengbei.node.v1.Superiors.Officers:output_type -> dengbei.node.v1.SuperiorOfficersReply
+	2,  // 39: dengbei.node.v1.Superiors.Report:output_type -> dengbei.node.v1.Appointed
+	25, // [25:40] is the sub-list for method output_type
+	10, // [10:25] is the sub-list for method input_type
+	10, // [10:10] is the sub-list for extension type_name
+	10, // [10:10] is the sub-list for extension extendee
+	0,  // [0:10] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_superior_proto_init() }

@@ -55,6 +55,7 @@ import (
 	"dengbei/node/internal/trust/replica"
 	"dengbei/node/links"
 	"dengbei/node/message"
+	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/registrypb"
@@ -272,7 +273,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Reinstate, err = reinstate.Open(reinstate.Config{
 		Node: c.Config, ServerID: c.ServerID, Log: c.Log, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
 		Volumes: s.Volumes, Pipeline: s.Pipeline, Ingest: s.Ingest, Conversion: s.Conversion, Imports: s.Imports, Settings: s.Settings,
-		Restricted: p.Rollback.Restricted, Audit: p.Oversight.Note, ReadCopy: p.ReadLogbookCopy,
+		Restricted: p.Rollback.Restricted, Audit: p.Oversight.Note, ReadCopy: p.ReadLogbookCopy, ReportedNames: s.Superior.FormerNames,
 	})
 	if err != nil {
 		return err
@@ -342,7 +343,8 @@ func (s *Services) SuperiorConfig(p *Parts) superior.Config {
 	return superior.Config{
 		Centre: c.Config.Centre, Serial: p.Network.GetMember().GetSerial(), Path: c.Config.Path("superior.json"), Log: c.Log,
 		Incidents: c.Incidents, Alarms: c.Alarms, Accounts: p.Accounts, Reviews: p.Reviews, Ledger: c.Ledger, Dial: p.DialPeer,
-		Shares: func() (map[string]string, bool) { return s.Recovery.AtSuperior() },
+		Shares:      func() (map[string]string, bool) { return s.Recovery.AtSuperior() },
+		FormerNames: func() []*nodepb.FormerName { return s.Reinstate.OwnFormerNames() },
 	}
 }
 

@@ -51,7 +51,7 @@ type Row struct {
 }
 
 func rowOf(c Console, e logbook.Entry) Row {
-	r := Row{Entry: e, Who: c.Name(e.Actor), What: cmp.Or(actionCatalogue()[c.Lang()][actionKey(e)], certificate.Printable(e.Action))}
+	r := Row{Entry: e, Who: c.Name(e.Actor, e.Time()), What: cmp.Or(actionCatalogue()[c.Lang()][actionKey(e)], certificate.Printable(e.Action))}
 	if e.Actor == "" && e.Address == "" && actionKey(e) != "web" {
 		r.Who = c.Text("name.system")
 	} else if e.Actor == "" {
@@ -65,7 +65,7 @@ func rowOf(c Console, e logbook.Entry) Row {
 	r.Result = c.Word("outcome", outcome)
 	r.Mood = map[string]string{"done": "good", "failed": "bad", "refused": "bad", "review": "look", "begun": "info"}[outcome]
 	if account, ok := strings.CutPrefix(e.Reason, "APPROVED_BY "); ok {
-		r.Approver = c.Text("audit.approver", c.Name(account))
+		r.Approver = c.Text("audit.approver", c.Name(account, e.Time()))
 	}
 	return r
 }
@@ -90,7 +90,7 @@ func subject(c Console, e logbook.Entry) (text, number string) {
 			page = " …"
 		}
 	}
-	switch centre, _, _ := strings.Cut(e.Node, "-"); {
+	switch {
 	case recordNumber.MatchString(id):
 		return id + page, id
 	case recordNumber.MatchString(recordOf(id)):
@@ -99,10 +99,10 @@ func subject(c Console, e logbook.Entry) (text, number string) {
 		return c.Text("audit.submission", intake.ReceiptNumber(id)) + page, intake.ReceiptNumber(id)
 	case hexID.MatchString(id):
 		return "", ""
-	case c.Name(id) != id:
-		return c.Name(id), ""
+	case c.Name(id, e.Time()) != id:
+		return c.Name(id, e.Time()), ""
 	case identity.ValidAccount(id):
-		if name := c.Person(id, centre); !strings.Contains(name, id) {
+		if name := c.Name(id+"@"+e.Node, e.Time()); !strings.Contains(name, id) {
 			return name, ""
 		}
 	}

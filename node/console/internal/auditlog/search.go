@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/types/descriptorpb"
 
@@ -24,9 +25,8 @@ import (
 type Console interface {
 	// Lines gives take the lines of a log, until it returns an error. [io.EOF] ends them without one.
 	Lines(req *nodepb.ReadLogbookRequest, take func(line []byte) error) error
-	// Name, Person and LookUp answer from what is known, and note the rest for FetchNames, which reports whether it has learnt more.
-	Name(id string) string
-	Person(account, centre string) string
+	// Name and LookUp answer from what is known, and note the rest for FetchNames, which reports whether it has learnt more.
+	Name(id string, at time.Time) string
 	LookUp(id string) string
 	FetchNames() bool
 

@@ -104,7 +104,7 @@ func (r *Request) conversionRun(run *nodepb.ConversionRun) {
 		s.Progress = &Progress{Stage: run.GetState(), Ended: true}
 	}
 	r.fact(s, "column.state", r.word("conversion", run.GetState()))
-	r.fact(s, "column.by", r.Name(run.GetBy()))
+	r.fact(s, "column.by", r.NameAt(run.GetBy(), run.GetStartedAtMillis()))
 	r.fact(s, "conversions.started", moment(run.GetStartedAtMillis()))
 	r.fact(s, "conversions.ended", moment(run.GetEndedAtMillis()))
 	r.fact(s, "conversions.progress", r.Text("conversions.handled", handled, run.GetItems(), run.GetRegistered(), run.GetPending(), run.GetFailed()))

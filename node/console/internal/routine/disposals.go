@@ -186,8 +186,8 @@ func (r *Request) disposal() (*nodepb.Disposal, error) {
 	}
 	s, state := r.section(""), r.disposalState(d)
 	r.fact(s, "column.state", strings.TrimSpace(state.Text+" "+state.Note))
-	r.fact(s, "column.by", r.Name(d.GetPreparedBy()))
-	r.fact(s, "disposal.approved_by", r.Name(d.GetApprovedBy()))
+	r.fact(s, "column.by", r.NameAt(d.GetPreparedBy(), d.GetPreparedAtMillis()))
+	r.fact(s, "disposal.approved_by", r.NameAt(d.GetApprovedBy(), d.GetApprovedAtMillis()))
 	r.fact(s, "disposal.stopped", d.GetStoppedWhy())
 	if report, err := appraisal.Parse([]byte(d.GetReport())); err == nil { // it may not be disclosed
 		var names []string
@@ -326,9 +326,9 @@ func destroy(r *Request) error {
 	return r.done(err)
 }
 
-// nameIn puts names in the place of IDs: those that units had at the appraisal, and the present ones of officers.
+// nameIn puts names in the place of IDs: those that units had at the appraisal, and those that officers had when they acted.
 func (r *Request) nameIn(p *appraisal.Papers) {
-	p.PreparedBy, p.ApprovedBy = r.Name(p.PreparedBy), r.Name(p.ApprovedBy)
+	p.PreparedBy, p.ApprovedBy = r.NameAt(p.PreparedBy, p.PreparedAt.UnixMilli()), r.NameAt(p.ApprovedBy, p.ApprovedAt.UnixMilli())
 	units := map[string]string{}
 	for i, rec := range p.Records {
 		if units[rec.Unit] == "" {
@@ -339,9 +339,9 @@ func (r *Request) nameIn(p *appraisal.Papers) {
 		p.Records[i].Unit = units[rec.Unit]
 	}
 	for i, x := range p.Releases {
-		p.Releases[i].Repository, p.Releases[i].By = r.Name(x.Repository), r.Name(x.By)
+		p.Releases[i].Repository, p.Releases[i].By = r.Name(x.Repository), r.NameAt(x.By, x.At.UnixMilli())
 		for j, c := range x.DestroyedCarriers {
-			x.DestroyedCarriers[j].By = r.Name(c.By)
+			x.DestroyedCarriers[j].By = r.NameAt(c.By, c.At.UnixMilli())
 		}
 		for j, c := range x.Copies {
 			x.Copies[j].Centre = r.Name(c.Centre)

@@ -197,7 +197,7 @@ func confirmRemoval(r *Request) error {
 		return err
 	}
 	removal := m.GetMember().GetRemoval()
-	r.fact(s, "column.by", r.Name(removal.GetOfficer()))
+	r.fact(s, "column.by", r.NameAt(removal.GetOfficer(), removal.GetPreparedAtMillis()))
 	r.fact(s, "field.reason", removal.GetReason())
 	r.fact(s, "field.give_up", r.list(removal.GetGivenUp()))
 	f := r.form()

@@ -14,7 +14,7 @@ func approveProtection(r *Request) error {
 		return r.failOrRefuse(err, "form.gone")
 	}
 	s := r.section("")
-	r.fact(s, "column.by", r.Name(p.GetOfficer()))
+	r.fact(s, "column.by", r.NameAt(p.GetOfficer(), p.GetPreparedAtMillis()))
 	r.fact(s, "field.reason", p.GetReason())
 	r.fact(s, "protection.patience", r.Text("protection.hours", p.GetProtection().GetPatienceSeconds()/3600))
 	if p.GetProtection().CountersignDisposal != nil {

@@ -57,9 +57,9 @@ func (r *Request) purge() (*nodepb.RecordPurge, error) {
 	}
 	r.fact(s, "column.state", r.word("purge", p.GetState()))
 	r.fact(s, "field.reason", p.GetReason())
-	r.fact(s, "purge.blocked_by", r.Name(p.GetBlockedBy())+" "+moment(p.GetBlockedAtMillis()))
+	r.fact(s, "purge.blocked_by", r.NameAt(p.GetBlockedBy(), p.GetBlockedAtMillis())+" "+moment(p.GetBlockedAtMillis()))
 	if p.GetApprovedAtMillis() != 0 {
-		r.fact(s, "disposal.approved_by", r.Name(p.GetApprovedBy())+" "+moment(p.GetApprovedAtMillis()))
+		r.fact(s, "disposal.approved_by", r.NameAt(p.GetApprovedBy(), p.GetApprovedAtMillis())+" "+moment(p.GetApprovedAtMillis()))
 	}
 	if p.GetCountersigner() != "" {
 		r.fact(s, "purge.countersigner", r.Centre(p.GetCountersigner()))

@@ -130,7 +130,7 @@ func confirmCancellation(r *Request) error {
 	if !cancellationWaits(rec) {
 		return r.refuse("form.gone")
 	}
-	r.fact(s, "column.by", r.Name(rec.GetCancellation().GetPreparedBy()))
+	r.fact(s, "column.by", r.NameAt(rec.GetCancellation().GetPreparedBy(), rec.GetCancellation().GetPreparedAtMillis()))
 	r.fact(s, "field.reason", rec.GetCancellation().GetReason())
 	f := r.form()
 	seen, err := hex.DecodeString(f.Hidden("seen", hex.EncodeToString(rec.GetRecord().GetCancellation().GetSeed())))

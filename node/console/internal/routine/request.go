@@ -24,6 +24,8 @@ type Console interface {
 	Centre(id string) string
 	// Name returns the name of an officer, a unit or a repository, by its ID.
 	Name(id string) string
+	// NameAt is Name for one who acted at an instant: an account may have had another holder then.
+	NameAt(id string, millis int64) string
 	// Explain says why a call has failed.
 	Explain(err error) string
 	// KnownDivisions returns the network's table of divisions.

@@ -39,7 +39,7 @@ func (r *Request) split(heading, never string, x *nodepb.SplitStatus) *Section {
 	}
 	if len(x.GetHolders()) == 0 { // split by command
 		for _, t := range x.GetTrials() {
-			s.row(text(r.Text("escrow.numbered", t.GetIndex(), r.Name(t.GetBy()+"@"+r.Me.GetCode()))), Cell{}, text(day(t.GetAtMillis())))
+			s.row(text(r.Text("escrow.numbered", t.GetIndex(), r.NameAt(t.GetBy()+"@"+r.Me.GetCode(), t.GetAtMillis()))), Cell{}, text(day(t.GetAtMillis())))
 		}
 	}
 	if s.Mood == look && x.GetEarlierHeld() {

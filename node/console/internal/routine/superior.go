@@ -44,7 +44,7 @@ func showAppointments(r *Request) error {
 		if r.May("Reviews/List") {
 			what.Href = "reviews?all#review-" + d.GetReview()
 		}
-		s.row(text(moment(d.GetAtMillis())), what, text(r.Name(d.GetStandIn())), verdict)
+		s.row(text(moment(d.GetAtMillis())), what, text(r.NameAt(d.GetStandIn(), d.GetAtMillis())), verdict)
 	}
 	return nil
 }
@@ -116,7 +116,7 @@ func (r *Request) referable(standIn string) (choices []Choice, _ error) {
 	}
 	uses, err := r.Uses.List(r.Ctx, &nodepb.ListUsesRequest{Waiting: true})
 	for _, u := range uses.GetUses() {
-		words := []string{r.word("due", "use"), r.Name(u.GetBy()), u.GetRequest().GetPurpose()}
+		words := []string{r.word("due", "use"), r.NameAt(u.GetBy(), u.GetRequestedAtMillis()), u.GetRequest().GetPurpose()}
 		choices = append(choices, Choice{Value: "use " + u.GetId(), Text: strings.Join(words, " · ")})
 	}
 	return choices, err

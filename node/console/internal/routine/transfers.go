@@ -199,7 +199,7 @@ func showTransfer(r *Request) error {
 	}
 	s := r.table("record.events", "", "due.when", "due.what", "column.by", "field.reason")
 	for _, step := range x.GetSteps() {
-		s.row(text(moment(step.GetAtMillis())), text(r.word("transfer_step", step.GetState())), text(r.Name(step.GetBy())), text(step.GetNote()))
+		s.row(text(moment(step.GetAtMillis())), text(r.word("transfer_step", step.GetState())), text(r.NameAt(step.GetBy(), step.GetAtMillis())), text(step.GetNote()))
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"dengbei/node/access"
+	"dengbei/node/account"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -22,6 +23,17 @@ type profile struct {
 	Proposals []proposal        `json:"proposals"`
 	Run       json.RawMessage   `json:"conversion,omitempty"`
 	Imports   []json.RawMessage `json:"imports,omitempty"`
+	People    []person          `json:"people,omitempty"`
+}
+
+// officers returns the accounts that were active.
+func (p profile) officers() (all []account.Account) {
+	for _, x := range p.Proposals {
+		if x.Kind == officer {
+			all = append(all, x.account())
+		}
+	}
+	return all
 }
 
 func signedText(text []byte) []byte { return append([]byte("dengbei/profile/v1\n"), text...) }
@@ -88,6 +100,7 @@ func (s *Service) publish(ctx context.Context) error {
 	if s.last.Imports, err = s.c.Imports.Export(); err != nil {
 		return err
 	}
+	s.last.People = s.people()
 	text, err := json.Marshal(s.last)
 	if err == nil && !bytes.Equal(text, s.published) {
 		if s.published, err = text, s.register(ctx, text); err != nil {
@@ -118,26 +131,30 @@ func (s *Service) register(ctx context.Context, text []byte) error {
 func (s *Service) newest(own bool) (p profile, text []byte, _ error) {
 	all, err := s.c.Ledger.State().Profiles(s.c.Node.Centre)
 	for _, x := range slices.Backward(all) {
-		id := registry.ServerID(x.GetCode(), x.GetSerial())
-		if (id == s.c.ServerID) != own {
-			continue
+		if id := registry.ServerID(x.GetCode(), x.GetSerial()); (id == s.c.ServerID) == own {
+			return s.unseal(x)
 		}
-		m, errMember := s.c.Ledger.State().MemberByServerID(id)
-		plain, err := s.c.Keys.Unseal(x.GetSealed())
-		if err := errors.Join(errMember, err); err != nil {
-			return p, nil, err
-		}
-		n := min(len(plain), ed25519.SignatureSize)
-		signedBy := func(key []byte) bool {
-			return len(key) == ed25519.PublicKeySize && ed25519.Verify(key, signedText(plain[n:]), plain[:n])
-		}
-		if !signedBy(m.GetReceiptKey()) && !slices.ContainsFunc(m.GetFormerReceiptKeys(), signedBy) {
-			return p, nil, registry.ErrSignature
-		}
-		err = json.Unmarshal(plain[n:], &p)
-		return p, plain[n:], err
 	}
 	return p, nil, cmp.Or(err, registry.ErrNotFound)
+}
+
+func (s *Service) unseal(x *registrypb.Profile) (p profile, text []byte, _ error) {
+	m, errMember := s.c.Ledger.State().MemberByServerID(registry.ServerID(x.GetCode(), x.GetSerial()))
+	plain, err := s.c.Keys.Unseal(x.GetSealed())
+	if err := errors.Join(errMember, err); err != nil {
+		return p, nil, err
+	}
+
+	n := min(len(plain), ed25519.SignatureSize)
+	signedBy := func(key []byte) bool {
+		return len(key) == ed25519.PublicKeySize && ed25519.Verify(key, signedText(plain[n:]), plain[:n])
+	}
+	if !signedBy(m.GetReceiptKey()) && !slices.ContainsFunc(m.GetFormerReceiptKeys(), signedBy) {
+		return p, nil, registry.ErrSignature
+	}
+
+	err = json.Unmarshal(plain[n:], &p)
+	return p, plain[n:], err
 }
 
 // importProfile makes proposals of the lost node's profile, once.

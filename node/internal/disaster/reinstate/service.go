@@ -46,6 +46,8 @@ type Config struct {
 	Restricted func() bool // after a rollback
 	Audit      func(logbook.Entry) error
 	ReadCopy   func(ctx context.Context, holder, serverID string, after, last uint64, f func(lines []byte) error) error
+
+	ReportedNames func(code string) []*nodepb.FormerName // by a centre below this one
 }
 
 // Service keeps the profile current, and does the last part of a recovery. It is safe for concurrent use.
@@ -59,6 +61,9 @@ type Service struct {
 	published  []byte
 	last       profile
 	runAt      time.Time // when last got its conversion run
+
+	naming  sync.Mutex        // guards rosters
+	rosters map[uint64]roster // by serial; the profile of a lost enrolment no longer changes
 
 	mu    sync.Mutex // guards state, held while it is saved
 	state state
@@ -77,7 +82,7 @@ const progressKind, progressName = "recovered", "state"
 
 // Open returns the service. Nothing runs before its jobs are started.
 func Open(c Config) (*Service, error) {
-	s := &Service{c: c, publishing: make(chan struct{}, 1)}
+	s := &Service{c: c, publishing: make(chan struct{}, 1), rosters: map[uint64]roster{}}
 	return s, datadir.LoadProgress(c.Node, c.Log, progressKind, progressName, &s.state)
 }
 

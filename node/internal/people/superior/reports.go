@@ -23,6 +23,7 @@ const (
 	repeatEvery    = 10 * time.Minute // an unchanged report, for a superior that has lost it
 	retryEvery     = 15 * time.Second
 	maxReportBytes = 64 << 10
+	maxFormerNames = 400 // the newest, so that a report fits
 )
 
 type sentReport struct {
@@ -76,6 +77,8 @@ func (s *Service) report() *nodepb.StaffReport {
 	for _, a := range s.c.Accounts.List() {
 		r.Officers = append(r.Officers, &nodepb.Named{Id: a.Name + "@" + s.c.Centre, Name: a.FullName})
 	}
+	former := s.c.FormerNames()
+	r.FormerNames = former[max(0, len(former)-maxFormerNames):]
 	for _, x := range s.c.Reviews.List(time.Now()) {
 		if standIn != "" && x.Referral.To == standIn && x.Open() && (x.DecidedBy == "" || x.Direct()) {
 			r.Reviews++
@@ -128,7 +131,7 @@ func (s Server) Report(ctx context.Context, r *nodepb.StaffReport) (*nodepb.Appo
 		r.Appointed = old.GetAppointed()
 	}
 	if len(r.GetOfficers()) == 0 && r.GetAppointed().GetSerial() < caller.Serial {
-		r.Officers = old.GetOfficers()
+		r.Officers, r.FormerNames = old.GetOfficers(), namesBefore(caller.Serial, old)
 	}
 	if len(r.GetShares()) == 0 && r.GetRecovering() {
 		r.Shares = old.GetShares()
@@ -142,6 +145,23 @@ func (s Server) Report(ctx context.Context, r *nodepb.StaffReport) (*nodepb.Appo
 		lower[caller.Code], st.Lower = r, lower
 		return nil
 	})
+}
+
+// namesBefore returns the former names that a centre's last report gives for a later one. Its auditor reads the lost node's log by them.
+func namesBefore(serial uint64, old *nodepb.StaffReport) []*nodepb.FormerName {
+	names := slices.Clone(old.GetFormerNames())
+	// Without an appointment of its own, the old report's officers were carried over from a still earlier node.
+	if old.GetSerial() < serial && old.GetAppointed().GetSerial() == old.GetSerial() {
+		for _, o := range old.GetOfficers() {
+			names = append(names, &nodepb.FormerName{Id: o.GetId(), Name: o.GetName(), Serial: old.GetSerial(), Last: true})
+		}
+	}
+	return names
+}
+
+// FormerNames returns those of a lower centre's accounts, by its last report.
+func (s *Service) FormerNames(code string) []*nodepb.FormerName {
+	return s.current().Lower[code].GetFormerNames()
 }
 
 // Staffing returns a lower centre's by its last report; nothing if it has sent none.

@@ -46,6 +46,8 @@ type Config struct {
 
 	// Shares returns the state of each share that an officer of a superior holds, and whether a recovery waits for shares.
 	Shares func() (states map[string]string, recovering bool)
+
+	FormerNames func() []*nodepb.FormerName // of this centre's accounts, oldest first
 }
 
 // state is the state file. Its messages, slices and map are replaced, never changed.
