@@ -296,6 +296,13 @@ func (w *walk) fillStaff(c *started) *browser {
 func (w *walk) confirmHolders(c *started) *browser {
 	w.follow("[href$=officers]").until(`document.querySelector("[name=name0]")?.value && document.querySelector("[name=name1]").value`)
 	w.follow(fmt.Sprintf("[href$='people=%d']", c.people))
+	for i, role := range c.officers() { // the accounts are still sealed
+		name := string(role)
+		if c.people == 2 {
+			name = fmt.Sprint("staff", i+1)
+		}
+		w.b.fill(fmt.Sprintf("[name=account%d]", i), name)
+	}
 	return w.fillStaff(c)
 }
 

@@ -310,7 +310,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Shares: p.Shares, Offline: s.Offline,
 		Node: c.Config, Log: c.Log, Network: p.Network, Credential: p.Cred, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
 		Cluster: s.Cluster, Offsite: s.Offsite, Info: s.Info, Units: s.Units, Recovery: s.Recovery, Audit: p.Oversight.Note,
-		Superior: s.Superior, Rename: s.Administration.Rename, Notifies: p.Notifies, FormerAuthority: s.Reinstate.FormerAuthority,
+		Superior: s.Superior, Rename: s.Administration.Rename, Notifies: p.Notifies, Reinstate: s.Reinstate,
 	})
 	s.Dossiers = &dossier.Server{
 		Centre: c.Config.Centre, ServerID: c.ServerID, Keys: c.Keys, Accounts: p.Accounts, Logbook: p.Logbook, Ledger: c.Ledger,

@@ -82,7 +82,7 @@ func readForm(w way, values url.Values) form {
 		Storage: text("storage"), Host: strings.Trim(ascii("host"), "[]"), PeerPort: ascii("peer"), GossipPort: ascii("gossip"),
 		Longitude: ascii("longitude"), Latitude: ascii("latitude"), Network: strings.ToLower(ascii("network")),
 		Unlisted: unlisted{Code: ascii("code"), Name: text("name"), City: ascii("parent"), CityName: text("parent_name")},
-		Officers: readOfficers(values), Distinct: values.Has("distinct"), PublicURL: strings.ToLower(ascii("public_url")),
+		Officers: readOfficers(w, values), Distinct: values.Has("distinct"), PublicURL: strings.ToLower(ascii("public_url")),
 		Superior: w != wayFound && text("third") == "superior", Keeper: text("keeper"),
 	}
 	if w == wayRecover {

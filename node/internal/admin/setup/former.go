@@ -7,27 +7,70 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/nodepb"
 )
 
-// formerStaff proposes the share holders that the registry names as the officers. Their accounts and roles are sealed until the recovery.
+// formerStaff proposes the accounts of the lost node. While those are sealed, it has only the names of the share holders in the registry.
 // people is the number of rows, or 0 for one each; superior is the name of the centre above.
-func formerStaff(holders []*nodepb.ShareHolder, people int, superior string) form {
+func formerStaff(accounts []account.Account, holders []*nodepb.ShareHolder, people int, superior string) form {
 	f := form{Way: wayRecover}
 	holders = slices.DeleteFunc(slices.Clone(holders), func(h *nodepb.ShareHolder) bool {
 		above := strings.Contains(h.GetName(), "@") || strings.HasSuffix(h.GetName(), "（"+superior+"）")
 		f.Superior = f.Superior || above
 		return above || h.GetName() == recovery.Envelope
 	})
-	f.Officers = proposal(cmp.Or(people, min(max(len(holders), fewestPeople), mostPeople)))
-	for i, h := range holders[:min(len(holders), len(f.Officers))] {
-		if !identity.ValidAccount(h.GetName()) { // which stands in for a holder without a name
-			f.Officers[i].FullName = h.GetName()
+
+	known := formerOfficers(accounts, holders)
+	if len(known) == 0 {
+		for _, h := range holders {
+			if identity.ValidAccount(h.GetName()) { // which stands in for a holder without a name
+				known = append(known, officer{Account: h.GetName()})
+			} else {
+				known = append(known, officer{FullName: h.GetName()})
+			}
 		}
 	}
+
+	f.Officers = withoutAccounts(proposal(cmp.Or(people, min(max(len(known), fewestPeople), mostPeople))))
+	for i, o := range known[:min(len(known), len(f.Officers))] {
+		if o.Role == "" {
+			o.Role, o.Further = f.Officers[i].Role, f.Officers[i].Further
+		}
+		f.Officers[i] = o
+	}
 	return f
+}
+
+// formerOfficers returns the accounts that the form can make as they were, the share holders first. Those with limits or with other roles
+// come back as proposals after the recovery.
+func formerOfficers(accounts []account.Account, holders []*nodepb.ShareHolder) (officers []officer) {
+	for _, a := range accounts {
+		if o := holding(a.Roles()...); o.Role != "" && a.Limits.None() {
+			o.FullName, o.Account = a.FullName, a.Name
+			officers = append(officers, o)
+		}
+	}
+
+	rank := func(o officer) int {
+		i := slices.IndexFunc(holders, func(h *nodepb.ShareHolder) bool { return h.GetName() == cmp.Or(o.FullName, o.Account) })
+		if i < 0 {
+			return len(holders)
+		}
+		return i
+	}
+	slices.SortStableFunc(officers, func(a, b officer) int { return cmp.Compare(rank(a), rank(b)) })
+	return officers
+}
+
+// withoutAccounts empties the usual accounts: at a lost centre, each may have been somebody else's.
+func withoutAccounts(officers []officer) []officer {
+	for i := range officers {
+		officers[i].Account = ""
+	}
+	return officers
 }
 
 // askOfficers shows and takes the form for the officers of a lost centre.
@@ -41,12 +84,11 @@ func (s *Service) askOfficers(w http.ResponseWriter, r *http.Request) {
 		shares, _ := s.c.Recovery.Shares() // without them the form is blank
 		divisions := s.c.Ledger.State().Divisions()
 		own, _ := divisions.Of(s.c.Node.Centre)
-		f := formerStaff(shares.GetCentre().GetHolders(), headcount(r.Form), divisions.Name(own.Parent))
+		f := formerStaff(s.c.Reinstate.FormerOfficers(), shares.GetCentre().GetHolders(), headcount(r.Form), divisions.Name(own.Parent))
 		render(w, r, http.StatusOK, "officers", formPage{form: f})
 		return
 	}
-	f := readForm(wayJoin, r.PostForm)
-	f.Way = wayRecover
+	f := readForm(wayRecover, r.PostForm)
 	err := f.checkOfficers()
 	if err == nil {
 		err = s.change(func(p *progress) {
@@ -66,7 +108,7 @@ func (s *Service) askOfficers(w http.ResponseWriter, r *http.Request) {
 func (s *Service) names(p *progress) *nodepb.InstitutionNames {
 	names := &nodepb.InstitutionNames{Authority: s.c.Node.Current().AuthorityName, Archive: cmp.Or(s.c.Info.ArchiveName(), p.Archive)}
 	if names.GetAuthority() == "" && p.Lost {
-		names.Authority = s.c.FormerAuthority()
+		names.Authority = s.c.Reinstate.FormerAuthority()
 	}
 	return names
 }

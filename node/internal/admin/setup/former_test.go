@@ -1,12 +1,16 @@
 package setup
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"slices"
 	"strings"
 	"testing"
 
+	"dengbei/node/account"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 )
 
@@ -50,7 +54,7 @@ func TestShareHoldersAreProposedAsOfficers(t *testing.T) {
 		for name := range strings.FieldsSeq(tt.holders) {
 			holders = append(holders, &nodepb.ShareHolder{Name: name})
 		}
-		f, out := formerStaff(holders, tt.people, "长沙市"), httptest.NewRecorder()
+		f, out := formerStaff(nil, holders, tt.people, "长沙市"), httptest.NewRecorder()
 		render(out, get("/"), http.StatusOK, "officers", formPage{form: f})
 		var names []string
 		for i, o := range f.Officers {
@@ -61,5 +65,33 @@ func TestShareHoldersAreProposedAsOfficers(t *testing.T) {
 		if got := fmt.Sprint(names, f.Superior); got != tt.want {
 			t.Errorf("holders %s for %d people: %s; want %s", tt.holders, tt.people, got, tt.want)
 		}
+	}
+}
+
+func TestNobodyIsProposedAnothersAccount(t *testing.T) {
+	holders := []*nodepb.ShareHolder{{Name: "张敏"}, {Name: "李明"}}
+	accounts := []account.Account{
+		{Name: "intern", FullName: "周平", Role: identity.Custodian, Limits: identity.Limits{PublicOnly: true}},
+		{Name: "wangfang", FullName: "王芳", Role: identity.Auditor},
+		{Name: "zhang", FullName: "张敏", Role: identity.Operator},
+	}
+	want := []officer{
+		{FullName: "张敏", Account: "zhang", Role: identity.Operator}, {FullName: "王芳", Account: "wangfang", Role: identity.Auditor},
+		{Role: identity.Auditor},
+	}
+	if got := formerStaff(accounts, holders, 3, "").Officers; !slices.Equal(got, want) {
+		t.Errorf("with the profile: %+v; want %+v", got, want)
+	}
+
+	for _, o := range formerStaff(nil, holders, 0, "").Officers {
+		if o.Account != "" {
+			t.Errorf("without the profile, %s gets the account %s", o.FullName, o.Account)
+		}
+	}
+
+	v := filledIn(t, t.TempDir())
+	v.Set("account0", "")
+	if p, ok := errors.AsType[*problem](readForm(wayRecover, v).checkOfficers()); !ok || p.Key != "problem.no_account" {
+		t.Errorf("an empty account gives %+v", p)
 	}
 }

@@ -18,6 +18,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/offline"
 	"dengbei/node/internal/disaster/recovery"
+	"dengbei/node/internal/disaster/reinstate"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/datadir"
@@ -49,14 +50,13 @@ type Config struct {
 	Units        *units.Service
 	Offline      *offline.Service
 	Recovery     *recovery.Service
+	Reinstate    *reinstate.Service
 	Superior     *superior.Service
 	Shares       replacement.Shares // that the form of a recovery has taken; cleared once they are presented
 
 	Audit    func(logbook.Entry) error
 	Rename   func(context.Context, *nodepb.InstitutionNames) error
 	Notifies func() bool // somebody is told of alarms
-
-	FormerAuthority func() string // the name that a recovery has found in the settings, if any
 }
 
 // Service finishes a set-up on the running node. It is safe for concurrent use.

@@ -72,7 +72,7 @@ func headcount(values url.Values) int {
 }
 
 // readOfficers reads the rows of the form. Without a headcount they are those of release 0.3: six, whose roles are not sent.
-func readOfficers(values url.Values) []officer {
+func readOfficers(w way, values url.Values) []officer {
 	people := headcount(values)
 	officers := proposal(cmp.Or(people, len(account.First())+1))
 	for i, proposed := range officers {
@@ -85,6 +85,9 @@ func readOfficers(values url.Values) []officer {
 			o = holding(ticked...)
 		}
 		o.FullName = textOf(values, fmt.Sprint("name", i))
+		if w == wayRecover && values.Has(fmt.Sprint("account", i)) { // see withoutAccounts
+			proposed.Account = ""
+		}
 		o.Account = cmp.Or(strings.ToLower(typed.Compact(textOf(values, fmt.Sprint("account", i)))), proposed.Account)
 		officers[i] = o
 	}
@@ -117,6 +120,8 @@ func (f form) checkOfficers() error {
 		switch {
 		case !account.ValidFullName(o.FullName):
 			return &problem{Key: "problem.person", Value: o.FullName}
+		case o.Account == "":
+			return &problem{Key: "problem.no_account", Value: o.FullName}
 		case !identity.ValidAccount(o.Account) || slices.Contains([]string{archiveUnit, action, "node", "ca"}, o.Account):
 			return &problem{Key: "problem.account", Value: o.Account}
 		case typed.Compact(o.FullName) == typed.Compact(f.Keeper):

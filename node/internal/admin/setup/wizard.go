@@ -212,6 +212,9 @@ func (w *Wizard) show(out http.ResponseWriter, r *http.Request) {
 		}
 		if people := headcount(r.URL.Query()); people > 0 || chosen != wayRecover && f.Officers == nil {
 			f.Officers = proposal(max(people, fewestPeople))
+			if chosen == wayRecover {
+				f.Officers = withoutAccounts(f.Officers)
+			}
 		}
 		f.Way = chosen
 		render(out, r, http.StatusOK, "form", w.formPage(f, nil))

@@ -53,6 +53,15 @@ func (s *Service) FormerAuthority() (name string) {
 	return name
 }
 
+// FormerOfficers returns the active accounts of the lost node, or none while no key opens its profile.
+func (s *Service) FormerOfficers() []account.Account {
+	p, _, err := s.newest(false)
+	if err != nil {
+		return nil
+	}
+	return p.officers()
+}
+
 func (s *Service) officers() (all []proposal) {
 	for _, a := range s.c.Accounts.List() {
 		if a.Active() {
@@ -78,7 +87,10 @@ func (s *Service) lacking(all, configured []proposal) []proposal {
 	return slices.DeleteFunc(slices.Clone(all), func(p proposal) bool {
 		if p.Kind == officer {
 			a, here := s.c.Accounts.Get(p.Name)
-			return here && (!a.Active() || !slices.Equal(a.Roles(), p.account().Roles()) || !a.Limits.None() || p.Limits.None())
+			if !here { // limits stay on the page, since the person's new account lacks them
+				return p.Limits.None() && s.hasOtherAccount(p)
+			}
+			return !a.Active() || !slices.Equal(a.Roles(), p.account().Roles()) || !a.Limits.None() || p.Limits.None()
 		}
 		present, here := find(configured, p.id())
 		return here && !p.Replaces(present.Entry)
