@@ -77,6 +77,7 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 		recovering, err := n.base.Repos.Recovering()
 		return condition(recovering, message.New("recovery.pending")), err
 	})
+	add(alarm.Reduced, s.Reinstate.Alarms)
 	add(alarm.Draining, func() []error {
 		own, err := n.ledger.State().MemberByServerID(n.serverID)
 		return condition(err == nil && own.GetDrainingSinceMillis() != 0, message.New("network.draining", "centre", n.cfg.Centre))

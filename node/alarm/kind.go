@@ -18,6 +18,7 @@ const (
 	Inspection  Kind = "inspection"
 	Stuck       Kind = "stuck"
 	Recovering  Kind = "recovering"
+	Reduced     Kind = "reduced"
 	Holder      Kind = "holder"
 	Shortfall   Kind = "shortfall"
 	Lag         Kind = "lag"
@@ -103,6 +104,7 @@ var kinds = map[Kind]struct {
 	Space: {Critical, Node}, Healed: {Warning, Node}, Clock: {Warning, Node}, Build: {Critical, Node}, Failure: {Warning, Node}, Undelivered: {Warning, Node},
 	KeyFile:     {Critical, Node},
 	Disk:        {Critical, Node},
+	Reduced:     {Warning, Node},
 	Conversion:  {Warning, Records},
 	Version:     {Warning, Records},
 	Address:     {Warning, Network},

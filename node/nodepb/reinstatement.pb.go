@@ -190,11 +190,11 @@ func (x *ReinstatementReply) GetReceipts() []*LostEntry {
 type RecoveredProposal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`     // kind:name
-	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // setting, mail, recipient, volume or officer
+	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // setting, mail, recipient, volume, officer or program
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	Value         string                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`                                   // YAML; of an officer, the full name and the limits
 	Role          string                 `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`                                     // of an officer
-	Manual        bool                   `protobuf:"varint,6,opt,name=manual,proto3" json:"manual,omitempty"`                                // it had a secret, so it has to be entered again and can only be declined
+	Manual        bool                   `protobuf:"varint,6,opt,name=manual,proto3" json:"manual,omitempty"`                                // it can only be declined: it had a secret and has to be entered again, or is a program
 	MissingFile   string                 `protobuf:"bytes,7,opt,name=missing_file,json=missingFile,proto3" json:"missing_file,omitempty"`    // that has to be on this machine before it can be accepted
 	FurtherRoles  []string               `protobuf:"bytes,8,rep,name=further_roles,json=furtherRoles,proto3" json:"further_roles,omitempty"` // of an officer of a small archive, besides role
 	unknownFields protoimpl.UnknownFields

@@ -386,6 +386,24 @@ func TestAnImportRegistersEachItemOnceWhereverItStops(t *testing.T) {
 	h.wantOnce(1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18)
 }
 
+func TestAnImportOfALostNodeWaitsForItsSource(t *testing.T) {
+	t.Parallel()
+	h := newHoldings(t, 2)
+	h.plan("")
+	profile, err := h.imports.Export()
+	h.forget("")
+	must(t, err, os.Rename(h.folder, h.folder+".away"), h.imports.Reinstate(profile))
+
+	if err := h.imports.PlanAll(h.ctx); err == nil || !strings.Contains(h.show().GetWhy(), "after a recovery") {
+		t.Errorf("without the source: %v, and the import is %v", err, h.show())
+	}
+	h.want("waiting 0/0/0/0")
+
+	must(t, os.Rename(h.folder+".away", h.folder))
+	h.planAll()
+	h.want("planned 0/2/0/0")
+}
+
 func TestAnImportMakesLostRecordsWholeAndAsksAfterAPurge(t *testing.T) {
 	t.Parallel()
 	h := newHoldings(t, 6)

@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"fmt"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -146,13 +147,7 @@ func TestSettingsAndOfficersComeBackAsProposals(t *testing.T) {
 
 func TestPeopleOfASmallArchiveComeBackWithAllTheirRoles(t *testing.T) {
 	t.Parallel()
-	c := servicetest.NewCentre(t)
-	reportLevel(t, c)
-	subject := identity.Subject{Network: "test", Code: "330100", Serial: 1, Account: "a", Roles: []identity.Role{identity.Operator}}
-	operator, lost := rpc.WithCaller(t.Context(), identity.Peer{Subject: subject, Verified: true}), enrolCity(t, c, "", "")
-	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutEscrow{PutEscrow: &registrypb.PutEscrow{
-		Code: "330100", Bundle: []byte{1}, Threshold: 2, Shares: 3,
-	}}})
+	c, lost, operator := escrowedCity(t, "")
 	roles := []identity.Role{identity.Security, identity.Registrar, identity.Custodian}
 	must(t, lost.accounts.SetStaffing(account.Small))
 	for name, fullName := range map[string]string{"li": "李明", "zhang": "张敏"} {
@@ -170,7 +165,131 @@ func TestPeopleOfASmallArchiveComeBackWithAllTheirRoles(t *testing.T) {
 	again := account.Assignment{Name: "zhangmin", FullName: "张敏", Role: identity.Operator}
 	must(t, n.accounts.SetStaffing(account.Small), n.accounts.AssignFirst(again, account.NewLinkSecret(), time.Now()), accept("officer:li"))
 	wantErrors(t, []refusal{{"a second account of one person", accept("officer:zhang"), rpc.ErrState}})
+	if left := n.proposed(t, operator); left != "" {
+		t.Errorf("%s is proposed, though everybody has an account", left)
+	}
 	if li, _ := n.accounts.Get("li"); !slices.Equal(li.Roles(), roles) {
 		t.Errorf("Li is back as %v; want %v", li.Roles(), roles)
 	}
+}
+
+// escrowedCity enrols a city that registers its profile. It also returns the context of its operator.
+func escrowedCity(t *testing.T, lines string) (*servicetest.Centre, *cityNode, context.Context) {
+	t.Helper()
+	c := servicetest.NewCentre(t)
+	reportLevel(t, c)
+	n := enrolCity(t, c, "", lines)
+	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutEscrow{PutEscrow: &registrypb.PutEscrow{
+		Code: "330100", Bundle: []byte{1}, Threshold: 2, Shares: 3,
+	}}})
+
+	subject := identity.Subject{Network: "test", Code: "330100", Serial: 1, Account: "a", Roles: []identity.Role{identity.Operator}}
+	return c, n, rpc.WithCaller(t.Context(), identity.Peer{Subject: subject, Verified: true})
+}
+
+func (n *cityNode) assign(t *testing.T, name, fullName string) {
+	t.Helper()
+	must(t, errorOf(n.accounts.Assign(account.Assignment{Name: name, FullName: fullName, Role: identity.Registrar, Replace: true}, time.Now())))
+}
+
+func (n *cityNode) wantFormerNames(t *testing.T, name string, want ...string) {
+	t.Helper()
+	former, err := n.FormerNames([]string{name + "@330100"})
+	var got []string
+	for _, f := range former {
+		got = append(got, f.GetName())
+	}
+	if err != nil || !slices.Equal(got, want) {
+		t.Errorf("former names of %s = %q, %v; want %q", name, got, err, want)
+	}
+}
+
+func TestNamesOutliveTwoLosses(t *testing.T) {
+	t.Parallel()
+	c, first, _ := escrowedCity(t, "")
+	first.assign(t, "staff2", "张敏")
+	first.assign(t, "staff2", "李明")
+	first.assign(t, "wangfang", "王芳")
+	must(t, first.accounts.CloseAccount("staff2"))
+	first.Changed(nodepb.Accounts_Close_FullMethodName)
+	first.wantFormerNames(t, "staff2", "张敏")
+
+	second := enrolCity(t, c, first.id, "")
+	second.assign(t, "staff2", "王芳")
+	second.wantFormerNames(t, "staff2", "")
+	must(t, second.keys.AddRecovered(first.keys.SealingSecrets()))
+	if got := second.FormerOfficers(); len(got) != 1 || got[0].Name != "wangfang" || got[0].FullName != "王芳" {
+		t.Errorf("before the records are back, the former officers are %+v", got)
+	}
+	must(t, second.Restore(t.Context()))
+	second.Changed(nodepb.Backups_Recover_FullMethodName)
+
+	third := enrolCity(t, c, second.id, "")
+	must(t, third.keys.AddRecovered(first.keys.SealingSecrets()))
+	third.wantFormerNames(t, "staff2", "张敏", "李明", "王芳")
+	third.wantFormerNames(t, "newcomer")
+}
+
+func TestProfileOfRelease04NamesOnlyActiveAccounts(t *testing.T) {
+	t.Parallel()
+	c, lost, _ := escrowedCity(t, "")
+	const text = `{"proposals":[{"kind":"officer","name":"wangfang","value":"王芳","role":"registrar"}]}`
+	signing, errKeys := lost.keys.Signing()
+	code, serial, errID := registry.ParseServerID(lost.id)
+	must(t, errKeys, errID)
+	sealed, err := lost.keys.SealForRecovery(c.Ledger.State(), append(ed25519.Sign(signing.Receipt, []byte("dengbei/profile/v1\n"+text)), text...))
+	must(t, err)
+	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutProfile{PutProfile: &registrypb.Profile{Code: code, Serial: serial, Sealed: sealed}}})
+
+	n := enrolCity(t, c, lost.id, "")
+	n.assign(t, "staff2", "王芳")
+	must(t, n.keys.AddRecovered(lost.keys.SealingSecrets()))
+	n.wantFormerNames(t, "wangfang", "王芳")
+	n.wantFormerNames(t, "staff2", "")
+}
+
+func TestLocationComesBackUnlessAnotherWasGiven(t *testing.T) {
+	t.Parallel()
+	c, lost, _ := escrowedCity(t, "")
+	must(t, lost.settings.PutPlace(119.5, 29.5, "钱塘江"))
+	lost.Changed(nodepb.Settings_Change_FullMethodName)
+
+	n := lost
+	for given, want := range map[float64]string{0: "119.5 29.5 钱塘江", 31: "31 31 "} {
+		n = enrolCity(t, c, n.id, "")
+		must(t, n.settings.PutPlace(given, given, ""), n.keys.AddRecovered(lost.keys.SealingSecrets()), n.Restore(t.Context()))
+		now := n.settings.Config.Current()
+		if got := fmt.Sprintf("%v %v %s", now.Longitude, now.Latitude, now.HazardZone); got != want {
+			t.Errorf("a machine at %v is at %q; want %q", given, got, want)
+		}
+	}
+}
+
+func TestAMachineThatChecksLessSaysSo(t *testing.T) {
+	t.Parallel()
+	program, err := os.Executable() // is never run
+	must(t, err)
+	strict := fmt.Sprintf("viewer: {tesseract: %q}\ninspection: {ocr_every_page: true}\n", program)
+	c, n, operator := escrowedCity(t, strict)
+	n.Changed(nodepb.Settings_Change_FullMethodName)
+	secrets := n.keys.SealingSecrets()
+	wantAlarms := func(want ...string) {
+		t.Helper()
+		if got := n.Alarms(); !slices.EqualFunc(got, want, func(err error, text string) bool { return strings.Contains(err.Error(), text) }) {
+			t.Errorf("alarms %q; want %q", got, want)
+		}
+	}
+
+	n = enrolCity(t, c, n.id, strict)
+	must(t, n.keys.AddRecovered(secrets), n.Restore(t.Context()))
+	wantAlarms()
+
+	n = enrolCity(t, c, n.id, "")
+	must(t, n.keys.AddRecovered(secrets), n.Restore(t.Context()))
+	wantAlarms("Tesseract", "less strict")
+
+	missing := []string{"program:Tesseract"}
+	wantErrors(t, []refusal{{"accepting a program", errorOf(n.Decide(operator, &nodepb.DecideProposalsRequest{Accept: missing})), rpc.ErrState}})
+	must(t, errorOf(n.Decide(operator, &nodepb.DecideProposalsRequest{Accept: []string{"setting:inspection"}, Decline: missing})))
+	wantAlarms("restarted")
 }

@@ -90,7 +90,9 @@ func printRecovered(a *cli.App, r *nodepb.ReinstatementReply) error {
 		fmt.Fprintln(w, "proposals for dengbei node reinstate:", len(v.Proposals))
 		for _, p := range v.Proposals {
 			fmt.Fprintf(w, "  %s  %s %s\n", term.Safe(p.ID), term.Safe(strings.Join(append([]string{p.Role}, p.FurtherRoles...), ",")), term.Safe(p.Value))
-			if p.Manual {
+			if strings.HasPrefix(p.ID, "program:") {
+				fmt.Fprintln(w, "    the lost node had it: install it and restart the node, or decline it")
+			} else if p.Manual {
 				fmt.Fprintln(w, "    had a secret: enter it again, or decline it")
 			} else if p.MissingFile != "" {
 				fmt.Fprintln(w, "    first provide", term.Safe(p.MissingFile))

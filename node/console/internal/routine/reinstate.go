@@ -67,7 +67,9 @@ func (r *Request) proposals(all []*nodepb.RecoveredProposal) *Section {
 	s := r.table("recovered.proposals", "recovered.no_proposals", "recovered.proposal", "recovered.value")
 	for _, p := range all {
 		value := text(r.proposalValue(p))
-		if p.GetManual() {
+		if p.GetKind() == "program" {
+			value = Cell{Text: r.word("program", p.GetName()), Note: r.Text("recovered.program")}
+		} else if p.GetManual() {
 			value.Note = r.Text("recovered.manual")
 		} else if p.GetMissingFile() != "" {
 			value.Note = r.Text("recovered.missing_file") + p.GetMissingFile()

@@ -29,7 +29,7 @@ func (s *Service) PlanAll(ctx context.Context) error {
 	return s.each(ctx, progress.unplanned, s.plan)
 }
 
-// plan makes the plan of an import. One with an approval is tried until it succeeds, since nobody has asked for it and looks.
+// plan makes the plan of an import. An unattended one is tried until it succeeds.
 func (s *Service) plan(ctx context.Context, t *task) error {
 	if err := t.closePlan(); err != nil {
 		return err
@@ -47,7 +47,7 @@ func (s *Service) plan(ctx context.Context, t *task) error {
 	case err == nil:
 		defer s.wake()
 		return t.updateFor(ctx, func(st *state) { st.PlannedAt, st.Outcome = began, result })
-	case t.current().Approval.Plan != "", errors.Is(err, errOutdated):
+	case t.current().unattended(), errors.Is(err, errOutdated):
 		return err
 	}
 	return t.updateFor(ctx, func(st *state) { st.Outcome.Failure = message.Of(err) })

@@ -60,7 +60,11 @@ func (s *Service) Reinstate(exported []json.RawMessage) error {
 		var st state
 		if json.Unmarshal(text, &st) != nil || !validID.MatchString(st.ID) {
 			s.c.Log.Warn("an import of the lost node cannot be read, and has to be entered again")
-		} else if _, err := s.add(st); err != nil {
+			continue
+		}
+
+		st.Outcome.Reinstated = true
+		if _, err := s.add(st); err != nil {
 			return err
 		}
 	}

@@ -47,6 +47,8 @@ func (s *Service) stateOf(t *task, p progress, v *nodepb.ImportStatus) (state st
 	switch running := s.running.Load(); {
 	case p.Outcome.Failure != nil:
 		return "failed", p.Outcome.Failure
+	case !p.planned() && why != nil && p.Outcome.Reinstated:
+		return "waiting", message.New("imports.reinstated").Wrap(why)
 	case !p.planned() && why != nil && p.Approval.Plan != "":
 		return "waiting", why
 	case !p.planned():

@@ -48,6 +48,8 @@ type outcome struct {
 	ReadRate float64          `json:"read_rate,omitempty"`
 	EndedAt  time.Time        `json:"ended_at,omitzero"`
 	Reported bool             `json:"reported,omitempty"` // since it ended
+
+	Reinstated bool `json:"reinstated,omitempty"` // from a lost node, and not planned here yet
 }
 
 // An ID begins with a digest of the source as it was first named. So the records of a source are known after its import was discarded.
@@ -225,6 +227,9 @@ func (t *task) work(ctx context.Context, due func(progress) bool, f func(context
 }
 
 func (p progress) unplanned() bool { return p.PlannedAt.IsZero() && p.Outcome.Failure == nil }
+
+// unattended reports whether nobody has asked for the next plan and looks at its result.
+func (p progress) unattended() bool { return p.Approval.Plan != "" || p.Outcome.Reinstated }
 
 func (p progress) planned() bool { return !p.PlannedAt.IsZero() && p.plan != nil }
 

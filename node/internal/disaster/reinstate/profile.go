@@ -158,7 +158,7 @@ func (s *Service) unseal(x *registrypb.Profile) (p profile, text []byte, _ error
 }
 
 // importProfile makes proposals of the lost node's profile, once.
-func (s *Service) importProfile() error {
+func (s *Service) importProfile(lost *registrypb.Member) error {
 	if s.current().ProfileFound {
 		return nil
 	}
@@ -173,6 +173,9 @@ func (s *Service) importProfile() error {
 	}
 	if err := s.c.Imports.Reinstate(p.Imports); err != nil {
 		return err
+	}
+	if err := s.restorePlace(p, lost); err != nil {
+		s.c.Log.Warn("the location of the lost node was not restored, and is proposed instead", "err", err)
 	}
 	inForce, _ := s.configured() // at worst more is proposed than needed
 	return s.update(func(st *state) {

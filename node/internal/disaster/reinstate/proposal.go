@@ -10,6 +10,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"dengbei/node/account"
+	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/people/settings"
 	"dengbei/node/internal/store/volumes"
@@ -22,9 +23,12 @@ import (
 // action is the audit log's action for a decision on one proposal.
 const action = "reinstate"
 
-const officer settings.Kind = "officer"
+const (
+	officer settings.Kind = "officer"
+	program settings.Kind = "program" // cannot be accepted: it is open until the program is there, or is declined
+)
 
-// proposal is an entry of the configuration file, or an officer with the full name as its value.
+// proposal is an entry of the configuration file, a program, or an officer with the full name as its value.
 type proposal struct {
 	settings.Entry
 	Role   identity.Role   `json:"role,omitempty"`
@@ -47,10 +51,15 @@ func find(all []proposal, id string) (proposal, bool) {
 }
 
 // FormerAuthority returns the name in which the lost node issued certificates, while that is proposed.
-func (s *Service) FormerAuthority() (name string) {
-	p, _ := find(s.current().Proposals, string(settings.Setting)+":authority_name")
-	_ = yaml.Unmarshal([]byte(p.Value), &name) // what is no text is no name
-	return name
+func (s *Service) FormerAuthority() string {
+	return setting[string](s.current().Proposals, "authority_name")
+}
+
+// setting returns the value of a key of the configuration, or the zero value if there is none.
+func setting[T string | float64 | config.Inspection](all []proposal, key string) (value T) {
+	p, _ := find(all, string(settings.Setting)+":"+key)
+	_ = yaml.Unmarshal([]byte(p.Value), &value) // it comes from a file that was loaded
+	return value
 }
 
 // FormerOfficers returns the active accounts of the lost node, or none while no key opens its profile.
@@ -71,7 +80,7 @@ func (s *Service) officers() (all []proposal) {
 	return all
 }
 
-// configured returns the entries of the configuration file, without volumes that are unused, drained or given up.
+// configured returns the programs in use and the entries of the configuration file, without volumes that are unused, drained or given up.
 func (s *Service) configured() (all []proposal, _ error) {
 	entries, err := s.c.Settings.Entries()
 	for _, e := range entries {
@@ -79,7 +88,7 @@ func (s *Service) configured() (all []proposal, _ error) {
 			all = append(all, proposal{Entry: e})
 		}
 	}
-	return all, err
+	return append(all, s.programs...), err
 }
 
 // lacking returns the proposals that would change something.
@@ -113,6 +122,8 @@ func (s *Service) accepted(req *nodepb.DecideProposalsRequest) (all []proposal, 
 		case !ok || slices.Contains(ids[:i], id):
 			return nil, message.New("proposal.unknown", "value", fmt.Sprintf("%.80q", id)).Wrap(rpc.ErrInvalid)
 		case i >= len(req.GetAccept()):
+		case p.Kind == program:
+			return nil, missingProgram(p).Wrap(rpc.ErrState)
 		case p.Manual:
 			return nil, message.New("proposal.manual", "value", fmt.Sprintf("%q", id)).Wrap(rpc.ErrState)
 		case len(p.account().Roles()) > 1 && s.c.Accounts.Staffing() != account.Small:

@@ -1,5 +1,6 @@
-// Package reinstate brings back what a lost centre had beside its records. Submission history, the last conversion run, imports and the audit
-// log return by themselves. Settings and officers return as proposals, from a sealed profile that every centre keeps in the registry.
+// Package reinstate brings back what a lost centre had beside its records. Submission history, the last conversion run, imports, the audit
+// log with its people's names, and the location return by themselves. Other settings and officers return as proposals, from a sealed profile
+// that every centre keeps in the registry.
 package reinstate
 
 import (
@@ -52,7 +53,8 @@ type Config struct {
 
 // Service keeps the profile current, and does the last part of a recovery. It is safe for concurrent use.
 type Service struct {
-	c Config
+	c        Config
+	programs []proposal // in use since the start
 
 	restoring sync.Mutex // held while history and audit logs come back
 	deciding  sync.Mutex // held while proposals are carried out
@@ -82,7 +84,7 @@ const progressKind, progressName = "recovered", "state"
 
 // Open returns the service. Nothing runs before its jobs are started.
 func Open(c Config) (*Service, error) {
-	s := &Service{c: c, publishing: make(chan struct{}, 1), rosters: map[uint64]roster{}}
+	s := &Service{c: c, programs: programsOf(c.Node), publishing: make(chan struct{}, 1), rosters: map[uint64]roster{}}
 	return s, datadir.LoadProgress(c.Node, c.Log, progressKind, progressName, &s.state)
 }
 
@@ -160,7 +162,7 @@ func (s *Service) restore(ctx context.Context, newKeys bool) error {
 		if err := s.c.Ingest.RestoreHistory(ctx); err != nil {
 			return err
 		}
-		if err := s.importProfile(); err != nil {
+		if err := s.importProfile(earlier[len(earlier)-1]); err != nil {
 			return err
 		}
 	}

@@ -2,6 +2,7 @@
 package programs
 
 import (
+	"cmp"
 	"context"
 	"os/exec"
 	"path/filepath"
@@ -61,4 +62,28 @@ func libreOffice() string {
 		}
 	}
 	return ""
+}
+
+// InUse returns the programs that a node has with a configuration from [Find], by their usual names.
+func InUse(c config.Config) (names []string) {
+	add := func(name string, commands ...string) {
+		if slices.ContainsFunc(commands, installed) {
+			names = append(names, name)
+		}
+	}
+	add("Tesseract", c.Viewer.Tesseract)
+	add("LibreOffice", c.Viewer.LibreOffice, c.Conversion.LibreOffice)
+	add("Ghostscript", cmp.Or(c.Conversion.Ghostscript, "gs"))
+	add("veraPDF", cmp.Or(c.Conversion.VeraPDF, "verapdf"))
+	add("xorriso", "xorriso")
+
+	if c.Inspection.Clamd != "" { // if it does not answer, deliveries are held up
+		names = append(names, "ClamAV")
+	}
+	return names
+}
+
+func installed(command string) bool {
+	_, err := exec.LookPath(command)
+	return command != Off && err == nil
 }

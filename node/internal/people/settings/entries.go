@@ -48,7 +48,8 @@ var (
 // Replaces reports whether e is worth proposing in the place of the entry of the same name. A new machine knows best where it stands, and
 // which volumes and recipients it was given.
 func (e Entry) Replaces(present Entry) bool {
-	return e.Kind == Setting && e.Value != present.Value && !slices.Contains(placeKeys, e.Name)
+	placeGiven := slices.Contains(placeKeys, e.Name) && present.Value != "0"
+	return e.Kind == Setting && e.Value != present.Value && !placeGiven
 }
 
 // Entries returns what the file says now, without comments, secrets and the keys that describe the machine.
@@ -160,5 +161,21 @@ func (s *Server) Put(ctx context.Context, entries []Entry) error {
 		}
 		return nil
 	}, func(f *file) { s.Notify(f.config.Notifications) })
+	return err
+}
+
+// PutPlace writes where the centre is, and puts it in force. The node does this for itself, so there is no caller to check.
+func (s *Server) PutPlace(longitude, latitude float64, hazardZone string) error {
+	seen, err := readFile(s.Config.File())
+	if err != nil {
+		return err
+	}
+	_, err = s.rewrite(seen.revision, func(f *file) error {
+		return errors.Join(
+			set(f, "longitude", f.config.Longitude, longitude),
+			set(f, "latitude", f.config.Latitude, latitude),
+			set(f, "hazard_zone", f.config.HazardZone, hazardZone),
+		)
+	}, func(*file) {})
 	return err
 }

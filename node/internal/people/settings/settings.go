@@ -75,6 +75,10 @@ func (s *Server) edit(ctx context.Context, revision string, change func(*file) e
 	if err := call.RequireOwnCentre(ctx, s.Config.Centre); err != nil {
 		return nil, err
 	}
+	return s.rewrite(revision, change, saved)
+}
+
+func (s *Server) rewrite(revision string, change func(*file) error, saved func(*file)) (*nodepb.EditableSettings, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f, err := readFile(s.Config.File())
