@@ -1,7 +1,6 @@
 package admin
 
 import (
-	"cmp"
 	"context"
 	"crypto"
 	"errors"
@@ -34,7 +33,7 @@ The session's secret lies beside the credential. Whoever can read both acts as y
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			name := strings.Join(args, "")
-			t, err := a.Target.Resolve(a.Env, cmp.Or(cli.Role(name), cli.AsOperator))
+			t, err := a.Target.ResolveSignIn(a.Env, name)
 			if err != nil {
 				return err
 			}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -11,6 +12,8 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
+	"dengbei/node/account"
+	"dengbei/node/identity"
 )
 
 func networkRecoverCommand(a *cli.App) *cobra.Command {
@@ -32,7 +35,8 @@ The network's CA signs who is given up. If it was lost too, put the copy that wa
 With --yes it revokes the lost voters and makes this one go on, as soon as the node is started. Name each voter that is gone for good
 with --lost: a voter that is only switched off or cut off must be brought back instead, for it may know more. A lost voter must never run
 again with its old disk. Two of three that come back together are a majority of their own. The operator and the security administrator
-are both at the machine for this, and each gives his password.
+are both at the machine for this, and each gives his password. Where no accounts are named after these roles, two people who have them are
+asked; --operator and --security name others.
 
 Registrants may have certificates of records that only the lost voters had. Bring the newest ones (--certificate): if one proves that this
 centre's registry is not the newest, the command refuses.
@@ -49,6 +53,11 @@ The command may be interrupted and repeated at any time.`,
 			if o.Certificates, err = readFiles(certificates); err != nil {
 				return err
 			}
+			officers, err := cli.Officers(c)
+			if err != nil {
+				return err
+			}
+			o.Operator.Account, o.Security.Account = twoOfficers(officers, o.Operator.Account, o.Security.Account)
 			for _, p := range []*node.Presence{&o.Operator, &o.Security} {
 				if !o.Act {
 					break
@@ -62,7 +71,7 @@ The command may be interrupted and repeated at any time.`,
 				return fmt.Errorf("recover the network: %w", err)
 			}
 			v := surveyOf(s)
-			if err := a.Print(v, func(w io.Writer) { v.text(w, cmp.Or(file, a.Env("DENGBEI_CONFIG"))) }); err != nil {
+			if err := a.Print(v, func(w io.Writer) { v.text(w, cmp.Or(file, a.Env("DENGBEI_CONFIG")), o) }); err != nil {
 				return err
 			}
 			if len(v.Obstacles) > 0 {
@@ -81,6 +90,30 @@ The command may be interrupted and repeated at any time.`,
 	f.StringVar(&o.Security.Account, "security", string(cli.AsSecurity), "`ACCOUNT` of the security administrator who does")
 	f.BoolVar(&o.Act, "yes", false, "do it")
 	return cmd
+}
+
+// twoOfficers replaces the default of --operator or --security, where no account has that name, by a person who has the role.
+func twoOfficers(officers []account.Account, operator, security string) (string, string) {
+	candidates := func(given string, role identity.Role) (names []string) {
+		for _, a := range officers {
+			if a.Has(role) && a.Enrolled() {
+				names = append(names, a.Name)
+			}
+		}
+		if given != string(role) || slices.ContainsFunc(officers, func(a account.Account) bool { return a.Name == given }) {
+			return []string{given}
+		}
+		return names
+	}
+
+	for _, first := range candidates(operator, identity.Operator) {
+		for _, second := range candidates(security, identity.Security) {
+			if first != second {
+				return first, second
+			}
+		}
+	}
+	return operator, security
 }
 
 type surveyView struct {
@@ -135,7 +168,7 @@ func surveyOf(s *node.Survey) surveyView {
 	return v
 }
 
-func (v surveyView) text(w io.Writer, file string) {
+func (v surveyView) text(w io.Writer, file string, o node.RecoverOptions) {
 	fmt.Fprintln(w, "CENTRE\tVOTES\tLOG ENDS AT\tCONFIRMED\tPUBLIC LOG\tPUBLISHED\tSIGNED")
 	var silent []string
 	for _, c := range v.Centres {
@@ -189,6 +222,9 @@ func (v surveyView) text(w io.Writer, file string) {
 	if v.From != "" {
 		code, _, _ := strings.Cut(v.From, "-")
 		fmt.Fprintf(w, " --log-from %s", code)
+	}
+	if o.Operator.Account != string(cli.AsOperator) || o.Security.Account != string(cli.AsSecurity) {
+		fmt.Fprintf(w, " --operator %s --security %s", term.Safe(o.Operator.Account), term.Safe(o.Security.Account))
 	}
 	fmt.Fprintln(w, " --reason TEXT --yes")
 }

@@ -8,7 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/config"
 	"dengbei/node/review"
+	"dengbei/node/rpc"
 )
 
 // hinted is an error whose text has a more complete command than the node knew.
@@ -27,7 +29,7 @@ func (a *App) CompleteHint(err error) error {
 	if !ok {
 		return err
 	}
-	target, bad := a.Target.Resolve(a.Env, AsSecurity)
+	target, bad := a.Target.resolve(a.Env, AsSecurity, func(config.Config, *rpc.Target) error { return nil }) // the approver is chosen below
 	if bad != nil {
 		return err
 	}
@@ -36,7 +38,7 @@ func (a *App) CompleteHint(err error) error {
 		accounts = p.Roles
 	}
 	words := []string{p.Command()}
-	at := slices.IndexFunc(accounts, func(name string) bool { return Exists(filepath.Join(target.CredentialDir, name+".crt")) })
+	at := slices.IndexFunc(accounts, func(name string) bool { return hasAccount(target.CredentialDir, name) })
 	if at >= 0 {
 		words = append(words, "--as", accounts[at])
 	}

@@ -53,7 +53,18 @@ const (
 )
 
 // Resolve turns flags and environment into a target. def is the role a command needs on the node's own machine.
+// Where no account is named after that role, as in a small archive, the officer who has signed in there acts.
 func (t TargetFlags) Resolve(env func(string) string, def Role) (rpc.Target, error) {
+	return t.resolve(env, def, func(_ config.Config, own *rpc.Target) (err error) {
+		if t.As == "" && !hasAccount(own.CredentialDir, own.Name) {
+			own.Name, err = signedIn(own.CredentialDir, own.Name)
+		}
+		return err
+	})
+}
+
+// resolve has choose finish a target that uses the node's own credentials.
+func (t TargetFlags) resolve(env func(string) string, def Role, choose func(config.Config, *rpc.Target) error) (rpc.Target, error) {
 	if t.Config == "" && t.Node == "" { // a flag of either kind beats the environment
 		t.Config, t.Node = env("DENGBEI_CONFIG"), env("DENGBEI_NODE")
 		if t.Node != "" && t.Credential != "" {
@@ -78,8 +89,10 @@ func (t TargetFlags) Resolve(env func(string) string, def Role) (rpc.Target, err
 		target := TargetOf(c, def)
 		if t.Credential != "" {
 			target.CredentialDir, target.Name = t.Credential, CredentialName(t.Credential, t.As, def)
+		} else {
+			err = choose(c, &target)
 		}
-		return target, nil
+		return target, err
 	case t.Node != "" && t.Credential == "":
 		return rpc.Target{}, term.Usage(message.New("usage.credential"))
 	case t.Node != "":
