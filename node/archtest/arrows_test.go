@@ -152,6 +152,7 @@ func arrows() map[string][]string {
 		"node/console/internal/widget":  {"registry/typed"},
 		"node/console/internal/routine": {
 			"node/account", // for its test of similar names
+			"node/review",  // to recognise a request that waits
 			"node/config", "node/rpc", "node/access", "node/escrow", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",
 			"node/internal/host/areacode", "node/console/internal/verdict", "node/console/internal/widget",
 		},

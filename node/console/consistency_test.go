@@ -36,7 +36,7 @@ func TestShareOfTheCAOutdatesNoOther(t *testing.T) {
 }
 
 func TestSplitAfterAColleagueHasLeft(t *testing.T) {
-	n := newFakeNode(identity.Security)
+	n := newFakeNode(identity.Operator)
 	split := &nodepb.SplitStatus{Holders: []*nodepb.ShareHolder{{Account: "me"}, {Account: "li", Closed: true}, {Account: escrow.Envelope}}}
 	n.replies["Shares/Show"] = &nodepb.SharesReply{Centre: split, Ca: split, CaHere: true}
 	me := n.replies["Accounts/Me"].(*nodepb.MeReply)
@@ -46,6 +46,7 @@ func TestSplitAfterAColleagueHasLeft(t *testing.T) {
 	me.Officers = append(me.Officers, &nodepb.Named{Id: "zhao"})
 	n.wantPage(t, "escrow/among", []string{`value="me" checked`}, []string{`value="wang" checked`})
 
+	n.replies["Recovery/Plan"] = &nodepb.RecoveryPlanReply{Plan: []byte("{}")}
 	page := n.serve(httptest.NewRequest(http.MethodGet, "/escrow", nil)).Body.String()
 	if got := strings.Count(page, "信封是第三位分存人"); got != 1 {
 		t.Errorf("the envelope is explained %d times:\n%s", got, page)

@@ -40,6 +40,7 @@ func enrolCity(t *testing.T, c *servicetest.Centre, replaces, lines string) *cit
 	t.Helper()
 	n := &cityNode{}
 	n.settings, _, _ = openSettings(t, settingsFile+lines)
+	n.settings.Config = n.settings.Config.Reloadable()
 	cfg := n.settings.Config
 	n.keys = loadKeys(t, cfg, nil)
 	signing, err := n.keys.Signing()
