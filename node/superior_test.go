@@ -23,6 +23,7 @@ import (
 	"dengbei/node/console"
 	"dengbei/node/escrow"
 	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/reinstate"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/people/dualcontrol"
@@ -93,6 +94,10 @@ func newCountyAndCity(t *testing.T) *countyAndCity {
 	city.services.Superior, err = superior.Open(superior.Config{
 		Centre: cityCode, Path: cfg.Path("superior.json"), Accounts: city.accounts, Ledger: c.ledger,
 		Dial: func(string) (grpc.ClientConnInterface, error) { return fromCity.Conn(), nil },
+	})
+	fixture.Must(t, err)
+	city.services.Reinstate, err = reinstate.Open(reinstate.Config{
+		Node: cfg, ServerID: city.serverID, Accounts: city.accounts, Ledger: c.ledger, ReportedNames: city.services.Superior.FormerNames,
 	})
 	fixture.Must(t, err)
 	serveInside(t, rpc.ServerConfig{}, x.atCity, func(s grpc.ServiceRegistrar) {
@@ -197,6 +202,12 @@ func TestAppointments(t *testing.T) {
 	auditor := identity.Subject{Code: cityCode, Account: "zhao"}
 	if !city.Audits(auditor, x.serverID) || city.Audits(auditor, next) {
 		t.Error("after a recovery the auditor must read the earlier log, and not the new one")
+	}
+	ofLostNode := func(f *nodepb.FormerName) bool {
+		return f.GetId() == "li@"+countyCode && f.GetLast() && f.GetSerial() < cfg.Serial
+	}
+	if names := city.FormerNames(countyCode); !slices.ContainsFunc(names, ofLostNode) {
+		t.Errorf("after a recovery the city has the former names %v; want those of the lost node", names)
 	}
 
 	earlier := rpc.NewInside()

@@ -45,7 +45,10 @@ func jobKeys(t *testing.T) (keys []string) {
 		"connection":  "untested connected unresolved refused no_answer wrong_peer",
 		"lost":        "password phone both",
 		"staffing":    "small separate",
-		"proposal":    "setting mail recipient volume officer",
+		"proposal":    "setting mail recipient volume officer program",
+		"program":     "Tesseract LibreOffice Ghostscript veraPDF xorriso ClamAV",
+		"setting":     "import inspection inspection.scheme inspection.metadata_scheme inspection.clamd inspection.ocr_every_page inspection.units",
+		"field":       "longitude latitude",
 		"severity":    "notice warning critical", "quiet": "22-7 18-8", "tls": "starttls implicit none", "vote": "proposed on off", "verdict": "destroy 10 30 permanent",
 		"disposal": "prepared approved stopped done", "purge": "blocked approved ordered done unblocked", "purge.link": "files conversion amendment series submission",
 	} {
