@@ -166,7 +166,8 @@ func (w *walk) readEveryPage(c *started) {
 // takeCA has a surviving voter take over and replace the CA of a lost centre.
 func (w *walk) takeCA(at, lost *started, outdated string) {
 	w.reload(at, identity.Operator, "members", `document.querySelector("main [href$=take-ca]")`)
-	w.b.look("ca-lost").click("main [href$=take-ca]").sees("还差 3 份")
+	w.reload(at, identity.Operator, "../healthz", `document.body.innerText.includes('"quorum":true')`)
+	w.as(at, identity.Operator, "members").look("ca-lost").click("main [href$=take-ca]").sees("还差 3 份")
 	present := func(file string) *browser { return w.b.chooseShare(file).click("#job .main") }
 	present(at.shares[identity.Custodian]).sees("这不是本网络根密钥的份额")
 	present(outdated).sees("已过时").sees("还差 3 份")

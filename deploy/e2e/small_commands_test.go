@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -32,6 +33,8 @@ func TestGuidesCommandsAtASmallArchive(t *testing.T) {
 	county.people, city.people = 2, 2
 	w.found(county)
 	w.finishSetup(county)
+	file := filepath.Join(county.dir, "node.yaml")
+	must(t, os.WriteFile(file, fmt.Appendf(nil, "%s\ninspection: {ocr_every_page: true}\nimport: {folders: [%q]}\n", textOf(t, file), t.TempDir()), 0o600))
 	w.join(city, "join", w.invite(county, "members/invite?id=local", "[name=division]", city.code, "[name=voter]", "on"))
 	w.finishSetup(city)
 	w.agree(county, city)
@@ -70,6 +73,9 @@ func TestGuidesCommandsAtASmallArchive(t *testing.T) {
 	w.as(again, identity.Operator, "submissions").click("tbody a").until(predecessorOnly, "main").
 		until(`!document.body.innerText.includes("读不出")`).look("delivery-recovered")
 	w.as(again, identity.Operator, "settings/change").until(`document.querySelector("[name=longitude]").value == 113.44`)
+	w.reload(again, identity.Operator, "due", `document.body.innerText.includes("缺少灾前的程序或检测设置")`)
+	w.b.look("inbox-reduced")
+	w.as(again, identity.Operator, "due/recovered").sees("逐页查找密级标志").sees("允许导入的文件夹").look("proposals")
 }
 
 const operatorGuide, lossRunbook = "../../docs/zh/operator.md", "../../docs/operations/runbook/most-voters-lost.md"
@@ -143,10 +149,13 @@ func (s guideShell) continueNetwork() {
 
 	s.walk.run(s.c)
 	s.reload(s.c, identity.Operator, "../healthz", `document.body.innerText.includes('"quorum":true')`)
-	s.run(s.command(lossRunbook, "network status"))
+	if out, _ := s.try(s.command(lossRunbook, "network status")); !regexp.MustCompile(`quorum +true`).MatchString(out) { // the kill is an alarm
+		s.t.Errorf("the status is:\n%s", out)
+	}
 	s.run(s.command(lossRunbook, "policy get"))
 
-	s.as(s.c, identity.Operator, "escrow/replace-ca")
+	s.reload(s.c, identity.Operator, "escrow", `document.querySelector("[href$=replace-ca]")`)
+	s.follow("[href$=replace-ca]")
 	s.walk.byTwo(s.c, identity.Security)
 	for _, who := range s.c.officers() {
 		s.as(s.c, who, "share").look("share-of-ca").collectShare()
