@@ -163,6 +163,9 @@ func (s BackupsServer) Check(req *nodepb.CheckRequest, replies nodepb.Backups_Ch
 				continue
 			}
 			found[f.Name.String()] = true
+			if !f.Harmless && !chunkstore.Unreached(f.Err) {
+				s.repos.NoteDamaged(r.GetId(), f.Name.String())
+			}
 			if err := stream.Send(&nodepb.CheckReply{Repository: r.GetId(), Finding: f.String()}); err != nil {
 				return err
 			}
@@ -182,6 +185,8 @@ func (s BackupsServer) Check(req *nodepb.CheckRequest, replies nodepb.Backups_Ch
 			kind := life.FixityOK
 			if stream.n > 0 {
 				kind = life.FixityFailed
+			} else {
+				s.repos.ForgetDamage(r.GetId(), func(string) bool { return true })
 			}
 			s.outbox.Note(kind, ledger.AboutRepository(head), call.AccountOf(rpc.CallerOf(ctx).Subject),
 				message.New("note.findings", "n", fmt.Sprint(stream.n)).Text)

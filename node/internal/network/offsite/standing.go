@@ -27,16 +27,14 @@ type planned struct {
 // findings are what this centre knows of a repository's copies beyond the registry.
 type findings struct {
 	holders    []*nodepb.Holder
-	heardSince int64 // a holder that has shown nothing since does not count
-	readAt     int64 // when the own copy was last read whole
-	ownMissing bool
+	heardSince int64                      // a holder that has shown nothing since does not count
+	readAt     int64                      // when the own copy was last read whole
+	ownFault   string                     // why the own copy does not count
 	seedings   map[string]*nodepb.Seeding // by holder
 }
 
 func (s *Service) findings(p planned) (f findings, err error) {
-	if s.cfg.AuditEvery > 0 {
-		f.heardSince = time.Now().Add(-auditSilent * s.cfg.AuditEvery).UnixMilli()
-	}
+	f.heardSince = s.heardSince()
 	r, err := s.ledger.State().Repository(p.GetRepository())
 	if err != nil {
 		return f, err
@@ -52,8 +50,37 @@ func (s *Service) findings(p planned) (f findings, err error) {
 	if f.seedings, err = s.pendingSeedings(); err != nil {
 		return f, err
 	}
-	f.ownMissing, err = s.repos.Recovering()
+	f.ownFault, err = s.ownFault(r.GetId())
 	return f, err
+}
+
+func (s *Service) ownFault(repository string) (string, error) {
+	if missing, err := s.repos.Recovering(); err != nil || missing {
+		return "failed", err
+	}
+	if s.repos.Unreachable(repository) {
+		return "unreachable", nil
+	}
+	if damaged, err := s.repos.Damaged(repository); err != nil || damaged {
+		return "damaged", err
+	}
+	return "", nil
+}
+
+func (s *Service) heardSince() int64 {
+	if s.cfg.AuditEvery <= 0 {
+		return 0
+	}
+	return time.Now().Add(-auditSilent * s.cfg.AuditEvery).UnixMilli()
+}
+
+// SoundHolders returns the centres from which a recovery could fetch a repository: they have confirmed some of it, have failed no audit or
+// drill, and were heard of lately.
+func (s *Service) SoundHolders(r *registrypb.Repository) ([]*nodepb.Holder, error) {
+	all, err := s.holdersOf(r)
+	return slices.DeleteFunc(all, func(h *nodepb.Holder) bool {
+		return h.GetFault() != "" || h.GetDrillProblem() != "" || max(h.GetProvenAtMillis(), h.GetConfirmedAtMillis()) < s.heardSince()
+	}), err
 }
 
 // assess decides which copies count for the backup of a sequence, and why the others do not. Every figure of copies comes from here. The
@@ -64,8 +91,8 @@ func (p planned) assess(f findings, sequence uint64) *nodepb.RepositorySafety {
 		CheckedAtMillis: f.readAt}
 	r := &nodepb.RepositorySafety{Repository: p.GetRepository(), Class: class.GetName(), SizeBytes: p.GetSizeBytes(), Counted: 1,
 		Wanted: max(class.GetCopies(), 1) - 1, RemoteWanted: class.GetRemote(), Shortfalls: p.GetShortfalls(), Standings: []*nodepb.CopyStanding{own}}
-	if f.ownMissing {
-		own.Obstacle, r.Counted = "failed", 0
+	if f.ownFault != "" {
+		own.Obstacle, r.Counted = f.ownFault, 0
 	}
 	var counted []placement.Centre
 	whole := map[string]bool{}
@@ -89,7 +116,7 @@ func (p planned) assess(f findings, sequence uint64) *nodepb.RepositorySafety {
 		}
 	}
 	r.Copies = uint32(len(whole))
-	r.Met = len(r.GetShortfalls()) == 0 && r.GetCounted() > r.GetWanted() && r.GetRemote() >= r.GetRemoteWanted()
+	r.Met = f.ownFault == "" && len(r.GetShortfalls()) == 0 && r.GetCounted() > r.GetWanted() && r.GetRemote() >= r.GetRemoteWanted()
 	return r
 }
 

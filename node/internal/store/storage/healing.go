@@ -121,6 +121,9 @@ func (h *healer) Heal(ctx context.Context, repository string, name chunkstore.Na
 	if _, coming := os.Stat(h.repos.RecoveringMark(repository)); coming == nil && errors.Is(err, ErrAllAnswered) {
 		return fmt.Errorf("%s has not come back yet, and no centre has it; a carrier may: %w: %w", name, rpc.ErrRecovering, cause)
 	}
+	if err != nil {
+		h.repos.NoteDamaged(repository, f.Name)
+	}
 	switch {
 	case errors.Is(err, ErrAllAnswered):
 		why := fmt.Sprintf("%s is damaged or missing here, and no centre has a sound copy", name)
@@ -133,6 +136,7 @@ func (h *healer) Heal(ctx context.Context, repository string, name chunkstore.Na
 	case err != nil:
 		return unhealed(err)
 	}
+	h.repos.noteSound(repository, f.Name)
 	if err := store.Files.DropDamaged(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		h.log.Warn("damaged file not removed after healing", "repository", repository, "file", name.String(), "err", err)
 	}

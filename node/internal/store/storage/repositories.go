@@ -50,6 +50,7 @@ type Repositories struct {
 	unanswered atomic.Pointer[registrypb.Command]
 	orders     orderNotes
 	deferrals  deferrals
+	damage     damage
 	registered registry.Memo[[]*registrypb.Repository]
 
 	mu     sync.Mutex // guards open and epochs; held while a repository is opened or made
@@ -79,6 +80,7 @@ func NewRepositories(h *Holdings, incidents *incident.Reporter, log *slog.Logger
 		cfg: h.cfg, ledger: h.ledger, docs: h.docs, keys: h.keys, volumes: h.Volumes, log: incidents.Logger(alarm.Damaged),
 		epochs: map[string]uint32{}, passwords: map[string][]byte{},
 	}
+	k.damage = damage{cfg: h.cfg, log: log, files: map[string][]string{}}
 	k.Healer = &healer{repos: k, holdings: h, incidents: incidents, log: log}
 	return k
 }

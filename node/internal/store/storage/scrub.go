@@ -110,6 +110,9 @@ func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress,
 		if err == nil {
 			sound, err = s.scrubFile(ctx, store, k.own, f)
 		}
+		if err == nil && k.own {
+			s.repos.noteSound(id, f.Name)
+		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) && !chunkstore.Unreached(err) { // the others are to be read all the same
 			s.incidents.Raise(alarm.Damaged, message.New("file.irreplaceable"), message.New("about.file", "path", f.Name, "repository", id).Wrap(err))
 			at.Left, err = at.Left || !errors.Is(err, rpc.ErrLost), nil
@@ -126,6 +129,9 @@ func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress,
 			}
 			saved = time.Now()
 		}
+	}
+	if k.own {
+		s.repos.forgetUnregistered(ctx, id)
 	}
 	if gap != nil {
 		s.incidents.Raise(alarm.Damaged, message.New("repository.partly_scrubbed"), gap)

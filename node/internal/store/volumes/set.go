@@ -132,6 +132,12 @@ func (s *Set) Open(id string, held, create bool) (Files, error) {
 // Location returns where a repository lies as restic's -r takes it, without contacting its volume.
 func (s *Set) Location(id string, held bool) string { return s.repository(id, held).Dir() }
 
+// Faulty reports whether a volume was unreachable when it was last asked. It does not ask again.
+func (s *Set) Faulty(name string) bool {
+	v, err := s.volume(name)
+	return err == nil && v.lastFault() != nil
+}
+
 // VolumeOf returns the name of the volume on which a repository lies.
 func (s *Set) VolumeOf(id string) string {
 	e, _ := s.state.Load().entry(id, false)

@@ -1,0 +1,108 @@
+package storage
+
+import (
+	"context"
+	"log/slog"
+	"slices"
+	"sync"
+
+	"dengbei/node/config"
+	"dengbei/node/internal/host/datadir"
+)
+
+// maxDamaged bounds the list of one repository. Each round of the scrub finds the others again.
+const maxDamaged = 256
+
+// damage lists the files of this centre's repositories that were found damaged or missing, and have not been replaced. A power failure
+// leaves a repository's previous list or its new one.
+type damage struct {
+	cfg config.Config
+	log *slog.Logger
+
+	mu    sync.Mutex          // guards files, and is held while a list is read or written
+	files map[string][]string // by repository, once it is read
+}
+
+type damageFile struct {
+	Files []string `json:"files"`
+}
+
+// load needs mu.
+func (d *damage) load(id string) ([]string, error) {
+	names, ok := d.files[id]
+	if ok {
+		return names, nil
+	}
+
+	var stored damageFile
+	if err := datadir.LoadProgress(d.cfg, d.log, "scrubbed", id+".damaged", &stored); err != nil {
+		return nil, err
+	}
+	d.files[id] = stored.Files
+	return stored.Files, nil
+}
+
+// change only logs a failure, which must not fail the repair or the restore that has found something.
+func (d *damage) change(id string, edit func([]string) []string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	before, err := d.load(id)
+	after := edit(slices.Clone(before))
+	if !slices.Equal(before, after) {
+		d.files[id] = after
+		err = datadir.SaveProgress(d.cfg, "scrubbed", id+".damaged", damageFile{after})
+	}
+	if err != nil {
+		d.log.Warn("the list of damaged files may be outdated after a restart", "repository", id, "err", err)
+	}
+}
+
+// NoteDamaged remembers that a file of one of this centre's repositories is damaged or missing.
+func (k *Repositories) NoteDamaged(id, name string) {
+	if k.awaitsRecovery(id) {
+		return // it has not come back yet
+	}
+	k.damage.change(id, func(names []string) []string {
+		if len(names) >= maxDamaged || slices.Contains(names, name) {
+			return names
+		}
+		return append(names, name)
+	})
+}
+
+// ForgetDamage drops the files that are sound again, or no longer belong to the repository.
+func (k *Repositories) ForgetDamage(id string, settled func(name string) bool) {
+	k.damage.change(id, func(names []string) []string { return slices.DeleteFunc(names, settled) })
+}
+
+func (k *Repositories) noteSound(id, name string) {
+	k.ForgetDamage(id, func(other string) bool { return other == name })
+}
+
+// forgetUnregistered drops the files that an order has released. If the manifests cannot be read, they stay until the next round.
+func (k *Repositories) forgetUnregistered(ctx context.Context, id string) {
+	if damaged, err := k.Damaged(id); err != nil || !damaged {
+		return
+	}
+	set, gap, err := k.RegisteredSet(ctx, id)
+	if err != nil || gap != nil {
+		return
+	}
+
+	k.ForgetDamage(id, func(name string) bool {
+		_, registered := set.File(name)
+		return !registered
+	})
+}
+
+// Damaged reports whether one of this centre's repositories has known damage. It reads none of its files.
+func (k *Repositories) Damaged(id string) (bool, error) {
+	k.damage.mu.Lock()
+	defer k.damage.mu.Unlock()
+	names, err := k.damage.load(id)
+	return len(names) > 0, err
+}
+
+// Unreachable reports whether the volume of one of this centre's repositories failed when it was last asked.
+func (k *Repositories) Unreachable(id string) bool { return k.volumes.Faulty(k.volumes.VolumeOf(id)) }
