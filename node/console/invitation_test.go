@@ -10,6 +10,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/registry/registrypb"
 )
 
 func TestInvitationOffersTheWholeCountryByName(t *testing.T) {
@@ -34,6 +35,26 @@ func TestInvitationOffersTheWholeCountryByName(t *testing.T) {
 		w := n.post("members/invite", fields+"&valid_days=1")
 		if want.ValidSeconds = 24 * 3600; len(n.changes) != 1 || !proto.Equal(n.changes[0], want) {
 			t.Errorf("%s: status %d after the calls %v; want %v", fields, w.Code, n.changes, want)
+		}
+	}
+}
+
+func TestInvitationProposesVotesUpToThree(t *testing.T) {
+	for _, tt := range []struct {
+		members, voters int
+		code            string
+		want            bool
+	}{{1, 1, "330102", false}, {1, 1, "330200", true}, {2, 1, "330102", true}, {2, 2, "330102", true}, {4, 2, "330102", true}, {3, 3, "330200", false}} {
+		all := &nodepb.MembersReply{}
+		for i := range tt.members {
+			all.Members = append(all.Members, &nodepb.MemberStatus{Member: &registrypb.Member{Voter: i < tt.voters}})
+		}
+		n := newFakeNode(identity.Operator)
+		n.replies["Network/Members"] = all
+
+		n.post("members/invite", "voter=proposed&valid_days=1&division="+tt.code)
+		if len(n.changes) != 1 || n.changes[0].(*nodepb.InviteRequest).GetVoter() != tt.want {
+			t.Errorf("%+v: asked for %v", tt, n.changes)
 		}
 	}
 }

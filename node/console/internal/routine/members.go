@@ -111,11 +111,16 @@ func invite(r *Request) error {
 	return showInvitation(r, req)
 }
 
-// proposesVote is true for the first three centres, but not for a county as the second voter: its loss would take the quorum that its
-// recovery needs.
+// proposesVote leads to three voters. A county that joins second waits for the third centre, since two voters both have to be online.
+// A task then asks for its vote.
 func proposesVote(members []*nodepb.MemberStatus, code string) bool {
-	third := len(members) == 2 && members[0].GetMember().GetVoter() && members[1].GetMember().GetVoter()
-	return third || len(members) < 3 && strings.HasSuffix(code, "00")
+	voters := 0
+	for _, m := range members {
+		if m.GetMember().GetVoter() {
+			voters++
+		}
+	}
+	return voters < 3 && (len(members) >= 2 || strings.HasSuffix(code, "00"))
 }
 
 func invitationSeconds(f *Form) int64 { return f.Number("valid_days", 3, 1, 30) * 24 * 3600 }

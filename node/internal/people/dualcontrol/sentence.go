@@ -33,7 +33,8 @@ import (
 //	KEY !FIELD     is added if the field is not set
 //
 // The formats are person, centre, unit, degrees, size, start (of a long ID), and the name of a family of words: {role:role} looks up
-// "role.custodian". That of a message is one of its fields: {records:number}.
+// "role.custodian". That of a message is one of its fields: {records:number}. The format bare is for values that share a pair of
+// quotation marks in the text.
 //
 //go:embed locale/*.json
 var localeFiles embed.FS
@@ -158,6 +159,8 @@ func (w writer) text(value, format string) string {
 		name = w.name(call.AccountOf(identity.Subject{Account: value, Code: w.centre}))
 	case "centre", "unit":
 		name = w.name(value)
+	case "bare":
+		return quotes.Replace(certificate.Printable(value))
 	case "start":
 		value = fmt.Sprintf("%.12s", value)
 	}
