@@ -69,7 +69,7 @@ func (n *Node) centreReminders(ctx context.Context, now, horizon time.Time) []*n
 	sv := &n.services
 	items := slices.Concat(sv.Ingest.DueSubmissions(ctx), n.orFailure(sv.Preservation.DueSuspects(ctx)), sv.Superior.Due(ctx),
 		n.dualControl.Due(ctx, now), n.orFailure(sv.Purge.Due(ctx)), n.orFailure(sv.Retrieval.DueApproved(ctx, now)), sv.Offline.Due())
-	items = slices.Concat(items, n.orFailure(sv.Reinstate.Due(ctx)), n.orFailure(sv.Search.Due(ctx)), sv.Imports.Due(), n.orFailure(sv.Decisions.Due()))
+	items = slices.Concat(items, n.orFailure(sv.Reinstate.Due(ctx)), n.orFailure(sv.Search.Due(ctx)), sv.Imports.Due(), sv.Readiness.Due(ctx), n.orFailure(sv.Decisions.Due()))
 	deliveries := func(now, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Units.DueDeliveries(ctx, now) }
 	terms := func(now, horizon time.Time) ([]*nodepb.DueItem, error) {
 		return sv.Transfers.DueTerms(ctx, now, horizon)
@@ -88,7 +88,7 @@ func (n *Node) centreReminders(ctx context.Context, now, horizon time.Time) []*n
 		sv.Cluster.DueMoves, sv.Recovery.DueClosures, sv.Offsite.DueProtection, sv.Preservation.DueDisposals, sv.Units.DueUnits,
 		deliveries, sv.Units.DueCases, terms, sv.Checkpoint.DueTimestamps, inspections, sv.Offsite.DueShipments,
 		sv.Units.DueUnitAgreements, sv.Matters.DueMatters, notices, transfers, dueRecords, dueItems,
-		n.base.Storage.DueDeletions, sv.Openings.Due, n.chains().Due, sv.Guard.Due,
+		n.base.Storage.DueDeletions, sv.Openings.Due, n.chains().Due, sv.Guard.Due, sv.Cluster.DueVoters,
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}

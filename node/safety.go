@@ -25,6 +25,7 @@ func (s operationService) Safety(ctx context.Context, _ *nodepb.SafetyRequest) (
 		return nil, err
 	}
 	reply.Escrow = n.services.Recovery.EscrowState()
+	reply.Recoverability = n.services.Readiness.Assess(ctx)
 	reply.DrilledAtMillis, reply.DrillResult, err = recovery.LastDrill(n.ledger.State(), n.keys, n.cfg.Centre)
 	return reply, err
 }

@@ -187,7 +187,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterSupervisionServer(s, matters.SupervisionServer{Service: n.services.Matters})
 	nodepb.RegisterCentresServer(s, &centres.Server{
 		Centre: n.cfg.Centre, Keys: n.keys, Ledger: n.ledger, Peers: n.peers, Records: n.services.Records, Matters: n.services.Matters,
-		Offsite: n.services.Offsite, OpenAlarms: n.allAlarms, Staffing: n.services.Superior.Staffing,
+		Offsite: n.services.Offsite, Readiness: n.services.Readiness, OpenAlarms: n.allAlarms, Staffing: n.services.Superior.Staffing,
 	})
 	nodepb.RegisterSuperiorsServer(s, superior.Server{Service: n.services.Superior})
 	nodepb.RegisterAppointmentsServer(s, superior.AppointmentsServer{Service: n.services.Superior, Referrals: n.dualControl})

@@ -144,7 +144,7 @@ func (s *supervised) inBrowser(t *testing.T) {
 	b.lang = "en"
 	b.do(chromedp.EmulateViewport(b.width(), 720)).open(city + "centres?lang=en").sees("unknown: no answer").look("centres")
 	b.lang = "zh-CN"
-	b.do(chromedp.EmulateViewport(b.width(), 720)).open(city + "centres?lang=zh-CN").sees("上城区").sees("该中心 1 项").look("centres")
+	b.do(chromedp.EmulateViewport(b.width(), 720)).open(city + "centres?lang=zh-CN").sees("上城区").sees("该中心 1 项").sees("损毁后能否恢复").look("centres")
 	b.click("[href*='unit=330102']").until(`document.querySelector("[name=unit]").value == "330102"`)
 	b.open(county + "due").click("[href*=matters]").sees("杭州市").until(`!document.querySelector("#notice")`)
 	b.fill("#reply textarea", "已与宁波签订协议").click("[value=reply]").sees("已与宁波签订协议").look("centre-reply")

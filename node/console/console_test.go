@@ -39,9 +39,10 @@ func TestCatalogueIsComplete(t *testing.T) {
 	for family, codes := range map[string]string{
 		"role": "registrant", "weekday": "1 2 3 4 5 6 7", "phase": "state keys files verify done failed",
 		"outcome": "begun done failed refused review stored_result", "class": "standard important critical", "lack": "medium certificates",
-		"menu": "members", "kept": "own media set", "escrowed": "held uncollected outdated none unknown",
-		"remedy": "damaged recovering holder shortfall lag line paused escrow quorum draining unreachable web volume interrupted clock failure undelivered rollback",
-		"drill":  "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
+		"menu": "members", "kept": "own media set", "escrowed": "held departed uncollected outdated none unknown",
+		"recoverable": "ready at_risk partial blocked empty unknown",
+		"remedy":      "damaged recovering holder shortfall lag line paused escrow quorum draining unreachable web volume interrupted clock failure undelivered rollback",
+		"drill":       "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
 		"share": "none preparing ready collected lost wanted presented", "checklist": "officers recovery sheet escrow ca address unit record copies guard notifications stand_in",
 		"grounds": "4-1 4-2 4-7 X-2",
 		"closed":  "request trade-secret withheld limits unavailable",

@@ -146,7 +146,7 @@ func (c *console) copyRow(v *visit, x *nodepb.CopyStanding, r *nodepb.Repository
 	}
 	for _, path := range verdict.Remedies(x) {
 		links := c.jobLinks(v, "", []string{path})
-		if path == "drills" && c.may("Drills/Run") || path == "recovery" {
+		if path == "drills" && c.may("Drills/Run") || path == "recovery" || path == "volumes" && c.opens(path) {
 			links = []routine.Link{{Text: v.l.word("menu", path), Href: path}}
 		}
 		if path == "agreements/propose" && len(links) > 0 {

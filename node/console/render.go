@@ -70,6 +70,8 @@ func (r *renderer) functions() template.FuncMap {
 		"uncoded":  func(text string) *message.Message { return &message.Message{Text: text} },
 		"explain":  func(key string) string { return config.Explain(key, r.v.l.lang) },
 
+		"recoverable": func(x *nodepb.Recoverability) *recoverable { return r.c.recoverable(r.v, x) },
+
 		"centre":       func(id string) string { return centreName(r.c.divisions(r.v), id) },
 		"u":            func(parts ...string) string { return r.c.path(parts...) },
 		"q":            func(name string) string { return r.v.value(name) },

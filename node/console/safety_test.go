@@ -16,6 +16,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )
 
@@ -36,10 +37,31 @@ func TestVerdictOnSafety(t *testing.T) {
 		{all{safe, lacksDiscs}, alarm.Shortfall, "look safe.short"}, {all{safe}, alarm.Escrow, "bad safe.alarms"},
 		{all{safe}, alarm.Lost, "bad safe.alarms"}, {all{safe}, alarm.Holder, "look safe.alarms"}, {all{safe, repository(3, 1)}, alarm.Quorum, "good safe.all"},
 	} {
-		got := verdict.SafetyOf(&nodepb.SafetyReply{Repositories: tt.repositories}, []*nodepb.Alarm{{Kind: string(tt.alarm)}}).Verdict
+		reply := &nodepb.SafetyReply{Repositories: tt.repositories}
+		if tt.want != "bad safe.alone" {
+			reply.Recoverability = &nodepb.Recoverability{State: "ready"}
+		}
+		got := verdict.SafetyOf(reply, []*nodepb.Alarm{{Kind: string(tt.alarm)}}).Verdict
 		if got.Mood+" "+got.Key != tt.want {
 			t.Errorf("%v: %v", tt, got)
 		}
+	}
+}
+
+func TestOnlyARecoverableCentreIsGreen(t *testing.T) {
+	why := message.New("recoverable.departed", "names", "李明")
+	for state, mood := range map[string]string{"ready": "good", "at_risk": "look", "partial": "look", "blocked": "bad", "unknown": "bad", "later": "look"} {
+		answer := &nodepb.Recoverability{State: state, Problems: []*nodepb.RecoveryNote{{Text: why.Text, Parts: rpc.PartsOf(why), Topic: "escrow"}}}
+		n := nodeWithANearCopy(identity.Operator)
+		n.replies["Operation/Safety"] = &nodepb.SafetyReply{Recoverability: answer, Repositories: []*nodepb.RepositorySafety{{Copies: 2, Met: true}}}
+		n.wantPage(t, "copies", []string{`data-live><section class="mood ` + mood, `id="recoverable" class="mood ` + mood,
+			`李明的账户已注销。请重新分存。 <a class="button small" href="/escrow">`}, nil)
+
+		n = newFakeNode(identity.Registrar)
+		n.replies["Centres/List"] = &nodepb.ListCentresReply{Centres: []*nodepb.LowerCentre{
+			{Code: "330102", Alarms: &nodepb.AlarmCount{Recoverability: answer}}, {Code: "330105"},
+		}}
+		n.wantPage(t, "centres", []string{`<td><span class="badge ` + mood, "李明的账户已注销", `badge look">未报告`}, nil)
 	}
 }
 

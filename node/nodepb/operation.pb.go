@@ -400,10 +400,11 @@ type SafetyReply struct {
 	Outlook          *RepositorySafety      `protobuf:"bytes,8,opt,name=outlook,proto3" json:"outlook,omitempty"`                                                // while all repositories are empty: how the agreements would protect the standard class
 	Sets             []*CopyStanding        `protobuf:"bytes,9,rep,name=sets,proto3" json:"sets,omitempty"`                                                      // of carriers
 	Holdings         *HoldingsTotal         `protobuf:"bytes,10,opt,name=holdings,proto3" json:"holdings,omitempty"`
-	Escrow           string                 `protobuf:"bytes,11,opt,name=escrow,proto3" json:"escrow,omitempty"`                                             // none, outdated (keys were made since), uncollected or held
+	Escrow           string                 `protobuf:"bytes,11,opt,name=escrow,proto3" json:"escrow,omitempty"`                                             // none, outdated (keys were made since), departed (a holder has left), uncollected or held
 	DrilledAtMillis  int64                  `protobuf:"varint,12,opt,name=drilled_at_millis,json=drilledAtMillis,proto3" json:"drilled_at_millis,omitempty"` // of the last drill of copies; 0 = there was none
 	DrillResult      string                 `protobuf:"bytes,13,opt,name=drill_result,json=drillResult,proto3" json:"drill_result,omitempty"`                // back, failed or not_run; empty if its report cannot be opened
 	Drives           *SeedingsReply         `protobuf:"bytes,14,opt,name=drives,proto3" json:"drives,omitempty"`                                             // copies that travel by drive, or should
+	Recoverability   *Recoverability        `protobuf:"bytes,15,opt,name=recoverability,proto3" json:"recoverability,omitempty"`
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -532,6 +533,13 @@ func (x *SafetyReply) GetDrillResult() string {
 func (x *SafetyReply) GetDrives() *SeedingsReply {
 	if x != nil {
 		return x.Drives
+	}
+	return nil
+}
+
+func (x *SafetyReply) GetRecoverability() *Recoverability {
+	if x != nil {
+		return x.Recoverability
 	}
 	return nil
 }
@@ -1128,7 +1136,7 @@ var File_node_nodepb_operation_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\n" +
-	"\x1bnode/nodepb/operation.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x1bnode/nodepb/placement.proto\x1a\x16node/nodepb/rule.proto\x1a\x19node/nodepb/seeding.proto\"\x0f\n" +
+	"\x1bnode/nodepb/operation.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x1bnode/nodepb/placement.proto\x1a node/nodepb/recoverability.proto\x1a\x16node/nodepb/rule.proto\x1a\x19node/nodepb/seeding.proto\"\x0f\n" +
 	"\rAlarmsRequest\"\x82\x01\n" +
 	"\vAlarmsReply\x12.\n" +
 	"\x06alarms\x18\x01 \x03(\v2\x16.dengbei.node.v1.AlarmR\x06alarms\x12C\n" +
@@ -1149,7 +1157,7 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\x12AcknowledgeRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"\x0f\n" +
 	"\rNotifyRequest\"\x0f\n" +
-	"\rSafetyRequest\"\xa1\x05\n" +
+	"\rSafetyRequest\"\xea\x05\n" +
 	"\vSafetyReply\x12-\n" +
 	"\x13backed_up_at_millis\x18\x01 \x01(\x03R\x10backedUpAtMillis\x12(\n" +
 	"\x10proven_at_millis\x18\x02 \x01(\x03R\x0eprovenAtMillis\x12E\n" +
@@ -1167,7 +1175,8 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\x06escrow\x18\v \x01(\tR\x06escrow\x12*\n" +
 	"\x11drilled_at_millis\x18\f \x01(\x03R\x0fdrilledAtMillis\x12!\n" +
 	"\fdrill_result\x18\r \x01(\tR\vdrillResult\x126\n" +
-	"\x06drives\x18\x0e \x01(\v2\x1e.dengbei.node.v1.SeedingsReplyR\x06drives\"\x9e\x01\n" +
+	"\x06drives\x18\x0e \x01(\v2\x1e.dengbei.node.v1.SeedingsReplyR\x06drives\x12G\n" +
+	"\x0erecoverability\x18\x0f \x01(\v2\x1f.dengbei.node.v1.RecoverabilityR\x0erecoverability\"\x9e\x01\n" +
 	"\rHoldingsTotal\x12\x1d\n" +
 	"\arecords\x18\x01 \x01(\x04H\x00R\arecords\x88\x01\x01\x12\x1d\n" +
 	"\n" +
@@ -1273,7 +1282,8 @@ var file_node_nodepb_operation_proto_goTypes = []any{
 	(*MessagePart)(nil),        // 17: dengbei.node.v1.MessagePart
 	(*CopyStanding)(nil),       // 18: dengbei.node.v1.CopyStanding
 	(*SeedingsReply)(nil),      // 19: dengbei.node.v1.SeedingsReply
-	(*PlanShortfall)(nil),      // 20: dengbei.node.v1.PlanShortfall
+	(*Recoverability)(nil),     // 20: dengbei.node.v1.Recoverability
+	(*PlanShortfall)(nil),      // 21: dengbei.node.v1.PlanShortfall
 }
 var file_node_nodepb_operation_proto_depIdxs = []int32{
 	2,  // 0: dengbei.node.v1.AlarmsReply.alarms:type_name -> dengbei.node.v1.Alarm
@@ -1286,26 +1296,27 @@ var file_node_nodepb_operation_proto_depIdxs = []int32{
 	18, // 7: dengbei.node.v1.SafetyReply.sets:type_name -> dengbei.node.v1.CopyStanding
 	8,  // 8: dengbei.node.v1.SafetyReply.holdings:type_name -> dengbei.node.v1.HoldingsTotal
 	19, // 9: dengbei.node.v1.SafetyReply.drives:type_name -> dengbei.node.v1.SeedingsReply
-	18, // 10: dengbei.node.v1.RepositorySafety.standings:type_name -> dengbei.node.v1.CopyStanding
-	20, // 11: dengbei.node.v1.RepositorySafety.shortfalls:type_name -> dengbei.node.v1.PlanShortfall
-	14, // 12: dengbei.node.v1.SettingsReply.settings:type_name -> dengbei.node.v1.Setting
-	0,  // 13: dengbei.node.v1.Operation.Alarms:input_type -> dengbei.node.v1.AlarmsRequest
-	4,  // 14: dengbei.node.v1.Operation.Acknowledge:input_type -> dengbei.node.v1.AcknowledgeRequest
-	5,  // 15: dengbei.node.v1.Operation.Notify:input_type -> dengbei.node.v1.NotifyRequest
-	6,  // 16: dengbei.node.v1.Operation.Safety:input_type -> dengbei.node.v1.SafetyRequest
-	12, // 17: dengbei.node.v1.Operation.Settings:input_type -> dengbei.node.v1.SettingsRequest
-	15, // 18: dengbei.node.v1.Operation.Metrics:input_type -> dengbei.node.v1.MetricsRequest
-	1,  // 19: dengbei.node.v1.Operation.Alarms:output_type -> dengbei.node.v1.AlarmsReply
-	1,  // 20: dengbei.node.v1.Operation.Acknowledge:output_type -> dengbei.node.v1.AlarmsReply
-	1,  // 21: dengbei.node.v1.Operation.Notify:output_type -> dengbei.node.v1.AlarmsReply
-	7,  // 22: dengbei.node.v1.Operation.Safety:output_type -> dengbei.node.v1.SafetyReply
-	13, // 23: dengbei.node.v1.Operation.Settings:output_type -> dengbei.node.v1.SettingsReply
-	16, // 24: dengbei.node.v1.Operation.Metrics:output_type -> dengbei.node.v1.MetricsReply
-	19, // [19:25] is the sub-list for method output_type
-	13, // [13:19] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	20, // 10: dengbei.node.v1.SafetyReply.recoverability:type_name -> dengbei.node.v1.Recoverability
+	18, // 11: dengbei.node.v1.RepositorySafety.standings:type_name -> dengbei.node.v1.CopyStanding
+	21, // 12: dengbei.node.v1.RepositorySafety.shortfalls:type_name -> dengbei.node.v1.PlanShortfall
+	14, // 13: dengbei.node.v1.SettingsReply.settings:type_name -> dengbei.node.v1.Setting
+	0,  // 14: dengbei.node.v1.Operation.Alarms:input_type -> dengbei.node.v1.AlarmsRequest
+	4,  // 15: dengbei.node.v1.Operation.Acknowledge:input_type -> dengbei.node.v1.AcknowledgeRequest
+	5,  // 16: dengbei.node.v1.Operation.Notify:input_type -> dengbei.node.v1.NotifyRequest
+	6,  // 17: dengbei.node.v1.Operation.Safety:input_type -> dengbei.node.v1.SafetyRequest
+	12, // 18: dengbei.node.v1.Operation.Settings:input_type -> dengbei.node.v1.SettingsRequest
+	15, // 19: dengbei.node.v1.Operation.Metrics:input_type -> dengbei.node.v1.MetricsRequest
+	1,  // 20: dengbei.node.v1.Operation.Alarms:output_type -> dengbei.node.v1.AlarmsReply
+	1,  // 21: dengbei.node.v1.Operation.Acknowledge:output_type -> dengbei.node.v1.AlarmsReply
+	1,  // 22: dengbei.node.v1.Operation.Notify:output_type -> dengbei.node.v1.AlarmsReply
+	7,  // 23: dengbei.node.v1.Operation.Safety:output_type -> dengbei.node.v1.SafetyReply
+	13, // 24: dengbei.node.v1.Operation.Settings:output_type -> dengbei.node.v1.SettingsReply
+	16, // 25: dengbei.node.v1.Operation.Metrics:output_type -> dengbei.node.v1.MetricsReply
+	20, // [20:26] is the sub-list for method output_type
+	14, // [14:20] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_operation_proto_init() }
@@ -1315,6 +1326,7 @@ func file_node_nodepb_operation_proto_init() {
 	}
 	file_node_nodepb_message_proto_init()
 	file_node_nodepb_placement_proto_init()
+	file_node_nodepb_recoverability_proto_init()
 	file_node_nodepb_rule_proto_init()
 	file_node_nodepb_seeding_proto_init()
 	file_node_nodepb_operation_proto_msgTypes[8].OneofWrappers = []any{}

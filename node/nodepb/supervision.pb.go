@@ -696,11 +696,12 @@ func (*CountAlarmsRequest) Descriptor() ([]byte, []int) {
 }
 
 type AlarmCount struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Open          uint32                 `protobuf:"varint,1,opt,name=open,proto3" json:"open,omitempty"`
-	Critical      uint32                 `protobuf:"varint,2,opt,name=critical,proto3" json:"critical,omitempty"` // of them
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Open           uint32                 `protobuf:"varint,1,opt,name=open,proto3" json:"open,omitempty"`
+	Critical       uint32                 `protobuf:"varint,2,opt,name=critical,proto3" json:"critical,omitempty"`            // of them
+	Recoverability *Recoverability        `protobuf:"bytes,3,opt,name=recoverability,proto3" json:"recoverability,omitempty"` // absent before release 0.5
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *AlarmCount) Reset() {
@@ -745,6 +746,13 @@ func (x *AlarmCount) GetCritical() uint32 {
 		return x.Critical
 	}
 	return 0
+}
+
+func (x *AlarmCount) GetRecoverability() *Recoverability {
+	if x != nil {
+		return x.Recoverability
+	}
+	return nil
 }
 
 type WriteDossierRequest struct {
@@ -931,7 +939,7 @@ var File_node_nodepb_supervision_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_supervision_proto_rawDesc = "" +
 	"\n" +
-	"\x1dnode/nodepb/supervision.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\">\n" +
+	"\x1dnode/nodepb/supervision.proto\x12\x0fdengbei.node.v1\x1a node/nodepb/recoverability.proto\x1a\x16node/nodepb/rule.proto\">\n" +
 	"\x12ListMattersRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\"d\n" +
@@ -984,11 +992,12 @@ const file_node_nodepb_supervision_proto_rawDesc = "" +
 	"\x0foverdue_notices\x18\f \x01(\rR\x0eoverdueNotices\x120\n" +
 	"\x14overdue_unit_notices\x18\r \x01(\rR\x12overdueUnitNotices\x12\x1a\n" +
 	"\bstaffing\x18\x0e \x01(\tR\bstaffing\"\x14\n" +
-	"\x12CountAlarmsRequest\"<\n" +
+	"\x12CountAlarmsRequest\"\x85\x01\n" +
 	"\n" +
 	"AlarmCount\x12\x12\n" +
 	"\x04open\x18\x01 \x01(\rR\x04open\x12\x1a\n" +
-	"\bcritical\x18\x02 \x01(\rR\bcritical\"m\n" +
+	"\bcritical\x18\x02 \x01(\rR\bcritical\x12G\n" +
+	"\x0erecoverability\x18\x03 \x01(\v2\x1f.dengbei.node.v1.RecoverabilityR\x0erecoverability\"m\n" +
 	"\x13WriteDossierRequest\x12\x1f\n" +
 	"\vfrom_millis\x18\x01 \x01(\x03R\n" +
 	"fromMillis\x12!\n" +
@@ -1054,6 +1063,7 @@ var file_node_nodepb_supervision_proto_goTypes = []any{
 	(*WriteDossierRequest)(nil), // 11: dengbei.node.v1.WriteDossierRequest
 	(*Dossier)(nil),             // 12: dengbei.node.v1.Dossier
 	(*DossierRow)(nil),          // 13: dengbei.node.v1.DossierRow
+	(*Recoverability)(nil),      // 14: dengbei.node.v1.Recoverability
 }
 var file_node_nodepb_supervision_proto_depIdxs = []int32{
 	4,  // 0: dengbei.node.v1.ListMattersReply.matters:type_name -> dengbei.node.v1.Matter
@@ -1061,26 +1071,27 @@ var file_node_nodepb_supervision_proto_depIdxs = []int32{
 	5,  // 2: dengbei.node.v1.Matter.steps:type_name -> dengbei.node.v1.MatterStep
 	8,  // 3: dengbei.node.v1.ListCentresReply.centres:type_name -> dengbei.node.v1.LowerCentre
 	10, // 4: dengbei.node.v1.LowerCentre.alarms:type_name -> dengbei.node.v1.AlarmCount
-	13, // 5: dengbei.node.v1.Dossier.rows:type_name -> dengbei.node.v1.DossierRow
-	0,  // 6: dengbei.node.v1.Supervision.List:input_type -> dengbei.node.v1.ListMattersRequest
-	2,  // 7: dengbei.node.v1.Supervision.Show:input_type -> dengbei.node.v1.ShowMatterRequest
-	3,  // 8: dengbei.node.v1.Supervision.Add:input_type -> dengbei.node.v1.AddStepRequest
-	6,  // 9: dengbei.node.v1.Centres.List:input_type -> dengbei.node.v1.ListCentresRequest
-	9,  // 10: dengbei.node.v1.Centres.Alarms:input_type -> dengbei.node.v1.CountAlarmsRequest
-	3,  // 11: dengbei.node.v1.Centres.Reply:input_type -> dengbei.node.v1.AddStepRequest
-	11, // 12: dengbei.node.v1.Dossiers.Write:input_type -> dengbei.node.v1.WriteDossierRequest
-	1,  // 13: dengbei.node.v1.Supervision.List:output_type -> dengbei.node.v1.ListMattersReply
-	4,  // 14: dengbei.node.v1.Supervision.Show:output_type -> dengbei.node.v1.Matter
-	4,  // 15: dengbei.node.v1.Supervision.Add:output_type -> dengbei.node.v1.Matter
-	7,  // 16: dengbei.node.v1.Centres.List:output_type -> dengbei.node.v1.ListCentresReply
-	10, // 17: dengbei.node.v1.Centres.Alarms:output_type -> dengbei.node.v1.AlarmCount
-	4,  // 18: dengbei.node.v1.Centres.Reply:output_type -> dengbei.node.v1.Matter
-	12, // 19: dengbei.node.v1.Dossiers.Write:output_type -> dengbei.node.v1.Dossier
-	13, // [13:20] is the sub-list for method output_type
-	6,  // [6:13] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	14, // 5: dengbei.node.v1.AlarmCount.recoverability:type_name -> dengbei.node.v1.Recoverability
+	13, // 6: dengbei.node.v1.Dossier.rows:type_name -> dengbei.node.v1.DossierRow
+	0,  // 7: dengbei.node.v1.Supervision.List:input_type -> dengbei.node.v1.ListMattersRequest
+	2,  // 8: dengbei.node.v1.Supervision.Show:input_type -> dengbei.node.v1.ShowMatterRequest
+	3,  // 9: dengbei.node.v1.Supervision.Add:input_type -> dengbei.node.v1.AddStepRequest
+	6,  // 10: dengbei.node.v1.Centres.List:input_type -> dengbei.node.v1.ListCentresRequest
+	9,  // 11: dengbei.node.v1.Centres.Alarms:input_type -> dengbei.node.v1.CountAlarmsRequest
+	3,  // 12: dengbei.node.v1.Centres.Reply:input_type -> dengbei.node.v1.AddStepRequest
+	11, // 13: dengbei.node.v1.Dossiers.Write:input_type -> dengbei.node.v1.WriteDossierRequest
+	1,  // 14: dengbei.node.v1.Supervision.List:output_type -> dengbei.node.v1.ListMattersReply
+	4,  // 15: dengbei.node.v1.Supervision.Show:output_type -> dengbei.node.v1.Matter
+	4,  // 16: dengbei.node.v1.Supervision.Add:output_type -> dengbei.node.v1.Matter
+	7,  // 17: dengbei.node.v1.Centres.List:output_type -> dengbei.node.v1.ListCentresReply
+	10, // 18: dengbei.node.v1.Centres.Alarms:output_type -> dengbei.node.v1.AlarmCount
+	4,  // 19: dengbei.node.v1.Centres.Reply:output_type -> dengbei.node.v1.Matter
+	12, // 20: dengbei.node.v1.Dossiers.Write:output_type -> dengbei.node.v1.Dossier
+	14, // [14:21] is the sub-list for method output_type
+	7,  // [7:14] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_supervision_proto_init() }
@@ -1088,6 +1099,7 @@ func file_node_nodepb_supervision_proto_init() {
 	if File_node_nodepb_supervision_proto != nil {
 		return
 	}
+	file_node_nodepb_recoverability_proto_init()
 	file_node_nodepb_rule_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{

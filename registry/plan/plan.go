@@ -41,6 +41,19 @@ type Plan struct {
 
 	LastDrill time.Time `json:"last_drill,omitzero"`
 	LastKeys  time.Time `json:"last_keys_drill,omitzero"`
+
+	Recovery Recovery `json:"recovery,omitzero"`
+}
+
+// Recovery is what a node adds to the plan: how the centre would come back in the network as it is.
+type Recovery struct {
+	FromSet    bool `json:"from_set"`   // there is no other centre
+	Forced     bool `json:"forced"`     // the majority of the voters would be lost
+	Incomplete bool `json:"incomplete"` // the last entries of the registry may be lost too
+
+	// Only the centre itself knows these.
+	Answer   map[string][]string `json:"answer,omitempty"`   // whether it could be recovered now, in sentences by language
+	Accounts []string            `json:"accounts,omitempty"` // of the plan's Holders
 }
 
 // Escrow is the newest split of a centre's keys.

@@ -27,11 +27,12 @@ type Contents struct {
 	EndFile   uint64      `json:"end_file,omitempty"`   // before which file the last record is cut; 0: it is not
 	Records   uint64      `json:"records,omitempty"`
 
-	TradeSecrets bool   `json:"trade_secrets,omitempty"`
-	System       uint64 `json:"system,omitempty"`      // size of the log in its registry export; 0: it has none
-	Escrowed     bool   `json:"escrowed,omitempty"`    // its escrow bundle has all keys
-	Image        string `json:"image,omitempty"`       // file in which the node left its disc image
-	ImageBytes   int64  `json:"image_bytes,omitempty"` // size of that file
+	TradeSecrets  bool   `json:"trade_secrets,omitempty"`
+	System        uint64 `json:"system,omitempty"`          // size of the log in its registry export; 0: it has none
+	Escrowed      bool   `json:"escrowed,omitempty"`        // its escrow bundle has all keys
+	BegunAtMillis int64  `json:"begun_at_millis,omitempty"` // registry time before its bundle and its export were read; 0 before release 0.5
+	Image         string `json:"image,omitempty"`           // file in which the node left its disc image
+	ImageBytes    int64  `json:"image_bytes,omitempty"`     // size of that file
 }
 
 // Has reports whether the medium has something of the record of an authority at a log position.

@@ -22,6 +22,7 @@ import (
 	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/disaster/decisions"
 	"dengbei/node/internal/disaster/offline"
+	"dengbei/node/internal/disaster/readiness"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/disaster/reinstate"
 	"dengbei/node/internal/disaster/replacement"
@@ -283,6 +284,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Outbox: l.Outbox, Losses: p.Losses, Documents: c.Docs, Repositories: l.Repos, Holdings: l.Holdings, Catalogue: s.Catalogue,
 		Pipeline: s.Pipeline, Cluster: s.Cluster, Integrity: s.Integrity, Offsite: s.Offsite, Units: s.Units,
 		Preservation: s.Preservation, Reinstate: s.Reinstate.Restore, Audit: p.Oversight.Note, Superior: s.Superior.Officers,
+		Recoverable: func(ctx context.Context) map[string][]string { return s.Readiness.Sentences(ctx) },
 	})
 	if err := s.Recovery.LoadShares(); err != nil {
 		return err
@@ -306,6 +308,10 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Lists: s.Lists,
 		Offsite: s.Offsite, Info: s.Info, Retrieval: s.Retrieval, Recovery: s.Recovery, Audit: p.Oversight.Note, Export: p.Export,
 	})
+	s.Readiness = &readiness.Service{
+		Centre: c.Config.Centre, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Cluster: s.Cluster, Offsite: s.Offsite,
+		Recovery: s.Recovery, Offline: s.Offline, Online: p.online,
+	}
 	s.Setup, err = setup.Open(setup.Config{
 		Shares: p.Shares, Offline: s.Offline,
 		Node: c.Config, Log: c.Log, Network: p.Network, Credential: p.Cred, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,

@@ -25,6 +25,7 @@ import (
 	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/disaster/decisions"
 	"dengbei/node/internal/disaster/offline"
+	"dengbei/node/internal/disaster/readiness"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/disaster/reinstate"
 	"dengbei/node/internal/disaster/replacement"
@@ -164,9 +165,21 @@ type Services struct {
 	Staffing       *staffing.Server
 	Openings       *opening.Service
 	Offline        *offline.Service
+	Readiness      *readiness.Service
 	Setup          *setup.Service
 	Dossiers       *dossier.Server
 	Features       features.Cache
+}
+
+// online returns the server IDs of the other members that are alive. A centre without ports knows of none.
+func (p *Parts) online() (ids []string) {
+	if p.Gossip == nil {
+		return nil
+	}
+	for _, peer := range p.Gossip.Alive() {
+		ids = append(ids, peer.ServerID)
+	}
+	return ids
 }
 
 // noteReceipt writes a receipt into the audit log, whose copies name it after a rollback. The end of the call syncs it.

@@ -216,19 +216,23 @@ func safetyCommand(a *cli.App) *cobra.Command {
 		backedUp, proven, all := term.Instant(s.GetBackedUpAtMillis()), term.Instant(s.GetProvenAtMillis()), []map[string]any{}
 		for _, r := range s.GetRepositories() {
 			all = append(all, map[string]any{"repository": r.GetRepository(), "bytes": r.GetSizeBytes(), "copies": r.GetCopies(), "wanted": r.GetWanted(),
-				"remote": r.GetRemote(), "remote_wanted": r.GetRemoteWanted(), "met": r.GetMet()})
+				"remote": r.GetRemote(), "remote_wanted": r.GetRemoteWanted(), "met": r.GetMet(), "standings": standingsOf(r)})
 		}
-		return a.Print(map[string]any{"last_good_backup": backedUp, "last_proven_copy": proven, "repositories": all}, func(w io.Writer) {
+		recoverable := recoverableOf(s.GetRecoverability())
+		v := map[string]any{"last_good_backup": backedUp, "last_proven_copy": proven, "repositories": all, "recoverable": recoverable}
+		return a.Print(v, func(w io.Writer) {
 			fmt.Fprintf(w, "last good backup\t%s\nlast proven copy\t%s\n", cmp.Or(backedUp, "none"), cmp.Or(proven, "none"))
 			for _, r := range s.GetRepositories() {
 				fmt.Fprintf(w, "%s\t%s, %d of %d copies elsewhere, %d of %d remote", r.GetRepository(), term.ByteCount(r.GetSizeBytes()),
 					r.GetCopies(), r.GetWanted(), r.GetRemote(), r.GetRemoteWanted())
+				printOwnFault(w, r)
 				if !r.GetMet() {
 					fmt.Fprint(w, "; its class is not met")
 				}
 				fmt.Fprintln(w)
 			}
 			printDrives(w, s.GetDrives())
+			recoverable.print(w)
 		})
 	})
 }

@@ -34,6 +34,7 @@ type lowerCentreView struct {
 	OverdueNotices     uint32      `json:"overdue_notices"`
 	OverdueUnitNotices uint32      `json:"overdue_unit_notices"`
 	Staffing           string      `json:"staffing,omitempty"`
+	Recoverable        string      `json:"recoverable"`
 }
 
 type alarmsView struct {
@@ -58,6 +59,7 @@ its own alarms and staffing; the other figures come from the registry. To check 
 				Repositories: x.GetRepositories(), BelowClass: x.GetBelowClass(), Copies: x.GetCopies(), CopiesWanted: x.GetCopiesWanted(),
 				DrillAt: term.Instant(x.GetDrillAtMillis()), DrillResult: x.GetDrillResult(),
 				OverdueNotices: x.GetOverdueNotices(), OverdueUnitNotices: x.GetOverdueUnitNotices(), Staffing: x.GetStaffing(),
+				Recoverable: cmp.Or(x.GetAlarms().GetRecoverability().GetState(), "unknown"),
 			}
 			if alarms := x.GetAlarms(); alarms != nil {
 				row.Alarms = &alarmsView{alarms.GetOpen(), alarms.GetCritical()}
@@ -73,14 +75,14 @@ func (v centresView) print(w io.Writer) {
 		fmt.Fprintln(w, "no member of the network is below this centre")
 		return
 	}
-	fmt.Fprintln(w, "CENTRE\tUNITS\tCOPIES\tBELOW CLASS\tLAST DRILL\tALARMS\tOVERDUE\tOVERDUE BY ITS UNITS\tSTAFFING\tNAME")
+	fmt.Fprintln(w, "CENTRE\tUNITS\tCOPIES\tBELOW CLASS\tLAST DRILL\tALARMS\tOVERDUE\tOVERDUE BY ITS UNITS\tSTAFFING\tRECOVERABLE\tNAME")
 	for _, c := range v.Centres {
 		alarms := "unknown"
 		if c.Alarms != nil {
 			alarms = fmt.Sprintf("%d (%d critical)", c.Alarms.Open, c.Alarms.Critical)
 		}
-		fmt.Fprintf(w, "%s\t%d/%d\t%d/%d\t%d/%d\t%s\t%s\t%d\t%d\t%s\t%s\n", c.Code, c.UnitsRegistered, c.UnitsInScope, c.Copies, c.CopiesWanted,
+		fmt.Fprintf(w, "%s\t%d/%d\t%d/%d\t%d/%d\t%s\t%s\t%d\t%d\t%s\t%s\t%s\n", c.Code, c.UnitsRegistered, c.UnitsInScope, c.Copies, c.CopiesWanted,
 			c.BelowClass, c.Repositories, cmp.Or(strings.TrimSpace(c.DrillAt+" "+c.DrillResult), "never"), alarms, c.OverdueNotices,
-			c.OverdueUnitNotices, cmp.Or(c.Staffing, "unknown"), term.Safe(c.Name))
+			c.OverdueUnitNotices, cmp.Or(c.Staffing, "unknown"), c.Recoverable, term.Safe(c.Name))
 	}
 }

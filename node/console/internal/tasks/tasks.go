@@ -99,6 +99,9 @@ func Kinds() map[string]Kind {
 		"division":   {"Divisions/Consent", "divisions", "", "", 0},
 		"closure":    {"Closures/Accept", "divisions", "", "", 0},
 
+		"recoverability": {"Operation/Safety", "copies", "", "", Explained | Merged},
+		"voters":         {"Network/ChangeVote", "members/promote?id={}", "", "", Explained},
+
 		"password":    {"Accounts/Reset", "people/reset?id={}", "", "", 0},
 		"enrolment":   {"Accounts/Add", "people/replace?id={}", "", "", 0},
 		"invitation":  {"Staffing/Reset", "people/lost", "", "", 0},

@@ -27,6 +27,10 @@ func Remedies(x *nodepb.CopyStanding) (paths []string) {
 	}
 	switch code := x.GetObstacle(); {
 	case code == "" || code == "spare" || code == "seeding":
+	case code == "unreachable":
+		return []string{"volumes"}
+	case code == "damaged": // a holder that answers repairs it
+		return []string{"members/connections"}
 	case x.GetKind() == "own":
 		return []string{"recovery"}
 	case x.GetKind() != "centre":

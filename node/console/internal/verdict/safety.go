@@ -24,29 +24,49 @@ func SafetyOf(reply *nodepb.SafetyReply, alarms []*nodepb.Alarm) Safety {
 		s.Weakest = slices.MaxFunc(all, func(a, b *nodepb.RepositorySafety) int { return slices.Compare(lacks(a), lacks(b)) })
 	}
 	grave := Alarms(alarms, alarm.Critical, alarm.Records, alarm.Copies)
+	recovery := RecoveryMood(reply.GetRecoverability())
 	switch r, doubts := s.Weakest, Alarms(alarms, alarm.Warning, alarm.Records, alarm.Copies, alarm.Node); {
-	case r != nil && r.GetCopies() == 0:
+	case r != nil && r.GetCopies() == 0 && recovery != "good": // else an offline set has everything
 		s.Verdict = Verdict{"bad", "safe.alone", 0}
 	case grave > 0:
 		s.Verdict = Verdict{"bad", "safe.alarms", grave}
 	case r == nil:
 		s.Verdict = Verdict{"look", "safe.nothing", 0}
+	case recovery == "bad":
+		s.Verdict = Verdict{"bad", "safe.unrecoverable", 0}
 	case r.GetRemote() < r.GetRemoteWanted():
 		s.Verdict = Verdict{"look", "safe.near", 0}
 	case !r.GetMet():
 		s.Verdict = Verdict{"look", "safe.short", 0}
 	case doubts > 0:
 		s.Verdict = Verdict{"look", "safe.alarms", doubts}
+	case recovery != "good":
+		s.Verdict = Verdict{"look", "safe.unrecoverable", 0}
 	default:
 		s.Verdict = Verdict{"good", "safe.all", 0}
 	}
 	return s
 }
 
+// RecoveryMood is good only where the node has found nothing in the way of a recovery.
+func RecoveryMood(r *nodepb.Recoverability) string {
+	switch r.GetState() {
+	case "ready":
+		return "good"
+	case "blocked", "unknown":
+		return "bad"
+	}
+	return "look"
+}
+
 // lacks ranks what a repository misses, the gravest first.
 func lacks(r *nodepb.RepositorySafety) []int {
+	unmet := 1
+	if r.GetMet() {
+		unmet = 0
+	}
 	return []int{-min(int(r.GetCopies()), 1), max(int(r.GetRemoteWanted())-int(r.GetRemote()), 0),
-		max(int(r.GetWanted())+1-int(r.GetCounted()), 0), len(r.GetShortfalls()), -int(r.GetCounted())}
+		max(int(r.GetWanted())+1-int(r.GetCounted()), 0), len(r.GetShortfalls()), unmet, -int(r.GetCounted())}
 }
 
 // Figure is a big number with its caption.

@@ -1,5 +1,5 @@
-// Package centres shows a province or a city how the centres below it stand. All but their alarms and staffing is read from the registry,
-// so a centre that is offline still has a row.
+// Package centres shows a province or a city how the centres below it stand. All but their alarms, recoverability and staffing is read from
+// the registry, so a centre that is offline still has a row.
 package centres
 
 import (
@@ -13,6 +13,7 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/assignment"
+	"dengbei/node/internal/disaster/readiness"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/host/call"
@@ -41,6 +42,7 @@ type Server struct {
 	Records    *records.Service
 	Matters    *matters.Service
 	Offsite    *offsite.Service
+	Readiness  *readiness.Service
 	OpenAlarms func(now time.Time) []alarm.Alarm
 	Staffing   func(code string) string // by the centre's last report
 }
@@ -152,7 +154,7 @@ func (s *Server) Alarms(ctx context.Context, _ *nodepb.CountAlarmsRequest) (*nod
 	if caller := rpc.CallerOf(ctx).Subject; !s.Ledger.State().Divisions().Supervises(caller.Code, s.Centre) {
 		return nil, fmt.Errorf("centre %s is not above %s: %w", caller.Code, s.Centre, rpc.ErrDenied)
 	}
-	count := &nodepb.AlarmCount{}
+	count := &nodepb.AlarmCount{Recoverability: s.Readiness.Assess(ctx)}
 	for _, a := range s.OpenAlarms(time.Now()) {
 		if count.Open++; a.Kind.Severity() == alarm.Critical {
 			count.Critical++

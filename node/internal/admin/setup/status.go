@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/host/weburl"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
+	recoveryplan "dengbei/registry/plan"
 )
 
 // Pages serves the rest of the set-up on the node's web port, below /setup/.
@@ -51,6 +52,9 @@ type statusPage struct {
 	Staffing                         account.Staffing
 	Third                            *thirdRow // nil unless there are two officers
 
+	Plan        *recoveryplan.Plan // for the sheet alone
+	PlanFailure string
+
 	Examined, Lost, Escrowed bool
 	SplitAgain               bool
 	Recovery                 *nodepb.RecoveryProgress // nil until it has begun
@@ -66,6 +70,7 @@ type thirdRow struct {
 	Superior, Choosing bool
 	Offered            []*nodepb.ShareHolder
 	Name               string // of the superior's officer, or of the envelope's keeper
+	Account            string // of that officer
 	Collected          bool   // by that officer
 }
 
@@ -75,7 +80,7 @@ func (s *Service) thirdRow(p *progress, split *nodepb.SplitStatus) *thirdRow {
 	} else if !p.Superior {
 		return &thirdRow{Name: p.Keeper}
 	}
-	row := &thirdRow{Superior: true, Choosing: p.choosing(), Offered: s.superiorOfficers(), Name: p.Third}
+	row := &thirdRow{Superior: true, Choosing: p.choosing(), Offered: s.superiorOfficers(), Name: p.Third, Account: p.Third}
 	for _, h := range split.GetHolders() {
 		if p.Escrowed && h.GetAccount() == p.Third {
 			row.Name, row.Collected = h.GetName(), len(h.GetDownloads()) > 0
@@ -128,6 +133,12 @@ func (s *Service) show(w http.ResponseWriter, r *http.Request, status int, name 
 			row.State = "share.outdated"
 		}
 		page.Staff = append(page.Staff, row)
+	}
+	if name == "sheet" {
+		var err error
+		if page.Plan, err = s.c.Recovery.Sheet(r.Context(), s.c.Node.Centre); err != nil {
+			page.Plan, page.PlanFailure = nil, err.Error()
+		}
 	}
 	render(w, r, status, name, page)
 }

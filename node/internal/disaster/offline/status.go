@@ -24,6 +24,10 @@ func (s *Service) stock(ctx context.Context) (v stock, err error) {
 	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return v, err
 	}
+	return s.readStock(ctx)
+}
+
+func (s *Service) readStock(ctx context.Context) (v stock, err error) {
 	if v.all, err = s.c.Offsite.AllCarriers(); err == nil {
 		v.outdated, err = s.c.Offsite.Outdated(ctx, v.all)
 	}

@@ -146,6 +146,7 @@ func (s *Service) beginMedium(ctx context.Context, o order) (_ *medium, err erro
 	if o.GetReadable() {
 		m.about.Kind = carrier.Readable
 	}
+	m.contents.BegunAtMillis = s.c.Ledger.State().NowMillis()
 	if m.contents.Escrowed, err = s.escrowed(); err != nil {
 		return nil, err
 	}

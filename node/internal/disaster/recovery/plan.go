@@ -11,6 +11,7 @@ import (
 	"os"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/offsite"
@@ -36,11 +37,35 @@ func (s RecoveryServer) Plan(ctx context.Context, req *nodepb.RecoveryPlanReques
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
-	return s.planOf(cmp.Or(req.GetCentre(), s.cfg.Centre))
+	return s.planOf(ctx, cmp.Or(req.GetCentre(), s.cfg.Centre))
 }
 
-func (s *Service) planOf(code string) (*nodepb.RecoveryPlanReply, error) {
+// Sheet returns the plan of a centre without its carriers, with the route that its recovery would take.
+func (s *Service) Sheet(ctx context.Context, code string) (*plan.Plan, error) {
 	p, err := plan.Of(s.ledger.State(), code)
+	if err != nil {
+		return nil, err
+	}
+	route, err := replacement.RouteFor(s.ledger.State(), []string{code})
+	if err != nil {
+		return nil, err
+	}
+	p.Recovery = plan.Recovery{FromSet: route.Way == replacement.WayFromSet, Forced: route.Forced(), Incomplete: route.Incomplete}
+	if code != s.cfg.Centre {
+		return p, nil
+	}
+
+	p.Recovery.Answer = s.recoverable(ctx)
+	shares, err := s.Shares()
+	p.Holders = nil // the registry names none while older builds are members
+	for _, h := range shares.GetCentre().GetHolders() {
+		p.Holders, p.Recovery.Accounts = append(p.Holders, h.GetName()), append(p.Recovery.Accounts, h.GetAccount())
+	}
+	return p, err
+}
+
+func (s *Service) planOf(ctx context.Context, code string) (*nodepb.RecoveryPlanReply, error) {
+	p, err := s.Sheet(ctx, code)
 	if err != nil {
 		return nil, err
 	}
@@ -76,7 +101,7 @@ func (s RecoveryServer) ChangePlan(ctx context.Context, req *nodepb.ChangePlanRe
 	if err != nil {
 		return nil, err
 	}
-	return s.planOf(s.cfg.Centre)
+	return s.planOf(ctx, s.cfg.Centre)
 }
 
 // Escrowed returns the newest escrow bundle, so that it can lie on carriers.

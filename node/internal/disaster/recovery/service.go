@@ -52,6 +52,9 @@ type Config struct {
 	Reinstate func(context.Context) error // brings back what the centre had beside its records; may be nil
 	Audit     func(logbook.Entry) error
 
+	// Recoverable says whether this centre could be recovered now, in sentences by language.
+	Recoverable func(context.Context) map[string][]string
+
 	// Superior returns the officers of the superior centre, with IDs "account@code". It may be nil.
 	Superior func(context.Context) ([]*nodepb.Named, error)
 }
@@ -80,6 +83,7 @@ type Service struct {
 	reinstate    func(context.Context) error
 	audit        func(logbook.Entry) error
 	superior     func(context.Context) ([]*nodepb.Named, error)
+	recoverable  func(context.Context) map[string][]string
 
 	split      atomic.Pointer[split]
 	ceremony   escrow.Ceremony
@@ -98,7 +102,7 @@ func New(c Config) *Service {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, network: c.Network, keys: c.Keys, accounts: c.Accounts, ledger: c.Ledger,
 		outbox: c.Outbox, losses: c.Losses, docs: c.Documents, repos: c.Repositories, holdings: c.Holdings, catalogue: c.Catalogue,
 		pipeline: c.Pipeline, cluster: c.Cluster, integrity: c.Integrity, offsite: c.Offsite, units: c.Units, preservation: c.Preservation,
-		reinstate: c.Reinstate, audit: c.Audit, superior: c.Superior,
+		reinstate: c.Reinstate, audit: c.Audit, superior: c.Superior, recoverable: c.Recoverable,
 	}
 }
 

@@ -168,10 +168,14 @@ func Held(x *nodepb.SplitStatus) bool {
 // ownSplits returns the splits that this centre's officers have to hold.
 func (s *Service) ownSplits() ([]*nodepb.SplitStatus, error) {
 	all, err := s.Shares()
+	return ownSplitsOf(all), err
+}
+
+func ownSplitsOf(all *nodepb.SharesReply) []*nodepb.SplitStatus {
 	if all.GetCaHere() {
-		return []*nodepb.SplitStatus{all.GetCentre(), all.GetCa()}, err
+		return []*nodepb.SplitStatus{all.GetCentre(), all.GetCa()}
 	}
-	return []*nodepb.SplitStatus{all.GetCentre()}, err
+	return []*nodepb.SplitStatus{all.GetCentre()}
 }
 
 // ShareAlarms names the splits of which too few shares are in the hands of officers, unless an earlier split of the same keys is. It also

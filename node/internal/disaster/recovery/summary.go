@@ -4,11 +4,12 @@ import (
 	"slices"
 
 	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/drill"
 )
 
-// EscrowState returns none, outdated, uncollected or held, and "" if that cannot be found out. The alarms then name the cause.
+// EscrowState returns none, outdated, departed, uncollected or held, and "" if that cannot be found out. The alarms then name the cause.
 func (s *Service) EscrowState() string {
 	shares, err := s.Shares()
 	if err != nil {
@@ -21,10 +22,34 @@ func (s *Service) EscrowState() string {
 		return "none"
 	case len(exposed) > 0:
 		return "outdated"
-	case !Held(shares.GetCentre()):
-		return "uncollected"
 	}
-	return "held"
+
+	state := "held"
+	for _, split := range ownSplitsOf(shares) {
+		departed, waiting := Unheld(split)
+		if len(departed) > 0 {
+			return "departed"
+		}
+		if len(waiting) > 0 || split != nil && !Held(split) {
+			state = "uncollected"
+		}
+	}
+	return state
+}
+
+// Unheld names the holders whose accounts are closed, and those who have not collected their share. Of a split that another server has
+// made, neither is known.
+func Unheld(split *nodepb.SplitStatus) (departed, waiting []string) {
+	for _, h := range split.GetHolders() {
+		switch {
+		case h.GetAccount() == "" || h.GetAccount() == Envelope:
+		case h.GetClosed():
+			departed = append(departed, h.GetName())
+		case len(h.GetDownloads()) == 0:
+			waiting = append(waiting, h.GetName())
+		}
+	}
+	return departed, waiting
 }
 
 // LastDrill returns when a centre last tried to get its copies back, or 0. result is empty unless the keys open the report.
