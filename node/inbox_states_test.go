@@ -271,6 +271,19 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.says(o.page("deputy", "/network"), "!confirm-removal")
 			o.says(o.page("registrar", "/network"), "confirm-removal")
 		},
+		"recoverability": func(t *testing.T, o *office) {
+			o.RegisteredRecords(t, "一")
+			fixture.Must(t, o.Recovery.SplitAmong(t.Context(), []string{"auditor", "registrar", "custodian"}, 2))
+			o.waits("recoverability", "operator", "加密离线备份")
+		},
+		"voters": func(t *testing.T, o *office) {
+			for _, code := range []string{"330102", "330200"} {
+				m := fixture.MemberOf(t, code)
+				m.Voter = false
+				o.Enrol(t, m)
+			}
+			o.waits("voters", "operator", "宁波市", "members/promote?id=330200")
+		},
 		"share own_share": func(t *testing.T, o *office) {
 			split := &nodepb.SplitAmongRequest{Holders: []string{"auditor", "registrar", "custodian"}, Threshold: 2}
 			o.do(recovery.SharesServer{Service: o.Recovery}.Split(o.as("operator"), split))

@@ -55,6 +55,11 @@ func TestArchiveWithoutAShell(t *testing.T) {
 	outdated := w.replaceHolder(city)
 	w.rescueOperator(city)
 	w.reload(city, identity.Custodian, "copies", `document.querySelectorAll("[id^=copies-] tbody tr").length == 2 && !document.querySelector("[id^=copies-] .bad")`)
+	for _, c := range []*started{county, city} {
+		w.reload(c, identity.Operator, "copies", `document.querySelector("#recoverable.good")`)
+	}
+	w.b.sees("网络根密钥的份额").look("recoverable")
+	w.as(province, identity.Registrar, "centres").sees("能恢复").look("recoverable-centres")
 	// One click from the overview says why a copy is no remote one.
 	w.as(city, identity.Registrar, "").click("#safety a").sees("不算异地副本").sees("相距只有 5 公里，须 50 公里以上")
 	w.readEveryPage(city)
@@ -62,7 +67,7 @@ func TestArchiveWithoutAShell(t *testing.T) {
 
 	city.kill()
 	must(t, os.RemoveAll(city.dir))
-	w.takeCA(province, city, outdated)
+	w.takeCA(province, city, county, outdated)
 	again := w.recoverWith(city, province, outdated)
 	w.checkPaper(again, d)
 	w.wantForms(again, d)
@@ -112,6 +117,7 @@ func (w *walk) replaceHolder(c *started) (outdated string) {
 	w.as(c, identity.Operator, "people/close?id=custodian").sees("此人保管着密钥份额").look("close-holder").press("[name=final]")
 	w.byTwo(c, identity.Security)
 	w.as(c, identity.Operator, "due").sees("这位分存人的账户已注销").sees("周平")
+	w.as(c, identity.Operator, "copies").sees("分存人周平的账户已注销").sees("有分存人离任").look("holder-left")
 	w.as(c, identity.Operator, "escrow").sees("账户已注销").look("escrow").click("[href$=retire]").until(`document.querySelector("[value=wangfang]").checked`).
 		until(`document.querySelector("[name=threshold]").value == 3`).look("split")
 	w.byTwo(c, identity.Registrar)
@@ -164,10 +170,11 @@ func (w *walk) readEveryPage(c *started) {
 }
 
 // takeCA has a surviving voter take over and replace the CA of a lost centre.
-func (w *walk) takeCA(at, lost *started, outdated string) {
-	w.reload(at, identity.Operator, "members", `document.querySelector("main [href$=take-ca]")`)
+func (w *walk) takeCA(at, lost, third *started, outdated string) {
+	w.reload(at, identity.Operator, "members", `document.querySelector("section.look [href$=lost]")`)
+	w.b.look("ca-lost")
 	w.reload(at, identity.Operator, "../healthz", `document.body.innerText.includes('"quorum":true')`)
-	w.as(at, identity.Operator, "members").look("ca-lost").click("main [href$=take-ca]").sees("还差 3 份")
+	w.as(at, identity.Operator, "escrow").click("main [href$=take-ca]").sees("还差 3 份")
 	present := func(file string) *browser { return w.b.chooseShare(file).click("#job .main") }
 	present(at.shares[identity.Custodian]).sees("这不是本网络根密钥的份额")
 	present(outdated).sees("已过时").sees("还差 3 份")
@@ -177,6 +184,8 @@ func (w *walk) takeCA(at, lost *started, outdated string) {
 	present(lost.shares[identity.Registrar]).sees("份额已经足够").click("[href$=replace-ca]").look("replace-ca")
 	w.byTwo(at, identity.Security)
 	w.as(at, identity.Operator, "escrow").sees("这是新的根密钥")
+	w.as(at, identity.Operator, "copies").sees("网络根密钥还没有更换完毕")
+	w.reload(third, identity.Operator, "copies", `document.querySelector("#recoverable.look")?.innerText.includes("还没有更换或重新分存")`)
 	for _, role := range account.First() {
 		at.caShares[role] = w.as(at, role, "share").collectShare()
 	}

@@ -84,6 +84,7 @@ func (n *fakeNode) serve(r *http.Request) *httptest.ResponseRecorder {
 		Placement: nodepb.NewPlacementClient(n), Registrants: nodepb.NewRegistrantsClient(n), Records: nodepb.NewRecordsClient(n),
 		Purges: nodepb.NewPurgesClient(n), Settings: nodepb.NewSettingsClient(n), Reinstatement: nodepb.NewReinstatementClient(n),
 		Backups: nodepb.NewBackupsClient(n), Setup: nodepb.NewSetupClient(n), ShareFiles: nodepb.NewShareFilesClient(n),
+		Centres:   nodepb.NewCentresClient(n),
 		Operation: nodepb.NewOperationClient(n), Volumes: nodepb.NewVolumesClient(n), Transport: nodepb.NewTransportClient(n),
 		OfflineSets: nodepb.NewOfflineSetsClient(n), Submissions: nodepb.NewSubmissionsClient(n), Viewer: nodepb.NewViewerClient(n),
 		Imports: nodepb.NewImportsClient(n), Reviews: nodepb.NewReviewsClient(n), Seedings: nodepb.NewSeedingsClient(n),

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/console/internal/menu"
 	"dengbei/node/console/internal/routine"
+	"dengbei/node/console/internal/verdict"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -70,7 +71,7 @@ func (r *renderer) functions() template.FuncMap {
 		"uncoded":  func(text string) *message.Message { return &message.Message{Text: text} },
 		"explain":  func(key string) string { return config.Explain(key, r.v.l.lang) },
 
-		"recoverable": func(x *nodepb.Recoverability) *recoverable { return r.c.recoverable(r.v, x) },
+		"recoverable": func(x *nodepb.Recoverability) *verdict.Recoverable { return verdict.RecoverableOf(x, r.c.opens) },
 
 		"centre":       func(id string) string { return centreName(r.c.divisions(r.v), id) },
 		"u":            func(parts ...string) string { return r.c.path(parts...) },

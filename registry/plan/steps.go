@@ -2,6 +2,7 @@ package plan
 
 import (
 	"slices"
+	"strings"
 
 	"dengbei/registry/page"
 )
@@ -17,6 +18,9 @@ func (p *Plan) Steps(lang string) []string {
 	steps := []string{v.T("step.call")}
 	if slices.Contains(p.Holders, envelope) {
 		steps[0] += v.T("step.envelope")
+	}
+	if slices.ContainsFunc(r.Accounts, func(account string) bool { return strings.Contains(account, "@") }) {
+		steps[0] += v.T("step.superior")
 	}
 
 	switch ca := v.CA(); {

@@ -99,7 +99,7 @@ func Kinds() map[string]Kind {
 		"division":   {"Divisions/Consent", "divisions", "", "", 0},
 		"closure":    {"Closures/Accept", "divisions", "", "", 0},
 
-		"recoverability": {"Operation/Safety", "copies", "", "", Explained | Merged},
+		"recoverability": {"Shares/Split", "copies", "", "", Explained | Merged},
 		"voters":         {"Network/ChangeVote", "members/promote?id={}", "", "", Explained},
 
 		"password":    {"Accounts/Reset", "people/reset?id={}", "", "", 0},

@@ -24,7 +24,7 @@ func SafetyOf(reply *nodepb.SafetyReply, alarms []*nodepb.Alarm) Safety {
 		s.Weakest = slices.MaxFunc(all, func(a, b *nodepb.RepositorySafety) int { return slices.Compare(lacks(a), lacks(b)) })
 	}
 	grave := Alarms(alarms, alarm.Critical, alarm.Records, alarm.Copies)
-	recovery := RecoveryMood(reply.GetRecoverability())
+	recovery := recoveryMood(reply.GetRecoverability())
 	switch r, doubts := s.Weakest, Alarms(alarms, alarm.Warning, alarm.Records, alarm.Copies, alarm.Node); {
 	case r != nil && r.GetCopies() == 0 && recovery != "good": // else an offline set has everything
 		s.Verdict = Verdict{"bad", "safe.alone", 0}
@@ -46,17 +46,6 @@ func SafetyOf(reply *nodepb.SafetyReply, alarms []*nodepb.Alarm) Safety {
 		s.Verdict = Verdict{"good", "safe.all", 0}
 	}
 	return s
-}
-
-// RecoveryMood is good only where the node has found nothing in the way of a recovery.
-func RecoveryMood(r *nodepb.Recoverability) string {
-	switch r.GetState() {
-	case "ready":
-		return "good"
-	case "blocked", "unknown":
-		return "bad"
-	}
-	return "look"
 }
 
 // lacks ranks what a repository misses, the gravest first.
