@@ -197,7 +197,7 @@ func TestCentreComesBackFromItsSet(t *testing.T) {
 		i.supply("media", copyOf(t, s.media[0], "*.1/data/*/data/*/*", servicetest.Rot)+"\n"+t.TempDir())
 		i.sees(waits, "已取回："+named(0), "尚未装入："+named(1), "请检查路径")
 		i.supply("media", s.drive)
-		i.sees(`id="recovered" class="mood good"`)
+		i.sees(`id="recovered" class="mood good"`, "保留旧份额")
 
 		i.stop()
 		i.start()
