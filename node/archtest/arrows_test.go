@@ -143,14 +143,18 @@ func arrows() map[string][]string {
 		"node/console/internal/auditlog": {
 			"node/access", "node/identity", "node/internal/host/declaration", "node/logbook", "node/nodepb", "node/rpc", "registry", "registry/...",
 		},
-		"node/console/internal/handin":  {"chunkstore/digest", "registry/..."},
-		"node/console/internal/imports": {"node/console/internal/routine", "node/nodepb", "node/rpc", "node/sheet", "registry/..."},
-		"node/console/internal/menu":    {},
-		"node/console/internal/picture": {"registry"},
-		"node/console/internal/tasks":   {"node/alarm"},
-		"node/console/internal/verdict": {"node/alarm", "node/nodepb", "registry/page"},
-		"node/console/internal/widget":  {"registry/typed"},
+		"node/console/internal/handin":    {"chunkstore/digest", "registry/..."},
+		"node/console/internal/imports":   {"node/console/internal/routine", "node/nodepb", "node/rpc", "node/sheet", "registry/..."},
+		"node/console/internal/menu":      {},
+		"node/console/internal/picture":   {"registry"},
+		"node/console/internal/tasks":     {"node/alarm"},
+		"node/console/internal/verdict":   {"node/alarm", "node/nodepb", "registry/page"},
+		"node/console/internal/widget":    {"registry/typed"},
+		"node/console/internal/offered":   {"node/nodepb", "registry", "registry/..."},
+		"node/console/internal/sharefile": {"node/escrow", "node/identity", "registry/typed"},
+		"node/console/internal/unitkeys":  {"node/identity", "node/console/internal/widget"},
 		"node/console/internal/routine": {
+			"node/console/internal/offered", "node/console/internal/sharefile", "node/console/internal/unitkeys",
 			"node/account", // for its test of similar names
 			"node/review",  // to recognise a request that waits
 			"node/config", "node/rpc", "node/access", "node/escrow", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"dengbei/node/console/internal/offered"
 	"dengbei/node/console/internal/picture"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/console/internal/verdict"
@@ -32,10 +33,10 @@ type member struct {
 func (m member) Away() bool { return !m.GetAlive() && !m.Health.GetHealthy() }
 
 // Role is a code of the family "role".
-func (m member) Role() string { return routine.MemberRole(m.MemberStatus) }
+func (m member) Role() string { return offered.MemberRole(m.MemberStatus) }
 
 // RemovalWaits reports whether an officer has prepared to remove it.
-func (m member) RemovalWaits() bool { return routine.RemovalWaits(m.MemberStatus) }
+func (m member) RemovalWaits() bool { return offered.RemovalWaits(m.MemberStatus) }
 
 // find returns the first that fits, or nil.
 func find[T any](all []*T, fits func(*T) bool) *T {

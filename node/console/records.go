@@ -3,6 +3,7 @@ package console
 import (
 	"cmp"
 
+	"dengbei/node/console/internal/offered"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -19,7 +20,7 @@ type recordsPage struct {
 func (c *console) itemCounts(v *visit, records ...*nodepb.Record) map[string]uint64 {
 	req, counts := &nodepb.BrowseItemsRequest{}, map[string]uint64{}
 	for _, r := range records {
-		if routine.KeptAt(r, c.me.GetCode()) {
+		if offered.KeptAt(r, c.me.GetCode()) {
 			req.Records = append(req.Records, r.GetRecord().GetNumber())
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dengbei/node/console/internal/routine"
+	"dengbei/node/console/internal/sharefile"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -55,14 +56,14 @@ func (c *console) presentMyShare(v *visit) error {
 	if err != nil {
 		return err
 	}
-	shares, problem := routine.ShareUpload{
+	shares, problem := sharefile.Upload{
 		File: parts["share"].content, Key: parts["key"].content, Passphrase: string(parts["passphrase"].content),
 		Slip1: string(parts["first_slip"].content), Slip2: string(parts["second_slip"].content),
 	}.Shares(false)
 	if problem != "" {
 		return c.showShare(v, http.StatusConflict, sharePage{Refusal: problem})
 	}
-	err = routine.PresentEach(shares, func(encoded []byte) error {
+	err = sharefile.PresentEach(shares, func(encoded []byte) error {
 		_, err := c.Backups.Present(v.ctx, &nodepb.PresentRequest{Share: encoded})
 		return err
 	})

@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"dengbei/node/console/internal/routine"
+	"dengbei/node/console/internal/offered"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -95,7 +95,7 @@ func (c *console) submissionFiles(v *visit, s *nodepb.Submission) *fileList {
 }
 
 func (c *console) recordFiles(v *visit, rec *nodepb.Record) *fileList {
-	if v.live != nil || !routine.KeptAt(rec, c.me.GetCode()) || rec.GetState() == "destroyed" || rec.GetRecord().GetBlockedAtMillis() != 0 {
+	if v.live != nil || !offered.KeptAt(rec, c.me.GetCode()) || rec.GetState() == "destroyed" || rec.GetRecord().GetBlockedAtMillis() != 0 {
 		return nil
 	}
 	number, offset := rec.GetRecord().GetNumber(), v.count("offset")

@@ -1,17 +1,9 @@
 package routine
 
 import (
-	"slices"
-
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 )
-
-// KeptAt reports whether a centre has registered a record, or taken it over.
-func KeptAt(rec *nodepb.Record, centre string) bool {
-	return rec.GetRecord().GetAuthority() == centre ||
-		slices.ContainsFunc(rec.GetCopies(), func(c *nodepb.Copy) bool { return c.GetOwner() && c.GetCentre() == centre })
-}
 
 // showClosures lists the centres of merged divisions, if there are any.
 func (r *Request) showClosures() error {

@@ -1,21 +1,10 @@
 package routine
 
 import (
-	"archive/zip"
-	"bytes"
-	"crypto"
-	"crypto/ecdsa"
 	"crypto/ed25519"
-	"crypto/elliptic"
-	"crypto/hkdf"
-	"crypto/sha256"
-	"crypto/x509"
-	"encoding/pem"
-	"errors"
-	"fmt"
 	"path"
-	"time"
 
+	"dengbei/node/console/internal/unitkeys"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 )
@@ -35,7 +24,7 @@ func issueCredential(r *Request) error {
 		return nil
 	}
 	seed, forget := r.Seed(r.id())
-	key, signing, err := unitKeys(seed)
+	key, signing, err := unitkeys.FromSeed(seed)
 	if err != nil {
 		return err
 	}
@@ -52,54 +41,11 @@ func issueCredential(r *Request) error {
 		return err
 	}
 	name := path.Base(r.id())
-	archive, err := credentialArchive(name, credential, key, signing)
+	archive, err := unitkeys.Archive(name, credential, key, signing)
 	if err != nil {
 		return err
 	}
 	forget()
 	r.result(good, r.Text("credential.made", unitName(e), day(credential.NotAfter().UnixMilli())), r.Text("credential.secret")).Files = []File{{Name: name + ".zip", Content: archive}}
 	return nil
-}
-
-func unitKeys(seed []byte) (*ecdsa.PrivateKey, ed25519.PrivateKey, error) {
-	material, err := hkdf.Key(sha256.New, seed, nil, "dengbei unit credential v1", 64)
-	if err != nil {
-		return nil, nil, err
-	}
-	key, err := ecdsa.ParseRawPrivateKey(elliptic.P256(), material[:32]) // fails for one seed in 2^32
-	return key, ed25519.NewKeyFromSeed(material[32:]), err
-}
-
-func credentialArchive(dir string, c *identity.Credential, key, signing crypto.Signer) ([]byte, error) {
-	certificates := func(chain ...*x509.Certificate) (text []byte) {
-		for _, x := range chain {
-			text = append(text, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: x.Raw})...)
-		}
-		return text
-	}
-	keyDER, err1 := x509.MarshalPKCS8PrivateKey(key)
-	signingDER, err2 := x509.MarshalPKCS8PrivateKey(signing)
-	if err := errors.Join(err1, err2); err != nil {
-		return nil, fmt.Errorf("credential: %w", err)
-	}
-	var b bytes.Buffer
-	archive := zip.NewWriter(&b)
-	for _, file := range []File{
-		{Name: "client.crt", Content: certificates(append([]*x509.Certificate{c.Leaf, c.CA}, c.Former...)...)},
-		{Name: "client.key", Content: pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: keyDER})},
-		{Name: "signing.key", Content: pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: signingDER})},
-		{Name: "ca.crt", Content: certificates(c.CA)},
-	} {
-		header := &zip.FileHeader{Name: dir + "/" + file.Name, Modified: time.Now()}
-		header.SetMode(0o600)
-		w, err := archive.CreateHeader(header)
-		if err == nil {
-			_, err = w.Write(file.Content)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("credential: %w", err)
-		}
-	}
-	err := archive.Close()
-	return b.Bytes(), err
 }

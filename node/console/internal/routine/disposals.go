@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dengbei/node/console/internal/offered"
 	"dengbei/node/handover"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -228,7 +229,7 @@ func showDisposal(r *Request) error {
 	}
 	r.page.Title = r.Text("disposal.title", moment(d.GetPreparedAtMillis()))
 	switch own := r.KnownDivisions().CentreOf(d.GetAuthority()) == r.Me.GetCode(); {
-	case own && d.GetState() == "prepared" && isMe(r.Me, d.GetPreparedBy()):
+	case own && d.GetState() == "prepared" && offered.IsMe(r.Me, d.GetPreparedBy()):
 		r.page.Actions = r.links(d.GetId(), "disposals/stop")
 	case own && d.GetState() == "prepared":
 		r.page.Actions = r.links(d.GetId(), "disposals/approve", "disposals/stop")

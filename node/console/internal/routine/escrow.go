@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/console/internal/sharefile"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry/drill"
@@ -145,7 +146,7 @@ func presentShare(r *Request) error {
 		return r.refuse("escrow.foreign", r.Centre(share.Code))
 	}
 	var reply *nodepb.PresentReply
-	err := PresentEach(shares, func(encoded []byte) (err error) {
+	err := sharefile.PresentEach(shares, func(encoded []byte) (err error) {
 		reply, err = r.Backups.Present(r.Ctx, &nodepb.PresentRequest{Share: encoded})
 		return err
 	})

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/grpc"
 
+	"dengbei/node/console/internal/offered"
 	"dengbei/node/nodepb"
 )
 
@@ -40,25 +41,10 @@ func showGuards(r *Request) error {
 		if g.GetGuardian() != "" {
 			guardian = r.Centre(g.GetGuardian())
 		}
-		s.row(text(r.Centre(g.GetCentre())), r.guardState(g), text(guardian), Cell{Links: r.links(g.GetCentre(), guardJobsOf(g, r.Me.GetCode())...)})
+		s.row(text(r.Centre(g.GetCentre())), r.guardState(g), text(guardian), Cell{Links: r.links(g.GetCentre(), offered.ForGuard(g, r.Me.GetCode())...)})
 	}
 	r.waitingOrders(all)
 	return err
-}
-
-func guardJobsOf(g *nodepb.CentreGuard, me string) (paths []string) {
-	own, asked, stopped := g.GetCentre() == me, g.GetOffAskedAtMillis() != 0, slices.Contains(g.GetStoppedBy(), me)
-	offer := func(path string, wanted bool) {
-		if wanted {
-			paths = append(paths, path)
-		}
-	}
-	offer("copies/guard-on", own && (asked || !g.GetOn()) || asked && g.GetGuardian() == me)
-	offer("copies/guard-off", own && g.GetOn() && !asked || asked && g.GetGuardian() == me)
-	offer("copies/stop-deletions", !own && !stopped)
-	offer("copies/revert", g.GetBelow() && g.GetRevoked() && g.GetOn())
-	offer("copies/resume-deletions", stopped || g.GetBelow() && (len(g.GetStoppedBy()) > 0 || g.GetSuspended()))
-	return paths
 }
 
 func (r *Request) guardState(g *nodepb.CentreGuard) Cell {

@@ -1,6 +1,9 @@
 package routine
 
-import "dengbei/node/nodepb"
+import (
+	"dengbei/node/console/internal/sharefile"
+	"dengbei/node/nodepb"
+)
 
 // lowerShareJobs are for an officer who holds a share of a lower centre, whose code is their ID.
 func lowerShareJobs() []Job {
@@ -45,7 +48,7 @@ func presentLowerShare(r *Request) error {
 	if problem != "" {
 		return r.refuse(problem)
 	}
-	return PresentEach(shares, func(encoded []byte) error {
+	return sharefile.PresentEach(shares, func(encoded []byte) error {
 		reply, err := r.Duties.PresentShare(r.Ctx, &nodepb.PresentLowerShareRequest{Centre: r.id(), Share: encoded})
 		if reply.GetOutdated() {
 			r.result(bad, r.Text("escrow.outdated"), r.Text("escrow.outdated_why"))

@@ -4,9 +4,8 @@ import (
 	"cmp"
 	"encoding/hex"
 	"slices"
-	"strings"
-	"time"
 
+	"dengbei/node/console/internal/offered"
 	"dengbei/node/internal/host/areacode"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -50,24 +49,8 @@ func (r *Request) member() (*nodepb.MemberStatus, *Section, error) {
 	}
 	s := r.section("")
 	r.fact(s, "column.centre", r.Centre(r.id()))
-	r.fact(s, "network.role", r.word("role", MemberRole(m)))
+	r.fact(s, "network.role", r.word("role", offered.MemberRole(m)))
 	return m, s, nil
-}
-
-// MemberRole follows the registry: Raft's role changes some seconds later.
-func MemberRole(m *nodepb.MemberStatus) string {
-	switch {
-	case !m.GetMember().GetVoter():
-		return "nonvoter"
-	case m.GetRaftRole() == "leader":
-		return "leader"
-	}
-	return "voter"
-}
-
-// RemovalWaits reports whether a removal waits for the second officer.
-func RemovalWaits(m *nodepb.MemberStatus) bool {
-	return m.GetMember().GetRemoval().GetExpiresAtMillis() > time.Now().UnixMilli()
 }
 
 func invite(r *Request) error {
@@ -107,20 +90,8 @@ func invite(r *Request) error {
 	if _, err := known.Entry(req.GetCode(), req.GetName(), req.GetParent(), req.GetParentName()); err != nil {
 		return r.refuse("invitation.bad_division")
 	}
-	req.Voter = vote == "on" || vote == "proposed" && proposesVote(all.GetMembers(), req.GetCode())
+	req.Voter = vote == "on" || vote == "proposed" && offered.ProposesVote(all.GetMembers(), req.GetCode())
 	return showInvitation(r, req)
-}
-
-// proposesVote leads to three voters. A county that joins second waits for the third centre, since two voters both have to be online.
-// A task then asks for its vote.
-func proposesVote(members []*nodepb.MemberStatus, code string) bool {
-	voters := 0
-	for _, m := range members {
-		if m.GetMember().GetVoter() {
-			voters++
-		}
-	}
-	return voters < 3 && (len(members) >= 2 || strings.HasSuffix(code, "00"))
 }
 
 func invitationSeconds(f *Form) int64 { return f.Number("valid_days", 3, 1, 30) * 24 * 3600 }
@@ -195,7 +166,7 @@ func confirmRemoval(r *Request) error {
 	if err != nil {
 		return err
 	}
-	if !RemovalWaits(m) {
+	if !offered.RemovalWaits(m) {
 		return r.refuse("form.gone")
 	}
 	if _, err := dependencies(r, s); err != nil {

@@ -5,10 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/console/internal/offered"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 )
 
 func purgeJobs() []Job {
@@ -19,17 +19,6 @@ func purgeJobs() []Job {
 		view("records/purge-progress", "Purges/Show", "record purge-report NUMBER", showPurge),
 		view("records/purge-report", "Purges/Report", "record purge-report NUMBER -o FILE.html", purgeReport),
 	}
-}
-
-// purgeJobsOf returns the path of the job with which the purge of a record begins or goes on, if the record is the centre's.
-func purgeJobsOf(rec *nodepb.Record, centre string) []string {
-	switch {
-	case !KeptAt(rec, centre):
-		return nil
-	case registry.Blocked(rec.GetRecord()):
-		return []string{"records/purge-progress"}
-	}
-	return []string{"records/purge"}
 }
 
 func blockRecord(r *Request) error {
@@ -103,7 +92,7 @@ func showPurge(r *Request) error {
 		"blocked": {"records/approve-purge", "records/unblock", "records/purge-report"}, "approved": {"records/unblock", "records/purge-report"},
 		"ordered": {"records/purge-report"}, "done": {"records/purge-report"},
 	}[p.GetState()]
-	if p.GetState() == "blocked" && isMe(r.Me, p.GetBlockedBy()) {
+	if p.GetState() == "blocked" && offered.IsMe(r.Me, p.GetBlockedBy()) {
 		paths = paths[1:]
 	}
 	r.page.Actions = r.links(r.id(), paths...)

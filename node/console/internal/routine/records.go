@@ -5,15 +5,12 @@ import (
 	"errors"
 	"io"
 	"net/url"
-	"strings"
-	"time"
 
+	"dengbei/node/console/internal/offered"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/fournature"
-	"dengbei/registry/life"
-	"dengbei/registry/registrypb"
 )
 
 func recordJobs() []Job {
@@ -32,7 +29,7 @@ func recordJobs() []Job {
 func RecordLinks(c Console, me *nodepb.MeReply, rec *nodepb.Record) []Link {
 	record := rec.GetRecord()
 	if me.GetRole() != string(identity.Registrant) {
-		return Links(c, record.GetNumber(), append(officerJobs(rec, me), purgeJobsOf(rec, me.GetCode())...)...)
+		return Links(c, record.GetNumber(), append(offered.ForRecord(rec, me), offered.ForPurge(rec, me.GetCode())...)...)
 	}
 	if (record.GetEnded() != nil || rec.GetState() == "destroyed") && !registry.Replaceable(record) {
 		return nil
@@ -41,53 +38,7 @@ func RecordLinks(c Console, me *nodepb.MeReply, rec *nodepb.Record) []Link {
 	if record.GetContent().GetReportYear() != 0 {
 		amend.Href = href("unit/report", record.GetNumber())
 	}
-	return append([]Link{amend}, Links(c, record.GetNumber(), versionJobs(rec)...)...)
-}
-
-// officerJobs returns the paths of the jobs that apply to a record. Nobody is offered the second step after her own first one.
-func officerJobs(rec *nodepb.Record, me *nodepb.MeReply) (paths []string) {
-	if rec.GetState() == "destroyed" {
-		return nil
-	}
-	own, blocked := KeptAt(rec, me.GetCode()), registry.Blocked(rec.GetRecord())
-	if own && !blocked {
-		paths = append(versionJobs(rec), "records/inspect")
-	}
-	if held := registry.Held(rec.GetRecord()); held && !isMe(me, liftingBy(rec)) {
-		paths = append(paths, "records/lift")
-	} else if !held && (own || !rec.GetUndisclosed()) {
-		paths = append(paths, "records/hold")
-	}
-	switch {
-	case !own || blocked || rec.GetRecord().GetEnded() != nil:
-	case !cancellationWaits(rec):
-		paths = append(paths, "records/cancel")
-	case !isMe(me, rec.GetCancellation().GetPreparedBy()):
-		paths = append(paths, "records/confirm-cancellation")
-	}
-	return paths
-}
-
-func isMe(me *nodepb.MeReply, officer string) bool {
-	return officer == me.GetAccount()+"@"+me.GetCode()
-}
-
-// liftingBy returns the officer who has taken the first step to lift a hold that still stands.
-func liftingBy(rec *nodepb.Record) (officer string) {
-	if first(rec.GetRecord().GetHolds(), func(h *registrypb.HoldRecord) bool { return h.GetLifting() != nil && h.GetLiftedAtMillis() == 0 }) == nil {
-		return ""
-	}
-	var newest int64
-	for _, e := range rec.GetEvents() {
-		if strings.EqualFold(e.GetKind(), string(life.Lift)) && e.GetAtMillis() >= newest {
-			officer, newest = e.GetBy(), e.GetAtMillis()
-		}
-	}
-	return officer
-}
-
-func cancellationWaits(rec *nodepb.Record) bool {
-	return rec.GetRecord().GetEnded() == nil && rec.GetCancellation().GetExpiresAtMillis() > time.Now().UnixMilli()
+	return append([]Link{amend}, Links(c, record.GetNumber(), offered.ForVersion(rec)...)...)
 }
 
 // aboutRecord names the record that a form is about, and has the form lead back to it.
@@ -127,7 +78,7 @@ func confirmCancellation(r *Request) error {
 	if err != nil {
 		return err
 	}
-	if !cancellationWaits(rec) {
+	if !offered.CancellationWaits(rec) {
 		return r.refuse("form.gone")
 	}
 	r.fact(s, "column.by", r.NameAt(rec.GetCancellation().GetPreparedBy(), rec.GetCancellation().GetPreparedAtMillis()))

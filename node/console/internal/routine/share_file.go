@@ -1,85 +1,20 @@
 package routine
 
 import (
-	"bytes"
-	"errors"
 	"slices"
 
-	"filippo.io/age"
-
-	"dengbei/node/escrow"
-	"dengbei/node/identity"
+	"dengbei/node/console/internal/sharefile"
 	"dengbei/node/nodepb"
-	"dengbei/registry/typed"
 )
 
-// ShareUpload is a share file of any release, with what opens it. Its methods return the key of a text as their problem.
-type ShareUpload struct {
-	File, Key    []byte
-	Passphrase   string
-	Slip1, Slip2 string // of the sealed envelope
-}
-
 // shareUpload adds the fields for a share file to a form.
-func shareUpload(f *Form, withEnvelope bool) ShareUpload {
-	u := ShareUpload{File: f.File("share", required).Content, Passphrase: f.Password("passphrase"), Key: f.File("share_key", optional).Content}
+func shareUpload(f *Form, withEnvelope bool) sharefile.Upload {
+	u := sharefile.Upload{File: f.File("share", required).Content, Passphrase: f.Password("passphrase"), Key: f.File("share_key", optional).Content}
 	if withEnvelope {
 		f.Heading("escrow.with_envelope")
 		u.Slip1, u.Slip2 = f.Password("first_slip"), f.Password("second_slip")
 	}
 	return u
-}
-
-// Open returns the holder's own file.
-func (u ShareUpload) Open() (_ escrow.File, problem string) {
-	key, _ := typed.Decode(u.Key)                              // an editor may have saved it in another encoding
-	identities, _ := age.ParseIdentities(bytes.NewReader(key)) // most files need none
-	file, err := escrow.OpenFile(u.File, u.Passphrase, identities...)
-	switch {
-	case err == nil:
-		return file, ""
-	case errors.Is(err, escrow.ErrPassphrase):
-		return file, "escrow.wrong_passphrase"
-	case len(u.Key) > 0:
-		return file, "escrow.wrong_key"
-	}
-	return file, "escrow.unreadable"
-}
-
-// Shares returns the holder's share of the CA or of the centre's keys, and with the slips also the envelope's.
-func (u ShareUpload) Shares(ca bool) (shares []identity.Share, problem string) {
-	file, problem := u.Open()
-	switch {
-	case problem != "":
-		return nil, problem
-	case file.Share(ca) == nil && ca:
-		return nil, "escrow.lacks_ca"
-	case file.Share(ca) == nil:
-		return nil, "escrow.lacks_centre"
-	case u.Slip1+u.Slip2 == "":
-		return []identity.Share{*file.Share(ca)}, ""
-	case len(file.Envelope) == 0:
-		return nil, "escrow.no_envelope"
-	}
-	envelope, err := file.OpenEnvelope(u.Slip1, u.Slip2)
-	if err != nil || envelope.Share(ca) == nil {
-		return nil, "escrow.wrong_slips"
-	}
-	return []identity.Share{*file.Share(ca), *envelope.Share(ca)}, ""
-}
-
-// PresentEach gives present each share as the node takes it, up to the first error.
-func PresentEach(shares []identity.Share, present func(encoded []byte) error) error {
-	for _, share := range shares {
-		encoded, err := share.Encode()
-		if err != nil {
-			return err
-		}
-		if err := present(encoded); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 func tryOwnShare(r *Request) error {

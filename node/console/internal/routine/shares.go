@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/console/internal/sharefile"
 	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
@@ -197,7 +198,7 @@ func presentCA(r *Request) error {
 		return r.refuse(problem)
 	}
 	r.page.Redirect = r.job.Path
-	return PresentEach(shares, func(encoded []byte) error {
+	return sharefile.PresentEach(shares, func(encoded []byte) error {
 		return failure(r.Shares.PresentCA(r.Ctx, &nodepb.PresentCARequest{Share: encoded}))
 	})
 }
