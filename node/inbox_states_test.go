@@ -55,6 +55,10 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.waits("correction", registrars)
 			o.waits("own_correction", "unit", id.Hex(), "社保办件")
 		},
+		"later_decisions": func(t *testing.T, o *office) {
+			o.Jump(t, "330100", true)
+			o.waits("later_decisions", staff, "/members/later-decisions")
+		},
 		"countersign guard": func(_ *testing.T, o *office) {
 			o.injected = []*nodepb.DueItem{{Kind: "countersign", Subject: "330102", SinceMillis: 1}, {Kind: "guard", Subject: "330102", SinceMillis: 1}}
 			o.waits("countersign", staff, "上城区")

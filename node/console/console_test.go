@@ -86,7 +86,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 			}
 			source := strings.ReplaceAll(read(t, file), `message.New("`, "") // those codes are in the catalogue of package message
 			for _, m := range key.FindAllStringSubmatch(source, -1) {
-				if key := strings.Join(m[1:], ""); !slices.Contains([]string{".js", ".css", ".pdf", ".txt"}, filepath.Ext(key)) {
+				if key := strings.Join(m[1:], ""); !slices.Contains([]string{".js", ".css", ".pdf", ".txt", ".crt", ".key"}, filepath.Ext(key)) {
 					asked[key] = true
 				}
 			}
