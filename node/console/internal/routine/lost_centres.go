@@ -18,6 +18,13 @@ func lostCentreJobs() []Job {
 // lostCentres takes the declaration of a loss, and from then on says how its recovery goes on.
 func lostCentres(r *Request) error {
 	again := r.Post || r.value("again") != ""
+	if !again {
+		waits, err := showUnapprovedLoss(r)
+		if waits || err != nil {
+			return err
+		}
+	}
+
 	reply, err := r.LostCentres.Show(r.Ctx, &nodepb.ShowLostCentresRequest{Centres: again})
 	if err != nil {
 		return err
@@ -35,6 +42,22 @@ func lostCentres(r *Request) error {
 		return nil
 	}
 	return declareLoss(r, reply.GetCentres())
+}
+
+// showUnapprovedLoss reports whether a declaration waits for the second officer. An empty form would ask for it again, and an earlier code
+// is about to be replaced.
+func showUnapprovedLoss(r *Request) (bool, error) {
+	reviews, err := r.Reviews.List(r.Ctx, &nodepb.ListReviewsRequest{})
+	waiting := first(reviews.GetReviews(), func(x *nodepb.Review) bool {
+		return x.GetMethod() == "LostCentres/Declare" && (x.GetState() == "waiting" || x.GetState() == "running")
+	})
+	if waiting == nil {
+		return false, err
+	}
+
+	s := r.result(look, r.Text("loss.unapproved"))
+	s.Progress, s.Actions = &Progress{Stage: "unapproved"}, []Link{{Text: r.Text("menu.due"), Href: "reviews"}}
+	return true, nil
 }
 
 func declareLoss(r *Request, centres []*nodepb.CentreContact) error {
@@ -83,6 +106,7 @@ func declareLoss(r *Request, centres []*nodepb.CentreContact) error {
 func showDeclared(r *Request, d *nodepb.DeclaredLoss) {
 	centre := r.Centre(d.GetCode())
 	s := r.result(look, r.Text("loss.declared", centre), r.Text("loss_way."+d.GetWay()))
+	s.Progress = &Progress{Stage: "ready", Ended: true} // a page that waits reloads only for another stage
 	switch {
 	case !d.GetReady():
 		s.Text, s.Progress = append(s.Text, r.Text("loss.preparing")), &Progress{Stage: "preparing " + d.GetWaitsFor()}
