@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -83,10 +84,28 @@ func (s Server) Export(req *nodepb.ReplacementRequest, stream nodepb.Replacement
 		return s.exportBest(stream.Context(), d.Lost, stream.Send)
 	}
 
-	if err := s.c.Ledger.Await(stream.Context(), nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	if err := s.awaitMajority(stream.Context()); err != nil {
 		return err
 	}
 	return s.export(stream.Send)
+}
+
+// electionWait is how long the surviving voters get to replace a lost leader.
+const electionWait = 40 * time.Second
+
+// awaitMajority brings this replica up to date. If that fails, the majority on which the declaration counted is gone.
+func (s Server) awaitMajority(ctx context.Context) error {
+	deadline := time.Now().Add(electionWait)
+	for {
+		err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE)
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
+		if time.Now().After(deadline) {
+			return fmt.Errorf("%w: %w", errChanged, err)
+		}
+		job.Sleep(ctx, time.Second)
+	}
 }
 
 // Entries implements [nodepb.ReplacementServer].
