@@ -164,6 +164,7 @@ func newWalk(t *testing.T) *walk {
 type started struct {
 	code, name string
 	dir, site  string
+	program    string // of a release; empty for this tree's
 	host       netns.Host
 	ip, listen string // in a network of hosts
 	ports      []int  // web, peer, gossip
@@ -216,7 +217,7 @@ func (w *walk) run(c *started) {
 	log, err := os.Create(filepath.Join(w.t.TempDir(), "log"))
 	must(w.t, err)
 	defer log.Close()
-	cmd := c.host.Command(context.Background(), programs.Dengbei, "start", "--dir", c.dir, "--listen", cmp.Or(c.listen, strings.TrimPrefix(c.site, "https://")), "--json")
+	cmd := c.host.Command(context.Background(), cmp.Or(c.program, programs.Dengbei), "start", "--dir", c.dir, "--listen", cmp.Or(c.listen, strings.TrimPrefix(c.site, "https://")), "--json")
 	cmd.Stderr = log
 	out, err := cmd.StdoutPipe()
 	must(w.t, err, w.launcher.Start(cmd))
@@ -451,7 +452,8 @@ func (w *walk) agree(from, to *started) {
 	w.as(from, identity.Operator, "agreements/propose").fill("[name=partner]", to.code)
 	w.submit("#job .main")
 	w.approve(from)
-	w.reload(to, identity.Operator, "agreements", `document.querySelector("[action*='agreements/accept']")`)
+	// The two directions reach a replica one after the other.
+	w.reload(to, identity.Operator, "agreements", `document.querySelector("tr:has([action*='agreements/accept'])")?.innerText.match(/互相存放|each holds/)`)
 	w.submit("[action*='agreements/accept'] button")
 	w.approve(to)
 }

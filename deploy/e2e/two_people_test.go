@@ -49,7 +49,7 @@ func TestTwoPeopleRunACounty(t *testing.T) {
 	needs(t, "chromium")
 	s := &smallCounty{walk: newWalk(t)}
 	s.looked, s.b.axe = nil, "" // TestStart and TestConsole run axe
-	s.recordForms()
+	s.recordForms(s.b)
 	for _, part := range []struct {
 		name string
 		do   func(*testing.T)
@@ -75,21 +75,25 @@ func TestTwoPeopleRunACounty(t *testing.T) {
 
 type smallCounty struct {
 	*walk
+	formLog
 	city, county        *started
 	kept, destroyed     string // numbers of records
 	outdated, cityShare string // share files: of the colleague who left, and of the city's officer
+}
 
+// formLog is what a browser has submitted.
+type formLog struct {
 	mu   sync.Mutex
 	sent []*url.URL // the action of each form
 }
 
 // recordForms has the browser report every form that is submitted. One that a script submits again, with its signature, counts once.
-func (s *smallCounty) recordForms() {
+func (s *formLog) recordForms(b *browser) {
 	const script = `addEventListener("submit", ({target: form}) => {
 		if (!form.reported) reportForm(new URL(form.getAttribute("action") ?? "", location).href);
 		form.reported = true;
 	}, true)`
-	chromedp.ListenTarget(s.b.ctx, func(event any) {
+	chromedp.ListenTarget(b.ctx, func(event any) {
 		if e, ok := event.(*runtime.EventBindingCalled); ok {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -97,13 +101,13 @@ func (s *smallCounty) recordForms() {
 			s.sent = append(s.sent, action)
 		}
 	})
-	s.b.do(runtime.AddBinding("reportForm"), chromedp.ActionFunc(func(ctx context.Context) error {
+	b.do(runtime.AddBinding("reportForm"), chromedp.ActionFunc(func(ctx context.Context) error {
 		_, err := cdppage.AddScriptToEvaluateOnNewDocument(script).Do(ctx)
 		return err
 	}))
 }
 
-func (s *smallCounty) submitted() []*url.URL {
+func (s *formLog) submitted() []*url.URL {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.sent)
