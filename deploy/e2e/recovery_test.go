@@ -47,7 +47,7 @@ func TestTwoCentresRecoverInBrowser(t *testing.T) {
 	n.wantWorking()
 }
 
-// TestEveryNetworkRecovers loses each kind of member in turn, in networks of every size. A later loss needs the shares, the copies and the
+// TestEveryNetworkRecovers loses each kind of member in turn, in networks of every size. A later loss needs the votes, the copies and the
 // CA that the recovery before it has left.
 func TestEveryNetworkRecovers(t *testing.T) {
 	t.Parallel()
