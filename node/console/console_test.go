@@ -81,12 +81,12 @@ func TestCatalogueIsComplete(t *testing.T) {
 			t.Fatalf("%s: %v", pattern, err)
 		}
 		for _, file := range files {
-			if strings.HasSuffix(file, "_test.go") {
+			if strings.HasSuffix(file, "_test.go") || filepath.Base(file) == "unitkeys.go" { // which has names of files, and no text
 				continue
 			}
 			source := strings.ReplaceAll(read(t, file), `message.New("`, "") // those codes are in the catalogue of package message
 			for _, m := range key.FindAllStringSubmatch(source, -1) {
-				if key := strings.Join(m[1:], ""); !slices.Contains([]string{".js", ".css", ".pdf", ".txt", ".crt", ".key"}, filepath.Ext(key)) {
+				if key := strings.Join(m[1:], ""); !slices.Contains([]string{".js", ".css", ".pdf", ".txt"}, filepath.Ext(key)) {
 					asked[key] = true
 				}
 			}
