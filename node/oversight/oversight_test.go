@@ -167,6 +167,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterEnrolmentServer(server, nodepb.UnimplementedEnrolmentServer{})
 	nodepb.RegisterDivisionsServer(server, nodepb.UnimplementedDivisionsServer{})
 	nodepb.RegisterLostCentresServer(server, nodepb.UnimplementedLostCentresServer{})
+	nodepb.RegisterLaterDecisionsServer(server, nodepb.UnimplementedLaterDecisionsServer{})
 	nodepb.RegisterReplacementServer(server, nodepb.UnimplementedReplacementServer{})
 	nodepb.RegisterSurvivorsServer(server, nodepb.UnimplementedSurvivorsServer{})
 	nodepb.RegisterClosuresServer(server, nodepb.UnimplementedClosuresServer{})
