@@ -97,6 +97,7 @@ func TestEveryNetworkRecovers(t *testing.T) {
 
 		n.lose(city, loss{at: county, killsSurvivor: true})
 		n.lose(county, loss{at: city, withdrawsFirst: true})
+		n.lose(county, loss{at: city}) // with the shares and the CA that its recovery has made
 	})
 
 	t.Run("One", func(t *testing.T) {
