@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"os"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -33,12 +34,16 @@ type liveCentre struct {
 	stop func()
 }
 
+// liveHosts counts the loopback addresses in use. Each centre has its own, so that no other test takes its ports while it is stopped.
+var liveHosts atomic.Uint32
+
 func newLiveCentre(t *testing.T, code string) *liveCentre {
 	t.Helper()
 	ports, err := launch.FreePorts(3)
 	fixture.Must(t, err)
+	host := fmt.Sprintf("127.1.%d.%d", os.Getpid()%250, 1+liveHosts.Add(1)%250)
 	endpoint := func(port int) config.Endpoint {
-		address := fmt.Sprint("127.0.0.1:", port)
+		address := fmt.Sprint(host, ":", port)
 		return config.Endpoint{Listen: address, Advertise: address}
 	}
 

@@ -114,6 +114,11 @@ func (s Server) Entries(req *nodepb.ReplacementRequest, stream nodepb.Replacemen
 	if err != nil {
 		return err
 	}
+
+	// A leader that has just lost its majority appends entries until its lease ends.
+	if err := s.checkNoLeader(stream.Context()); err != nil {
+		return err
+	}
 	return s.bestEntries(stream.Context(), d.Lost, req.GetAfter(), stream.Send)
 }
 

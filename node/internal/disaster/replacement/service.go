@@ -2,6 +2,7 @@ package replacement
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -159,15 +160,21 @@ func (s *Service) checkSilent(ctx context.Context, lost []string) error {
 
 // answering returns those of the servers that answer now.
 func (s *Service) answering(ctx context.Context, ids []string) []string {
-	// A connection that has failed waits before it dials again, and would hide a server that has just come back.
-	for id, at := range s.positions(ctx, ids) {
-		if !answered(at.Err) {
-			s.c.Peers.Forget(id)
-		}
+	at := s.positionsNow(ctx, ids)
+	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return !answered(at[id].Err) })
+}
+
+// positionsNow is [Service.positions], with a new connection to each silent server. One that has failed waits before it dials again, and
+// would hide a server that has just come back.
+func (s *Service) positionsNow(ctx context.Context, ids []string) map[string]cluster.Position {
+	all := s.positions(ctx, ids)
+	silent := slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return answered(all[id].Err) })
+	for _, id := range silent {
+		s.c.Peers.Forget(id)
 	}
 
-	at := s.positions(ctx, ids)
-	return slices.DeleteFunc(slices.Clone(ids), func(id string) bool { return !answered(at[id].Err) })
+	maps.Copy(all, s.positions(ctx, silent))
+	return all
 }
 
 // survivors returns the server IDs of the active members that are not lost, in order.

@@ -18,10 +18,9 @@ func (s *Service) best(ctx context.Context, lost []string, above func(a, b *node
 		return "", err
 	}
 
-	at, best := s.positions(ctx, ids), s.c.ServerID
+	at, best := s.positionsNow(ctx, ids), s.c.ServerID
 	for _, id := range ids {
 		if at[id].Err != nil {
-			s.c.Peers.Forget(id) // so that a retry dials at once
 			return "", fromSurvivor(id, at[id].Err)
 		}
 		if above(at[id].PositionReply, at[best].PositionReply) {

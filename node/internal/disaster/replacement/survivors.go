@@ -76,7 +76,7 @@ func (s *Service) checkNoLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, leaderTimeout)
 	defer cancel()
 
-	for s.c.Cluster.HasQuorum() {
+	for s.c.Cluster.HasQuorum() || s.c.Raft.IsLeader() {
 		if ctx.Err() != nil {
 			return message.New("loss.has_leader").Wrap(rpc.ErrState)
 		}
