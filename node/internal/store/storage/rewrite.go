@@ -97,6 +97,10 @@ type Rewritten struct {
 	Sequence uint64      `json:"sequence"` // of the manifest with the new files
 	Moves    [][2]string `json:"moves"`    // snapshots, and what takes their place, if anything does
 	Surplus  []string    `json:"surplus"`  // files that may go
+
+	// Untraced has the paths of which content may stay in the repository, because files are lost through which it would be found.
+	// A path that never existed can be among them. Moves and Surplus may be empty then.
+	Untraced []string `json:"untraced,omitempty"`
 }
 
 func (r *Rewritten) plan() (*removal.Plan, error) {
@@ -134,7 +138,7 @@ func (s *Service) BehindPlan(repository *registrypb.Repository, r Removal) ([]st
 }
 
 // Prepare writes what is to stay into files of its own and registers these, unless an earlier plan still holds. It returns nil if the
-// repository has nothing to remove.
+// repository has nothing to remove, and no path is untraced.
 func (w *Rewriter) Prepare(ctx context.Context, r Removal) (_ *Rewritten, err error) {
 	if err := w.repairSnapshots(ctx); err != nil {
 		return nil, message.New("about.repository", "repository", w.own.ID).Wrap(err)
