@@ -168,7 +168,7 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return max(unknownIn(r, r.GetManifest(), r.GetTerms(), purge), unknownInEach(purge.GetTexts()),
 			unknownInEach(r.GetRecords()), unknownInEach(r.GetMoved()))
 	case *registrypb.Command_PutDeletion:
-		return unknownIn(k.PutDeletion)
+		return max(unknownIn(k.PutDeletion), unknownInEach(k.PutDeletion.GetRemains()))
 	case *registrypb.Command_PutGuardStep:
 		return unknownIn(k.PutGuardStep)
 	case *registrypb.Command_BlockRecord:

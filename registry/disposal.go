@@ -360,7 +360,7 @@ func trackAll(db keyReader, records []*registrypb.Record) error {
 }
 
 func (t *tx) putDeletion(c *registrypb.Deletion) Result {
-	if !validID(c.GetRepository()) || !validMillis(c.GetDeletedAtMillis()) || c.GetRegisteredAtMillis() != 0 || !validLock(c) {
+	if !validID(c.GetRepository()) || !validMillis(c.GetDeletedAtMillis()) || c.GetRegisteredAtMillis() != 0 || !validLock(c) || !validRemains(c) {
 		return refuse(RejectMalformed, "deletion by %q in %q", c.GetHolder(), c.GetRepository())
 	}
 	holder, ok := t.member(c.GetHolder())

@@ -30,6 +30,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if usesTransfers(c) {
 		return transferLevel
 	}
+	if len(c.GetPutDeletion().GetRemains()) > 0 {
+		return remainsLevel
+	}
 	if d := c.GetPutDeletion(); d.GetLocked() || d.GetLockedUntilMillis() != 0 {
 		return deferralLevel
 	}

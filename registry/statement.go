@@ -407,6 +407,7 @@ func DeletionStatement(c *registrypb.Deletion) []byte {
 	if c.GetLocked() {
 		b = appendLine(b, "locked", strconv.FormatInt(c.GetLockedUntilMillis(), 10))
 	}
+	b = appendRemains(b, c.GetRemains())
 	return b
 }
 

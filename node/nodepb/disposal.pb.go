@@ -1086,7 +1086,7 @@ type DisposalRelease struct {
 	Compared               bool                   `protobuf:"varint,212,opt,name=compared,proto3" json:"compared,omitempty"`                                                          // false for an order of a release that did not look for them
 	DestroyedCarriers      []*CarrierDestruction  `protobuf:"bytes,230,rep,name=destroyed_carriers,json=destroyedCarriers,proto3" json:"destroyed_carriers,omitempty"`
 	CarrierPlaces          map[string]string      `protobuf:"bytes,231,rep,name=carrier_places,json=carrierPlaces,proto3" json:"carrier_places,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // set and place of each of carriers, by number
-	OtherCopies            []*OtherCopy           `protobuf:"bytes,232,rep,name=other_copies,json=otherCopies,proto3" json:"other_copies,omitempty"`                                                                                 // of a disposal
+	OtherCopies            []*OtherCopy           `protobuf:"bytes,232,rep,name=other_copies,json=otherCopies,proto3" json:"other_copies,omitempty"`
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -1229,6 +1229,7 @@ type DisposalCopy struct {
 	Away              bool                   `protobuf:"varint,5,opt,name=away,proto3" json:"away,omitempty"`                                                      // it is no member now, or has no agreement for this repository: only people can see to it
 	Locked            bool                   `protobuf:"varint,6,opt,name=locked,proto3" json:"locked,omitempty"`                                                  // object lock keeps it from deleting
 	LockedUntilMillis int64                  `protobuf:"varint,7,opt,name=locked_until_millis,json=lockedUntilMillis,proto3" json:"locked_until_millis,omitempty"` // 0 = no end is known
+	Incomplete        bool                   `protobuf:"varint,8,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                                          // it has obeyed the order, but may still have the content, as other_copies say; deleted_at_millis is 0
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1312,11 +1313,18 @@ func (x *DisposalCopy) GetLockedUntilMillis() int64 {
 	return 0
 }
 
+func (x *DisposalCopy) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
 // OtherCopy may have destroyed content, and is beyond the reach of the order.
 type OtherCopy struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`                                        // former_holder, given_up_carrier, given_out or conversion
-	Subject       string                 `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                                  // a centre's code, or the number of a carrier or record
+	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`                                        // given_up_carrier, given_out, conversion, untraced, unlisted_packs or volume; once also former_holder
+	Subject       string                 `protobuf:"bytes,2,opt,name=subject,proto3" json:"subject,omitempty"`                                  // the number of a carrier or record, a repository, or a server ID with a repository or volume
 	Times         uint32                 `protobuf:"varint,3,opt,name=times,proto3" json:"times,omitempty"`                                     // given_out: by restores and exports
 	LastAtMillis  int64                  `protobuf:"varint,4,opt,name=last_at_millis,json=lastAtMillis,proto3" json:"last_at_millis,omitempty"` // given_out
 	unknownFields protoimpl.UnknownFields
@@ -1704,7 +1712,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\fother_copies\x18\xe8\x01 \x03(\v2\x1a.dengbei.node.v1.OtherCopyR\votherCopies\x1a@\n" +
 	"\x12CarrierPlacesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xe3\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x83\x02\n" +
 	"\fDisposalCopy\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12*\n" +
 	"\x11deleted_at_millis\x18\x02 \x01(\x03R\x0fdeletedAtMillis\x12\x14\n" +
@@ -1713,7 +1721,10 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"size_bytes\x18\x04 \x01(\x04R\tsizeBytes\x12\x12\n" +
 	"\x04away\x18\x05 \x01(\bR\x04away\x12\x16\n" +
 	"\x06locked\x18\x06 \x01(\bR\x06locked\x12.\n" +
-	"\x13locked_until_millis\x18\a \x01(\x03R\x11lockedUntilMillis\"u\n" +
+	"\x13locked_until_millis\x18\a \x01(\x03R\x11lockedUntilMillis\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\b \x01(\bR\n" +
+	"incomplete\"u\n" +
 	"\tOtherCopy\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x18\n" +
 	"\asubject\x18\x02 \x01(\tR\asubject\x12\x14\n" +

@@ -183,7 +183,7 @@ type RecordPurge struct {
 	state                  protoimpl.MessageState `protogen:"open.v1"`
 	Number                 string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
 	Id                     string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`       // 64 hex digits
-	State                  string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"` // blocked, approved, ordered, done or unblocked
+	State                  string                 `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"` // blocked, approved, ordered, open, done or unblocked
 	Reason                 string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
 	BlockedBy              string                 `protobuf:"bytes,5,opt,name=blocked_by,json=blockedBy,proto3" json:"blocked_by,omitempty"`
 	BlockedAtMillis        int64                  `protobuf:"varint,6,opt,name=blocked_at_millis,json=blockedAtMillis,proto3" json:"blocked_at_millis,omitempty"`
@@ -204,6 +204,7 @@ type RecordPurge struct {
 	DamagedRepositories    []string               `protobuf:"bytes,21,rep,name=damaged_repositories,json=damagedRepositories,proto3" json:"damaged_repositories,omitempty"`           // that may hold an earlier copy or its item list, and could not be rewritten
 	UnsearchedRepositories []string               `protobuf:"bytes,210,rep,name=unsearched_repositories,json=unsearchedRepositories,proto3" json:"unsearched_repositories,omitempty"` // with records whose files could not be compared
 	DestroyedCarriers      []*CarrierDestruction  `protobuf:"bytes,230,rep,name=destroyed_carriers,json=destroyedCarriers,proto3" json:"destroyed_carriers,omitempty"`
+	OpenPlaces             []*OtherCopy           `protobuf:"bytes,231,rep,name=open_places,json=openPlaces,proto3" json:"open_places,omitempty"` // that may still have it, and that no order reaches
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -399,6 +400,13 @@ func (x *RecordPurge) GetDestroyedCarriers() []*CarrierDestruction {
 	return nil
 }
 
+func (x *RecordPurge) GetOpenPlaces() []*OtherCopy {
+	if x != nil {
+		return x.OpenPlaces
+	}
+	return nil
+}
+
 // PurgeCentre is a centre that had the record's registry entry, and perhaps its files.
 type PurgeCentre struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -410,6 +418,7 @@ type PurgeCentre struct {
 	ExportedAtMillis  []int64                `protobuf:"varint,6,rep,packed,name=exported_at_millis,json=exportedAtMillis,proto3" json:"exported_at_millis,omitempty"` // registry snapshots, which people have to destroy
 	Locked            bool                   `protobuf:"varint,7,opt,name=locked,proto3" json:"locked,omitempty"`                                                      // object lock keeps it from deleting its files
 	LockedUntilMillis int64                  `protobuf:"varint,8,opt,name=locked_until_millis,json=lockedUntilMillis,proto3" json:"locked_until_millis,omitempty"`     // 0 = no end is known
+	Incomplete        bool                   `protobuf:"varint,9,opt,name=incomplete,proto3" json:"incomplete,omitempty"`                                              // it has obeyed every order, but may still have the files, as open_places say
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -498,6 +507,13 @@ func (x *PurgeCentre) GetLockedUntilMillis() int64 {
 		return x.LockedUntilMillis
 	}
 	return 0
+}
+
+func (x *PurgeCentre) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
 }
 
 type SharingRecord struct {
@@ -608,7 +624,7 @@ var File_node_nodepb_purge_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\n" +
-	"\x17node/nodepb/purge.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\"D\n" +
+	"\x17node/nodepb/purge.proto\x12\x0fdengbei.node.v1\x1a\x1anode/nodepb/disposal.proto\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\"D\n" +
 	"\x12BlockRecordRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x16\n" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"=\n" +
@@ -617,7 +633,7 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x02id\x18\x02 \x01(\tR\x02id\">\n" +
 	"\x10ShowPurgeRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
-	"\x04lang\x18\x02 \x01(\tR\x04lang\"\xa7\a\n" +
+	"\x04lang\x18\x02 \x01(\tR\x04lang\"\xe5\a\n" +
 	"\vRecordPurge\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -646,7 +662,9 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x12restored_at_millis\x18\x14 \x03(\x03R\x10restoredAtMillis\x121\n" +
 	"\x14damaged_repositories\x18\x15 \x03(\tR\x13damagedRepositories\x128\n" +
 	"\x17unsearched_repositories\x18\xd2\x01 \x03(\tR\x16unsearchedRepositories\x12S\n" +
-	"\x12destroyed_carriers\x18\xe6\x01 \x03(\v2#.dengbei.node.v1.CarrierDestructionR\x11destroyedCarriers\"\xa2\x02\n" +
+	"\x12destroyed_carriers\x18\xe6\x01 \x03(\v2#.dengbei.node.v1.CarrierDestructionR\x11destroyedCarriers\x12<\n" +
+	"\vopen_places\x18\xe7\x01 \x03(\v2\x1a.dengbei.node.v1.OtherCopyR\n" +
+	"openPlaces\"\xc2\x02\n" +
 	"\vPurgeCentre\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12(\n" +
 	"\x10erased_at_millis\x18\x02 \x01(\x03R\x0eerasedAtMillis\x12\x1b\n" +
@@ -655,7 +673,10 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x04away\x18\x05 \x01(\bR\x04away\x12,\n" +
 	"\x12exported_at_millis\x18\x06 \x03(\x03R\x10exportedAtMillis\x12\x16\n" +
 	"\x06locked\x18\a \x01(\bR\x06locked\x12.\n" +
-	"\x13locked_until_millis\x18\b \x01(\x03R\x11lockedUntilMillis\"C\n" +
+	"\x13locked_until_millis\x18\b \x01(\x03R\x11lockedUntilMillis\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\t \x01(\bR\n" +
+	"incomplete\"C\n" +
 	"\rSharingRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1a\n" +
 	"\brelation\x18\x02 \x01(\tR\brelation\"U\n" +
@@ -697,27 +718,29 @@ var file_node_nodepb_purge_proto_goTypes = []any{
 	(*SharingRecord)(nil),       // 5: dengbei.node.v1.SharingRecord
 	(*PurgeReport)(nil),         // 6: dengbei.node.v1.PurgeReport
 	(*CarrierDestruction)(nil),  // 7: dengbei.node.v1.CarrierDestruction
+	(*OtherCopy)(nil),           // 8: dengbei.node.v1.OtherCopy
 }
 var file_node_nodepb_purge_proto_depIdxs = []int32{
-	4, // 0: dengbei.node.v1.RecordPurge.centres:type_name -> dengbei.node.v1.PurgeCentre
-	5, // 1: dengbei.node.v1.RecordPurge.sharing:type_name -> dengbei.node.v1.SharingRecord
-	7, // 2: dengbei.node.v1.RecordPurge.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
-	3, // 3: dengbei.node.v1.PurgeReport.purge:type_name -> dengbei.node.v1.RecordPurge
-	0, // 4: dengbei.node.v1.Purges.Block:input_type -> dengbei.node.v1.BlockRecordRequest
-	1, // 5: dengbei.node.v1.Purges.Approve:input_type -> dengbei.node.v1.ApprovePurgeRequest
-	0, // 6: dengbei.node.v1.Purges.Unblock:input_type -> dengbei.node.v1.BlockRecordRequest
-	2, // 7: dengbei.node.v1.Purges.Show:input_type -> dengbei.node.v1.ShowPurgeRequest
-	2, // 8: dengbei.node.v1.Purges.Report:input_type -> dengbei.node.v1.ShowPurgeRequest
-	3, // 9: dengbei.node.v1.Purges.Block:output_type -> dengbei.node.v1.RecordPurge
-	3, // 10: dengbei.node.v1.Purges.Approve:output_type -> dengbei.node.v1.RecordPurge
-	3, // 11: dengbei.node.v1.Purges.Unblock:output_type -> dengbei.node.v1.RecordPurge
-	3, // 12: dengbei.node.v1.Purges.Show:output_type -> dengbei.node.v1.RecordPurge
-	6, // 13: dengbei.node.v1.Purges.Report:output_type -> dengbei.node.v1.PurgeReport
-	9, // [9:14] is the sub-list for method output_type
-	4, // [4:9] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	4,  // 0: dengbei.node.v1.RecordPurge.centres:type_name -> dengbei.node.v1.PurgeCentre
+	5,  // 1: dengbei.node.v1.RecordPurge.sharing:type_name -> dengbei.node.v1.SharingRecord
+	7,  // 2: dengbei.node.v1.RecordPurge.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
+	8,  // 3: dengbei.node.v1.RecordPurge.open_places:type_name -> dengbei.node.v1.OtherCopy
+	3,  // 4: dengbei.node.v1.PurgeReport.purge:type_name -> dengbei.node.v1.RecordPurge
+	0,  // 5: dengbei.node.v1.Purges.Block:input_type -> dengbei.node.v1.BlockRecordRequest
+	1,  // 6: dengbei.node.v1.Purges.Approve:input_type -> dengbei.node.v1.ApprovePurgeRequest
+	0,  // 7: dengbei.node.v1.Purges.Unblock:input_type -> dengbei.node.v1.BlockRecordRequest
+	2,  // 8: dengbei.node.v1.Purges.Show:input_type -> dengbei.node.v1.ShowPurgeRequest
+	2,  // 9: dengbei.node.v1.Purges.Report:input_type -> dengbei.node.v1.ShowPurgeRequest
+	3,  // 10: dengbei.node.v1.Purges.Block:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 11: dengbei.node.v1.Purges.Approve:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 12: dengbei.node.v1.Purges.Unblock:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 13: dengbei.node.v1.Purges.Show:output_type -> dengbei.node.v1.RecordPurge
+	6,  // 14: dengbei.node.v1.Purges.Report:output_type -> dengbei.node.v1.PurgeReport
+	10, // [10:15] is the sub-list for method output_type
+	5,  // [5:10] is the sub-list for method input_type
+	5,  // [5:5] is the sub-list for extension type_name
+	5,  // [5:5] is the sub-list for extension extendee
+	0,  // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_purge_proto_init() }
@@ -725,6 +748,7 @@ func file_node_nodepb_purge_proto_init() {
 	if File_node_nodepb_purge_proto != nil {
 		return
 	}
+	file_node_nodepb_disposal_proto_init()
 	file_node_nodepb_offline_proto_init()
 	file_node_nodepb_rule_proto_init()
 	type x struct{}

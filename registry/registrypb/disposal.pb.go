@@ -763,6 +763,7 @@ type Deletion struct {
 	WholeCopy          bool                   `protobuf:"varint,10,opt,name=whole_copy,json=wholeCopy,proto3" json:"whole_copy,omitempty"`                             // it answers an order about a surplus copy: the holder's receipts count no more
 	Locked             bool                   `protobuf:"varint,11,opt,name=locked,proto3" json:"locked,omitempty"`                                                    // it is not done: the files are out of use, but object lock keeps their bytes. A later Deletion replaces it
 	LockedUntilMillis  int64                  `protobuf:"varint,12,opt,name=locked_until_millis,json=lockedUntilMillis,proto3" json:"locked_until_millis,omitempty"`   // 0 = no end is known, as under a legal hold
+	Remains            []*Remains             `protobuf:"bytes,13,rep,name=remains,proto3" json:"remains,omitempty"`                                                   // what the order has not reached at this centre; level 7
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -881,6 +882,74 @@ func (x *Deletion) GetLockedUntilMillis() int64 {
 	return 0
 }
 
+func (x *Deletion) GetRemains() []*Remains {
+	if x != nil {
+		return x.Remains
+	}
+	return nil
+}
+
+// Remains is something at a centre that may have destroyed content, and that no order names. It has either unlisted_packs or volume.
+type Remains struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Repository    string                 `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
+	UnlistedPacks uint64                 `protobuf:"varint,2,opt,name=unlisted_packs,json=unlistedPacks,proto3" json:"unlisted_packs,omitempty"` // on its disks and in no manifest, as after a revert
+	Volume        string                 `protobuf:"bytes,3,opt,name=volume,proto3" json:"volume,omitempty"`                                     // name of one that was given up, or has a second copy that is not in use
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Remains) Reset() {
+	*x = Remains{}
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Remains) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Remains) ProtoMessage() {}
+
+func (x *Remains) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Remains.ProtoReflect.Descriptor instead.
+func (*Remains) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *Remains) GetRepository() string {
+	if x != nil {
+		return x.Repository
+	}
+	return ""
+}
+
+func (x *Remains) GetUnlistedPacks() uint64 {
+	if x != nil {
+		return x.UnlistedPacks
+	}
+	return 0
+}
+
+func (x *Remains) GetVolume() string {
+	if x != nil {
+		return x.Volume
+	}
+	return ""
+}
+
 // OrderTerms are what every deletion order (销毁令) has from level 4 on.
 type OrderTerms struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -897,7 +966,7 @@ type OrderTerms struct {
 
 func (x *OrderTerms) Reset() {
 	*x = OrderTerms{}
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[10]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -909,7 +978,7 @@ func (x *OrderTerms) String() string {
 func (*OrderTerms) ProtoMessage() {}
 
 func (x *OrderTerms) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[10]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -922,7 +991,7 @@ func (x *OrderTerms) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OrderTerms.ProtoReflect.Descriptor instead.
 func (*OrderTerms) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{10}
+	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *OrderTerms) GetReason() OrderReason {
@@ -989,7 +1058,7 @@ type Disposal struct {
 
 func (x *Disposal) Reset() {
 	*x = Disposal{}
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[11]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1001,7 +1070,7 @@ func (x *Disposal) String() string {
 func (*Disposal) ProtoMessage() {}
 
 func (x *Disposal) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[11]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1014,7 +1083,7 @@ func (x *Disposal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disposal.ProtoReflect.Descriptor instead.
 func (*Disposal) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{11}
+	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Disposal) GetAppraisal() *Appraisal {
@@ -1081,7 +1150,7 @@ type Release struct {
 
 func (x *Release) Reset() {
 	*x = Release{}
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[12]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1093,7 +1162,7 @@ func (x *Release) String() string {
 func (*Release) ProtoMessage() {}
 
 func (x *Release) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_disposal_proto_msgTypes[12]
+	mi := &file_registry_registrypb_disposal_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1106,7 +1175,7 @@ func (x *Release) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Release.ProtoReflect.Descriptor instead.
 func (*Release) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{12}
+	return file_registry_registrypb_disposal_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Release) GetId() []byte {
@@ -1252,7 +1321,7 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\tsignature\x18\x02 \x01(\tR\tsignature\"3\n" +
 	"\rMovedSnapshot\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x02 \x01(\tR\x02to\"\xac\x03\n" +
+	"\x02to\x18\x02 \x01(\tR\x02to\"\xe4\x03\n" +
 	"\bDeletion\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
@@ -1270,7 +1339,14 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"whole_copy\x18\n" +
 	" \x01(\bR\twholeCopy\x12\x16\n" +
 	"\x06locked\x18\v \x01(\bR\x06locked\x12.\n" +
-	"\x13locked_until_millis\x18\f \x01(\x03R\x11lockedUntilMillis\"\xae\x02\n" +
+	"\x13locked_until_millis\x18\f \x01(\x03R\x11lockedUntilMillis\x126\n" +
+	"\aremains\x18\r \x03(\v2\x1c.dengbei.registry.v1.RemainsR\aremains\"h\n" +
+	"\aRemains\x12\x1e\n" +
+	"\n" +
+	"repository\x18\x01 \x01(\tR\n" +
+	"repository\x12%\n" +
+	"\x0eunlisted_packs\x18\x02 \x01(\x04R\runlistedPacks\x12\x16\n" +
+	"\x06volume\x18\x03 \x01(\tR\x06volume\"\xae\x02\n" +
 	"\n" +
 	"OrderTerms\x128\n" +
 	"\x06reason\x18\x01 \x01(\x0e2 .dengbei.registry.v1.OrderReasonR\x06reason\x12(\n" +
@@ -1323,7 +1399,7 @@ func file_registry_registrypb_disposal_proto_rawDescGZIP() []byte {
 }
 
 var file_registry_registrypb_disposal_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_registry_registrypb_disposal_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_registry_registrypb_disposal_proto_msgTypes = make([]protoimpl.MessageInfo, 14)
 var file_registry_registrypb_disposal_proto_goTypes = []any{
 	(OrderReason)(0),        // 0: dengbei.registry.v1.OrderReason
 	(*Appraisal)(nil),       // 1: dengbei.registry.v1.Appraisal
@@ -1336,28 +1412,30 @@ var file_registry_registrypb_disposal_proto_goTypes = []any{
 	(*ReleasedRecord)(nil),  // 8: dengbei.registry.v1.ReleasedRecord
 	(*MovedSnapshot)(nil),   // 9: dengbei.registry.v1.MovedSnapshot
 	(*Deletion)(nil),        // 10: dengbei.registry.v1.Deletion
-	(*OrderTerms)(nil),      // 11: dengbei.registry.v1.OrderTerms
-	(*Disposal)(nil),        // 12: dengbei.registry.v1.Disposal
-	(*Release)(nil),         // 13: dengbei.registry.v1.Release
-	(*PurgeTerms)(nil),      // 14: dengbei.registry.v1.PurgeTerms
+	(*Remains)(nil),         // 11: dengbei.registry.v1.Remains
+	(*OrderTerms)(nil),      // 12: dengbei.registry.v1.OrderTerms
+	(*Disposal)(nil),        // 13: dengbei.registry.v1.Disposal
+	(*Release)(nil),         // 14: dengbei.registry.v1.Release
+	(*PurgeTerms)(nil),      // 15: dengbei.registry.v1.PurgeTerms
 }
 var file_registry_registrypb_disposal_proto_depIdxs = []int32{
 	2,  // 0: dengbei.registry.v1.Appraisal.records:type_name -> dengbei.registry.v1.Appraised
 	3,  // 1: dengbei.registry.v1.Appraisal.items:type_name -> dengbei.registry.v1.AppraisedItems
 	7,  // 2: dengbei.registry.v1.HoldRecord.lifting:type_name -> dengbei.registry.v1.LiftHold
-	0,  // 3: dengbei.registry.v1.OrderTerms.reason:type_name -> dengbei.registry.v1.OrderReason
-	14, // 4: dengbei.registry.v1.OrderTerms.purge:type_name -> dengbei.registry.v1.PurgeTerms
-	1,  // 5: dengbei.registry.v1.Disposal.appraisal:type_name -> dengbei.registry.v1.Appraisal
-	5,  // 6: dengbei.registry.v1.Disposal.approval:type_name -> dengbei.registry.v1.DecideAppraisal
-	5,  // 7: dengbei.registry.v1.Disposal.stopped:type_name -> dengbei.registry.v1.DecideAppraisal
-	13, // 8: dengbei.registry.v1.Disposal.releases:type_name -> dengbei.registry.v1.Release
-	11, // 9: dengbei.registry.v1.Release.terms:type_name -> dengbei.registry.v1.OrderTerms
-	9,  // 10: dengbei.registry.v1.Release.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	11, // [11:11] is the sub-list for method output_type
-	11, // [11:11] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	11, // 3: dengbei.registry.v1.Deletion.remains:type_name -> dengbei.registry.v1.Remains
+	0,  // 4: dengbei.registry.v1.OrderTerms.reason:type_name -> dengbei.registry.v1.OrderReason
+	15, // 5: dengbei.registry.v1.OrderTerms.purge:type_name -> dengbei.registry.v1.PurgeTerms
+	1,  // 6: dengbei.registry.v1.Disposal.appraisal:type_name -> dengbei.registry.v1.Appraisal
+	5,  // 7: dengbei.registry.v1.Disposal.approval:type_name -> dengbei.registry.v1.DecideAppraisal
+	5,  // 8: dengbei.registry.v1.Disposal.stopped:type_name -> dengbei.registry.v1.DecideAppraisal
+	14, // 9: dengbei.registry.v1.Disposal.releases:type_name -> dengbei.registry.v1.Release
+	12, // 10: dengbei.registry.v1.Release.terms:type_name -> dengbei.registry.v1.OrderTerms
+	9,  // 11: dengbei.registry.v1.Release.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	12, // [12:12] is the sub-list for method output_type
+	12, // [12:12] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_disposal_proto_init() }
@@ -1372,7 +1450,7 @@ func file_registry_registrypb_disposal_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_disposal_proto_rawDesc), len(file_registry_registrypb_disposal_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   13,
+			NumMessages:   14,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
