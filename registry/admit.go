@@ -124,6 +124,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return nil // Apply checks all of it
 	case *registrypb.Command_NoteSilence:
 		return s.admitCode(k.NoteSilence.GetCode())
+	case *registrypb.Command_DeclareLoss, *registrypb.Command_GiveUp:
+		return nil // Apply checks all of it
 	case *registrypb.Command_PutDoubt:
 		return first(s.admitCode(k.PutDoubt.GetHolder()), admitID("repository", k.PutDoubt.GetRepository()))
 	case *registrypb.Command_PutAppraisal:

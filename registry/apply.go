@@ -173,6 +173,10 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.decideProtection(k.DecideProtection)
 	case *registrypb.Command_NoteSilence:
 		return t.noteSilence(k.NoteSilence)
+	case *registrypb.Command_DeclareLoss:
+		return t.declareLoss(k.DeclareLoss)
+	case *registrypb.Command_GiveUp:
+		return t.giveUp(k.GiveUp)
 	case *registrypb.Command_PutDoubt:
 		return t.putDoubt(k.PutDoubt)
 	case *registrypb.Command_PutAppraisal:

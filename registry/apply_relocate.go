@@ -54,6 +54,7 @@ func (t *tx) relocateSubmission(c *registrypb.RelocateSubmission) Result {
 	for _, r := range records {
 		t.notePlace(r)
 		r.Repository, r.ManifestSequence, r.Snapshot, r.RelocatedAtMillis = repository.GetId(), o.sequence, m.GetSnapshot(), t.meta.now
+		t.endLoss(r)
 		t.set(seqKey(keyRecord, r.GetSeq()), marshal(r))
 		if k := seqKey(keyItemRootOf, r.GetSeq()); t.has(k) { // its item list was lost with it; the new snapshot has another
 			t.remove(k)

@@ -151,6 +151,10 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return max(unknownIn(k.ChangeDivisions), unknownInEach(k.ChangeDivisions.GetRows()))
 	case *registrypb.Command_ConsentDivisions:
 		return unknownIn(k.ConsentDivisions)
+	case *registrypb.Command_DeclareLoss:
+		return max(unknownIn(k.DeclareLoss, k.DeclareLoss.GetManifest()), unknownInEach(k.DeclareLoss.GetLacks()))
+	case *registrypb.Command_GiveUp:
+		return unknownIn(k.GiveUp)
 	case *registrypb.Command_PutDoubt:
 		return unknownIn(k.PutDoubt)
 	case *registrypb.Command_PutAppraisal:

@@ -111,6 +111,10 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_PutTimestamp{PutTimestamp: k}
 	case *registrypb.Unit:
 		c.Kind = &registrypb.Command_PutUnit{PutUnit: &registrypb.PutUnit{Unit: k}}
+	case *registrypb.DeclareLoss:
+		c.Kind = &registrypb.Command_DeclareLoss{DeclareLoss: k}
+	case *registrypb.GiveUp:
+		c.Kind = &registrypb.Command_GiveUp{GiveUp: k}
 	case *registrypb.ConfirmDecisions:
 		c.Kind = &registrypb.Command_ConfirmDecisions{ConfirmDecisions: k}
 	case *registrypb.RetireKeys:

@@ -100,6 +100,7 @@ func (t *tx) revert(g *registrypb.Guard, since int64) Result {
 		}
 	}
 	t.withdrawOrders(centre, since)
+	t.withdrawLosses(centre, since, cuts)
 	if _, former := loadFrom(t, key(keyFormerProfile, centre), uint64(since/guardDay), &registrypb.Profile{}); len(former) > 0 {
 		t.set(key(keyProfile, centre, former[0].GetSerial()), marshal(former[0]))
 	}

@@ -86,6 +86,10 @@ const (
 	keyUndoCount     = 0xac // one value: the next such number
 	keyFormerProfile = 0xad // centre, day since 1970 → the first Profile that was replaced on it
 
+	keyLostFile      = 0xf0 // repository, 0, name → LostFile
+	keyLostRecord    = 0xf1 // seq of a record → nothing, while it is lost
+	keyGivenUpHolder = 0xf2 // owner, holder → the newest GiveUp that names it
+
 	keyPurge             = 0xb8 // seq of a record → Purge
 	keyPurgeConfirmation = 0xb9 // seq of a record, code, serial → ConfirmPurge
 

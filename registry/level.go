@@ -24,6 +24,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if c.GetRecoverNetwork().GetContinuation() != nil || c.GetConfirmDecisions() != nil {
 		return continuationLevel
 	}
+	if c.GetDeclareLoss() != nil || c.GetGiveUp() != nil {
+		return lossLevel
+	}
 	if c.GetAssignRecords() != nil || c.GetPutTransferStep().GetWithoutUnit() {
 		return assignmentLevel
 	}

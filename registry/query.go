@@ -220,9 +220,9 @@ func (r *Reader) receipts(prefix []byte) ([]*registrypb.Receipt, error) {
 
 // OffsiteCopies returns the receipts that prove copies of a record, by holder: the newest of each holder, if it covers
 // the record's manifest and the holder is still the member that signed it. A centre that was lost and enrolled again
-// counts from its next receipt on.
+// counts from its next receipt on. A lost record has none.
 func (r *Reader) OffsiteCopies(record *registrypb.Record) ([]*registrypb.Receipt, error) {
-	if !validID(record.GetRepository()) {
+	if !validID(record.GetRepository()) || record.GetLostAtMillis() != 0 {
 		return nil, nil
 	}
 	var out []*registrypb.Receipt

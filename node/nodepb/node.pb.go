@@ -5555,6 +5555,7 @@ type Record struct {
 	ConversionDiffers bool                   `protobuf:"varint,72,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"` // it is a conversion, and a later comparison found that it differs from its original
 	Suspect           string                 `protobuf:"bytes,190,opt,name=suspect,proto3" json:"suspect,omitempty"`                                              // why this version does not count for the retention rule: empty, collapsed or reload-failed; at its own centre
 	Conversions       []string               `protobuf:"bytes,71,rep,name=conversions,proto3" json:"conversions,omitempty"`                                       // numbers of those that have its content so, oldest first, at most 100; Show only, and at its own centre
+	Lost              bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                   // no centre is known to have all of its files, so it has no copies
 	CarrierSets       []string               `protobuf:"bytes,40,rep,name=carrier_sets,json=carrierSets,proto3" json:"carrier_sets,omitempty"`                    // sets of carriers that have it, all of them read back; Show only, and at its own centre
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -5707,6 +5708,13 @@ func (x *Record) GetConversions() []string {
 		return x.Conversions
 	}
 	return nil
+}
+
+func (x *Record) GetLost() bool {
+	if x != nil {
+		return x.Lost
+	}
+	return false
 }
 
 func (x *Record) GetCarrierSets() []string {
@@ -12089,7 +12097,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06events\x18\x18 \x01(\rR\x06events\x12\x16\n" +
 	"\x06settle\x18\x19 \x01(\tR\x06settle\x12#\n" +
 	"\revents_before\x18\x1b \x01(\tR\feventsBefore\x12!\n" +
-	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\xcb\x05\n" +
+	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\xe0\x05\n" +
 	"\x06Record\x123\n" +
 	"\x06record\x18\x01 \x01(\v2\x1b.dengbei.registry.v1.RecordR\x06record\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x14\n" +
@@ -12108,7 +12116,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\bconverts\x18F \x01(\tR\bconverts\x12-\n" +
 	"\x12conversion_differs\x18H \x01(\bR\x11conversionDiffers\x12\x19\n" +
 	"\asuspect\x18\xbe\x01 \x01(\tR\asuspect\x12 \n" +
-	"\vconversions\x18G \x03(\tR\vconversions\x12!\n" +
+	"\vconversions\x18G \x03(\tR\vconversions\x12\x13\n" +
+	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12!\n" +
 	"\fcarrier_sets\x18( \x03(\tR\vcarrierSetsB\x11\n" +
 	"\x0f_earlier_events\"\xd6\x01\n" +
 	"\vRecordEvent\x12\x12\n" +

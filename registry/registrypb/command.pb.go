@@ -120,6 +120,8 @@ type Command struct {
 	//	*Command_PutDeletion
 	//	*Command_PutGuardStep
 	//	*Command_ConfirmDecisions
+	//	*Command_DeclareLoss
+	//	*Command_GiveUp
 	//	*Command_PutDrill
 	//	*Command_PutPlan
 	//	*Command_PutLogbookHead
@@ -600,6 +602,24 @@ func (x *Command) GetConfirmDecisions() *ConfirmDecisions {
 	return nil
 }
 
+func (x *Command) GetDeclareLoss() *DeclareLoss {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_DeclareLoss); ok {
+			return x.DeclareLoss
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetGiveUp() *GiveUp {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_GiveUp); ok {
+			return x.GiveUp
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPutDrill() *Drill {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_PutDrill); ok {
@@ -1018,6 +1038,14 @@ type Command_ConfirmDecisions struct {
 	ConfirmDecisions *ConfirmDecisions `protobuf:"bytes,241,opt,name=confirm_decisions,json=confirmDecisions,proto3,oneof"`
 }
 
+type Command_DeclareLoss struct {
+	DeclareLoss *DeclareLoss `protobuf:"bytes,250,opt,name=declare_loss,json=declareLoss,proto3,oneof"`
+}
+
+type Command_GiveUp struct {
+	GiveUp *GiveUp `protobuf:"bytes,251,opt,name=give_up,json=giveUp,proto3,oneof"`
+}
+
 type Command_PutDrill struct {
 	PutDrill *Drill `protobuf:"bytes,112,opt,name=put_drill,json=putDrill,proto3,oneof"`
 }
@@ -1211,6 +1239,10 @@ func (*Command_PutDeletion) isCommand_Kind() {}
 func (*Command_PutGuardStep) isCommand_Kind() {}
 
 func (*Command_ConfirmDecisions) isCommand_Kind() {}
+
+func (*Command_DeclareLoss) isCommand_Kind() {}
+
+func (*Command_GiveUp) isCommand_Kind() {}
 
 func (*Command_PutDrill) isCommand_Kind() {}
 
@@ -3572,6 +3604,125 @@ func (x *RelocateSubmission) GetManifest() *Manifest {
 	return nil
 }
 
+// DeclareLoss says which files and records of a repository no centre has, and which are back. It deletes nothing. Level 7.
+type DeclareLoss struct {
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Authority  string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Repository string                 `protobuf:"bytes,2,opt,name=repository,proto3" json:"repository,omitempty"`
+	Head       []byte                 `protobuf:"bytes,3,opt,name=head,proto3" json:"head,omitempty"` // digest of the repository's newest manifest; empty = it has none
+	// Absent if only records are lost. Its parent is head, unless the document of an earlier manifest is lost: then it continues the one
+	// before that, and adds what the skipped ones brought.
+	Manifest      *Manifest `protobuf:"bytes,4,opt,name=manifest,proto3" json:"manifest,omitempty"`
+	LostFiles     []string  `protobuf:"bytes,5,rep,name=lost_files,json=lostFiles,proto3" json:"lost_files,omitempty"`                  // ascending
+	FoundFiles    []string  `protobuf:"bytes,6,rep,name=found_files,json=foundFiles,proto3" json:"found_files,omitempty"`               // ascending
+	Lacks         []*Lack   `protobuf:"bytes,7,rep,name=lacks,proto3" json:"lacks,omitempty"`                                           // about lost_files
+	LostRecords   []uint64  `protobuf:"varint,8,rep,packed,name=lost_records,json=lostRecords,proto3" json:"lost_records,omitempty"`    // positions, ascending
+	WholeRecords  []uint64  `protobuf:"varint,9,rep,packed,name=whole_records,json=wholeRecords,proto3" json:"whole_records,omitempty"` // positions, ascending, of records that are whole in the set after manifest
+	Signature     []byte    `protobuf:"bytes,10,opt,name=signature,proto3" json:"signature,omitempty"`                                  // Ed25519, the owner's receipt key, over the data loss statement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *DeclareLoss) Reset() {
+	*x = DeclareLoss{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *DeclareLoss) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*DeclareLoss) ProtoMessage() {}
+
+func (x *DeclareLoss) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use DeclareLoss.ProtoReflect.Descriptor instead.
+func (*DeclareLoss) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
+}
+
+func (x *DeclareLoss) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *DeclareLoss) GetRepository() string {
+	if x != nil {
+		return x.Repository
+	}
+	return ""
+}
+
+func (x *DeclareLoss) GetHead() []byte {
+	if x != nil {
+		return x.Head
+	}
+	return nil
+}
+
+func (x *DeclareLoss) GetManifest() *Manifest {
+	if x != nil {
+		return x.Manifest
+	}
+	return nil
+}
+
+func (x *DeclareLoss) GetLostFiles() []string {
+	if x != nil {
+		return x.LostFiles
+	}
+	return nil
+}
+
+func (x *DeclareLoss) GetFoundFiles() []string {
+	if x != nil {
+		return x.FoundFiles
+	}
+	return nil
+}
+
+func (x *DeclareLoss) GetLacks() []*Lack {
+	if x != nil {
+		return x.Lacks
+	}
+	return nil
+}
+
+func (x *DeclareLoss) GetLostRecords() []uint64 {
+	if x != nil {
+		return x.LostRecords
+	}
+	return nil
+}
+
+func (x *DeclareLoss) GetWholeRecords() []uint64 {
+	if x != nil {
+		return x.WholeRecords
+	}
+	return nil
+}
+
+func (x *DeclareLoss) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
 type NewRecord struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	OpenSeed          []byte                 `protobuf:"bytes,1,opt,name=open_seed,json=openSeed,proto3" json:"open_seed,omitempty"`                            // 32 bytes
@@ -3591,7 +3742,7 @@ type NewRecord struct {
 
 func (x *NewRecord) Reset() {
 	*x = NewRecord{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3603,7 +3754,7 @@ func (x *NewRecord) String() string {
 func (*NewRecord) ProtoMessage() {}
 
 func (x *NewRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3616,7 +3767,7 @@ func (x *NewRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewRecord.ProtoReflect.Descriptor instead.
 func (*NewRecord) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *NewRecord) GetOpenSeed() []byte {
@@ -3708,7 +3859,7 @@ type PutItemRoots struct {
 
 func (x *PutItemRoots) Reset() {
 	*x = PutItemRoots{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3720,7 +3871,7 @@ func (x *PutItemRoots) String() string {
 func (*PutItemRoots) ProtoMessage() {}
 
 func (x *PutItemRoots) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3733,7 +3884,7 @@ func (x *PutItemRoots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutItemRoots.ProtoReflect.Descriptor instead.
 func (*PutItemRoots) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *PutItemRoots) GetAuthority() string {
@@ -3770,7 +3921,7 @@ type Amendment struct {
 
 func (x *Amendment) Reset() {
 	*x = Amendment{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3782,7 +3933,7 @@ func (x *Amendment) String() string {
 func (*Amendment) ProtoMessage() {}
 
 func (x *Amendment) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3795,7 +3946,7 @@ func (x *Amendment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amendment.ProtoReflect.Descriptor instead.
 func (*Amendment) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Amendment) GetNumber() string {
@@ -3845,7 +3996,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3857,7 +4008,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3870,7 +4021,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Notice) GetSeq() uint64 {
@@ -3961,7 +4112,7 @@ type PrepareCancellation struct {
 
 func (x *PrepareCancellation) Reset() {
 	*x = PrepareCancellation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3973,7 +4124,7 @@ func (x *PrepareCancellation) String() string {
 func (*PrepareCancellation) ProtoMessage() {}
 
 func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3986,7 +4137,7 @@ func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellation.ProtoReflect.Descriptor instead.
 func (*PrepareCancellation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *PrepareCancellation) GetAuthority() string {
@@ -4068,7 +4219,7 @@ type CancelRecord struct {
 
 func (x *CancelRecord) Reset() {
 	*x = CancelRecord{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4080,7 +4231,7 @@ func (x *CancelRecord) String() string {
 func (*CancelRecord) ProtoMessage() {}
 
 func (x *CancelRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4093,7 +4244,7 @@ func (x *CancelRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRecord.ProtoReflect.Descriptor instead.
 func (*CancelRecord) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *CancelRecord) GetAuthority() string {
@@ -4163,7 +4314,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4175,7 +4326,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4188,7 +4339,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Event) GetId() []byte {
@@ -4271,7 +4422,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4283,7 +4434,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4296,7 +4447,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Verification) GetId() []byte {
@@ -4381,18 +4532,20 @@ type Record struct {
 	Disposal            []byte                 `protobuf:"bytes,96,opt,name=disposal,proto3" json:"disposal,omitempty"`                                                     // of the appraisal or order by which its content was destroyed; empty = it was not
 	Expired             bool                   `protobuf:"varint,100,opt,name=expired,proto3" json:"expired,omitempty"`                                                     // its content went by the retention rule of its series
 	DestroyedAtMillis   int64                  `protobuf:"varint,97,opt,name=destroyed_at_millis,json=destroyedAtMillis,proto3" json:"destroyed_at_millis,omitempty"`
-	KeepUntilMillis     int64                  `protobuf:"varint,98,opt,name=keep_until_millis,json=keepUntilMillis,proto3" json:"keep_until_millis,omitempty"` // end of the term that an appraisal gave it; -1 = for ever; 0 = that of its registration
-	Holds               []*HoldRecord          `protobuf:"bytes,99,rep,name=holds,proto3" json:"holds,omitempty"`                                               // also those that were lifted
-	ItemVerdicts        []*ItemVerdict         `protobuf:"bytes,75,rep,name=item_verdicts,json=itemVerdicts,proto3" json:"item_verdicts,omitempty"`             // oldest first
-	Series              string                 `protobuf:"bytes,110,opt,name=series,proto3" json:"series,omitempty"`                                            // name of the registrant's series that it is a version of; empty = it is none
-	Version             uint64                 `protobuf:"varint,111,opt,name=version,proto3" json:"version,omitempty"`                                         // in that series, from 1 in the order of registration
+	KeepUntilMillis     int64                  `protobuf:"varint,98,opt,name=keep_until_millis,json=keepUntilMillis,proto3" json:"keep_until_millis,omitempty"`    // end of the term that an appraisal gave it; -1 = for ever; 0 = that of its registration
+	Holds               []*HoldRecord          `protobuf:"bytes,99,rep,name=holds,proto3" json:"holds,omitempty"`                                                  // also those that were lifted
+	ItemVerdicts        []*ItemVerdict         `protobuf:"bytes,75,rep,name=item_verdicts,json=itemVerdicts,proto3" json:"item_verdicts,omitempty"`                // oldest first
+	Series              string                 `protobuf:"bytes,110,opt,name=series,proto3" json:"series,omitempty"`                                               // name of the registrant's series that it is a version of; empty = it is none
+	Version             uint64                 `protobuf:"varint,111,opt,name=version,proto3" json:"version,omitempty"`                                            // in that series, from 1 in the order of registration
+	LostAtMillis        int64                  `protobuf:"varint,120,opt,name=lost_at_millis,json=lostAtMillis,proto3" json:"lost_at_millis,omitempty"`            // since when no centre has all of its files; 0 = it is not known to be lost
+	GivenUpAtMillis     int64                  `protobuf:"varint,121,opt,name=given_up_at_millis,json=givenUpAtMillis,proto3" json:"given_up_at_millis,omitempty"` // when two officers stopped waiting for a lost record; 0 = they have not
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4404,7 +4557,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4417,7 +4570,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Record) GetSeq() uint64 {
@@ -4665,6 +4818,20 @@ func (x *Record) GetVersion() uint64 {
 	return 0
 }
 
+func (x *Record) GetLostAtMillis() int64 {
+	if x != nil {
+		return x.LostAtMillis
+	}
+	return 0
+}
+
+func (x *Record) GetGivenUpAtMillis() int64 {
+	if x != nil {
+		return x.GivenUpAtMillis
+	}
+	return 0
+}
+
 // Receipt: a holder has re-hashed and synced every file of the set.
 type Receipt struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
@@ -4685,7 +4852,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4697,7 +4864,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4710,7 +4877,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Receipt) GetRepository() string {
@@ -4799,7 +4966,7 @@ type PutReceipt struct {
 
 func (x *PutReceipt) Reset() {
 	*x = PutReceipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4811,7 +4978,7 @@ func (x *PutReceipt) String() string {
 func (*PutReceipt) ProtoMessage() {}
 
 func (x *PutReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4824,7 +4991,7 @@ func (x *PutReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceipt.ProtoReflect.Descriptor instead.
 func (*PutReceipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *PutReceipt) GetReceipt() *Receipt {
@@ -4846,7 +5013,7 @@ type PublishCheckpoint struct {
 
 func (x *PublishCheckpoint) Reset() {
 	*x = PublishCheckpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4858,7 +5025,7 @@ func (x *PublishCheckpoint) String() string {
 func (*PublishCheckpoint) ProtoMessage() {}
 
 func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4871,7 +5038,7 @@ func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishCheckpoint.ProtoReflect.Descriptor instead.
 func (*PublishCheckpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PublishCheckpoint) GetSize() uint64 {
@@ -4909,7 +5076,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4921,7 +5088,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4934,7 +5101,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Checkpoint) GetSize() uint64 {
@@ -4984,7 +5151,7 @@ type SignStatement struct {
 
 func (x *SignStatement) Reset() {
 	*x = SignStatement{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4996,7 +5163,7 @@ func (x *SignStatement) String() string {
 func (*SignStatement) ProtoMessage() {}
 
 func (x *SignStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5009,7 +5176,7 @@ func (x *SignStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignStatement.ProtoReflect.Descriptor instead.
 func (*SignStatement) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *SignStatement) GetAuthority() string {
@@ -5043,7 +5210,7 @@ type StatementSignature struct {
 
 func (x *StatementSignature) Reset() {
 	*x = StatementSignature{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5055,7 +5222,7 @@ func (x *StatementSignature) String() string {
 func (*StatementSignature) ProtoMessage() {}
 
 func (x *StatementSignature) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5068,7 +5235,7 @@ func (x *StatementSignature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementSignature.ProtoReflect.Descriptor instead.
 func (*StatementSignature) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *StatementSignature) GetSeq() uint64 {
@@ -5101,7 +5268,7 @@ type PutEscrow struct {
 
 func (x *PutEscrow) Reset() {
 	*x = PutEscrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5113,7 +5280,7 @@ func (x *PutEscrow) String() string {
 func (*PutEscrow) ProtoMessage() {}
 
 func (x *PutEscrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5126,7 +5293,7 @@ func (x *PutEscrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutEscrow.ProtoReflect.Descriptor instead.
 func (*PutEscrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *PutEscrow) GetCode() string {
@@ -5187,7 +5354,7 @@ type Escrow struct {
 
 func (x *Escrow) Reset() {
 	*x = Escrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5199,7 +5366,7 @@ func (x *Escrow) String() string {
 func (*Escrow) ProtoMessage() {}
 
 func (x *Escrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5212,7 +5379,7 @@ func (x *Escrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Escrow.ProtoReflect.Descriptor instead.
 func (*Escrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *Escrow) GetCode() string {
@@ -5283,7 +5450,7 @@ type MoveCA struct {
 
 func (x *MoveCA) Reset() {
 	*x = MoveCA{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5295,7 +5462,7 @@ func (x *MoveCA) String() string {
 func (*MoveCA) ProtoMessage() {}
 
 func (x *MoveCA) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5308,7 +5475,7 @@ func (x *MoveCA) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveCA.ProtoReflect.Descriptor instead.
 func (*MoveCA) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *MoveCA) GetCode() string {
@@ -5349,7 +5516,7 @@ type RecoverNetwork struct {
 
 func (x *RecoverNetwork) Reset() {
 	*x = RecoverNetwork{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5361,7 +5528,7 @@ func (x *RecoverNetwork) String() string {
 func (*RecoverNetwork) ProtoMessage() {}
 
 func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5374,7 +5541,7 @@ func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverNetwork.ProtoReflect.Descriptor instead.
 func (*RecoverNetwork) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *RecoverNetwork) GetSurvivor() string {
@@ -5439,7 +5606,7 @@ type LossNotice struct {
 
 func (x *LossNotice) Reset() {
 	*x = LossNotice{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5451,7 +5618,7 @@ func (x *LossNotice) String() string {
 func (*LossNotice) ProtoMessage() {}
 
 func (x *LossNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5464,7 +5631,7 @@ func (x *LossNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LossNotice.ProtoReflect.Descriptor instead.
 func (*LossNotice) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *LossNotice) GetLost() []string {
@@ -5509,7 +5676,7 @@ type Continuation struct {
 
 func (x *Continuation) Reset() {
 	*x = Continuation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5521,7 +5688,7 @@ func (x *Continuation) String() string {
 func (*Continuation) ProtoMessage() {}
 
 func (x *Continuation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5534,7 +5701,7 @@ func (x *Continuation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Continuation.ProtoReflect.Descriptor instead.
 func (*Continuation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *Continuation) GetNotice() *LossNotice {
@@ -5585,7 +5752,7 @@ type SerialJump struct {
 
 func (x *SerialJump) Reset() {
 	*x = SerialJump{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5597,7 +5764,7 @@ func (x *SerialJump) String() string {
 func (*SerialJump) ProtoMessage() {}
 
 func (x *SerialJump) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5610,7 +5777,7 @@ func (x *SerialJump) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SerialJump.ProtoReflect.Descriptor instead.
 func (*SerialJump) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *SerialJump) GetYear() uint32 {
@@ -5653,7 +5820,7 @@ type NetworkRecovery struct {
 
 func (x *NetworkRecovery) Reset() {
 	*x = NetworkRecovery{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5665,7 +5832,7 @@ func (x *NetworkRecovery) String() string {
 func (*NetworkRecovery) ProtoMessage() {}
 
 func (x *NetworkRecovery) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5678,7 +5845,7 @@ func (x *NetworkRecovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkRecovery.ProtoReflect.Descriptor instead.
 func (*NetworkRecovery) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *NetworkRecovery) GetContinuation() *Continuation {
@@ -5715,7 +5882,7 @@ type ConfirmDecisions struct {
 
 func (x *ConfirmDecisions) Reset() {
 	*x = ConfirmDecisions{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5727,7 +5894,7 @@ func (x *ConfirmDecisions) String() string {
 func (*ConfirmDecisions) ProtoMessage() {}
 
 func (x *ConfirmDecisions) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5740,7 +5907,7 @@ func (x *ConfirmDecisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmDecisions.ProtoReflect.Descriptor instead.
 func (*ConfirmDecisions) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *ConfirmDecisions) GetCode() string {
@@ -5784,7 +5951,7 @@ type PutSM2Key struct {
 
 func (x *PutSM2Key) Reset() {
 	*x = PutSM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5796,7 +5963,7 @@ func (x *PutSM2Key) String() string {
 func (*PutSM2Key) ProtoMessage() {}
 
 func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5809,7 +5976,7 @@ func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSM2Key.ProtoReflect.Descriptor instead.
 func (*PutSM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *PutSM2Key) GetAuthority() string {
@@ -5851,7 +6018,7 @@ type SM2Key struct {
 
 func (x *SM2Key) Reset() {
 	*x = SM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5863,7 +6030,7 @@ func (x *SM2Key) String() string {
 func (*SM2Key) ProtoMessage() {}
 
 func (x *SM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5876,7 +6043,7 @@ func (x *SM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SM2Key.ProtoReflect.Descriptor instead.
 func (*SM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *SM2Key) GetVkey() string {
@@ -5913,7 +6080,7 @@ type Timestamp struct {
 
 func (x *Timestamp) Reset() {
 	*x = Timestamp{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5925,7 +6092,7 @@ func (x *Timestamp) String() string {
 func (*Timestamp) ProtoMessage() {}
 
 func (x *Timestamp) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5938,7 +6105,7 @@ func (x *Timestamp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timestamp.ProtoReflect.Descriptor instead.
 func (*Timestamp) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *Timestamp) GetAuthority() string {
@@ -6040,7 +6207,7 @@ type Network struct {
 
 func (x *Network) Reset() {
 	*x = Network{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6052,7 +6219,7 @@ func (x *Network) String() string {
 func (*Network) ProtoMessage() {}
 
 func (x *Network) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6065,7 +6232,7 @@ func (x *Network) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Network.ProtoReflect.Descriptor instead.
 func (*Network) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Network) GetName() string {
@@ -6224,7 +6391,7 @@ type PolicyNote struct {
 
 func (x *PolicyNote) Reset() {
 	*x = PolicyNote{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6236,7 +6403,7 @@ func (x *PolicyNote) String() string {
 func (*PolicyNote) ProtoMessage() {}
 
 func (x *PolicyNote) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6249,7 +6416,7 @@ func (x *PolicyNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyNote.ProtoReflect.Descriptor instead.
 func (*PolicyNote) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *PolicyNote) GetSeq() uint64 {
@@ -6313,7 +6480,7 @@ type AuthorityKey struct {
 
 func (x *AuthorityKey) Reset() {
 	*x = AuthorityKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6325,7 +6492,7 @@ func (x *AuthorityKey) String() string {
 func (*AuthorityKey) ProtoMessage() {}
 
 func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6338,7 +6505,7 @@ func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityKey.ProtoReflect.Descriptor instead.
 func (*AuthorityKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *AuthorityKey) GetCode() string {
@@ -6377,7 +6544,7 @@ type RotateKeys struct {
 
 func (x *RotateKeys) Reset() {
 	*x = RotateKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6389,7 +6556,7 @@ func (x *RotateKeys) String() string {
 func (*RotateKeys) ProtoMessage() {}
 
 func (x *RotateKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6402,7 +6569,7 @@ func (x *RotateKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeys.ProtoReflect.Descriptor instead.
 func (*RotateKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *RotateKeys) GetCode() string {
@@ -6461,7 +6628,7 @@ type RetireKeys struct {
 
 func (x *RetireKeys) Reset() {
 	*x = RetireKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[59]
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6473,7 +6640,7 @@ func (x *RetireKeys) String() string {
 func (*RetireKeys) ProtoMessage() {}
 
 func (x *RetireKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[59]
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6486,7 +6653,7 @@ func (x *RetireKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireKeys.ProtoReflect.Descriptor instead.
 func (*RetireKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{59}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RetireKeys) GetCode() string {
@@ -6536,7 +6703,7 @@ type RotateLogKey struct {
 
 func (x *RotateLogKey) Reset() {
 	*x = RotateLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	mi := &file_registry_registrypb_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6548,7 +6715,7 @@ func (x *RotateLogKey) String() string {
 func (*RotateLogKey) ProtoMessage() {}
 
 func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	mi := &file_registry_registrypb_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6561,7 +6728,7 @@ func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKey.ProtoReflect.Descriptor instead.
 func (*RotateLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{60}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RotateLogKey) GetVkey() string {
@@ -6596,7 +6763,7 @@ type LogKeyCopy struct {
 
 func (x *LogKeyCopy) Reset() {
 	*x = LogKeyCopy{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[61]
+	mi := &file_registry_registrypb_command_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6608,7 +6775,7 @@ func (x *LogKeyCopy) String() string {
 func (*LogKeyCopy) ProtoMessage() {}
 
 func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[61]
+	mi := &file_registry_registrypb_command_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6621,7 +6788,7 @@ func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogKeyCopy.ProtoReflect.Descriptor instead.
 func (*LogKeyCopy) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{61}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *LogKeyCopy) GetCode() string {
@@ -6658,7 +6825,7 @@ type ConfirmLogKey struct {
 
 func (x *ConfirmLogKey) Reset() {
 	*x = ConfirmLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[62]
+	mi := &file_registry_registrypb_command_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6670,7 +6837,7 @@ func (x *ConfirmLogKey) String() string {
 func (*ConfirmLogKey) ProtoMessage() {}
 
 func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[62]
+	mi := &file_registry_registrypb_command_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6683,7 +6850,7 @@ func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmLogKey.ProtoReflect.Descriptor instead.
 func (*ConfirmLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{62}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *ConfirmLogKey) GetCode() string {
@@ -6723,7 +6890,7 @@ type NoteKeys struct {
 
 func (x *NoteKeys) Reset() {
 	*x = NoteKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[63]
+	mi := &file_registry_registrypb_command_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6735,7 +6902,7 @@ func (x *NoteKeys) String() string {
 func (*NoteKeys) ProtoMessage() {}
 
 func (x *NoteKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[63]
+	mi := &file_registry_registrypb_command_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6748,7 +6915,7 @@ func (x *NoteKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteKeys.ProtoReflect.Descriptor instead.
 func (*NoteKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{63}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{64}
 }
 
 // Invitation is a token that was given out.
@@ -6762,7 +6929,7 @@ type Invitation struct {
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[64]
+	mi := &file_registry_registrypb_command_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6774,7 +6941,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[64]
+	mi := &file_registry_registrypb_command_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6787,7 +6954,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{64}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{65}
 }
 
 func (x *Invitation) GetInvite() *InviteMember {
@@ -6817,7 +6984,7 @@ type RewriteBackup struct {
 
 func (x *RewriteBackup) Reset() {
 	*x = RewriteBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[65]
+	mi := &file_registry_registrypb_command_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6829,7 +6996,7 @@ func (x *RewriteBackup) String() string {
 func (*RewriteBackup) ProtoMessage() {}
 
 func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[65]
+	mi := &file_registry_registrypb_command_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6842,7 +7009,7 @@ func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewriteBackup.ProtoReflect.Descriptor instead.
 func (*RewriteBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{65}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *RewriteBackup) GetAuthority() string {
@@ -6894,7 +7061,7 @@ type ReleaseRecords struct {
 
 func (x *ReleaseRecords) Reset() {
 	*x = ReleaseRecords{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[66]
+	mi := &file_registry_registrypb_command_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6906,7 +7073,7 @@ func (x *ReleaseRecords) String() string {
 func (*ReleaseRecords) ProtoMessage() {}
 
 func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[66]
+	mi := &file_registry_registrypb_command_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6919,7 +7086,7 @@ func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRecords.ProtoReflect.Descriptor instead.
 func (*ReleaseRecords) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{66}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *ReleaseRecords) GetAuthority() string {
@@ -7012,7 +7179,7 @@ type AuthorityChain struct {
 
 func (x *AuthorityChain) Reset() {
 	*x = AuthorityChain{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[67]
+	mi := &file_registry_registrypb_command_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7024,7 +7191,7 @@ func (x *AuthorityChain) String() string {
 func (*AuthorityChain) ProtoMessage() {}
 
 func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[67]
+	mi := &file_registry_registrypb_command_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7037,7 +7204,7 @@ func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityChain.ProtoReflect.Descriptor instead.
 func (*AuthorityChain) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{67}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *AuthorityChain) GetAuthority() string {
@@ -7072,9 +7239,9 @@ var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
-	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
+	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xa8)\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xa9*\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -7128,7 +7295,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0frelease_records\x18e \x01(\v2#.dengbei.registry.v1.ReleaseRecordsH\x00R\x0ereleaseRecords\x12B\n" +
 	"\fput_deletion\x18f \x01(\v2\x1d.dengbei.registry.v1.DeletionH\x00R\vputDeletion\x12G\n" +
 	"\x0eput_guard_step\x18\xf0\x01 \x01(\v2\x1e.dengbei.registry.v1.GuardStepH\x00R\fputGuardStep\x12U\n" +
-	"\x11confirm_decisions\x18\xf1\x01 \x01(\v2%.dengbei.registry.v1.ConfirmDecisionsH\x00R\x10confirmDecisions\x129\n" +
+	"\x11confirm_decisions\x18\xf1\x01 \x01(\v2%.dengbei.registry.v1.ConfirmDecisionsH\x00R\x10confirmDecisions\x12F\n" +
+	"\fdeclare_loss\x18\xfa\x01 \x01(\v2 .dengbei.registry.v1.DeclareLossH\x00R\vdeclareLoss\x127\n" +
+	"\agive_up\x18\xfb\x01 \x01(\v2\x1b.dengbei.registry.v1.GiveUpH\x00R\x06giveUp\x129\n" +
 	"\tput_drill\x18p \x01(\v2\x1a.dengbei.registry.v1.DrillH\x00R\bputDrill\x126\n" +
 	"\bput_plan\x18q \x01(\v2\x19.dengbei.registry.v1.PlanH\x00R\aputPlan\x12L\n" +
 	"\x10put_logbook_head\x18x \x01(\v2 .dengbei.registry.v1.LogbookHeadH\x00R\x0eputLogbookHead\x12@\n" +
@@ -7392,7 +7561,23 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"submission\x12\x1c\n" +
 	"\tauthority\x18\x02 \x01(\tR\tauthority\x12#\n" +
 	"\rlost_snapshot\x18\x03 \x01(\tR\flostSnapshot\x129\n" +
-	"\bmanifest\x18\x04 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\"\xf0\x02\n" +
+	"\bmanifest\x18\x04 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\"\xf1\x02\n" +
+	"\vDeclareLoss\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x1e\n" +
+	"\n" +
+	"repository\x18\x02 \x01(\tR\n" +
+	"repository\x12\x12\n" +
+	"\x04head\x18\x03 \x01(\fR\x04head\x129\n" +
+	"\bmanifest\x18\x04 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\x12\x1d\n" +
+	"\n" +
+	"lost_files\x18\x05 \x03(\tR\tlostFiles\x12\x1f\n" +
+	"\vfound_files\x18\x06 \x03(\tR\n" +
+	"foundFiles\x12/\n" +
+	"\x05lacks\x18\a \x03(\v2\x19.dengbei.registry.v1.LackR\x05lacks\x12!\n" +
+	"\flost_records\x18\b \x03(\x04R\vlostRecords\x12#\n" +
+	"\rwhole_records\x18\t \x03(\x04R\fwholeRecords\x12\x1c\n" +
+	"\tsignature\x18\n" +
+	" \x01(\fR\tsignature\"\xf0\x02\n" +
 	"\tNewRecord\x12\x1b\n" +
 	"\topen_seed\x18\x01 \x01(\fR\bopenSeed\x12\x16\n" +
 	"\x06hidden\x18\x02 \x03(\fR\x06hidden\x12\x14\n" +
@@ -7468,7 +7653,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06answer\x18\x04 \x01(\fR\x06answer\x12\x18\n" +
 	"\arecords\x18\x05 \x03(\x04R\arecords\x12&\n" +
 	"\x0fasked_at_millis\x18\x06 \x01(\x03R\raskedAtMillis\x12,\n" +
-	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\x9a\v\n" +
+	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xed\v\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x1c\n" +
@@ -7513,7 +7698,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x05holds\x18c \x03(\v2\x1f.dengbei.registry.v1.HoldRecordR\x05holds\x12E\n" +
 	"\ritem_verdicts\x18K \x03(\v2 .dengbei.registry.v1.ItemVerdictR\fitemVerdicts\x12\x16\n" +
 	"\x06series\x18n \x01(\tR\x06series\x12\x18\n" +
-	"\aversion\x18o \x01(\x04R\aversion\"\xfd\x02\n" +
+	"\aversion\x18o \x01(\x04R\aversion\x12$\n" +
+	"\x0elost_at_millis\x18x \x01(\x03R\flostAtMillis\x12+\n" +
+	"\x12given_up_at_millis\x18y \x01(\x03R\x0fgivenUpAtMillis\"\xfd\x02\n" +
 	"\aReceipt\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
@@ -7742,7 +7929,7 @@ func file_registry_registrypb_command_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_command_proto_rawDescData
 }
 
-var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 68)
+var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
 var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Entry)(nil),               // 0: dengbei.registry.v1.Entry
 	(*Command)(nil),             // 1: dengbei.registry.v1.Command
@@ -7772,89 +7959,92 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*RegisterSubmission)(nil),  // 25: dengbei.registry.v1.RegisterSubmission
 	(*Import)(nil),              // 26: dengbei.registry.v1.Import
 	(*RelocateSubmission)(nil),  // 27: dengbei.registry.v1.RelocateSubmission
-	(*NewRecord)(nil),           // 28: dengbei.registry.v1.NewRecord
-	(*PutItemRoots)(nil),        // 29: dengbei.registry.v1.PutItemRoots
-	(*Amendment)(nil),           // 30: dengbei.registry.v1.Amendment
-	(*Notice)(nil),              // 31: dengbei.registry.v1.Notice
-	(*PrepareCancellation)(nil), // 32: dengbei.registry.v1.PrepareCancellation
-	(*CancelRecord)(nil),        // 33: dengbei.registry.v1.CancelRecord
-	(*Event)(nil),               // 34: dengbei.registry.v1.Event
-	(*Verification)(nil),        // 35: dengbei.registry.v1.Verification
-	(*Record)(nil),              // 36: dengbei.registry.v1.Record
-	(*Receipt)(nil),             // 37: dengbei.registry.v1.Receipt
-	(*PutReceipt)(nil),          // 38: dengbei.registry.v1.PutReceipt
-	(*PublishCheckpoint)(nil),   // 39: dengbei.registry.v1.PublishCheckpoint
-	(*Checkpoint)(nil),          // 40: dengbei.registry.v1.Checkpoint
-	(*SignStatement)(nil),       // 41: dengbei.registry.v1.SignStatement
-	(*StatementSignature)(nil),  // 42: dengbei.registry.v1.StatementSignature
-	(*PutEscrow)(nil),           // 43: dengbei.registry.v1.PutEscrow
-	(*Escrow)(nil),              // 44: dengbei.registry.v1.Escrow
-	(*MoveCA)(nil),              // 45: dengbei.registry.v1.MoveCA
-	(*RecoverNetwork)(nil),      // 46: dengbei.registry.v1.RecoverNetwork
-	(*LossNotice)(nil),          // 47: dengbei.registry.v1.LossNotice
-	(*Continuation)(nil),        // 48: dengbei.registry.v1.Continuation
-	(*SerialJump)(nil),          // 49: dengbei.registry.v1.SerialJump
-	(*NetworkRecovery)(nil),     // 50: dengbei.registry.v1.NetworkRecovery
-	(*ConfirmDecisions)(nil),    // 51: dengbei.registry.v1.ConfirmDecisions
-	(*PutSM2Key)(nil),           // 52: dengbei.registry.v1.PutSM2Key
-	(*SM2Key)(nil),              // 53: dengbei.registry.v1.SM2Key
-	(*Timestamp)(nil),           // 54: dengbei.registry.v1.Timestamp
-	(*Network)(nil),             // 55: dengbei.registry.v1.Network
-	(*PolicyNote)(nil),          // 56: dengbei.registry.v1.PolicyNote
-	(*AuthorityKey)(nil),        // 57: dengbei.registry.v1.AuthorityKey
-	(*RotateKeys)(nil),          // 58: dengbei.registry.v1.RotateKeys
-	(*RetireKeys)(nil),          // 59: dengbei.registry.v1.RetireKeys
-	(*RotateLogKey)(nil),        // 60: dengbei.registry.v1.RotateLogKey
-	(*LogKeyCopy)(nil),          // 61: dengbei.registry.v1.LogKeyCopy
-	(*ConfirmLogKey)(nil),       // 62: dengbei.registry.v1.ConfirmLogKey
-	(*NoteKeys)(nil),            // 63: dengbei.registry.v1.NoteKeys
-	(*Invitation)(nil),          // 64: dengbei.registry.v1.Invitation
-	(*RewriteBackup)(nil),       // 65: dengbei.registry.v1.RewriteBackup
-	(*ReleaseRecords)(nil),      // 66: dengbei.registry.v1.ReleaseRecords
-	(*AuthorityChain)(nil),      // 67: dengbei.registry.v1.AuthorityChain
-	(*PutPasses)(nil),           // 68: dengbei.registry.v1.PutPasses
-	(*PutUnit)(nil),             // 69: dengbei.registry.v1.PutUnit
-	(*Declaration)(nil),         // 70: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 71: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 72: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 73: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 74: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 75: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 76: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 77: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 78: dengbei.registry.v1.Deletion
-	(*GuardStep)(nil),           // 79: dengbei.registry.v1.GuardStep
-	(*Drill)(nil),               // 80: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 81: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 82: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 83: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 84: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 85: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 86: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 87: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 88: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 89: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 90: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 91: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 92: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 93: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 94: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 95: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 96: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 97: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 98: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 99: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 100: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 101: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 102: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 103: dengbei.registry.v1.Browser
-	(*ItemRoot)(nil),            // 104: dengbei.registry.v1.ItemRoot
-	(*RecordAssignment)(nil),    // 105: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 106: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 107: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 108: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 109: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 110: dengbei.registry.v1.OrderTerms
+	(*DeclareLoss)(nil),         // 28: dengbei.registry.v1.DeclareLoss
+	(*NewRecord)(nil),           // 29: dengbei.registry.v1.NewRecord
+	(*PutItemRoots)(nil),        // 30: dengbei.registry.v1.PutItemRoots
+	(*Amendment)(nil),           // 31: dengbei.registry.v1.Amendment
+	(*Notice)(nil),              // 32: dengbei.registry.v1.Notice
+	(*PrepareCancellation)(nil), // 33: dengbei.registry.v1.PrepareCancellation
+	(*CancelRecord)(nil),        // 34: dengbei.registry.v1.CancelRecord
+	(*Event)(nil),               // 35: dengbei.registry.v1.Event
+	(*Verification)(nil),        // 36: dengbei.registry.v1.Verification
+	(*Record)(nil),              // 37: dengbei.registry.v1.Record
+	(*Receipt)(nil),             // 38: dengbei.registry.v1.Receipt
+	(*PutReceipt)(nil),          // 39: dengbei.registry.v1.PutReceipt
+	(*PublishCheckpoint)(nil),   // 40: dengbei.registry.v1.PublishCheckpoint
+	(*Checkpoint)(nil),          // 41: dengbei.registry.v1.Checkpoint
+	(*SignStatement)(nil),       // 42: dengbei.registry.v1.SignStatement
+	(*StatementSignature)(nil),  // 43: dengbei.registry.v1.StatementSignature
+	(*PutEscrow)(nil),           // 44: dengbei.registry.v1.PutEscrow
+	(*Escrow)(nil),              // 45: dengbei.registry.v1.Escrow
+	(*MoveCA)(nil),              // 46: dengbei.registry.v1.MoveCA
+	(*RecoverNetwork)(nil),      // 47: dengbei.registry.v1.RecoverNetwork
+	(*LossNotice)(nil),          // 48: dengbei.registry.v1.LossNotice
+	(*Continuation)(nil),        // 49: dengbei.registry.v1.Continuation
+	(*SerialJump)(nil),          // 50: dengbei.registry.v1.SerialJump
+	(*NetworkRecovery)(nil),     // 51: dengbei.registry.v1.NetworkRecovery
+	(*ConfirmDecisions)(nil),    // 52: dengbei.registry.v1.ConfirmDecisions
+	(*PutSM2Key)(nil),           // 53: dengbei.registry.v1.PutSM2Key
+	(*SM2Key)(nil),              // 54: dengbei.registry.v1.SM2Key
+	(*Timestamp)(nil),           // 55: dengbei.registry.v1.Timestamp
+	(*Network)(nil),             // 56: dengbei.registry.v1.Network
+	(*PolicyNote)(nil),          // 57: dengbei.registry.v1.PolicyNote
+	(*AuthorityKey)(nil),        // 58: dengbei.registry.v1.AuthorityKey
+	(*RotateKeys)(nil),          // 59: dengbei.registry.v1.RotateKeys
+	(*RetireKeys)(nil),          // 60: dengbei.registry.v1.RetireKeys
+	(*RotateLogKey)(nil),        // 61: dengbei.registry.v1.RotateLogKey
+	(*LogKeyCopy)(nil),          // 62: dengbei.registry.v1.LogKeyCopy
+	(*ConfirmLogKey)(nil),       // 63: dengbei.registry.v1.ConfirmLogKey
+	(*NoteKeys)(nil),            // 64: dengbei.registry.v1.NoteKeys
+	(*Invitation)(nil),          // 65: dengbei.registry.v1.Invitation
+	(*RewriteBackup)(nil),       // 66: dengbei.registry.v1.RewriteBackup
+	(*ReleaseRecords)(nil),      // 67: dengbei.registry.v1.ReleaseRecords
+	(*AuthorityChain)(nil),      // 68: dengbei.registry.v1.AuthorityChain
+	(*PutPasses)(nil),           // 69: dengbei.registry.v1.PutPasses
+	(*PutUnit)(nil),             // 70: dengbei.registry.v1.PutUnit
+	(*Declaration)(nil),         // 71: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 72: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 73: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 74: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 75: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 76: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 77: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 78: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 79: dengbei.registry.v1.Deletion
+	(*GuardStep)(nil),           // 80: dengbei.registry.v1.GuardStep
+	(*GiveUp)(nil),              // 81: dengbei.registry.v1.GiveUp
+	(*Drill)(nil),               // 82: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 83: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 84: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 85: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 86: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 87: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 88: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 89: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 90: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 91: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 92: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 93: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 94: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 95: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 96: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 97: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 98: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 99: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 100: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 101: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 102: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 103: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 104: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 105: dengbei.registry.v1.Browser
+	(*Lack)(nil),                // 106: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 107: dengbei.registry.v1.ItemRoot
+	(*RecordAssignment)(nil),    // 108: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 109: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 110: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 111: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 112: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 113: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -7865,120 +8055,124 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	18,  // 5: dengbei.registry.v1.Command.put_agreement:type_name -> dengbei.registry.v1.PutAgreement
 	23,  // 6: dengbei.registry.v1.Command.put_repository:type_name -> dengbei.registry.v1.PutRepository
 	25,  // 7: dengbei.registry.v1.Command.register_submission:type_name -> dengbei.registry.v1.RegisterSubmission
-	38,  // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
-	39,  // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
-	41,  // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
-	43,  // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
+	39,  // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
+	40,  // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
+	42,  // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
+	44,  // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
 	27,  // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
-	32,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	33,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
-	34,  // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
-	68,  // 16: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
-	45,  // 17: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
+	33,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	34,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
+	35,  // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
+	69,  // 16: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
+	46,  // 17: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
 	8,   // 18: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
 	9,   // 19: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
 	10,  // 20: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
 	11,  // 21: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
 	12,  // 22: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
-	52,  // 23: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
-	54,  // 24: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	69,  // 25: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
-	58,  // 26: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
-	59,  // 27: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
-	60,  // 28: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	62,  // 29: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	63,  // 30: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
-	35,  // 31: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
-	46,  // 32: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	70,  // 33: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	71,  // 34: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	72,  // 35: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	73,  // 36: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	74,  // 37: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	75,  // 38: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	76,  // 39: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	77,  // 40: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	65,  // 41: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	66,  // 42: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	78,  // 43: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	79,  // 44: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
-	51,  // 45: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
-	80,  // 46: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	81,  // 47: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	82,  // 48: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	83,  // 49: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	84,  // 50: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 51: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	67,  // 52: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	85,  // 53: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	86,  // 54: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	87,  // 55: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	88,  // 56: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	89,  // 57: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	90,  // 58: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 59: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	91,  // 60: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	92,  // 61: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	93,  // 62: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	29,  // 63: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	94,  // 64: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	95,  // 65: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	96,  // 66: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	97,  // 67: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	98,  // 68: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	99,  // 69: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	100, // 70: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	101, // 71: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 72: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	102, // 73: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 74: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 75: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 76: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	103, // 77: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 78: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 79: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	37,  // 80: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 81: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 82: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 83: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 84: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 85: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	28,  // 86: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 87: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26,  // 88: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	24,  // 89: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	30,  // 90: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	104, // 91: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 92: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	28,  // 93: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	31,  // 94: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	32,  // 95: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	105, // 96: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	26,  // 97: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	76,  // 98: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	106, // 99: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	37,  // 100: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	42,  // 101: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 102: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	48,  // 103: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	47,  // 104: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	60,  // 105: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	49,  // 106: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	48,  // 107: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	50,  // 108: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	61,  // 109: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 110: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 111: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	107, // 112: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	108, // 113: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 114: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	109, // 115: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	110, // 116: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	117, // [117:117] is the sub-list for method output_type
-	117, // [117:117] is the sub-list for method input_type
-	117, // [117:117] is the sub-list for extension type_name
-	117, // [117:117] is the sub-list for extension extendee
-	0,   // [0:117] is the sub-list for field type_name
+	53,  // 23: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
+	55,  // 24: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
+	70,  // 25: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	59,  // 26: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
+	60,  // 27: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
+	61,  // 28: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	63,  // 29: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	64,  // 30: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	36,  // 31: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
+	47,  // 32: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
+	71,  // 33: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	72,  // 34: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	73,  // 35: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	74,  // 36: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	75,  // 37: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	76,  // 38: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	77,  // 39: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	78,  // 40: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	66,  // 41: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	67,  // 42: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	79,  // 43: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	80,  // 44: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
+	52,  // 45: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
+	28,  // 46: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
+	81,  // 47: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
+	82,  // 48: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	83,  // 49: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	84,  // 50: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	85,  // 51: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	86,  // 52: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 53: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	68,  // 54: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	87,  // 55: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	88,  // 56: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	89,  // 57: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	90,  // 58: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	91,  // 59: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	92,  // 60: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 61: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	93,  // 62: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	94,  // 63: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	95,  // 64: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	30,  // 65: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	96,  // 66: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	97,  // 67: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	98,  // 68: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	99,  // 69: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	100, // 70: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	101, // 71: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	102, // 72: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	103, // 73: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 74: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	104, // 75: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 76: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 77: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 78: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	105, // 79: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 80: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 81: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	38,  // 82: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 83: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 84: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 85: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 86: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 87: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	29,  // 88: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 89: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26,  // 90: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	24,  // 91: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 92: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	106, // 93: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	31,  // 94: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	107, // 95: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 96: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	29,  // 97: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	32,  // 98: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	33,  // 99: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	108, // 100: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	26,  // 101: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	77,  // 102: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	109, // 103: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	38,  // 104: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	43,  // 105: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 106: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	49,  // 107: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	48,  // 108: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	61,  // 109: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	50,  // 110: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	49,  // 111: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	51,  // 112: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	62,  // 113: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 114: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 115: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	110, // 116: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	111, // 117: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 118: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	112, // 119: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	113, // 120: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	121, // [121:121] is the sub-list for method output_type
+	121, // [121:121] is the sub-list for method input_type
+	121, // [121:121] is the sub-list for extension type_name
+	121, // [121:121] is the sub-list for extension extendee
+	0,   // [0:121] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -7995,6 +8189,7 @@ func file_registry_registrypb_command_proto_init() {
 	file_registry_registrypb_guard_proto_init()
 	file_registry_registrypb_item_proto_init()
 	file_registry_registrypb_logbook_proto_init()
+	file_registry_registrypb_loss_proto_init()
 	file_registry_registrypb_passes_proto_init()
 	file_registry_registrypb_profile_proto_init()
 	file_registry_registrypb_purge_proto_init()
@@ -8048,6 +8243,8 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_PutDeletion)(nil),
 		(*Command_PutGuardStep)(nil),
 		(*Command_ConfirmDecisions)(nil),
+		(*Command_DeclareLoss)(nil),
+		(*Command_GiveUp)(nil),
 		(*Command_PutDrill)(nil),
 		(*Command_PutPlan)(nil),
 		(*Command_PutLogbookHead)(nil),
@@ -8081,7 +8278,7 @@ func file_registry_registrypb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_command_proto_rawDesc), len(file_registry_registrypb_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   68,
+			NumMessages:   69,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

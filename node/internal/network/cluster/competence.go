@@ -62,6 +62,10 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.DecidePurge.GetAuthority()
 	case *registrypb.Command_ConfirmPurge:
 		code = k.ConfirmPurge.GetCode()
+	case *registrypb.Command_DeclareLoss:
+		code = k.DeclareLoss.GetAuthority()
+	case *registrypb.Command_GiveUp:
+		code = k.GiveUp.GetAuthority()
 	case *registrypb.Command_PutDoubt:
 		code = divisions.CentreOf(registry.FirstOwner(k.PutDoubt.GetRepository()))
 	case *registrypb.Command_PutItemRoots:
