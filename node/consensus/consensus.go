@@ -208,6 +208,7 @@ type Raft struct {
 	fsm     *countingFSM
 	store   *checkedStore
 	logs    raft.LogStore // store, with its newest entries in memory
+	entries *snapshotLog  // logs, as Raft sees them
 	snaps   raft.SnapshotStore
 	trans   *transport
 	streams *streams
@@ -273,6 +274,9 @@ func (r *Raft) open() (err error) {
 	if _, damage := snaps.check(false); damage != nil {
 		return errors.New("a member does not start with a membership that may be wrong")
 	}
+	if _, _, err := r.history().dropConflicts(store.DeleteRange); err != nil {
+		return err
+	}
 	if err := r.history().check(); err != nil {
 		return err
 	}
@@ -294,6 +298,7 @@ func (r *Raft) open() (err error) {
 		r.logs = cfg.disk(r.logs)
 	}
 	r.logs = watchedLog{r.logs, r.disk}
+	r.entries = &snapshotLog{LogStore: r.logs, history: r.history()}
 	var stable raft.StableStore = store
 	if cfg.stable != nil {
 		stable = cfg.stable(stable)
@@ -312,7 +317,8 @@ func (r *Raft) open() (err error) {
 	notify := make(chan bool, 16)
 	rc := cfg.raftConfig(logger, notify)
 	rc.NoSnapshotRestoreOnStart = keep
-	if r.raft, err = raft.NewRaft(rc, watchedFSM{r.fsm, r.disk}, r.logs, stable, lazySnapshots{snaps}, r.trans); err != nil {
+	fsm := restoringFSM{watchedFSM{r.fsm, r.disk}, r.entries}
+	if r.raft, err = raft.NewRaft(rc, fsm, r.entries, stable, lazySnapshots{snaps}, r.trans); err != nil {
 		return err
 	}
 	r.trans.member.Store(r.raft)

@@ -1,6 +1,8 @@
 package consensus
 
 import (
+	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -18,6 +20,8 @@ type lines struct {
 	mu  sync.Mutex // guards the rest, held for an instant
 	to  map[raft.ServerID]line
 	off map[raft.ServerID]bool // the last call without entries has failed
+
+	installed map[raft.ServerID]installed
 }
 
 type line struct {
@@ -63,6 +67,9 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		err := t.NetworkTransport.AppendEntries(id, target, req, resp)
 		t.lines.setOff(id, err != nil)
 		return err
+	}
+	if slices.ContainsFunc(req.Entries, isTermOnly) {
+		return errors.New("the log was cut while its entries were read")
 	}
 	err := t.appendPieces(id, target, req, resp)
 	if err != nil {

@@ -20,6 +20,7 @@ func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 		return errors.New("the snapshot has been replaced")
 	}
 	t.awaitMember(id, req.Term)
+	defer t.pauseIfRepeated(id, req, resp)
 	x := &transfer{t: t, id: id, target: target, snapshot: snapshot, offer: offer{Request: *req}, erasures: t.erasures.Load()}
 	var err error
 	if x.file, x.offer.CRC, err = snapshot.content(); err != nil {
@@ -34,6 +35,33 @@ func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 		return err
 	}
 	return t.NetworkTransport.InstallSnapshot(id, target, req, resp, checkedReader{x.file, x.obstacle})
+}
+
+// installed is the last snapshot that a member has taken.
+type installed struct {
+	term, index uint64 // of the leader, and of the snapshot
+	pause       time.Duration
+}
+
+// pauseIfRepeated waits longer each time that a member takes the same snapshot. One of an earlier release may refuse all that follows it,
+// and Raft offers the snapshot again at once.
+func (t *transport) pauseIfRepeated(id raft.ServerID, req *raft.InstallSnapshotRequest, resp *raft.InstallSnapshotResponse) {
+	if !resp.Success {
+		return
+	}
+
+	now := installed{term: req.Term, index: req.LastLogIndex}
+	t.lines.mu.Lock()
+	if before := t.lines.installed[id]; before.term == now.term && before.index == now.index {
+		now.pause = min(max(2*before.pause, t.heartbeat/10), t.timeout)
+	}
+	t.lines.installed[id] = now
+	t.lines.mu.Unlock()
+
+	if now.pause > 0 {
+		t.log.Warn("a member needs the same snapshot again: if it runs an earlier release, upgrade it", "peer", id, "index", now.index)
+		t.sleep(now.pause)
+	}
 }
 
 // transfer sends one snapshot to one member.

@@ -23,6 +23,7 @@ type transport struct {
 	offer      func(raft.RPC, *raft.AppendEntriesRequest)                            // takes a piece of one
 	pace       func(ctx context.Context, peer string, sending bool, bytes int) error // see Config.PaceSnapshot
 	recovering func(serverID string) bool                                            // see Config.Recovering
+	entries    *snapshotLog
 	log        hclog.Logger
 	running    context.Context           // ends before Raft is stopped
 	turns      chan struct{}             // a value for each that is taken
@@ -41,7 +42,7 @@ func newTransport(cfg *raft.NetworkTransportConfig, r *Raft) *transport {
 	return &transport{NetworkTransport: raft.NewNetworkTransportWithConfig(cfg), accept: r.cfg.Accept, timeout: cfg.Timeout,
 		unfit: r.unfit, logFault: r.disk.logFault, snapshot: r.receiveSnapshot, offer: r.receiveOffer, pace: r.cfg.PaceSnapshot,
 		recovering: r.cfg.Recovering, log: cfg.Logger, running: r.streams.ctx, turns: make(chan struct{}, turns), heartbeat: r.cfg.Timing.Heartbeat,
-		lines:     lines{to: map[raft.ServerID]line{}, off: map[raft.ServerID]bool{}},
+		lines: lines{to: map[raft.ServerID]line{}, off: map[raft.ServerID]bool{}, installed: map[raft.ServerID]installed{}}, entries: r.entries,
 		committed: committed{noted: make(chan struct{}, 1)}, asked: make(chan raft.RPC), stop: r.stop}
 }
 
@@ -140,6 +141,9 @@ func (t *transport) relay() {
 				if err := t.refusal(a.Entries); err != nil {
 					rpc.Respond(&raft.AppendEntriesResponse{}, err)
 					continue
+				}
+				if correction, needed := t.entries.correction(a); needed {
+					t.deliver(correction)
 				}
 				if last = withoutEntries(a); len(a.Entries) > 0 {
 					if a.LeaderCommitIndex = 0; gathered == nil {
