@@ -108,6 +108,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return first(s.admitCode(k.PutTimestamp.GetAuthority()), s.admitTimestamp(k.PutTimestamp))
 	case *registrypb.Command_PutUnit:
 		return s.admitUnit(k.PutUnit.GetUnit(), now)
+	case *registrypb.Command_ResealRecord:
+		return nil // Apply checks all of it
 	case *registrypb.Command_RetireKeys:
 		return admitRetirement(k.RetireKeys)
 	case *registrypb.Command_RotateKeys:

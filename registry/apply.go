@@ -153,6 +153,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.putTimestamp(k.PutTimestamp)
 	case *registrypb.Command_PutUnit:
 		return t.putUnit(k.PutUnit)
+	case *registrypb.Command_ResealRecord:
+		return t.resealRecord(k.ResealRecord)
 	case *registrypb.Command_RetireKeys:
 		return t.retireKeys(k.RetireKeys)
 	case *registrypb.Command_RotateKeys:

@@ -122,6 +122,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 	case *registrypb.Command_PutUnit:
 		u := k.PutUnit.GetUnit()
 		return unknownIn(k.PutUnit, u, u.GetAgreement(), u.GetProposal(), u.GetAgreement().GetRetention(), u.GetProposal().GetRetention())
+	case *registrypb.Command_ResealRecord:
+		return unknownIn(k.ResealRecord)
 	case *registrypb.Command_RetireKeys:
 		return unknownIn(k.RetireKeys)
 	case *registrypb.Command_RotateKeys:

@@ -40,9 +40,14 @@ func LossStatement(origin string, n *registrypb.LossNotice) []byte {
 // DecisionsStatement is the member statement, with the order "decisions", by which a centre's own authority confirms its decisions:
 //
 //	recoveries <how many>
+//	break-ins <how many>, unless that is 0
 func DecisionsStatement(origin string, c *registrypb.ConfirmDecisions) []byte {
 	b := memberStatement(origin, ServerID(c.GetCode(), c.GetSerial()), "decisions")
-	return appendLine(b, "recoveries", strconv.FormatUint(uint64(c.GetRecoveries()), 10))
+	b = appendLine(b, "recoveries", strconv.FormatUint(uint64(c.GetRecoveries()), 10))
+	if n := c.GetBreakIns(); n > 0 {
+		b = appendLine(b, "break-ins", strconv.FormatUint(uint64(n), 10))
+	}
+	return b
 }
 
 // appendContinuation adds the last lines of a [RecoveryStatement].
@@ -187,10 +192,15 @@ func (t *tx) confirmDecisions(c *registrypb.ConfirmDecisions) Result {
 		return refuse(RejectSignature, "decisions of %s", MemberID(m))
 	}
 
+	breakIns := t.confirmBreakIns(c)
+	if breakIns.Reject != RejectNone {
+		return breakIns
+	}
+
 	own := func(code string) bool { return t.centreOf(code) == c.GetCode() }
 	open := func(r *registrypb.NetworkRecovery) bool { return slices.ContainsFunc(r.GetUnconfirmed(), own) }
 	if !slices.ContainsFunc(t.net.GetRecoveries()[:c.GetRecoveries()], open) {
-		return Result{Existing: true}
+		return breakIns
 	}
 
 	t.changeNetwork(func(n *registrypb.Network) {

@@ -38,7 +38,7 @@ func (t *tx) putEvent(e *registrypb.Event) Result {
 	if t.has(eventKey(e)) {
 		return Result{Existing: true}
 	}
-	t.addEvent(e)
+	t.addEvent(t.dated(e))
 	return Result{}
 }
 

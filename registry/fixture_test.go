@@ -115,6 +115,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_DeclareLoss{DeclareLoss: k}
 	case *registrypb.GiveUp:
 		c.Kind = &registrypb.Command_GiveUp{GiveUp: k}
+	case *registrypb.ResealRecord:
+		c.Kind = &registrypb.Command_ResealRecord{ResealRecord: k}
 	case *registrypb.ConfirmDecisions:
 		c.Kind = &registrypb.Command_ConfirmDecisions{ConfirmDecisions: k}
 	case *registrypb.RetireKeys:

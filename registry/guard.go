@@ -24,11 +24,15 @@ const (
 
 // GuardStatement is what an authority signs of a step.
 func GuardStatement(origin string, c *registrypb.GuardStep) []byte {
-	return Lines("dengbei/guard/v1", [][2]string{
+	b := Lines("dengbei/guard/v1", [][2]string{
 		{"network", origin}, {"step", strings.ToLower(c.GetKind().String())}, {"centre", c.GetCentre()}, {"by", c.GetBy()},
 		{"number", fmt.Sprint(c.GetNumber())}, {"officer", c.GetOfficer()}, {"id", hex.EncodeToString(c.GetId())},
 		{"scope", hex.EncodeToString(c.GetScope())}, {"since", fmt.Sprint(c.GetSinceMillis())},
 	}...)
+	if c.GetNotesBreakIn() {
+		b = appendLine(b, "break-in", "noted")
+	}
+	return b
 }
 
 // Guarded reports whether a guard is on.
@@ -158,6 +162,7 @@ func (t *tx) takeGuardStep(g *registrypb.Guard, c *registrypb.GuardStep) Result 
 		g.Stops = slices.DeleteFunc(g.Stops, stepBy(c.GetBy()))
 	case kind == registrypb.GuardStep_REVERT && above:
 		g.Stops = append(slices.DeleteFunc(g.Stops, stepBy(c.GetBy())), c) // the thief's retention rules are still in force
+		noteBreakIn(g, c)
 		return t.revert(g, c.GetSinceMillis())
 	default:
 		return refuse(RejectMalformed, "step %d about the guard of %s is not for centre %s to take now", kind, c.GetCentre(), c.GetBy())

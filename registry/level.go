@@ -27,6 +27,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if c.GetDeclareLoss() != nil || c.GetGiveUp() != nil {
 		return lossLevel
 	}
+	if usesBreakIns(c) {
+		return breakInLevel
+	}
 	if c.GetAssignRecords() != nil || c.GetPutTransferStep().GetWithoutUnit() {
 		return assignmentLevel
 	}

@@ -31,7 +31,7 @@ func blank(r *registrypb.Record) {
 	if !Blocked(r) {
 		return
 	}
-	if r.SealedCase = nil; r.Content != nil {
+	if r.SealedCase, r.FirstSealed = nil, nil; r.Content != nil {
 		r.Content.Title, r.Content.Sealed = "", nil
 	}
 	if r.Cancellation != nil {

@@ -147,6 +147,9 @@ func (t *tx) spendUse(c *registrypb.Restore) Result {
 	if refused.Reject != RejectNone {
 		return refused
 	}
+	if Suspended(u, t.guard(u.GetCentre()).GetBreakIns()) {
+		return refuse(RejectUseNotApproved, "request for use %x was approved during a break-in", u.GetId())
+	}
 	if u.GetRestores() >= u.GetDecision().GetRestores() {
 		return refuse(RejectUseSpent, "request for use %x", u.GetId())
 	}

@@ -176,7 +176,8 @@ type GuardsReply struct {
 	Centres       []*CentreGuard         `protobuf:"bytes,1,rep,name=centres,proto3" json:"centres,omitempty"` // this one first
 	Requests      []*DeletionRequest     `protobuf:"bytes,2,rep,name=requests,proto3" json:"requests,omitempty"`
 	Orders        []*WaitingOrders       `protobuf:"bytes,3,rep,name=orders,proto3" json:"orders,omitempty"`
-	Backups       []*BackupHour          `protobuf:"bytes,4,rep,name=backups,proto3" json:"backups,omitempty"` // of the last 60 days, if one centre was asked for
+	Backups       []*BackupHour          `protobuf:"bytes,4,rep,name=backups,proto3" json:"backups,omitempty"`                           // of the last 60 days, if one centre was asked for
+	AuditLogAt    []string               `protobuf:"bytes,5,rep,name=audit_log_at,json=auditLogAt,proto3" json:"audit_log_at,omitempty"` // likewise: the centres that keep a copy of its audit log
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -235,6 +236,13 @@ func (x *GuardsReply) GetOrders() []*WaitingOrders {
 func (x *GuardsReply) GetBackups() []*BackupHour {
 	if x != nil {
 		return x.Backups
+	}
+	return nil
+}
+
+func (x *GuardsReply) GetAuditLogAt() []string {
+	if x != nil {
+		return x.AuditLogAt
 	}
 	return nil
 }
@@ -693,12 +701,14 @@ const file_node_nodepb_guard_proto_rawDesc = "" +
 	"\x05agree\x18\x02 \x01(\bR\x05agree\"C\n" +
 	"\x13RevertCentreRequest\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x14\n" +
-	"\x05since\x18\x02 \x01(\tR\x05since\"\xf2\x01\n" +
+	"\x05since\x18\x02 \x01(\tR\x05since\"\x94\x02\n" +
 	"\vGuardsReply\x126\n" +
 	"\acentres\x18\x01 \x03(\v2\x1c.dengbei.node.v1.CentreGuardR\acentres\x12<\n" +
 	"\brequests\x18\x02 \x03(\v2 .dengbei.node.v1.DeletionRequestR\brequests\x126\n" +
 	"\x06orders\x18\x03 \x03(\v2\x1e.dengbei.node.v1.WaitingOrdersR\x06orders\x125\n" +
-	"\abackups\x18\x04 \x03(\v2\x1b.dengbei.node.v1.BackupHourR\abackups\"\xed\x01\n" +
+	"\abackups\x18\x04 \x03(\v2\x1b.dengbei.node.v1.BackupHourR\abackups\x12 \n" +
+	"\faudit_log_at\x18\x05 \x03(\tR\n" +
+	"auditLogAt\"\xed\x01\n" +
 	"\vCentreGuard\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x1a\n" +

@@ -4,7 +4,7 @@
 // 	protoc        (unknown)
 // source: node/nodepb/later_decisions.proto
 
-// Decisions that a recovery may have lost: docs/design/recovery.md.
+// Decisions that a recovery may have lost, or an intruder may have made: docs/design/recovery.md.
 
 package nodepb
 
@@ -25,6 +25,7 @@ const (
 
 type ShowLaterDecisionsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Skip          uint32                 `protobuf:"varint,1,opt,name=skip,proto3" json:"skip,omitempty"` // so many decisions of a break-in
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -59,9 +60,17 @@ func (*ShowLaterDecisionsRequest) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_later_decisions_proto_rawDescGZIP(), []int{0}
 }
 
+func (x *ShowLaterDecisionsRequest) GetSkip() uint32 {
+	if x != nil {
+		return x.Skip
+	}
+	return 0
+}
+
 type ConfirmLaterDecisionsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Recoveries    uint32                 `protobuf:"varint,1,opt,name=recoveries,proto3" json:"recoveries,omitempty"` // as Show gave it, so that a later recovery asks again
+	Recoveries    uint32                 `protobuf:"varint,1,opt,name=recoveries,proto3" json:"recoveries,omitempty"`             // as Show gave it, so that a later recovery asks again
+	BreakIns      uint32                 `protobuf:"varint,2,opt,name=break_ins,json=breakIns,proto3" json:"break_ins,omitempty"` // likewise; either may be 0, and is then not confirmed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -103,13 +112,21 @@ func (x *ConfirmLaterDecisionsRequest) GetRecoveries() uint32 {
 	return 0
 }
 
+func (x *ConfirmLaterDecisionsRequest) GetBreakIns() uint32 {
+	if x != nil {
+		return x.BreakIns
+	}
+	return 0
+}
+
 type LaterDecisionsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Recoveries    uint32                 `protobuf:"varint,1,opt,name=recoveries,proto3" json:"recoveries,omitempty"`                      // number of the newest recovery that is unconfirmed; 0: none is
 	SinceMillis   int64                  `protobuf:"varint,2,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"` // entries between these two instants may be missing
 	UntilMillis   int64                  `protobuf:"varint,3,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`
-	Restricted    bool                   `protobuf:"varint,4,opt,name=restricted,proto3" json:"restricted,omitempty"` // the centre gives out and destroys nothing
-	Logged        []*LostEntry           `protobuf:"bytes,5,rep,name=logged,proto3" json:"logged,omitempty"`          // the first 1,000 decisions of that time in this server's audit log
+	Restricted    bool                   `protobuf:"varint,4,opt,name=restricted,proto3" json:"restricted,omitempty"`         // the centre gives out and destroys nothing
+	Logged        []*LostEntry           `protobuf:"bytes,5,rep,name=logged,proto3" json:"logged,omitempty"`                  // the first 1,000 decisions of that time in this server's audit log
+	BreakIn       *BreakInDecisions      `protobuf:"bytes,6,opt,name=break_in,json=breakIn,proto3" json:"break_in,omitempty"` // absent: none is unconfirmed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -179,16 +196,187 @@ func (x *LaterDecisionsReply) GetLogged() []*LostEntry {
 	return nil
 }
 
+func (x *LaterDecisionsReply) GetBreakIn() *BreakInDecisions {
+	if x != nil {
+		return x.BreakIn
+	}
+	return nil
+}
+
+// BreakInDecisions is what was decided in a centre's name while its server was in other hands.
+type BreakInDecisions struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint32                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // of the centre's newest break-in
+	SinceMillis   int64                  `protobuf:"varint,2,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"`
+	UntilMillis   int64                  `protobuf:"varint,3,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`
+	Total         uint32                 `protobuf:"varint,4,opt,name=total,proto3" json:"total,omitempty"`
+	Decisions     []*BreakInDecision     `protobuf:"bytes,5,rep,name=decisions,proto3" json:"decisions,omitempty"` // oldest first, at most 500
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BreakInDecisions) Reset() {
+	*x = BreakInDecisions{}
+	mi := &file_node_nodepb_later_decisions_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BreakInDecisions) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BreakInDecisions) ProtoMessage() {}
+
+func (x *BreakInDecisions) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_later_decisions_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BreakInDecisions.ProtoReflect.Descriptor instead.
+func (*BreakInDecisions) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_later_decisions_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *BreakInDecisions) GetNumber() uint32 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *BreakInDecisions) GetSinceMillis() int64 {
+	if x != nil {
+		return x.SinceMillis
+	}
+	return 0
+}
+
+func (x *BreakInDecisions) GetUntilMillis() int64 {
+	if x != nil {
+		return x.UntilMillis
+	}
+	return 0
+}
+
+func (x *BreakInDecisions) GetTotal() uint32 {
+	if x != nil {
+		return x.Total
+	}
+	return 0
+}
+
+func (x *BreakInDecisions) GetDecisions() []*BreakInDecision {
+	if x != nil {
+		return x.Decisions
+	}
+	return nil
+}
+
+type BreakInDecision struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// access, mark, opening, lift, unblock, appraisal, cancellation, assignment, transfer or version
+	Kind          string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	AtMillis      int64  `protobuf:"varint,2,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
+	Subject       string `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"` // the ID of an access request, else a record's number
+	By            string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`           // account, as the server of that time gave it
+	Note          string `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"`
+	Unreadable    bool   `protobuf:"varint,6,opt,name=unreadable,proto3" json:"unreadable,omitempty"` // it is sealed to a key that is not here, or its record is blocked
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *BreakInDecision) Reset() {
+	*x = BreakInDecision{}
+	mi := &file_node_nodepb_later_decisions_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BreakInDecision) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BreakInDecision) ProtoMessage() {}
+
+func (x *BreakInDecision) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_later_decisions_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BreakInDecision.ProtoReflect.Descriptor instead.
+func (*BreakInDecision) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_later_decisions_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *BreakInDecision) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *BreakInDecision) GetAtMillis() int64 {
+	if x != nil {
+		return x.AtMillis
+	}
+	return 0
+}
+
+func (x *BreakInDecision) GetSubject() string {
+	if x != nil {
+		return x.Subject
+	}
+	return ""
+}
+
+func (x *BreakInDecision) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *BreakInDecision) GetNote() string {
+	if x != nil {
+		return x.Note
+	}
+	return ""
+}
+
+func (x *BreakInDecision) GetUnreadable() bool {
+	if x != nil {
+		return x.Unreadable
+	}
+	return false
+}
+
 var File_node_nodepb_later_decisions_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_later_decisions_proto_rawDesc = "" +
 	"\n" +
-	"!node/nodepb/later_decisions.proto\x12\x0fdengbei.node.v1\x1a\x1anode/nodepb/rollback.proto\x1a\x16node/nodepb/rule.proto\"\x1b\n" +
-	"\x19ShowLaterDecisionsRequest\">\n" +
+	"!node/nodepb/later_decisions.proto\x12\x0fdengbei.node.v1\x1a\x1anode/nodepb/rollback.proto\x1a\x16node/nodepb/rule.proto\"/\n" +
+	"\x19ShowLaterDecisionsRequest\x12\x12\n" +
+	"\x04skip\x18\x01 \x01(\rR\x04skip\"[\n" +
 	"\x1cConfirmLaterDecisionsRequest\x12\x1e\n" +
 	"\n" +
 	"recoveries\x18\x01 \x01(\rR\n" +
-	"recoveries\"\xcf\x01\n" +
+	"recoveries\x12\x1b\n" +
+	"\tbreak_ins\x18\x02 \x01(\rR\bbreakIns\"\x8d\x02\n" +
 	"\x13LaterDecisionsReply\x12\x1e\n" +
 	"\n" +
 	"recoveries\x18\x01 \x01(\rR\n" +
@@ -198,7 +386,23 @@ const file_node_nodepb_later_decisions_proto_rawDesc = "" +
 	"\n" +
 	"restricted\x18\x04 \x01(\bR\n" +
 	"restricted\x122\n" +
-	"\x06logged\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\x06logged2\xf3\x01\n" +
+	"\x06logged\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\x06logged\x12<\n" +
+	"\bbreak_in\x18\x06 \x01(\v2!.dengbei.node.v1.BreakInDecisionsR\abreakIn\"\xc6\x01\n" +
+	"\x10BreakInDecisions\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\rR\x06number\x12!\n" +
+	"\fsince_millis\x18\x02 \x01(\x03R\vsinceMillis\x12!\n" +
+	"\funtil_millis\x18\x03 \x01(\x03R\vuntilMillis\x12\x14\n" +
+	"\x05total\x18\x04 \x01(\rR\x05total\x12>\n" +
+	"\tdecisions\x18\x05 \x03(\v2 .dengbei.node.v1.BreakInDecisionR\tdecisions\"\xa0\x01\n" +
+	"\x0fBreakInDecision\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1b\n" +
+	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x12\x18\n" +
+	"\asubject\x18\x03 \x01(\tR\asubject\x12\x0e\n" +
+	"\x02by\x18\x04 \x01(\tR\x02by\x12\x12\n" +
+	"\x04note\x18\x05 \x01(\tR\x04note\x12\x1e\n" +
+	"\n" +
+	"unreadable\x18\x06 \x01(\bR\n" +
+	"unreadable2\xf3\x01\n" +
 	"\x0eLaterDecisions\x12j\n" +
 	"\x04Show\x12*.dengbei.node.v1.ShowLaterDecisionsRequest\x1a$.dengbei.node.v1.LaterDecisionsReply\"\x10\u0083\x1c\t\n" +
 	"\x02\x06\a\x12\x01\x04\x18\x02\x90\x02\x01\x12u\n" +
@@ -218,24 +422,28 @@ func file_node_nodepb_later_decisions_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_later_decisions_proto_rawDescData
 }
 
-var file_node_nodepb_later_decisions_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_node_nodepb_later_decisions_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_node_nodepb_later_decisions_proto_goTypes = []any{
 	(*ShowLaterDecisionsRequest)(nil),    // 0: dengbei.node.v1.ShowLaterDecisionsRequest
 	(*ConfirmLaterDecisionsRequest)(nil), // 1: dengbei.node.v1.ConfirmLaterDecisionsRequest
 	(*LaterDecisionsReply)(nil),          // 2: dengbei.node.v1.LaterDecisionsReply
-	(*LostEntry)(nil),                    // 3: dengbei.node.v1.LostEntry
+	(*BreakInDecisions)(nil),             // 3: dengbei.node.v1.BreakInDecisions
+	(*BreakInDecision)(nil),              // 4: dengbei.node.v1.BreakInDecision
+	(*LostEntry)(nil),                    // 5: dengbei.node.v1.LostEntry
 }
 var file_node_nodepb_later_decisions_proto_depIdxs = []int32{
-	3, // 0: dengbei.node.v1.LaterDecisionsReply.logged:type_name -> dengbei.node.v1.LostEntry
-	0, // 1: dengbei.node.v1.LaterDecisions.Show:input_type -> dengbei.node.v1.ShowLaterDecisionsRequest
-	1, // 2: dengbei.node.v1.LaterDecisions.Confirm:input_type -> dengbei.node.v1.ConfirmLaterDecisionsRequest
-	2, // 3: dengbei.node.v1.LaterDecisions.Show:output_type -> dengbei.node.v1.LaterDecisionsReply
-	2, // 4: dengbei.node.v1.LaterDecisions.Confirm:output_type -> dengbei.node.v1.LaterDecisionsReply
-	3, // [3:5] is the sub-list for method output_type
-	1, // [1:3] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	5, // 0: dengbei.node.v1.LaterDecisionsReply.logged:type_name -> dengbei.node.v1.LostEntry
+	3, // 1: dengbei.node.v1.LaterDecisionsReply.break_in:type_name -> dengbei.node.v1.BreakInDecisions
+	4, // 2: dengbei.node.v1.BreakInDecisions.decisions:type_name -> dengbei.node.v1.BreakInDecision
+	0, // 3: dengbei.node.v1.LaterDecisions.Show:input_type -> dengbei.node.v1.ShowLaterDecisionsRequest
+	1, // 4: dengbei.node.v1.LaterDecisions.Confirm:input_type -> dengbei.node.v1.ConfirmLaterDecisionsRequest
+	2, // 5: dengbei.node.v1.LaterDecisions.Show:output_type -> dengbei.node.v1.LaterDecisionsReply
+	2, // 6: dengbei.node.v1.LaterDecisions.Confirm:output_type -> dengbei.node.v1.LaterDecisionsReply
+	5, // [5:7] is the sub-list for method output_type
+	3, // [3:5] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_later_decisions_proto_init() }
@@ -251,7 +459,7 @@ func file_node_nodepb_later_decisions_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_later_decisions_proto_rawDesc), len(file_node_nodepb_later_decisions_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -4,7 +4,7 @@
 // - protoc             (unknown)
 // source: node/nodepb/later_decisions.proto
 
-// Decisions that a recovery may have lost: docs/design/recovery.md.
+// Decisions that a recovery may have lost, or an intruder may have made: docs/design/recovery.md.
 
 package nodepb
 
@@ -29,11 +29,12 @@ const (
 //
 // For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
 //
-// LaterDecisions asks officers to enter again the purges, blocks and holds that came after the last entry which a recovery had.
+// LaterDecisions asks officers to enter again the purges, blocks and holds that came after the last entry which a recovery had,
+// and to check what was decided during a break-in.
 type LaterDecisionsClient interface {
-	// Show says whether this centre has to confirm, and since when entries may be missing.
+	// Show says whether this centre has to confirm, since when entries may be missing, and what was decided during a break-in.
 	Show(ctx context.Context, in *ShowLaterDecisionsRequest, opts ...grpc.CallOption) (*LaterDecisionsReply, error)
-	// Confirm registers that they were entered again. A second officer has to approve.
+	// Confirm registers that they were entered again, or checked. A second officer has to approve.
 	Confirm(ctx context.Context, in *ConfirmLaterDecisionsRequest, opts ...grpc.CallOption) (*LaterDecisionsReply, error)
 }
 
@@ -69,11 +70,12 @@ func (c *laterDecisionsClient) Confirm(ctx context.Context, in *ConfirmLaterDeci
 // All implementations must embed UnimplementedLaterDecisionsServer
 // for forward compatibility.
 //
-// LaterDecisions asks officers to enter again the purges, blocks and holds that came after the last entry which a recovery had.
+// LaterDecisions asks officers to enter again the purges, blocks and holds that came after the last entry which a recovery had,
+// and to check what was decided during a break-in.
 type LaterDecisionsServer interface {
-	// Show says whether this centre has to confirm, and since when entries may be missing.
+	// Show says whether this centre has to confirm, since when entries may be missing, and what was decided during a break-in.
 	Show(context.Context, *ShowLaterDecisionsRequest) (*LaterDecisionsReply, error)
-	// Confirm registers that they were entered again. A second officer has to approve.
+	// Confirm registers that they were entered again, or checked. A second officer has to approve.
 	Confirm(context.Context, *ConfirmLaterDecisionsRequest) (*LaterDecisionsReply, error)
 	mustEmbedUnimplementedLaterDecisionsServer()
 }

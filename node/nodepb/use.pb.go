@@ -379,7 +379,7 @@ type Use struct {
 	By                string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`           // account that asked
 	RequestedAtMillis int64                  `protobuf:"varint,4,opt,name=requested_at_millis,json=requestedAtMillis,proto3" json:"requested_at_millis,omitempty"`
 	ExpiresAtMillis   int64                  `protobuf:"varint,5,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"` // until then it waits for a decision
-	State             string                 `protobuf:"bytes,6,opt,name=state,proto3" json:"state,omitempty"`                                               // open, approved, refused, withdrawn, expired or used-up
+	State             string                 `protobuf:"bytes,6,opt,name=state,proto3" json:"state,omitempty"`                                               // open, approved, refused, withdrawn, expired, used-up, or suspended after a break-in
 	DecidedBy         string                 `protobuf:"bytes,7,opt,name=decided_by,json=decidedBy,proto3" json:"decided_by,omitempty"`
 	Reason            string                 `protobuf:"bytes,8,opt,name=reason,proto3" json:"reason,omitempty"`
 	DecidedAtMillis   int64                  `protobuf:"varint,9,opt,name=decided_at_millis,json=decidedAtMillis,proto3" json:"decided_at_millis,omitempty"`

@@ -102,6 +102,7 @@ type Command struct {
 	//	*Command_PutUnit
 	//	*Command_RotateKeys
 	//	*Command_RetireKeys
+	//	*Command_ResealRecord
 	//	*Command_RotateLogKey
 	//	*Command_ConfirmLogKey
 	//	*Command_NoteKeys
@@ -435,6 +436,15 @@ func (x *Command) GetRetireKeys() *RetireKeys {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_RetireKeys); ok {
 			return x.RetireKeys
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetResealRecord() *ResealRecord {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ResealRecord); ok {
+			return x.ResealRecord
 		}
 	}
 	return nil
@@ -966,6 +976,10 @@ type Command_RetireKeys struct {
 	RetireKeys *RetireKeys `protobuf:"bytes,44,opt,name=retire_keys,json=retireKeys,proto3,oneof"`
 }
 
+type Command_ResealRecord struct {
+	ResealRecord *ResealRecord `protobuf:"bytes,249,opt,name=reseal_record,json=resealRecord,proto3,oneof"`
+}
+
 type Command_RotateLogKey struct {
 	RotateLogKey *RotateLogKey `protobuf:"bytes,41,opt,name=rotate_log_key,json=rotateLogKey,proto3,oneof"`
 }
@@ -1203,6 +1217,8 @@ func (*Command_PutUnit) isCommand_Kind() {}
 func (*Command_RotateKeys) isCommand_Kind() {}
 
 func (*Command_RetireKeys) isCommand_Kind() {}
+
+func (*Command_ResealRecord) isCommand_Kind() {}
 
 func (*Command_RotateLogKey) isCommand_Kind() {}
 
@@ -4298,18 +4314,19 @@ func (x *CancelRecord) GetSignature() string {
 
 // Event happened to a registered record, or to everything that a repository holds, and changed no state. It is kept for ever.
 type Event struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Id               []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                              // 16 random bytes: an event that comes again is the same one
-	Kind             string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`                          // VERIFIED, RESTORED, DRILLED, FIXITY_OK, FIXITY_FAILED, CARRIED, AUDITED, AUDIT_FAILED, CONVERTED; Apply adds PREPARE, APPRAISE, HOLD, LIFT and DESTROY
-	Centre           string                 `protobuf:"bytes,3,opt,name=centre,proto3" json:"centre,omitempty"`                      // at which it happened; the owner's, unless held
-	AtMillis         int64                  `protobuf:"varint,4,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"` // by that centre's clock
-	Seq              uint64                 `protobuf:"varint,5,opt,name=seq,proto3" json:"seq,omitempty"`                           // position of the record; without a repository
-	Repository       string                 `protobuf:"bytes,6,opt,name=repository,proto3" json:"repository,omitempty"`              // all records in it, up to this manifest
-	ManifestSequence uint64                 `protobuf:"varint,7,opt,name=manifest_sequence,json=manifestSequence,proto3" json:"manifest_sequence,omitempty"`
-	Sealed           []byte                 `protobuf:"bytes,8,opt,name=sealed,proto3" json:"sealed,omitempty"` // age: who did it and details, to the authority and its superiors
-	Held             bool                   `protobuf:"varint,9,opt,name=held,proto3" json:"held,omitempty"`    // a FIXITY_FAILED of the copy of the repository that the centre holds for the owner
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Id                 []byte                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`                              // 16 random bytes: an event that comes again is the same one
+	Kind               string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"`                          // VERIFIED, RESTORED, DRILLED, FIXITY_OK, FIXITY_FAILED, CARRIED, AUDITED, AUDIT_FAILED, CONVERTED; Apply adds PREPARE, APPRAISE, HOLD, LIFT and DESTROY
+	Centre             string                 `protobuf:"bytes,3,opt,name=centre,proto3" json:"centre,omitempty"`                      // at which it happened; the owner's, unless held
+	AtMillis           int64                  `protobuf:"varint,4,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"` // by that centre's clock
+	Seq                uint64                 `protobuf:"varint,5,opt,name=seq,proto3" json:"seq,omitempty"`                           // position of the record; without a repository
+	Repository         string                 `protobuf:"bytes,6,opt,name=repository,proto3" json:"repository,omitempty"`              // all records in it, up to this manifest
+	ManifestSequence   uint64                 `protobuf:"varint,7,opt,name=manifest_sequence,json=manifestSequence,proto3" json:"manifest_sequence,omitempty"`
+	Sealed             []byte                 `protobuf:"bytes,8,opt,name=sealed,proto3" json:"sealed,omitempty"`                                                       // age: who did it and details, to the authority and its superiors
+	Held               bool                   `protobuf:"varint,9,opt,name=held,proto3" json:"held,omitempty"`                                                          // a FIXITY_FAILED of the copy of the repository that the centre holds for the owner
+	RegisteredAtMillis int64                  `protobuf:"varint,10,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"` // assigned by Apply to an OPENING_DECIDED or MARK_REVIEWED of a guarded centre, from level 7 on
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Event) Reset() {
@@ -4403,6 +4420,13 @@ func (x *Event) GetHeld() bool {
 		return x.Held
 	}
 	return false
+}
+
+func (x *Event) GetRegisteredAtMillis() int64 {
+	if x != nil {
+		return x.RegisteredAtMillis
+	}
+	return 0
 }
 
 // Verification (查验) is a question whether files, a record or a certificate are as registered, and what its authority answered. It
@@ -4518,6 +4542,8 @@ type Record struct {
 	StatementSignature  string                 `protobuf:"bytes,14,opt,name=statement_signature,json=statementSignature,proto3" json:"statement_signature,omitempty"`       // base64 of the authority's signature over the statement, once signed
 	StatementVkey       string                 `protobuf:"bytes,15,opt,name=statement_vkey,json=statementVkey,proto3" json:"statement_vkey,omitempty"`                      // the authority key that made it
 	RelocatedAtMillis   int64                  `protobuf:"varint,16,opt,name=relocated_at_millis,json=relocatedAtMillis,proto3" json:"relocated_at_millis,omitempty"`       // when its bytes were stored again after a loss; 0 = never
+	FirstSealed         []byte                 `protobuf:"bytes,17,opt,name=first_sealed,json=firstSealed,proto3" json:"first_sealed,omitempty"`                            // content.sealed as it was registered, once a ResealRecord has replaced that
+	ResealedFor         uint64                 `protobuf:"varint,18,opt,name=resealed_for,json=resealedFor,proto3" json:"resealed_for,omitempty"`                           // serial of the member that had the record then
 	Ended               *Notice                `protobuf:"bytes,24,opt,name=ended,proto3" json:"ended,omitempty"`                                                           // absent: it is in force
 	Cancellation        *PrepareCancellation   `protobuf:"bytes,25,opt,name=cancellation,proto3" json:"cancellation,omitempty"`                                             // the newest that was prepared
 	SealedCase          []byte                 `protobuf:"bytes,90,opt,name=sealed_case,json=sealedCase,proto3" json:"sealed_case,omitempty"`                               // as in its registration
@@ -4681,6 +4707,20 @@ func (x *Record) GetStatementVkey() string {
 func (x *Record) GetRelocatedAtMillis() int64 {
 	if x != nil {
 		return x.RelocatedAtMillis
+	}
+	return 0
+}
+
+func (x *Record) GetFirstSealed() []byte {
+	if x != nil {
+		return x.FirstSealed
+	}
+	return nil
+}
+
+func (x *Record) GetResealedFor() uint64 {
+	if x != nil {
+		return x.ResealedFor
 	}
 	return 0
 }
@@ -5874,8 +5914,9 @@ type ConfirmDecisions struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
 	Serial        uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"`
-	Recoveries    uint32                 `protobuf:"varint,3,opt,name=recoveries,proto3" json:"recoveries,omitempty"` // it holds for so many of the network's recoveries, from the first
-	Signature     string                 `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"`    // of the centre's authority over the member statement
+	Recoveries    uint32                 `protobuf:"varint,3,opt,name=recoveries,proto3" json:"recoveries,omitempty"`             // it holds for so many of the network's recoveries, from the first
+	Signature     string                 `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"`                // of the centre's authority over the member statement
+	BreakIns      uint32                 `protobuf:"varint,5,opt,name=break_ins,json=breakIns,proto3" json:"break_ins,omitempty"` // how many the centre has had, with those that it has taken over; 0 = it says nothing of them
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5936,6 +5977,13 @@ func (x *ConfirmDecisions) GetSignature() string {
 		return x.Signature
 	}
 	return ""
+}
+
+func (x *ConfirmDecisions) GetBreakIns() uint32 {
+	if x != nil {
+		return x.BreakIns
+	}
+	return 0
 }
 
 // PutSM2Key says that an authority signs with SM2 too from now on, beside its Ed25519 key.
@@ -7241,7 +7289,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xa9*\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xf4*\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -7277,6 +7325,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"rotateKeys\x12B\n" +
 	"\vretire_keys\x18, \x01(\v2\x1f.dengbei.registry.v1.RetireKeysH\x00R\n" +
 	"retireKeys\x12I\n" +
+	"\rreseal_record\x18\xf9\x01 \x01(\v2!.dengbei.registry.v1.ResealRecordH\x00R\fresealRecord\x12I\n" +
 	"\x0erotate_log_key\x18) \x01(\v2!.dengbei.registry.v1.RotateLogKeyH\x00R\frotateLogKey\x12L\n" +
 	"\x0fconfirm_log_key\x18* \x01(\v2\".dengbei.registry.v1.ConfirmLogKeyH\x00R\rconfirmLogKey\x12<\n" +
 	"\tnote_keys\x18+ \x01(\v2\x1d.dengbei.registry.v1.NoteKeysH\x00R\bnoteKeys\x12N\n" +
@@ -7633,7 +7682,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"decided_by\x18\x05 \x01(\fR\tdecidedBy\x12\x16\n" +
 	"\x06sealed\x18\x06 \x01(\fR\x06sealed\x12\x1c\n" +
-	"\tsignature\x18\a \x01(\tR\tsignature\"\xeb\x01\n" +
+	"\tsignature\x18\a \x01(\tR\tsignature\"\x9d\x02\n" +
 	"\x05Event\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -7645,7 +7694,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"repository\x12+\n" +
 	"\x11manifest_sequence\x18\a \x01(\x04R\x10manifestSequence\x12\x16\n" +
 	"\x06sealed\x18\b \x01(\fR\x06sealed\x12\x12\n" +
-	"\x04held\x18\t \x01(\bR\x04held\"\xe0\x01\n" +
+	"\x04held\x18\t \x01(\bR\x04held\x120\n" +
+	"\x14registered_at_millis\x18\n" +
+	" \x01(\x03R\x12registeredAtMillis\"\xe0\x01\n" +
 	"\fVerification\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\tauthority\x18\x02 \x01(\tR\tauthority\x12\x1a\n" +
@@ -7653,7 +7704,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06answer\x18\x04 \x01(\fR\x06answer\x12\x18\n" +
 	"\arecords\x18\x05 \x03(\x04R\arecords\x12&\n" +
 	"\x0fasked_at_millis\x18\x06 \x01(\x03R\raskedAtMillis\x12,\n" +
-	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xed\v\n" +
+	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xb3\f\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x1c\n" +
@@ -7677,7 +7728,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\bsnapshot\x18\r \x01(\tR\bsnapshot\x12/\n" +
 	"\x13statement_signature\x18\x0e \x01(\tR\x12statementSignature\x12%\n" +
 	"\x0estatement_vkey\x18\x0f \x01(\tR\rstatementVkey\x12.\n" +
-	"\x13relocated_at_millis\x18\x10 \x01(\x03R\x11relocatedAtMillis\x121\n" +
+	"\x13relocated_at_millis\x18\x10 \x01(\x03R\x11relocatedAtMillis\x12!\n" +
+	"\ffirst_sealed\x18\x11 \x01(\fR\vfirstSealed\x12!\n" +
+	"\fresealed_for\x18\x12 \x01(\x04R\vresealedFor\x121\n" +
 	"\x05ended\x18\x18 \x01(\v2\x1b.dengbei.registry.v1.NoticeR\x05ended\x12L\n" +
 	"\fcancellation\x18\x19 \x01(\v2(.dengbei.registry.v1.PrepareCancellationR\fcancellation\x12\x1f\n" +
 	"\vsealed_case\x18Z \x01(\fR\n" +
@@ -7789,14 +7842,15 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0fNetworkRecovery\x12E\n" +
 	"\fcontinuation\x18\x01 \x01(\v2!.dengbei.registry.v1.ContinuationR\fcontinuation\x12\x1b\n" +
 	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x12 \n" +
-	"\vunconfirmed\x18\x03 \x03(\tR\vunconfirmed\"|\n" +
+	"\vunconfirmed\x18\x03 \x03(\tR\vunconfirmed\"\x99\x01\n" +
 	"\x10ConfirmDecisions\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x1e\n" +
 	"\n" +
 	"recoveries\x18\x03 \x01(\rR\n" +
 	"recoveries\x12\x1c\n" +
-	"\tsignature\x18\x04 \x01(\tR\tsignature\"v\n" +
+	"\tsignature\x18\x04 \x01(\tR\tsignature\x12\x1b\n" +
+	"\tbreak_ins\x18\x05 \x01(\rR\bbreakIns\"v\n" +
 	"\tPutSM2Key\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x12\n" +
 	"\x04vkey\x18\x02 \x01(\tR\x04vkey\x12\x19\n" +
@@ -8002,49 +8056,50 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*AuthorityChain)(nil),      // 68: dengbei.registry.v1.AuthorityChain
 	(*PutPasses)(nil),           // 69: dengbei.registry.v1.PutPasses
 	(*PutUnit)(nil),             // 70: dengbei.registry.v1.PutUnit
-	(*Declaration)(nil),         // 71: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 72: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 73: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 74: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 75: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 76: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 77: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 78: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 79: dengbei.registry.v1.Deletion
-	(*GuardStep)(nil),           // 80: dengbei.registry.v1.GuardStep
-	(*GiveUp)(nil),              // 81: dengbei.registry.v1.GiveUp
-	(*Drill)(nil),               // 82: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 83: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 84: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 85: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 86: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 87: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 88: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 89: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 90: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 91: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 92: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 93: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 94: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 95: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 96: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 97: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 98: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 99: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 100: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 101: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 102: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 103: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 104: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 105: dengbei.registry.v1.Browser
-	(*Lack)(nil),                // 106: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 107: dengbei.registry.v1.ItemRoot
-	(*RecordAssignment)(nil),    // 108: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 109: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 110: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 111: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 112: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 113: dengbei.registry.v1.OrderTerms
+	(*ResealRecord)(nil),        // 71: dengbei.registry.v1.ResealRecord
+	(*Declaration)(nil),         // 72: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 73: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 74: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 75: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 76: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 77: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 78: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 79: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 80: dengbei.registry.v1.Deletion
+	(*GuardStep)(nil),           // 81: dengbei.registry.v1.GuardStep
+	(*GiveUp)(nil),              // 82: dengbei.registry.v1.GiveUp
+	(*Drill)(nil),               // 83: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 84: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 85: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 86: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 87: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 88: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 89: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 90: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 91: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 92: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 93: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 94: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 95: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 96: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 97: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 98: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 99: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 100: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 101: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 102: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 103: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 104: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 105: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 106: dengbei.registry.v1.Browser
+	(*Lack)(nil),                // 107: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 108: dengbei.registry.v1.ItemRoot
+	(*RecordAssignment)(nil),    // 109: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 110: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 111: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 112: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 113: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 114: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8075,104 +8130,105 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	70,  // 25: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
 	59,  // 26: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
 	60,  // 27: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
-	61,  // 28: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	63,  // 29: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	64,  // 30: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
-	36,  // 31: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
-	47,  // 32: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	71,  // 33: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	72,  // 34: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	73,  // 35: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	74,  // 36: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	75,  // 37: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	76,  // 38: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	77,  // 39: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	78,  // 40: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	66,  // 41: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	67,  // 42: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	79,  // 43: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	80,  // 44: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
-	52,  // 45: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
-	28,  // 46: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
-	81,  // 47: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
-	82,  // 48: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	83,  // 49: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	84,  // 50: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	85,  // 51: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	86,  // 52: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 53: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	68,  // 54: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	87,  // 55: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	88,  // 56: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	89,  // 57: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	90,  // 58: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	91,  // 59: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	92,  // 60: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 61: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	93,  // 62: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	94,  // 63: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	95,  // 64: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	30,  // 65: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	96,  // 66: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	97,  // 67: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	98,  // 68: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	99,  // 69: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	100, // 70: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	101, // 71: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	102, // 72: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	103, // 73: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 74: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	104, // 75: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 76: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 77: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 78: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	105, // 79: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 80: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 81: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	38,  // 82: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 83: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 84: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 85: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 86: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 87: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	29,  // 88: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 89: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26,  // 90: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	24,  // 91: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 92: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	106, // 93: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	31,  // 94: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	107, // 95: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 96: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	29,  // 97: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	32,  // 98: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	33,  // 99: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	108, // 100: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	26,  // 101: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	77,  // 102: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	109, // 103: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	38,  // 104: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	43,  // 105: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 106: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	49,  // 107: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	48,  // 108: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	61,  // 109: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	50,  // 110: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	49,  // 111: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	51,  // 112: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	62,  // 113: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 114: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 115: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	110, // 116: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	111, // 117: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 118: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	112, // 119: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	113, // 120: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	121, // [121:121] is the sub-list for method output_type
-	121, // [121:121] is the sub-list for method input_type
-	121, // [121:121] is the sub-list for extension type_name
-	121, // [121:121] is the sub-list for extension extendee
-	0,   // [0:121] is the sub-list for field type_name
+	71,  // 28: dengbei.registry.v1.Command.reseal_record:type_name -> dengbei.registry.v1.ResealRecord
+	61,  // 29: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	63,  // 30: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	64,  // 31: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	36,  // 32: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
+	47,  // 33: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
+	72,  // 34: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	73,  // 35: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	74,  // 36: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	75,  // 37: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	76,  // 38: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	77,  // 39: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	78,  // 40: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	79,  // 41: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	66,  // 42: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	67,  // 43: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	80,  // 44: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	81,  // 45: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
+	52,  // 46: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
+	28,  // 47: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
+	82,  // 48: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
+	83,  // 49: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	84,  // 50: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	85,  // 51: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	86,  // 52: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	87,  // 53: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 54: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	68,  // 55: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	88,  // 56: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	89,  // 57: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	90,  // 58: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	91,  // 59: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	92,  // 60: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	93,  // 61: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 62: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	94,  // 63: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	95,  // 64: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	96,  // 65: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	30,  // 66: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	97,  // 67: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	98,  // 68: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	99,  // 69: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	100, // 70: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	101, // 71: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	102, // 72: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	103, // 73: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	104, // 74: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 75: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	105, // 76: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 77: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 78: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 79: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	106, // 80: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 81: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 82: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	38,  // 83: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 84: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 85: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 86: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 87: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 88: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	29,  // 89: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 90: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26,  // 91: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	24,  // 92: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 93: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	107, // 94: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	31,  // 95: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	108, // 96: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 97: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	29,  // 98: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	32,  // 99: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	33,  // 100: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	109, // 101: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	26,  // 102: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	78,  // 103: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	110, // 104: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	38,  // 105: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	43,  // 106: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 107: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	49,  // 108: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	48,  // 109: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	61,  // 110: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	50,  // 111: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	49,  // 112: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	51,  // 113: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	62,  // 114: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 115: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 116: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	111, // 117: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	112, // 118: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 119: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	113, // 120: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	114, // 121: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	122, // [122:122] is the sub-list for method output_type
+	122, // [122:122] is the sub-list for method input_type
+	122, // [122:122] is the sub-list for extension type_name
+	122, // [122:122] is the sub-list for extension extendee
+	0,   // [0:122] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8225,6 +8281,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_PutUnit)(nil),
 		(*Command_RotateKeys)(nil),
 		(*Command_RetireKeys)(nil),
+		(*Command_ResealRecord)(nil),
 		(*Command_RotateLogKey)(nil),
 		(*Command_ConfirmLogKey)(nil),
 		(*Command_NoteKeys)(nil),

@@ -91,15 +91,16 @@ func (GuardStep_Kind) EnumDescriptor() ([]byte, []int) {
 type GuardStep struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Kind          GuardStep_Kind         `protobuf:"varint,1,opt,name=kind,proto3,enum=dengbei.registry.v1.GuardStep_Kind" json:"kind,omitempty"`
-	Centre        string                 `protobuf:"bytes,2,opt,name=centre,proto3" json:"centre,omitempty"`                               // whose deletions it is about
-	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`                                       // code of the centre that decides
-	Number        uint64                 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"`                              // among the steps of by about centre, from 1
-	Officer       string                 `protobuf:"bytes,5,opt,name=officer,proto3" json:"officer,omitempty"`                             // account
-	Id            []byte                 `protobuf:"bytes,6,opt,name=id,proto3" json:"id,omitempty"`                                       // AGREE, REFUSE: of the appraisal or block
-	Scope         []byte                 `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"`                                 // AGREE: SHA-256 of the scope statement
-	SinceMillis   int64                  `protobuf:"varint,8,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"` // REVERT: the first instant that is undone
-	Signature     string                 `protobuf:"bytes,9,opt,name=signature,proto3" json:"signature,omitempty"`                         // of the authority of by, over the guard statement
-	AtMillis      int64                  `protobuf:"varint,10,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`         // assigned by Apply
+	Centre        string                 `protobuf:"bytes,2,opt,name=centre,proto3" json:"centre,omitempty"`                                     // whose deletions it is about
+	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`                                             // code of the centre that decides
+	Number        uint64                 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"`                                    // among the steps of by about centre, from 1
+	Officer       string                 `protobuf:"bytes,5,opt,name=officer,proto3" json:"officer,omitempty"`                                   // account
+	Id            []byte                 `protobuf:"bytes,6,opt,name=id,proto3" json:"id,omitempty"`                                             // AGREE, REFUSE: of the appraisal or block
+	Scope         []byte                 `protobuf:"bytes,7,opt,name=scope,proto3" json:"scope,omitempty"`                                       // AGREE: SHA-256 of the scope statement
+	SinceMillis   int64                  `protobuf:"varint,8,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"`       // REVERT: the first instant that is undone
+	Signature     string                 `protobuf:"bytes,9,opt,name=signature,proto3" json:"signature,omitempty"`                               // of the authority of by, over the guard statement
+	AtMillis      int64                  `protobuf:"varint,10,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`               // assigned by Apply
+	NotesBreakIn  bool                   `protobuf:"varint,11,opt,name=notes_break_in,json=notesBreakIn,proto3" json:"notes_break_in,omitempty"` // REVERT: the guard keeps a BreakIn. Level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -204,6 +205,13 @@ func (x *GuardStep) GetAtMillis() int64 {
 	return 0
 }
 
+func (x *GuardStep) GetNotesBreakIn() bool {
+	if x != nil {
+		return x.NotesBreakIn
+	}
+	return false
+}
+
 // Guard is what came of the steps about one centre.
 type Guard struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -213,7 +221,8 @@ type Guard struct {
 	Stops            []*GuardStep           `protobuf:"bytes,4,rep,name=stops,proto3" json:"stops,omitempty"`                                               // in force, one for each centre
 	RevokedAtMillis  int64                  `protobuf:"varint,5,opt,name=revoked_at_millis,json=revokedAtMillis,proto3" json:"revoked_at_millis,omitempty"` // the centre's last revocation while the guard was on
 	ResumedAtMillis  int64                  `protobuf:"varint,6,opt,name=resumed_at_millis,json=resumedAtMillis,proto3" json:"resumed_at_millis,omitempty"`
-	Last             []*GuardStep           `protobuf:"bytes,7,rep,name=last,proto3" json:"last,omitempty"` // the newest step of each centre
+	Last             []*GuardStep           `protobuf:"bytes,7,rep,name=last,proto3" json:"last,omitempty"`                         // the newest step of each centre
+	BreakIns         []*BreakIn             `protobuf:"bytes,8,rep,name=break_ins,json=breakIns,proto3" json:"break_ins,omitempty"` // oldest first
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -297,6 +306,151 @@ func (x *Guard) GetLast() []*GuardStep {
 	return nil
 }
 
+func (x *Guard) GetBreakIns() []*BreakIn {
+	if x != nil {
+		return x.BreakIns
+	}
+	return nil
+}
+
+// BreakIn is a time in which a centre's server was in other hands.
+type BreakIn struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Centre            string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"`
+	SinceMillis       int64                  `protobuf:"varint,2,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"`
+	RevertedAtMillis  int64                  `protobuf:"varint,3,opt,name=reverted_at_millis,json=revertedAtMillis,proto3" json:"reverted_at_millis,omitempty"`
+	ConfirmedAtMillis int64                  `protobuf:"varint,4,opt,name=confirmed_at_millis,json=confirmedAtMillis,proto3" json:"confirmed_at_millis,omitempty"` // when two officers confirmed the decisions of that time; 0 = they have not
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *BreakIn) Reset() {
+	*x = BreakIn{}
+	mi := &file_registry_registrypb_guard_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *BreakIn) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*BreakIn) ProtoMessage() {}
+
+func (x *BreakIn) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_guard_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use BreakIn.ProtoReflect.Descriptor instead.
+func (*BreakIn) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_guard_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *BreakIn) GetCentre() string {
+	if x != nil {
+		return x.Centre
+	}
+	return ""
+}
+
+func (x *BreakIn) GetSinceMillis() int64 {
+	if x != nil {
+		return x.SinceMillis
+	}
+	return 0
+}
+
+func (x *BreakIn) GetRevertedAtMillis() int64 {
+	if x != nil {
+		return x.RevertedAtMillis
+	}
+	return 0
+}
+
+func (x *BreakIn) GetConfirmedAtMillis() int64 {
+	if x != nil {
+		return x.ConfirmedAtMillis
+	}
+	return 0
+}
+
+// ResealRecord replaces the sealed fields of a record that was registered during a break-in, whose centre may lack the key. Level 7.
+type ResealRecord struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	By            string                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`               // code of a centre above the record's
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`            // position of the record
+	Sealed        []byte                 `protobuf:"bytes,3,opt,name=sealed,proto3" json:"sealed,omitempty"`       // age: the same seed and values, to the present keys of its centre and of those above
+	Signature     string                 `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"` // of the authority of by, over the resealing statement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResealRecord) Reset() {
+	*x = ResealRecord{}
+	mi := &file_registry_registrypb_guard_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResealRecord) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResealRecord) ProtoMessage() {}
+
+func (x *ResealRecord) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_guard_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResealRecord.ProtoReflect.Descriptor instead.
+func (*ResealRecord) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_guard_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ResealRecord) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
+func (x *ResealRecord) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *ResealRecord) GetSealed() []byte {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
+func (x *ResealRecord) GetSignature() string {
+	if x != nil {
+		return x.Signature
+	}
+	return ""
+}
+
 // Undo lets a REVERT take back one change: a new manifest, or a change of where a record lies.
 type Undo struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -314,7 +468,7 @@ type Undo struct {
 
 func (x *Undo) Reset() {
 	*x = Undo{}
-	mi := &file_registry_registrypb_guard_proto_msgTypes[2]
+	mi := &file_registry_registrypb_guard_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -326,7 +480,7 @@ func (x *Undo) String() string {
 func (*Undo) ProtoMessage() {}
 
 func (x *Undo) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_guard_proto_msgTypes[2]
+	mi := &file_registry_registrypb_guard_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -339,7 +493,7 @@ func (x *Undo) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Undo.ProtoReflect.Descriptor instead.
 func (*Undo) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_guard_proto_rawDescGZIP(), []int{2}
+	return file_registry_registrypb_guard_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *Undo) GetAtMillis() int64 {
@@ -402,7 +556,7 @@ var File_registry_registrypb_guard_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_guard_proto_rawDesc = "" +
 	"\n" +
-	"\x1fregistry/registrypb/guard.proto\x12\x13dengbei.registry.v1\"\x8a\x03\n" +
+	"\x1fregistry/registrypb/guard.proto\x12\x13dengbei.registry.v1\"\xb0\x03\n" +
 	"\tGuardStep\x127\n" +
 	"\x04kind\x18\x01 \x01(\x0e2#.dengbei.registry.v1.GuardStep.KindR\x04kind\x12\x16\n" +
 	"\x06centre\x18\x02 \x01(\tR\x06centre\x12\x0e\n" +
@@ -414,7 +568,8 @@ const file_registry_registrypb_guard_proto_rawDesc = "" +
 	"\fsince_millis\x18\b \x01(\x03R\vsinceMillis\x12\x1c\n" +
 	"\tsignature\x18\t \x01(\tR\tsignature\x12\x1b\n" +
 	"\tat_millis\x18\n" +
-	" \x01(\x03R\batMillis\"f\n" +
+	" \x01(\x03R\batMillis\x12$\n" +
+	"\x0enotes_break_in\x18\v \x01(\bR\fnotesBreakIn\"f\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x06\n" +
 	"\x02ON\x10\x01\x12\a\n" +
@@ -426,7 +581,7 @@ const file_registry_registrypb_guard_proto_rawDesc = "" +
 	"\n" +
 	"\x06RESUME\x10\x06\x12\n" +
 	"\n" +
-	"\x06REVERT\x10\a\"\xbc\x02\n" +
+	"\x06REVERT\x10\a\"\xf7\x02\n" +
 	"\x05Guard\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12*\n" +
 	"\x11changed_at_millis\x18\x02 \x03(\x03R\x0fchangedAtMillis\x12-\n" +
@@ -434,7 +589,18 @@ const file_registry_registrypb_guard_proto_rawDesc = "" +
 	"\x05stops\x18\x04 \x03(\v2\x1e.dengbei.registry.v1.GuardStepR\x05stops\x12*\n" +
 	"\x11revoked_at_millis\x18\x05 \x01(\x03R\x0frevokedAtMillis\x12*\n" +
 	"\x11resumed_at_millis\x18\x06 \x01(\x03R\x0fresumedAtMillis\x122\n" +
-	"\x04last\x18\a \x03(\v2\x1e.dengbei.registry.v1.GuardStepR\x04last\"\x9f\x02\n" +
+	"\x04last\x18\a \x03(\v2\x1e.dengbei.registry.v1.GuardStepR\x04last\x129\n" +
+	"\tbreak_ins\x18\b \x03(\v2\x1c.dengbei.registry.v1.BreakInR\bbreakIns\"\xa2\x01\n" +
+	"\aBreakIn\x12\x16\n" +
+	"\x06centre\x18\x01 \x01(\tR\x06centre\x12!\n" +
+	"\fsince_millis\x18\x02 \x01(\x03R\vsinceMillis\x12,\n" +
+	"\x12reverted_at_millis\x18\x03 \x01(\x03R\x10revertedAtMillis\x12.\n" +
+	"\x13confirmed_at_millis\x18\x04 \x01(\x03R\x11confirmedAtMillis\"f\n" +
+	"\fResealRecord\x12\x0e\n" +
+	"\x02by\x18\x01 \x01(\tR\x02by\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x16\n" +
+	"\x06sealed\x18\x03 \x01(\fR\x06sealed\x12\x1c\n" +
+	"\tsignature\x18\x04 \x01(\tR\tsignature\"\x9f\x02\n" +
 	"\x04Undo\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\x1e\n" +
 	"\n" +
@@ -461,22 +627,25 @@ func file_registry_registrypb_guard_proto_rawDescGZIP() []byte {
 }
 
 var file_registry_registrypb_guard_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_registry_registrypb_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_registry_registrypb_guard_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_registry_registrypb_guard_proto_goTypes = []any{
-	(GuardStep_Kind)(0), // 0: dengbei.registry.v1.GuardStep.Kind
-	(*GuardStep)(nil),   // 1: dengbei.registry.v1.GuardStep
-	(*Guard)(nil),       // 2: dengbei.registry.v1.Guard
-	(*Undo)(nil),        // 3: dengbei.registry.v1.Undo
+	(GuardStep_Kind)(0),  // 0: dengbei.registry.v1.GuardStep.Kind
+	(*GuardStep)(nil),    // 1: dengbei.registry.v1.GuardStep
+	(*Guard)(nil),        // 2: dengbei.registry.v1.Guard
+	(*BreakIn)(nil),      // 3: dengbei.registry.v1.BreakIn
+	(*ResealRecord)(nil), // 4: dengbei.registry.v1.ResealRecord
+	(*Undo)(nil),         // 5: dengbei.registry.v1.Undo
 }
 var file_registry_registrypb_guard_proto_depIdxs = []int32{
 	0, // 0: dengbei.registry.v1.GuardStep.kind:type_name -> dengbei.registry.v1.GuardStep.Kind
 	1, // 1: dengbei.registry.v1.Guard.stops:type_name -> dengbei.registry.v1.GuardStep
 	1, // 2: dengbei.registry.v1.Guard.last:type_name -> dengbei.registry.v1.GuardStep
-	3, // [3:3] is the sub-list for method output_type
-	3, // [3:3] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	3, // 3: dengbei.registry.v1.Guard.break_ins:type_name -> dengbei.registry.v1.BreakIn
+	4, // [4:4] is the sub-list for method output_type
+	4, // [4:4] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_guard_proto_init() }
@@ -484,14 +653,14 @@ func file_registry_registrypb_guard_proto_init() {
 	if File_registry_registrypb_guard_proto != nil {
 		return
 	}
-	file_registry_registrypb_guard_proto_msgTypes[2].OneofWrappers = []any{}
+	file_registry_registrypb_guard_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_guard_proto_rawDesc), len(file_registry_registrypb_guard_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   3,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -102,6 +102,8 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		return nil // any survivor may pass on what the CA has signed
 	case *registrypb.Command_ConfirmDecisions:
 		code = k.ConfirmDecisions.GetCode()
+	case *registrypb.Command_ResealRecord:
+		code = k.ResealRecord.GetBy()
 	case *registrypb.Command_RetireKeys:
 		code = k.RetireKeys.GetCode()
 	case *registrypb.Command_RotateKeys:
