@@ -71,7 +71,7 @@ type expiry struct {
 	now     int64
 	version func(number uint64) *registrypb.Record // nil for 0
 
-	// settled is the newest version in force that is as old as the rule's days, 0 if there is none. Only earlier ones expire. So the
+	// settled is the newest version in force that is not lost and as old as the rule's days, 0 if there is none. Only earlier ones expire. So the
 	// newest never does, and a bad version cannot displace the last good one before somebody has had those days to notice.
 	settled uint64
 }
@@ -80,7 +80,7 @@ func newExpiry(rule *registrypb.RetentionRule, now int64, newest uint64, version
 	e := expiry{rule: rule, now: now, version: version}
 	latest := time.UnixMilli(now).In(beijing.Zone).AddDate(0, 0, -int(rule.GetDaily())).UnixMilli()
 	for e.settled = newest; e.settled > 0; e.settled-- {
-		if v := version(e.settled); StateOf(v) == life.Registered && v.GetRegisteredAtMillis() <= latest {
+		if v := version(e.settled); StateOf(v) == life.Registered && !Lost(v) && v.GetRegisteredAtMillis() <= latest {
 			break
 		}
 	}
@@ -91,6 +91,9 @@ func newExpiry(rule *registrypb.RetentionRule, now int64, newest uint64, version
 func (e expiry) check(r *registrypb.Record) Result {
 	if refused := step(r, life.Destroy, life.Holds{life.Appraised: true, life.Waited: true, life.Free: !Held(r)}); refused.Reject != RejectNone {
 		return refused
+	}
+	if Lost(r) {
+		return refuse(RejectWaiting, "record %s is lost, and only officers may have what is left of it deleted", r.GetNumber())
 	}
 	if r.GetVersion() == 0 || r.GetVersion() >= e.settled || keptBeyond(r, e.now) || KeptUntil(e.rule, r, e.version(r.GetVersion()-1)) > e.now {
 		return refuse(RejectWaiting, "version %d of series %q, record %s, has not expired", r.GetVersion(), r.GetSeries(), r.GetNumber())

@@ -118,7 +118,9 @@ func (t *tx) checkOrder(c *registrypb.ReleaseRecords) (o checkedOrder, refused R
 	case purgeReason:
 		o.records, refused = t.checkPurge(c)
 	default:
-		refused = namesNoRecord(c)
+		if refused = namesNoRecord(c); refused.Reject == RejectNone {
+			refused = t.sparesLostRecords(c)
+		}
 	}
 	if refused.Reject == RejectNone {
 		refused = t.mayMove(c)

@@ -38,3 +38,15 @@ func appendRemains(b []byte, all []*registrypb.Remains) []byte {
 	}
 	return b
 }
+
+// sparesLostRecords refuses an order for unused files or a surplus copy in a repository with a lost record. Its remains look unused,
+// and any one copy may have more of them than the others.
+func (t *tx) sparesLostRecords(c *registrypb.ReleaseRecords) Result {
+	keys, _ := loadFrom(t, key(keyLostRecord), 0, &registrypb.LostFile{}) // the values are empty
+	for _, k := range keys {
+		if r := t.record(decodeCount(k[1:])); Lost(r) && r.GetRepository() == c.GetManifest().GetRepository() {
+			return refuse(RejectWaiting, "order %x: %s keeps what is left of the lost record %s", c.GetId(), r.GetRepository(), r.GetNumber())
+		}
+	}
+	return Result{}
+}

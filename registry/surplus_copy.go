@@ -46,7 +46,7 @@ func (t *tx) checkSurplusCopy(c *registrypb.ReleaseRecords) (o checkedOrder, ref
 		return o, refuse(RejectWaiting, "the copy of %s at %s is not surplus: %d others have signed for it, its class wants %d", repository.GetId(),
 			holder, others, wanted)
 	}
-	return o, Result{}
+	return o, t.sparesLostRecords(c)
 }
 
 // giveUpCopy takes a holder's word that it deletes a surplus copy. It comes before the deletion, so that nobody counts a copy that is gone.
