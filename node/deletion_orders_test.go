@@ -112,6 +112,12 @@ func linkTo(t *testing.T, n *Node, from string) *grpc.ClientConn {
 // addHolder enrols a voter that fetches the centre's backups, and waits so long before it obeys an order.
 func (w *orderNetwork) addHolder(t *testing.T, code string, wait time.Duration) *Node {
 	t.Helper()
+	return w.startHolder(t, w.enrolHolder(t, code, wait))
+}
+
+// enrolHolder is addHolder for a centre that does not fetch or obey yet.
+func (w *orderNetwork) enrolHolder(t *testing.T, code string, wait time.Duration) *Node {
+	t.Helper()
 	do := func(err error) {
 		t.Helper()
 		if err != nil {
@@ -150,6 +156,10 @@ func (w *orderNetwork) addHolder(t *testing.T, code string, wait time.Duration) 
 		w.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{
 			Agreement: &registrypb.Agreement{Id: code, Owner: "330000", Holder: code}, By: by}}})
 	}
+	return n
+}
+
+func (w *orderNetwork) startHolder(t *testing.T, n *Node) *Node {
 	fixture.RunUntilEnd(t, func(ctx context.Context) { n.base.Replicator.Run(ctx) })
 	w.holders = append(w.holders, n)
 	return n

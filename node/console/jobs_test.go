@@ -32,7 +32,7 @@ func jobKeys(t *testing.T) (keys []string) {
 		"opening_warning": "early controlled no_opinion restricted personal_catalogue personal_text text_unread closed_before",
 		"offline_run":     "writing reading done full damaged stopped failed", "omission": "blocked withheld trade_secret not_ready lost too_large destroyed",
 		"scans": "off paused outside_hours idle yielding reading", "mark_answer": "cleared confirmed",
-		"other_copy": "former_holder given_up_carrier given_out conversion",
+		"other_copy": "former_holder given_up_carrier given_out conversion untraced unlisted_packs volume",
 		"set_kind":   "encrypted readable trade_secrets", "verifier": "dengbei-verify dengbei-verify.exe",
 		"change":      "entered corrected renamed ended applied approved refused proposed agreed withdrawn",
 		"conversion":  "counting running stopping stopped done",
@@ -50,7 +50,7 @@ func jobKeys(t *testing.T) (keys []string) {
 		"setting":     "import inspection inspection.scheme inspection.metadata_scheme inspection.clamd inspection.ocr_every_page inspection.units",
 		"field":       "longitude latitude",
 		"severity":    "notice warning critical", "quiet": "22-7 18-8", "tls": "starttls implicit none", "vote": "proposed on off", "verdict": "destroy 10 30 permanent",
-		"disposal": "prepared approved stopped done", "purge": "blocked approved ordered done unblocked", "purge.link": "files conversion amendment series submission",
+		"disposal": "prepared approved stopped done", "purge": "blocked approved ordered open done unblocked", "purge.link": "files conversion amendment series submission",
 	} {
 		for code := range strings.FieldsSeq(codes) {
 			keys = append(keys, family+"."+code)

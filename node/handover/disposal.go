@@ -36,7 +36,7 @@ func DisposalPapers(divisions *registry.DivisionTable, d *nodepb.Disposal) (*app
 			Witnesses: r.GetWitnesses(), Carriers: r.GetCarriers(), Compared: r.GetCompared(), Sharing: r.GetSharing(), Unsearched: r.GetUnsearchedRepositories()}
 		for _, c := range r.GetCopies() {
 			x.Copies = append(x.Copies, appraisal.Copy{Centre: c.GetCentre(), DeletedAt: at(c.GetDeletedAtMillis()), Files: c.GetFiles(),
-				Bytes: c.GetSizeBytes(), Away: c.GetAway(), Locked: c.GetLocked(), LockedUntil: at(c.GetLockedUntilMillis())})
+				Bytes: c.GetSizeBytes(), Away: c.GetAway(), Locked: c.GetLocked(), LockedUntil: at(c.GetLockedUntilMillis()), Incomplete: c.GetIncomplete()})
 		}
 		x.CarrierPlaces = r.GetCarrierPlaces()
 		for _, c := range r.GetOtherCopies() {

@@ -90,7 +90,7 @@ type Release struct {
 	Others        []OtherCopy
 }
 
-// OtherCopy may have destroyed content, and is beyond the reach of the order. Nobody can confirm its end, so it keeps no certificate open.
+// OtherCopy may have destroyed content, and is beyond the reach of the order. It keeps a certificate open only through an incomplete [Copy].
 type OtherCopy struct {
 	Kind, Subject string
 	Times         uint32
@@ -115,6 +115,7 @@ type Copy struct {
 	Away        bool      // it follows no orders now
 	Locked      bool      // object lock keeps it from deleting
 	LockedUntil time.Time // zero: no end is known
+	Incomplete  bool      // it has obeyed the order, and may still have the content; DeletedAt is zero
 }
 
 // texts are those of one language, by key.
@@ -251,6 +252,8 @@ func (p page) Deletion(c Copy) string {
 	switch {
 	case !c.DeletedAt.IsZero():
 		return p.Time(c.DeletedAt)
+	case c.Incomplete:
+		return p.t["incomplete"]
 	case !c.LockedUntil.IsZero():
 		return p.t["locked_until"] + " " + p.Time(c.LockedUntil)
 	case c.Locked:

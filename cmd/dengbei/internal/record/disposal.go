@@ -97,14 +97,15 @@ type releaseView struct {
 }
 
 type otherCopyView struct {
-	Kind    string `json:"kind"` // former_holder, given_up_carrier, given_out or conversion
+	Kind    string `json:"kind"` // given_up_carrier, given_out, conversion, untraced, unlisted_packs or volume
 	Subject string `json:"subject"`
 }
 
 type deletedCopyView struct {
-	Centre  string `json:"centre"`
-	Deleted string `json:"deleted_at,omitempty"` // absent: it has not said so
-	Away    bool   `json:"away,omitempty"`
+	Centre     string `json:"centre"`
+	Deleted    string `json:"deleted_at,omitempty"` // absent: it has not said so
+	Away       bool   `json:"away,omitempty"`
+	Incomplete bool   `json:"incomplete,omitempty"` // it has obeyed, and may still have the content
 	lockView
 }
 
@@ -124,7 +125,7 @@ func disposalOf(d *nodepb.Disposal) disposalView {
 		x := releaseView{Repository: r.GetRepository(), Order: r.GetOrder(), Released: term.Instant(r.GetReleasedAtMillis()), By: r.GetReleasedBy(),
 			Witnesses: r.GetWitnesses(), Carriers: r.GetCarriers(), Sharing: r.GetSharing(), Unsearched: r.GetUnsearchedRepositories()}
 		for _, c := range r.GetCopies() {
-			x.Copies = append(x.Copies, deletedCopyView{c.GetCentre(), term.Instant(c.GetDeletedAtMillis()), c.GetAway(),
+			x.Copies = append(x.Copies, deletedCopyView{c.GetCentre(), term.Instant(c.GetDeletedAtMillis()), c.GetAway(), c.GetIncomplete(),
 				lockView{c.GetLocked(), term.Instant(c.GetLockedUntilMillis())}})
 		}
 		for _, c := range r.GetOtherCopies() {
@@ -182,6 +183,8 @@ func (v disposalView) text(w io.Writer) {
 			switch {
 			case c.Deleted != "":
 				fmt.Fprintf(w, "\t%s has deleted it, %s\n", c.Centre, c.Deleted)
+			case c.Incomplete:
+				fmt.Fprintf(w, "\t%s has obeyed the order, but may still have the content\n", c.Centre)
 			case c.Locked:
 				fmt.Fprintf(w, "\t%s has %s\n", c.Centre, c.lockText())
 			case c.Away:

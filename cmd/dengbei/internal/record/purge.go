@@ -17,7 +17,7 @@ import (
 
 type purgeView struct {
 	Number        string            `json:"number"`
-	State         string            `json:"state"` // blocked, approved, ordered, done or unblocked
+	State         string            `json:"state"` // blocked, approved, ordered, open, done or unblocked
 	Reason        string            `json:"reason"`
 	BlockedBy     string            `json:"blocked_by"`
 	Blocked       string            `json:"blocked_at"`
@@ -26,6 +26,7 @@ type purgeView struct {
 	Countersigner string            `json:"countersigner,omitempty"`
 	WaitsFor      string            `json:"waits_for,omitempty"`
 	Centres       []purgeCentreView `json:"centres,omitempty"`
+	OpenPlaces    []otherCopyView   `json:"open_places,omitempty"`
 	Sharing       []sharingView     `json:"sharing,omitempty"`
 	Uncompared    uint32            `json:"uncompared,omitempty"`
 	ContentUnread bool              `json:"content_unread,omitempty"`
@@ -38,12 +39,13 @@ type purgeView struct {
 }
 
 type purgeCentreView struct {
-	Centre   string   `json:"centre"`
-	Erased   string   `json:"erased_at,omitempty"`
-	HadFiles bool     `json:"had_files"`
-	Deleted  string   `json:"deleted_at,omitempty"`
-	Away     bool     `json:"away,omitempty"`
-	Exported []string `json:"exported_at,omitempty"`
+	Centre     string   `json:"centre"`
+	Erased     string   `json:"erased_at,omitempty"`
+	HadFiles   bool     `json:"had_files"`
+	Deleted    string   `json:"deleted_at,omitempty"`
+	Away       bool     `json:"away,omitempty"`
+	Incomplete bool     `json:"incomplete,omitempty"`
+	Exported   []string `json:"exported_at,omitempty"`
 	lockView
 }
 
@@ -81,8 +83,11 @@ func purgeOf(p *nodepb.RecordPurge) purgeView {
 	}
 	for _, c := range p.GetCentres() {
 		v.Centres = append(v.Centres, purgeCentreView{c.GetCentre(), term.Instant(c.GetErasedAtMillis()), c.GetHadFiles(),
-			term.Instant(c.GetDeletedAtMillis()), c.GetAway(), instants(c.GetExportedAtMillis()),
+			term.Instant(c.GetDeletedAtMillis()), c.GetAway(), c.GetIncomplete(), instants(c.GetExportedAtMillis()),
 			lockView{c.GetLocked(), term.Instant(c.GetLockedUntilMillis())}})
+	}
+	for _, c := range p.GetOpenPlaces() {
+		v.OpenPlaces = append(v.OpenPlaces, otherCopyView{c.GetKind(), c.GetSubject()})
 	}
 	for _, r := range p.GetSharing() {
 		v.Sharing = append(v.Sharing, sharingView{r.GetNumber(), r.GetRelation()})
@@ -100,6 +105,7 @@ func (v purgeView) text(w io.Writer) {
 		"blocked":   "blocked (已封存); another registrar decides with `dengbei record approve-purge`",
 		"approved":  "approved; the node now orders the deletion: follow it with `dengbei record purge-report`",
 		"ordered":   "purged (已清除); some centres have not confirmed yet",
+		"open":      "purged (已清除), but not completely: it may remain in the open places below",
 		"done":      "purged (已清除); every centre has confirmed",
 		"unblocked": "the block has ended, and nothing was deleted",
 	}[v.State])
@@ -112,6 +118,8 @@ func (v purgeView) text(w io.Writer) {
 		switch {
 		case c.Erased != "" && (!c.HadFiles || c.Deleted != ""):
 			line("centre "+c.Centre, "confirmed "+max(c.Erased, c.Deleted))
+		case c.Incomplete:
+			line("centre "+c.Centre, "has obeyed the order, but may still have the record")
 		case c.Locked:
 			line("centre "+c.Centre, c.lockText())
 		case c.Away:
@@ -120,6 +128,13 @@ func (v purgeView) text(w io.Writer) {
 			line("centre "+c.Centre, "not confirmed")
 		}
 		line("  snapshots to destroy", strings.Join(c.Exported, ", "))
+	}
+	for _, c := range v.OpenPlaces {
+		line("open: "+c.Subject, map[string]string{
+			"untraced":       "the record was not found in full in this repository, because files are lost",
+			"unlisted_packs": "keeps files that no backup lists, as after a revert",
+			"volume":         "no order reaches this volume: people must destroy what is on it",
+		}[c.Kind])
 	}
 	for _, r := range v.Sharing {
 		line("review "+r.Number, "linked by "+r.Link)

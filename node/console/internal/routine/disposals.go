@@ -254,6 +254,8 @@ func showDisposal(r *Request) error {
 			state := Cell{Text: r.Text("disposal.unconfirmed"), Mood: look}
 			if c.GetDeletedAtMillis() != 0 {
 				state = Cell{Text: r.Text("disposal.destroyed"), Note: moment(c.GetDeletedAtMillis())}
+			} else if c.GetIncomplete() {
+				state = Cell{Text: r.Text("disposal.incomplete"), Mood: bad}
 			} else if c.GetLocked() {
 				state = r.locked(c.GetLockedUntilMillis())
 			} else if c.GetAway() {

@@ -90,7 +90,7 @@ func showPurge(r *Request) error {
 	}
 	paths := map[string][]string{
 		"blocked": {"records/approve-purge", "records/unblock", "records/purge-report"}, "approved": {"records/unblock", "records/purge-report"},
-		"ordered": {"records/purge-report"}, "done": {"records/purge-report"},
+		"ordered": {"records/purge-report"}, "open": {"records/purge-report"}, "done": {"records/purge-report"},
 	}[p.GetState()]
 	if p.GetState() == "blocked" && offered.IsMe(r.Me, p.GetBlockedBy()) {
 		paths = paths[1:]
@@ -108,6 +108,8 @@ func showPurge(r *Request) error {
 		files := text(r.Text("purge.no_files"))
 		if c.GetLocked() {
 			files = r.locked(c.GetLockedUntilMillis())
+		} else if c.GetIncomplete() {
+			files = Cell{Text: r.Text("disposal.incomplete"), Mood: bad}
 		} else if c.GetHadFiles() {
 			files = r.confirmation(c, c.GetDeletedAtMillis())
 		}
@@ -128,6 +130,9 @@ func showPurge(r *Request) error {
 	}
 	s = r.section("purge.remaining")
 	s.Text = []string{r.Text("purge.outside")}
+	for _, c := range p.GetOpenPlaces() {
+		s.Facts = append(s.Facts, Fact{Name: r.word("other_copy", c.GetKind()), Value: c.GetSubject()})
+	}
 	r.fact(s, "disposal.unsearched", r.list(p.GetUnsearchedRepositories()))
 	r.fact(s, "purge.damaged", r.list(p.GetDamagedRepositories()))
 	r.fact(s, "purge.carriers", r.list(p.GetCarriers()))

@@ -31,7 +31,8 @@ type Destruction struct {
 	Items []*registrypb.AppraisedItems // verdicts of the appraisal under which items of other records go
 	cuts  []itemCut
 
-	empty bool // the last Prepare found nothing to remove
+	empty bool       // the last Prepare found nothing to remove
+	open  OpenPlaces // by the plans so far
 }
 
 // removal names the paths at which the content of the records and their item lists lie in snapshots.
@@ -41,7 +42,7 @@ func (d *Destruction) removal() storage.Removal {
 		out.Appraisal = d.ID
 	}
 	for _, r := range d.Records {
-		out.Paths = append(out.Paths, "/"+strings.Trim(r.GetContent().GetPath(), "/"), itemlist.PathOf(r))
+		out.Paths = append(out.Paths, bagPath(r), itemlist.PathOf(r))
 	}
 	for _, c := range d.cuts {
 		out.Paths, out.Notes = append(out.Paths, c.paths...), append(out.Notes, c.note)
@@ -53,10 +54,13 @@ func (d *Destruction) removal() storage.Removal {
 func (d *Destruction) Prepare(ctx context.Context, r *registrypb.Repository) (waits []string, err error) {
 	err = d.Service.storage.Rewrite(ctx, r.GetId(), func(w *storage.Rewriter) error {
 		x, err := w.Prepare(ctx, d.removal())
-		if d.empty = x == nil; err == nil && x != nil {
+		if err != nil {
+			return err
+		}
+		if d.empty = x == nil || len(x.Surplus) == 0; !d.empty {
 			waits, err = d.Service.storage.Behind(r, x.Sequence)
 		}
-		return err
+		return errors.Join(err, d.notePlan(r.GetId(), x))
 	})
 	return waits, err
 }
@@ -91,11 +95,19 @@ func (d *Destruction) OrderFor(ctx context.Context, r *registrypb.Repository, w 
 			c.ItemRecords = append(c.ItemRecords, cut.record.GetSeq())
 		}
 	}
-	if x == nil && len(c.GetRecords())+len(c.GetItemRecords()) == 0 {
+	if err := d.notePlan(r.GetId(), x); err != nil {
+		return nil, nil, err
+	}
+	if x == nil {
+		x = &storage.Rewritten{}
+	}
+	if len(x.Surplus)+len(c.GetRecords())+len(c.GetItemRecords()) == 0 {
 		return nil, nil, nil
 	}
-	if x == nil { // their bytes were lost before
-		x = &storage.Rewritten{}
+	if d.Reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL { // the other reasons have no paper
+		if err := d.Service.SealOpen(c, d.open); err != nil {
+			return nil, nil, err
+		}
 	}
 	if behind, err := d.Service.storage.Behind(r, x.Sequence); err != nil {
 		return nil, nil, err
@@ -165,6 +177,9 @@ func (d *Destruction) run(ctx context.Context) (waits []string, err error) {
 		if errors.Is(err, rpc.ErrLost) && !home(r) { // it is closed, and no backup can follow in it
 			d.Service.log.Warn("a repository cannot be looked through for records that are to be destroyed", "repository", r.GetId(), "err", err)
 			unsearched = append(unsearched, r.GetId())
+			if err := d.noteUnsearched(r.GetId()); err != nil {
+				return nil, err
+			}
 			continue
 		}
 		if err != nil {

@@ -17,11 +17,6 @@ func (s *Service) addOtherCopies(ctx context.Context, v *nodepb.DisposalRelease,
 			v.OtherCopies = append(v.OtherCopies, &nodepb.OtherCopy{Kind: kind, Subject: subject})
 		}
 	}
-	holders, err := s.formerHolders(v, x)
-	if err != nil {
-		return err
-	}
-	add("former_holder", holders...)
 	all, err := s.offsite.AllCarriers()
 	if err != nil {
 		return err
@@ -43,36 +38,6 @@ func (s *Service) addOtherCopies(ctx context.Context, v *nodepb.DisposalRelease,
 	given, err := s.givenOut(x)
 	v.OtherCopies = append(v.OtherCopies, given...)
 	return err
-}
-
-// formerHolders returns the centres that had an order's records and have given up their whole copy. They sign that before they delete.
-func (s *Service) formerHolders(v *nodepb.DisposalRelease, x *registrypb.Release) (codes []string, _ error) {
-	state := s.ledger.State()
-	since, err := s.storedSince(x)
-	if err != nil {
-		return nil, err
-	}
-	members, err := state.AllMembers()
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range members {
-		code := m.GetCode()
-		listed := slices.ContainsFunc(v.GetCopies(), func(c *nodepb.DisposalCopy) bool { return strings.HasPrefix(c.GetCentre(), code) })
-		if listed || slices.Contains(codes, code) {
-			continue
-		}
-		history, err := state.ReceiptHistory(x.GetRepository(), code)
-		if err != nil {
-			return nil, err
-		}
-		if slices.ContainsFunc(history, func(h *registrypb.Receipt) bool {
-			return h.GetManifestSequence() < x.GetManifestSequence() && h.GetRegisteredAtMillis() >= since
-		}) {
-			codes = append(codes, code)
-		}
-	}
-	return codes, nil
 }
 
 // givenOut counts the restores and exports of each record of an order while it had what the order destroyed.

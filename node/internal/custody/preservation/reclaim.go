@@ -134,6 +134,10 @@ func (s *Service) releaseUnused(ctx context.Context, r *registrypb.Repository) e
 	if err != nil {
 		return err
 	}
+	lost, err := s.ledger.State().LostRecords(r.GetOwner())
+	if err != nil || slices.ContainsFunc(lost, func(rec *registrypb.Record) bool { return rec.GetRepository() == r.GetId() }) {
+		return err // what is left of a lost record looks unused
+	}
 	why, err := s.repos.Closed(r.GetId())
 	if err != nil {
 		return err

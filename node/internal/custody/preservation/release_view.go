@@ -2,9 +2,11 @@ package preservation
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 
+	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -25,23 +27,20 @@ func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (*node
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range deletions {
-		history, err := state.ReceiptHistory(x.GetRepository(), c.GetHolder())
-		if err != nil {
-			return nil, err
-		}
-		successor := c.GetHolder() != x.GetAuthority() && state.CentreOf(c.GetHolder()) == state.CentreOf(x.GetAuthority())
-		if (len(history) > 0 || successor) && !confirms(c, x, lastToHold(history, x)) {
-			continue // a later holder, machine or owner answers every order, but never had these files
-		}
-		r.Copies = append(r.Copies, &nodepb.DisposalCopy{Centre: registry.ServerID(c.GetHolder(), c.GetHolderSerial()),
-			DeletedAtMillis: c.GetDeletedAtMillis(), Files: c.GetFiles(), SizeBytes: c.GetSizeBytes()})
-	}
 	repository, err := state.Repository(x.GetRepository())
 	if err != nil {
 		return nil, err
 	}
-	silent, err := s.undeleted(repository, x, deletions)
+	fetchers, err := s.fetchers(repository, x)
+	if err != nil {
+		return nil, err
+	}
+	open := s.openPlaces(x, deletions)
+	r.OtherCopies = open
+	if r.Copies, err = s.deleted(x, deletions, fetchers, open); err != nil {
+		return nil, err
+	}
+	silent, err := s.undeleted(repository, x, deletions, fetchers)
 	if err != nil {
 		return nil, err
 	}
@@ -64,6 +63,48 @@ func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (*node
 	return r, err
 }
 
+// fetchers returns the members that an agreement has let fetch what an order released. They need not have signed a receipt.
+func (s *Service) fetchers(r *registrypb.Repository, x *registrypb.Release) ([]*registrypb.Member, error) {
+	if !storage.IsDestruction(x) { // only a destruction is answered by all of them
+		return nil, nil
+	}
+	state := s.ledger.State()
+	since, errSince := s.storedSince(x)
+	agreements, errAgreements := state.Agreements("", "")
+	members, err := state.AllMembers()
+
+	return slices.DeleteFunc(members, func(m *registrypb.Member) bool {
+		return !slices.ContainsFunc(agreements, func(a *registrypb.Agreement) bool {
+			return storage.MayHaveFetched(state, a, m, r, since, x.GetReleasedAtMillis())
+		})
+	}), errors.Join(errSince, errAgreements, err)
+}
+
+// deleted lists the copies that had what an order released, or still may have its content, and whose centres have obeyed it.
+func (s *Service) deleted(x *registrypb.Release, deletions []*registrypb.Deletion, fetchers []*registrypb.Member, open OpenPlaces) (
+	out []*nodepb.DisposalCopy, _ error) {
+	state := s.ledger.State()
+	for _, d := range deletions {
+		history, err := state.ReceiptHistory(x.GetRepository(), d.GetHolder())
+		if err != nil {
+			return nil, err
+		}
+		id := registry.ServerID(d.GetHolder(), d.GetHolderSerial())
+		c := &nodepb.DisposalCopy{Centre: id, Files: d.GetFiles(), SizeBytes: d.GetSizeBytes(), Incomplete: open.affect(id)}
+		if !c.GetIncomplete() {
+			c.DeletedAtMillis = d.GetDeletedAtMillis()
+		}
+
+		// A later holder, machine or owner answers every order too, and so does a centre that has fetched nothing.
+		owner := d.GetHolder() == x.GetAuthority() && len(history) == 0
+		fetcher := slices.ContainsFunc(fetchers, func(m *registrypb.Member) bool { return registry.MemberID(m) == id })
+		if owner || confirms(d, x, lastToHold(history, x)) || fetcher && d.GetFiles() > 0 || c.GetIncomplete() {
+			out = append(out, c)
+		}
+	}
+	return out, nil
+}
+
 // lastToHold returns the serial of a holder's newest machine that has signed for a backup from before an order, or 0.
 func lastToHold(history []*registrypb.Receipt, x *registrypb.Release) (serial uint64) {
 	for _, h := range history {
@@ -80,7 +121,8 @@ func confirms(d *registrypb.Deletion, x *registrypb.Release, last uint64) bool {
 }
 
 // undeleted lists the copies that had what an order released, and whose centres have not signed that it is gone.
-func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, deletions []*registrypb.Deletion) (out []*nodepb.DisposalCopy, err error) {
+func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, deletions []*registrypb.Deletion, fetchers []*registrypb.Member) (
+	out []*nodepb.DisposalCopy, err error) {
 	state := s.ledger.State()
 	if !slices.ContainsFunc(deletions, func(d *registrypb.Deletion) bool { return d.GetHolder() == r.GetOwner() }) {
 		out = append(out, &nodepb.DisposalCopy{Centre: r.GetOwner()})
@@ -107,6 +149,23 @@ func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, del
 			return h.GetHolder() == c.GetHolder() && h.GetHolderSerial() == serial
 		})
 		out = append(out, &nodepb.DisposalCopy{Centre: registry.ServerID(c.GetHolder(), serial), Away: !holds})
+	}
+	for _, m := range fetchers {
+		id := registry.MemberID(m)
+		signed := func(d *registrypb.Deletion) bool {
+			return d.GetHolder() == m.GetCode() && d.GetHolderSerial() == m.GetSerial()
+		}
+		if slices.ContainsFunc(deletions, signed) || slices.ContainsFunc(out, func(c *nodepb.DisposalCopy) bool { return c.GetCentre() == id }) {
+			continue
+		}
+		agreements, err := state.Agreements(r.GetOwner(), m.GetCode())
+		if err != nil {
+			return nil, err
+		}
+		agreed := slices.ContainsFunc(agreements, func(a *registrypb.Agreement) bool {
+			return registry.InForce(a, state.NowMillis()) && registry.Covers(a, r.GetClass())
+		})
+		out = append(out, &nodepb.DisposalCopy{Centre: id, Away: !agreed || !registry.Active(m)})
 	}
 	former, err := s.formerMachines(x, deletions)
 	for _, id := range former {
@@ -160,13 +219,5 @@ func (s *Service) formerMachines(x *registrypb.Release, deletions []*registrypb.
 // storedSince returns when the first of an order's records was received, 0 if that is not known. An order about another repository than
 // theirs names none of them.
 func (s *Service) storedSince(x *registrypb.Release) (millis int64, _ error) {
-	seqs := slices.Concat(x.GetRecords(), x.GetItemRecords())
-	if purge := x.GetTerms().GetPurge(); purge != nil {
-		seqs = append(seqs, purge.GetSeq())
-	}
-	if len(seqs) == 0 {
-		return 0, nil
-	}
-	rec, err := s.ledger.State().RecordBySeq(slices.Min(seqs))
-	return min(rec.GetReceivedAtMillis(), rec.GetRegisteredAtMillis()), err
+	return storage.StoredSince(s.ledger.State(), storage.OrderedRecords(x))
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
@@ -112,6 +113,7 @@ func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registryp
 	}
 	removal := storage.Removal{Reason: reason, Paths: []string{"/" + strings.Trim(rec.GetContent().GetPath(), "/"), itemlist.PathOf(rec)}}
 	var damaged []string
+	var open preservation.OpenPlaces
 	for _, r := range all {
 		c := &registrypb.ReleaseRecords{Id: p.GetBlock().GetId(), Terms: &registrypb.OrderTerms{Reason: reason, Purge: &registrypb.PurgeTerms{Seq: rec.GetSeq()}}}
 		home := r.GetId() == rec.GetRepository()
@@ -123,11 +125,12 @@ func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registryp
 			err = s.name(ctx, c, p, rec, damaged)
 		}
 		if err == nil {
-			err = s.c.Storage.Rewrite(ctx, r.GetId(), func(w *storage.Rewriter) error { return s.release(ctx, w, r, removal, c, rec) })
+			err = s.c.Storage.Rewrite(ctx, r.GetId(), func(w *storage.Rewriter) error { return s.release(ctx, w, r, removal, c, &open, rec) })
 		}
 		if errors.Is(err, rpc.ErrLost) && !home {
 			s.c.Log.Warn("a damaged repository may still hold a purged record", "repository", r.GetId(), "number", rec.GetNumber(), "err", err)
 			damaged = append(damaged, r.GetId())
+			open.AddUntraced(r.GetId())
 		} else if err != nil {
 			return err
 		}
@@ -147,7 +150,7 @@ func (s *Service) repositoriesOf(rec *registrypb.Record) ([]*registrypb.Reposito
 		return nil, err
 	}
 	all, err := state.Repositories(state.CentreOf(rec.GetAuthority()))
-	storedAgain := rec.GetRelocatedAtMillis() != 0 || root.GetReplaces() != 0
+	storedAgain := storage.StoredAgain(rec, root)
 	others := slices.DeleteFunc(all, func(r *registrypb.Repository) bool {
 		_, err := state.Head(r.GetId())
 		return r.GetId() == home.GetId() || errors.Is(err, registry.ErrNotFound) || !storedAgain && r.GetId() != root.GetRepository()
@@ -181,14 +184,18 @@ func (s *Service) name(ctx context.Context, c *registrypb.ReleaseRecords, p *reg
 	return err
 }
 
-// release rewrites a repository without the record, and issues the order that deletes the old files.
+// release rewrites a repository without the record, and issues the order that deletes the old files. It adds to open where
+// the record may stay.
 func (s *Service) release(ctx context.Context, w *storage.Rewriter, r *registrypb.Repository, removal storage.Removal, c *registrypb.ReleaseRecords,
-	rec *registrypb.Record) error {
+	open *preservation.OpenPlaces, rec *registrypb.Record) error {
 	plan, err := w.Prepare(ctx, removal)
+	if err == nil {
+		err = s.c.Preservation.NotePlan(open, r.GetId(), plan, rec.GetSeq())
+	}
 	if err != nil {
 		return err
 	}
-	if plan == nil { // the content was destroyed or lost before
+	if plan == nil {
 		plan = &storage.Rewritten{}
 	}
 	behind, err := s.c.Storage.Behind(r, plan.Sequence)
@@ -204,6 +211,9 @@ func (s *Service) release(ctx context.Context, w *storage.Rewriter, r *registryp
 	}
 	if len(released)+len(c.GetRecords()) == 0 {
 		return nil
+	}
+	if err := s.c.Preservation.SealOpen(c, *open); err != nil {
+		return err
 	}
 	c.Rewritten = plan.Sequence
 	for _, m := range plan.Moves {

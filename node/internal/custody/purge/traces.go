@@ -48,6 +48,7 @@ type sharing struct {
 	Unread     bool              `json:"unread"`     // the purged record's own files
 	Damaged    []string          `json:"damaged"`    // repositories that could not be rewritten
 	Unsearched []string          `json:"unsearched"` // repositories with records that could not be read
+	Traced     bool              `json:"traced"`     // the order says if the record's packs were not all found
 }
 
 func (x *sharing) add(link, number string) {
@@ -62,7 +63,7 @@ func (x *sharing) add(link, number string) {
 
 // sealSharing finds the records that share a record's content, and seals them with the damaged repositories for its order.
 func (s *Service) sealSharing(ctx context.Context, p *registrypb.Purge, rec *registrypb.Record, damaged []string) (_ []byte, err error) {
-	x := &sharing{Links: map[string]string{}, Damaged: damaged}
+	x := &sharing{Links: map[string]string{}, Damaged: damaged, Traced: true}
 	if err := s.c.Records.AwaitCatalogue(ctx, s.c.Ledger.State().Size()); err != nil {
 		return nil, err
 	}

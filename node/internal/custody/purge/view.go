@@ -6,7 +6,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/message"
@@ -22,6 +24,7 @@ const (
 	stateBlocked   = "blocked"
 	stateApproved  = "approved"
 	stateOrdered   = "ordered" // some centre has not confirmed yet
+	stateOpen      = "open"    // every centre has answered, and the record may stay in places that no order reaches
 	stateDone      = "done"
 	stateUnblocked = "unblocked"
 )
@@ -92,6 +95,7 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 	earlier = slices.DeleteFunc(earlier, func(x *registrypb.Release) bool {
 		return x.GetTerms().GetReason() == reason || !slices.Contains(x.GetRecords(), rec.GetSeq())
 	})
+	var open preservation.OpenPlaces
 	for _, x := range append(earlier, orders...) {
 		shown, err := s.c.Preservation.ShowRelease(ctx, x)
 		if err != nil {
@@ -100,6 +104,7 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 		for _, c := range shown.GetCopies() {
 			centres.noteCopy(s.c.ServerID, c)
 		}
+		open.Add(shown.GetOtherCopies()...)
 		v.Carriers = append(v.Carriers, shown.GetCarriers()...)
 		for _, d := range shown.GetDestroyedCarriers() {
 			if !slices.ContainsFunc(v.GetDestroyedCarriers(), func(known *nodepb.CarrierDestruction) bool { return known.GetNumber() == d.GetNumber() }) {
@@ -117,10 +122,18 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 	for _, number := range slices.Sorted(maps.Keys(shared.Links)) {
 		v.Sharing = append(v.Sharing, &nodepb.SharingRecord{Number: number, Relation: shared.Links[number]})
 	}
-	v.State = stateDone
+	if shared.Unread && !shared.Traced && slices.Contains(shared.Unsearched, rec.GetRepository()) { // an earlier release did not check what it had found
+		open.AddUntraced(rec.GetRepository())
+	}
+	for _, id := range shared.Damaged {
+		open.AddUntraced(id)
+	}
+	if v.OpenPlaces, v.State = open, stateDone; len(open) > 0 {
+		v.State = stateOpen
+	}
 	for _, id := range slices.Sorted(maps.Keys(centres)) {
 		c := centres[id]
-		if v.Centres = append(v.Centres, c); !c.GetAway() && !hasConfirmed(c) {
+		if v.Centres = append(v.Centres, c); !c.GetAway() && !hasAnswered(c) {
 			v.State = stateOrdered
 		}
 	}
@@ -128,8 +141,10 @@ func (s *Service) addOutcome(ctx context.Context, v *nodepb.RecordPurge, rec *re
 	return err
 }
 
-func hasConfirmed(c *nodepb.PurgeCentre) bool {
-	return c.GetErasedAtMillis() != 0 && (!c.GetHadFiles() || c.GetDeletedAtMillis() != 0)
+func hasAnswered(c *nodepb.PurgeCentre) bool { return c.GetErasedAtMillis() != 0 && hasObeyed(c) }
+
+func hasObeyed(c *nodepb.PurgeCentre) bool {
+	return !c.GetHadFiles() || c.GetDeletedAtMillis() != 0 || c.GetIncomplete()
 }
 
 // centres are those that had something of a record, by server ID.
@@ -145,6 +160,7 @@ func (all centres) noteCopy(owner string, x *nodepb.DisposalCopy) {
 		all[id] = &nodepb.PurgeCentre{Centre: id, Away: true}
 	}
 	c := all[id]
+	c.Incomplete = hasObeyed(c) && (x.GetIncomplete() || c.GetIncomplete() && x.GetDeletedAtMillis() != 0)
 	if !c.GetHadFiles() || c.GetDeletedAtMillis() != 0 {
 		c.DeletedAtMillis = x.GetDeletedAtMillis()
 	}
@@ -189,6 +205,9 @@ func (s *Service) mediaHolders(rec *registrypb.Record) (names []string, _ error)
 	return slices.Compact(slices.Sorted(slices.Values(names))), err
 }
 
+// openNotice is how long officers are reminded of a purge with open places. No further step ends that state.
+const openNotice = 30 * 24 * time.Hour
+
 // Due lists this centre's purges that wait for an officer, for other centres, or for carriers to be destroyed.
 func (s *Service) Due(ctx context.Context) (items []*nodepb.DueItem, _ error) {
 	state := s.c.Ledger.State()
@@ -209,7 +228,11 @@ func (s *Service) Due(ctx context.Context) (items []*nodepb.DueItem, _ error) {
 		if v.GetState() == stateBlocked {
 			text = message.New("due.blocked")
 		}
-		if v.GetState() != stateDone || len(v.GetCarriers()) > 0 {
+		settled := v.GetState() == stateDone
+		if v.GetState() == stateOpen {
+			text, settled = message.New("due.purge_open"), s.c.Ledger.Now().Sub(call.TimeOf(p.GetPurgedAtMillis())) > openNotice
+		}
+		if !settled || len(v.GetCarriers()) > 0 {
 			own := v.GetState() == stateBlocked && v.GetBlockedBy() == call.AccountOf(rpc.CallerOf(ctx).Subject)
 			items = append(items, call.Remind(&nodepb.DueItem{Kind: "purge", Subject: rec.GetNumber(), SinceMillis: p.GetBlockedAtMillis(), ForOthers: own}, text))
 		}

@@ -96,6 +96,10 @@ func (k *Repositories) obey(ctx context.Context, files volumes.Files, r *registr
 			return doc, end(err)
 		}
 	}
+	spared, err := k.sparedBy(r)
+	if err != nil {
+		return doc, err
+	}
 	var locks volumes.Locks
 	collect := func(name string, err error) error {
 		before := locks.Longest
@@ -111,7 +115,7 @@ func (k *Repositories) obey(ctx context.Context, files volumes.Files, r *registr
 			}
 			settle = nil
 		}
-		if _, needed := set.File(name); needed {
+		if _, needed := set.File(name); needed || spared[name] {
 			continue
 		}
 		if err := collect(name, k.erase(ctx, files, r, name)); err != nil {
@@ -255,12 +259,24 @@ func (s *Service) FollowAll(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, r := range slices.Concat(held, left) {
-		own = append(own, r.Repository)
+	agreed, err := s.everAgreed()
+	if err != nil {
+		return err
 	}
-	counts := func(r *registrypb.Repository) bool {
-		return !slices.ContainsFunc(left, func(x assignment.Kept) bool { return x.GetId() == r.GetId() })
+
+	roles := map[string]copyRole{}
+	for _, r := range held {
+		own, roles[r.GetId()] = append(own, r.Repository), copyCounts
 	}
+	for _, r := range left {
+		own, roles[r.GetId()] = append(own, r.Repository), copyLeft
+	}
+	for _, r := range agreed {
+		if _, kept := roles[r.GetId()]; !kept {
+			own, roles[r.GetId()] = append(own, r), copyUnassigned
+		}
+	}
+
 	failed := []error{s.followCopyOrders(ctx)}
 	for _, r := range own {
 		settled, err := s.settled.Get(state, r.GetId(), r.GetId(), func() (bool, error) {
@@ -268,7 +284,7 @@ func (s *Service) FollowAll(ctx context.Context) error {
 			return len(open) == 0, err
 		})
 		if err != nil || !settled {
-			failed = append(failed, s.followOrders(ctx, r, counts(r)))
+			failed = append(failed, s.followOrders(ctx, r, roles[r.GetId()]))
 		}
 	}
 	err = errors.Join(failed...)
@@ -278,8 +294,17 @@ func (s *Service) FollowAll(ctx context.Context) error {
 	return err
 }
 
+// copyRole says how a centre stands to the repository of another.
+type copyRole int
+
+const (
+	copyCounts     copyRole = iota // it keeps the repository
+	copyLeft                       // it has a receipt, and nobody counts on that
+	copyUnassigned                 // it has or had only an agreement
+)
+
 // followOrders obeys the orders about one repository.
-func (s *Service) followOrders(ctx context.Context, r *registrypb.Repository, counts bool) error {
+func (s *Service) followOrders(ctx context.Context, r *registrypb.Repository, role copyRole) error {
 	open, err := s.repos.openOrders(r.GetId())
 	if err != nil {
 		return err
@@ -295,9 +320,15 @@ func (s *Service) followOrders(ctx context.Context, r *registrypb.Repository, co
 		case r.GetOwner() == s.cfg.Centre:
 			done, err = s.followOwn(ctx, x)
 		default:
-			done, err = s.followHeld(ctx, r, x, open[i+1:], counts, lingers)
-			if !done && !lingers && err == nil && !IsDestruction(x) {
-				lingers, err = s.ownerHasDeleted(x)
+			if role == copyUnassigned {
+				done, err = s.followUnassigned(ctx, r, x, open[i+1:], lingers)
+			} else {
+				done, err = s.followHeld(ctx, r, x, open[i+1:], role == copyCounts, lingers)
+			}
+			if !done && !lingers && (err != nil || !IsDestruction(x)) {
+				var unknown error
+				lingers, unknown = s.ownerHasDeleted(x)
+				err = errors.Join(err, unknown)
 			}
 		}
 		done = done && s.repos.deferrals.get(keyOf(x)).Lock == nil
@@ -400,6 +431,7 @@ func IsDestruction(x *registrypb.Release) bool { return isDisposal(x) || isPurge
 
 // followHeld obeys an order about another centre's repository, if its time has come here. A copy that counts first needs the set
 // without the files. While those of an earlier order linger, they may have the same content, so a destruction is not confirmed yet.
+// Nor is it during a first copy, which counts for nothing and is deleted from at once: a transfer may still bring the files.
 func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *registrypb.Release, later []*registrypb.Release, counts, lingers bool) (
 	done bool, err error) {
 	if done, err := deletedBy(s.ledger.State(), x, s.cfg.Centre); err != nil || done {
@@ -409,26 +441,31 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 	if err != nil {
 		return false, err
 	}
-	withhold := lingers && IsDestruction(x) && g != nil
-	if _, obeyed := s.unsigned.Load(keyOf(x)); obeyed && withhold {
+	receipt, err := s.holdings.Receipt(r.GetId())
+	if err != nil {
+		return false, err
+	}
+	firstCopy := counts && receipt.GetHolderSerial() != s.holdings.serial
+	withhold := (lingers || firstCopy) && IsDestruction(x)
+	if why, _ := s.unsigned.Load(keyOf(x)); why == awaitsFiles && withhold || why == awaitsLevel && !s.canNameRemains() {
 		return false, nil
 	}
 	if may, err := s.mayDelete(g, x, later); err != nil || !may {
 		return false, err
 	}
 	sequence := x.GetManifestSequence()
-	if counts {
-		receipts, err := s.ledger.State().Receipts(r.GetId())
-		if err != nil {
-			return false, err
-		}
-		i := slices.IndexFunc(receipts, func(c *registrypb.Receipt) bool {
-			return c.GetHolder() == s.cfg.Centre && c.GetHolderSerial() == s.holdings.serial && c.GetManifestSequence() >= sequence
-		})
-		if i < 0 {
+	if counts && !(firstCopy && IsDestruction(x)) {
+		if firstCopy || receipt.GetManifestSequence() < sequence {
 			return false, nil
 		}
-		sequence = receipts[i].GetManifestSequence()
+		sequence = receipt.GetManifestSequence()
+	}
+	store, err := s.holdings.Store(r.GetId(), false)
+	if firstCopy && errors.Is(err, chunkstore.ErrNotRepository) { // nothing has come yet
+		return false, nil
+	}
+	if err != nil {
+		return false, err
 	}
 	set, gap, err := s.repos.SetAt(ctx, r.GetId(), sequence)
 	if err = errors.Join(err, gap); err != nil {
@@ -439,20 +476,16 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 			return false, err
 		}
 	}
-	store, err := s.holdings.Store(r.GetId(), false)
-	if err != nil {
-		return false, err
-	}
 	doc, err := s.repos.obey(ctx, store.Files, x, set, nil)
 	if err != nil {
 		return false, err
 	}
 	if withhold {
-		s.unsigned.Store(keyOf(x), true)
+		s.unsigned.Store(keyOf(x), awaitsFiles)
 		return false, nil
 	}
 	s.unsigned.Delete(keyOf(x))
-	return true, s.signDeletion(ctx, x, doc)
+	return s.signDeletion(ctx, x, doc)
 }
 
 // Delete removes what an order has released from the repository, and registers that it did.
@@ -464,15 +497,16 @@ func (w *Rewriter) Delete(ctx context.Context, x *registrypb.Release) error {
 	if err != nil {
 		return err
 	}
-	return w.service.signDeletion(ctx, x, doc)
+	_, err = w.service.signDeletion(ctx, x, doc)
+	return err
 }
 
 // signDeletion registers this centre's word that it has deleted what an order released, or that object lock defers that.
-func (s *Service) signDeletion(ctx context.Context, x *registrypb.Release, doc manifest.Document) error {
+func (s *Service) signDeletion(ctx context.Context, x *registrypb.Release, doc manifest.Document) (signed bool, _ error) {
 	if lock := s.repos.deferrals.get(keyOf(x)).Lock; lock != nil {
-		return s.reportLock(ctx, x, lock)
+		return true, s.reportLock(ctx, x, lock)
 	}
-	return s.putDeletion(ctx, x, &registrypb.Deletion{Files: uint64(len(doc.Released)), SizeBytes: uint64(doc.ReleasedBytes)})
+	return s.confirmDeletion(ctx, x, &registrypb.Deletion{Files: uint64(len(doc.Released)), SizeBytes: uint64(doc.ReleasedBytes)})
 }
 
 // putDeletion completes, signs and registers this centre's answer to an order.

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"dengbei/node/config"
 	"dengbei/node/message"
@@ -177,6 +178,7 @@ func (s *Service) GiveUp(name string, acceptLoss bool) error {
 		return errNoOtherVolume
 	}
 	err = set.change(func(st *state) error {
+		st.abandon(name, v.id, time.Now())
 		for id, e := range st.Repositories {
 			if e.Volume == name && !acceptLoss {
 				if err := s.contents.Replaceable(id); err != nil {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"dengbei/chunkstore"
 	"dengbei/node/config"
@@ -71,6 +72,7 @@ func (s *Set) Load(ctx context.Context, network string, buckets OpenBucket, log 
 			delete(st.Volumes, name) // drained, and taken out of the configuration
 		}
 	}
+	s.unsure.Store(st.dateAbandoned(time.Now())) // so the next write saves it
 	s.state.Store(&st)
 	return nil
 }

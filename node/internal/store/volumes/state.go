@@ -13,9 +13,10 @@ const stateName = "volumes.json"
 
 // state is the content of volumes.json. A centre that has only its data directory has no such file.
 type state struct {
-	Volumes      map[string]volumeEntry `json:"volumes"`            // those that were added, by name
-	Repositories map[string]entry       `json:"repositories"`       // by ID; one without an entry is in the data directory
-	GivenUp      []string               `json:"given_up,omitempty"` // IDs of volumes
+	Volumes      map[string]volumeEntry `json:"volumes"`             // those that were added, by name
+	Repositories map[string]entry       `json:"repositories"`        // by ID; one without an entry is in the data directory
+	GivenUp      []string               `json:"given_up,omitempty"`  // IDs of volumes
+	Abandoned    []abandoned            `json:"abandoned,omitempty"` // the same, with what lay on them
 }
 
 type volumeEntry struct {
@@ -76,6 +77,7 @@ func (s *Set) change(edit func(*state) error) error {
 	defer s.saving.Unlock()
 	old := s.state.Load()
 	next := &state{Volumes: map[string]volumeEntry{}, Repositories: map[string]entry{}, GivenUp: slices.Clone(old.GivenUp)}
+	next.Abandoned = slices.Clone(old.Abandoned)
 	maps.Copy(next.Volumes, old.Volumes)
 	maps.Copy(next.Repositories, old.Repositories)
 	if err := edit(next); err != nil {

@@ -1,0 +1,109 @@
+package storage
+
+import (
+	"context"
+	"slices"
+
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+	"dengbei/replication"
+)
+
+// A centre fetches files before it signs its first receipt, and may lose its place before that. The registry cannot tell that it did,
+// so every centre that an agreement has allowed to fetch answers each destruction.
+
+// MayHaveFetched reports whether an agreement has let a member fetch files of a repository between two instants.
+func MayHaveFetched(state *registry.State, a *registrypb.Agreement, m *registrypb.Member, r *registrypb.Repository, fromMillis, untilMillis int64) bool {
+	if a.GetHolder() != m.GetCode() || !coversRepository(state, a, r) {
+		return false
+	}
+
+	began := max(fromMillis, a.GetFromMillis(), a.GetOwnerApprovedAtMillis(), a.GetHolderApprovedAtMillis(), m.GetEnrolledAtMillis())
+	if !registry.Active(m) {
+		untilMillis = min(untilMillis, m.GetRevokedAtMillis())
+	}
+	if a.GetUntilMillis() != 0 { // the registry has no date for an agreement that a party has ended
+		untilMillis = min(untilMillis, a.GetUntilMillis())
+	}
+	return began <= untilMillis
+}
+
+// coversRepository reports whether an agreement is or was one for a repository, also with an earlier owner.
+func coversRepository(state *registry.State, a *registrypb.Agreement, r *registrypb.Repository) bool {
+	return registry.Approved(a) && registry.Covers(a, r.GetClass()) && state.CentreOf(a.GetOwner()) == r.GetOwner() && a.GetHolder() != r.GetOwner()
+}
+
+// everAgreed returns the repositories of others for which this centre has or had an agreement.
+func (s *Service) everAgreed() (all []*registrypb.Repository, _ error) {
+	state := s.ledger.State()
+	agreements, err := state.Agreements("", s.cfg.Centre)
+	if err != nil {
+		return nil, err
+	}
+	var owners []string
+	for _, a := range agreements {
+		owners = append(owners, state.CentreOf(a.GetOwner()))
+	}
+
+	for _, owner := range slices.Compact(slices.Sorted(slices.Values(owners))) {
+		theirs, err := s.repos.registered.Get(state, "", owner, func() ([]*registrypb.Repository, error) { return state.Repositories(owner) })
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range theirs {
+			if slices.ContainsFunc(agreements, func(a *registrypb.Agreement) bool { return coversRepository(state, a, r) }) {
+				all = append(all, r)
+			}
+		}
+	}
+	return all, nil
+}
+
+// followUnassigned answers an order about a repository that this centre does not keep, and of which it may have fetched a part.
+func (s *Service) followUnassigned(ctx context.Context, r *registrypb.Repository, x *registrypb.Release, later []*registrypb.Release, lingers bool) (
+	done bool, err error) {
+	state := s.ledger.State()
+	if done, err := deletedBy(state, x, s.cfg.Centre); err != nil || done {
+		return done, err
+	}
+	fetching := slices.ContainsFunc(s.replicator.Status(), func(st replication.Status) bool { return st.Repository == r.GetId() })
+	if leaving, err := s.IsLeaving(r.GetId()); err != nil || leaving || fetching {
+		return false, err
+	}
+
+	packs, err := s.packsHere(ctx, r.GetId())
+	if err != nil {
+		return false, err
+	}
+	if len(packs) > 0 {
+		if ok, err := agreed(state, r, s.cfg.Centre); err != nil || !ok { // nobody would give it the order's list of files
+			return false, err
+		}
+		return s.followHeld(ctx, r, x, later, false, lingers)
+	}
+
+	if asked, err := s.isAsked(r, x); err != nil || !asked {
+		return true, err
+	}
+	if obeyed, err := s.ownerHasDeleted(x); err != nil || !obeyed { // else the owner may still undo the order
+		return false, err
+	}
+	return s.confirmDeletion(ctx, x, &registrypb.Deletion{})
+}
+
+// isAsked reports whether the papers of an order wait for this centre's word even if it has no file.
+func (s *Service) isAsked(r *registrypb.Repository, x *registrypb.Release) (bool, error) {
+	if !IsDestruction(x) {
+		return false, nil
+	}
+	state := s.ledger.State()
+	self, err := state.MemberByServerID(registry.ServerID(s.cfg.Centre, s.holdings.serial))
+	if err != nil {
+		return false, err
+	}
+
+	agreements, err := state.Agreements("", s.cfg.Centre)
+	return slices.ContainsFunc(agreements, func(a *registrypb.Agreement) bool {
+		return MayHaveFetched(state, a, self, r, 0, x.GetReleasedAtMillis())
+	}), err
+}

@@ -1,0 +1,58 @@
+package volumes
+
+import (
+	"slices"
+	"time"
+)
+
+// abandoned is a volume that was given up. No deletion reaches it, so papers have to name it.
+type abandoned struct {
+	ID           string    `json:"id"`
+	Name         string    `json:"name"`
+	At           time.Time `json:"at"`
+	Repositories []string  `json:"repositories"`      // that lay on it, whole or in part
+	Unknown      bool      `json:"unknown,omitempty"` // an earlier release noted only its ID, so any repository may have
+}
+
+// abandon notes what lies on a volume, before the state forgets that.
+func (st *state) abandon(name, id string, now time.Time) {
+	a := abandoned{ID: id, Name: name, At: now}
+	for repository, e := range st.Repositories {
+		if e.Volume == name || slices.Contains(e.Others, name) {
+			a.Repositories = append(a.Repositories, repository)
+		}
+	}
+
+	slices.Sort(a.Repositories)
+	st.Abandoned = append(st.Abandoned, a)
+}
+
+// dateAbandoned notes the volumes that an earlier release gave up as given up now, and reports whether there were any.
+func (st *state) dateAbandoned(now time.Time) (changed bool) {
+	for _, id := range st.GivenUp {
+		if !slices.ContainsFunc(st.Abandoned, func(a abandoned) bool { return a.ID == id }) {
+			st.Abandoned, changed = append(st.Abandoned, abandoned{ID: id, Name: id, At: now, Unknown: true}), true
+		}
+	}
+	return changed
+}
+
+// OutOfReach returns the names of the volumes on which a repository has files that no deletion reaches: those that were given up
+// since a time, and those with a second copy that is not in use.
+func (s *Set) OutOfReach(id string, held bool, since time.Time) (names []string) {
+	for _, a := range s.state.Load().Abandoned {
+		if !a.At.Before(since) && (a.Unknown || slices.Contains(a.Repositories, id)) {
+			names = append(names, a.Name)
+		}
+	}
+
+	all := s.all()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, v := range all {
+		if v.backend != nil && s.strays[v.location(OwnerOf(id, held))] {
+			names = append(names, v.Name)
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(names)))
+}
