@@ -31,6 +31,9 @@ type keeper struct {
 
 	mending bool // files are gone although the newest receipt may be there
 
+	chain  []ManifestRef // the manifests that lead to the newest
+	target uint64        // sequence of the last one that this attempt has the document of
+
 	set   manifest.Set // after the last segment; verified up to the last confirmed step
 	final manifest.Set // what will be held in the end
 
@@ -80,16 +83,19 @@ func (k *keeper) run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	refs := k.h.Manifests[sequence:]
+	refs := k.chain[upTo(k.chain, sequence):]
 	if k.h.Full {
-		refs = refs[:max(k.h.UpTo, sequence)-sequence]
+		refs = refs[:upTo(refs, k.h.UpTo)]
 	}
 	docs, noDocument := k.documents(ctx, refs)
+	if k.target = sequence; len(docs) > 0 {
+		k.target = refs[len(docs)-1].Sequence
+	}
 	if k.final, err = manifest.Apply(set, docs...); err != nil {
 		return fmt.Errorf("%s: %w: %w", k.h.Repository, ErrInconsistent, err)
 	}
 	k.set, k.seen, k.absent = set, make(map[string]bool), make(map[string]bool)
-	if err := k.cached(ctx, whole, docs); err != nil {
+	if err := k.cached(ctx, whole, sequence, docs); err != nil {
 		return err
 	}
 	if !k.base && len(k.absent) == 0 {
@@ -125,7 +131,7 @@ func (k *keeper) run(ctx context.Context) (err error) {
 
 // byLine returns the manifests after the receipt that are not awaited, and whether there are others.
 func (k *keeper) byLine() (sequences []uint64, awaits bool) {
-	for _, m := range k.h.Manifests {
+	for _, m := range k.chain {
 		if k.awaited(m) {
 			awaits = true
 		} else if m.Sequence > k.h.Receipted {
@@ -166,13 +172,9 @@ func (k *keeper) registered() error {
 	if err := manifest.CheckRepository(k.h.Repository); err != nil {
 		return fmt.Errorf("%w: %w", ErrInconsistent, err)
 	}
-	var parent digest.Digest
-	for i, m := range k.h.Manifests {
-		if m.Sequence != uint64(i)+1 || m.Parent != parent {
-			return fmt.Errorf("%s: %w: manifest %d in the list has sequence %d and parent %s, want %d and %s",
-				k.h.Repository, ErrInconsistent, i+1, m.Sequence, m.Parent, i+1, parent)
-		}
-		parent = m.Digest
+	var err error
+	if k.chain, err = k.h.chain(); err != nil {
+		return fmt.Errorf("%s: %w", k.h.Repository, err)
 	}
 	return nil
 }
@@ -181,8 +183,8 @@ func (k *keeper) registered() error {
 // seen them all, nothing was reported as damaged since, and a sample is still there.
 func (k *keeper) begin(ctx context.Context) (set manifest.Set, sequence uint64, whole bool, err error) {
 	set, sequence = k.r.whole.take(k.h)
-	if sequence == 0 {
-		set, sequence, err = setCache(k.r.c.CacheDir).load(k.h)
+	if n := upTo(k.chain, sequence); n == 0 || k.chain[n-1].Sequence != sequence { // none, or a loss has skipped its manifest
+		set, sequence, err = setCache(k.r.c.CacheDir).load(Holding{Repository: k.h.Repository, Manifests: k.chain})
 		k.p.saved = sequence
 		return set, sequence, false, err
 	}
@@ -201,7 +203,7 @@ func (k *keeper) sample(ctx context.Context, set manifest.Set) (bool, error) {
 	step := max((set.Len()+sampleFiles-1)/sampleFiles, 1)
 	skip := rand.IntN(step)
 	for f := range set.Files() {
-		if skip--; skip >= 0 {
+		if skip--; skip >= 0 || k.h.Lost[f.Name].From != 0 {
 			continue
 		}
 		skip = step - 1
@@ -231,8 +233,8 @@ func (k *keeper) has(ctx context.Context, f manifest.File, thorough bool) (bool,
 }
 
 // cached looks at the files of the cached set, which a scrub may have moved aside. Of a whole set it looks only at those that docs
-// release, because an order may have been obeyed already.
-func (k *keeper) cached(ctx context.Context, whole bool, docs []manifest.Document) error {
+// release, because an order may have been obeyed already, and at those that were lost as of its sequence.
+func (k *keeper) cached(ctx context.Context, whole bool, sequence uint64, docs []manifest.Document) error {
 	files := k.set.Files()
 	if whole {
 		var released []manifest.File
@@ -241,6 +243,11 @@ func (k *keeper) cached(ctx context.Context, whole bool, docs []manifest.Documen
 				if f, ok := k.set.File(name); ok {
 					released = append(released, f)
 				}
+			}
+		}
+		for name, lost := range k.h.Lost {
+			if f, ok := k.set.File(name); ok && (lost.Until == 0 || lost.Until > sequence) {
+				released = append(released, f)
 			}
 		}
 		files = slices.Values(released)
@@ -272,6 +279,13 @@ func (k *keeper) want(ctx context.Context, f manifest.File, fresh, awaited bool)
 	if k.seen[f.Name] {
 		return nil
 	}
+	lost := k.h.Lost[f.Name]
+	if lost.lostAt(k.target) { // whatever lies here under its name stays
+		k.absent[f.Name] = true
+		return nil
+	}
+	fresh = fresh || lost.Until > k.h.Receipted // no receipt has vouched for it since it is back
+
 	ok, err := k.has(ctx, f, fresh || k.mending)
 	if err != nil {
 		return err
@@ -320,13 +334,13 @@ func (k *keeper) finish(ctx context.Context) error {
 				lacking[f.Name] = true
 			}
 		}
-		if len(lacking) == 0 {
+		if k.h.allLost(lacking, k.refs[i].Sequence) {
 			whole = i + 1
 		}
 	}
 	refs, docs := k.refs, k.docs
 	k.refs, k.docs, k.base = nil, nil, false
-	if whole > 0 || len(docs) == 0 && len(lacking) == 0 && refs[0].Sequence > k.h.Receipted {
+	if whole > 0 || len(docs) == 0 && k.h.allLost(lacking, refs[0].Sequence) && refs[0].Sequence > k.h.Receipted {
 		ref := refs[max(whole, 1)-1]
 		if err := k.advance(docs[:whole], ref); err != nil {
 			return err

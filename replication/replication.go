@@ -25,7 +25,7 @@ import (
 // ManifestRef is a registered backup manifest. Files, SizeBytes and SetRoot are those of the whole set after it.
 type ManifestRef struct {
 	Digest    digest.Digest // SHA-256 of the document
-	Parent    digest.Digest // zero for the first
+	Parent    digest.Digest // zero for the first; after a loss, maybe not the one before
 	Sequence  uint64        // from 1 in each repository, without gaps
 	SetRoot   [32]byte
 	Files     uint64
@@ -47,6 +47,9 @@ type Holding struct {
 	// Full says that there is room for the manifests up to sequence UpTo only, 0 for none: see [Allot].
 	Full bool
 	UpTo uint64
+
+	// Lost has the files that were ever declared lost, by name. Without any, each manifest continues the one before it.
+	Lost map[string]LostFile
 }
 
 // last returns the newest manifest.
@@ -57,7 +60,8 @@ func (h Holding) last() (ManifestRef, bool) {
 	return h.Manifests[len(h.Manifests)-1], true
 }
 
-// Receipt states that this centre holds every file of the set after a manifest, re-hashed and durable.
+// Receipt states that this centre holds every file of the set after a manifest, re-hashed and durable, but for those that are lost as
+// of that manifest.
 type Receipt struct {
 	Repository string
 	Manifest   digest.Digest
