@@ -61,6 +61,7 @@ type reported struct {
 	Unread    uint64    `json:"unread"`
 	Findings  []finding `json:"findings"`
 	Differing []string  `json:"differing_conversions,omitempty"` // numbers
+	Lost      []string  `json:"lost_records,omitempty"`          // numbers
 }
 
 type finding struct {
@@ -80,6 +81,9 @@ func newReported(r *certificate.Report) *reported {
 	for _, x := range r.Records {
 		if x.ConversionDiffers {
 			out.Differing = append(out.Differing, x.Number)
+		}
+		if x.Lost {
+			out.Lost = append(out.Lost, x.Number)
 		}
 	}
 	return out

@@ -69,7 +69,13 @@ type ReportedRecord struct {
 	EndedAt      time.Time // zero while it is in force
 	// ConversionDiffers says that it is a conversion which a later comparison found to differ from its original. It is registered all the same.
 	ConversionDiffers bool
+
+	// Lost says that no centre has all of its content. It is registered all the same.
+	Lost bool
 }
+
+// lostMark is like [differsMark], for a lost record.
+const lostMark = "/内容已丢失/content_is_lost"
 
 // differsMark follows the number in a second entry of a conversion that differs. Released verifiers refuse any new member or value, and print
 // such an entry like a registration, so the mark is in words.
@@ -302,6 +308,10 @@ func (x *reportJSON) report() (*Report, error) {
 			r.Records[last].ConversionDiffers = true // its other members are compared with the spelling
 			continue
 		}
+		if last := len(r.Records) - 1; last >= 0 && y.Number == r.Records[last].Number+lostMark {
+			r.Records[last].Lost = true
+			continue
+		}
 		rec := ReportedRecord{Number: y.Number, Position: y.Position, Standing: Standing(y.Standing)}
 		if rec.Commitment, err = parseHex64(y.Commitment); err != nil {
 			return nil, err
@@ -346,9 +356,14 @@ func (r *Report) statement() []byte {
 	b = append(b, `,"records":[`...)
 	var entries []ReportedRecord
 	for _, x := range r.Records {
+		marked := x
 		if entries = append(entries, x); x.ConversionDiffers {
-			x.Number += differsMark
-			entries = append(entries, x)
+			marked.Number = x.Number + differsMark
+			entries = append(entries, marked)
+		}
+		if x.Lost {
+			marked.Number = x.Number + lostMark
+			entries = append(entries, marked)
 		}
 	}
 	for i, x := range entries {

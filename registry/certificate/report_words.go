@@ -47,6 +47,9 @@ func (r *Report) Words(t *Texts, authority string) ReportWords {
 		if w.Records = append(w.Records, s); x.ConversionDiffers {
 			w.Findings = append(w.Findings, t.Text("report.conversion_differs", "number", x.Number))
 		}
+		if x.Lost {
+			w.Findings = append(w.Findings, t.Text("report.lost", "number", x.Number))
+		}
 	}
 	switch r.Scope {
 	case ScopeAuthority:
@@ -109,7 +112,7 @@ func RenderReportHTML(w io.Writer, r *Report, page Page) error {
 		Style                                 template.CSS
 		Lang, Title, ID, Authority, Date, Key string
 		Answer                                Result
-		Differs                               bool
+		Differs, Lost                         bool
 		Codes                                 []pageCode
 		T                                     func(key string) string
 	}{
@@ -126,6 +129,7 @@ func RenderReportHTML(w io.Writer, r *Report, page Page) error {
 		data.Authority = r.Authority
 	}
 	data.Differs = slices.ContainsFunc(r.Records, func(x ReportedRecord) bool { return x.ConversionDiffers })
+	data.Lost = slices.ContainsFunc(r.Records, func(x ReportedRecord) bool { return x.Lost })
 	if data.Codes, err = codesOf(r.raw); err != nil {
 		return err
 	}
