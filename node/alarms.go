@@ -121,6 +121,7 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	try(alarm.Purge, s.Guard.PurgeAlarms)
 	add(alarm.Rollback, s.Rollbacks.Alarms)
 	add(alarm.Lost, n.losses.Alarms)
+	add(alarm.Damaged, s.Loss.Alarms)
 	try(alarm.Version, s.Preservation.SuspectAlarms)
 	try(alarm.Shortfall, s.Offsite.FallShort)
 	add(alarm.Lag, func() []error { return condition(s.Offsite.Lag() > mostLag, message.New("copy.lagging")) })

@@ -20,6 +20,6 @@ func (n *Node) jobs() []job.Job {
 	return slices.Concat(
 		own, s.Volumes.Jobs(), n.base.Storage.Jobs(), s.Checkpoint.Jobs(), s.Cluster.Jobs(), s.Offsite.Jobs(), s.Records.Jobs(),
 		s.Search.Jobs(), s.Ingest.Jobs(), s.Conversion.Jobs(), s.Preservation.Jobs(), s.Purge.Jobs(), s.Recovery.Jobs(),
-		s.Reinstate.Jobs(), s.Lister.Jobs(), s.Reach.Jobs(), s.Imports.Jobs(),
+		s.Reinstate.Jobs(), s.Lister.Jobs(), s.Reach.Jobs(), s.Imports.Jobs(), s.Loss.Jobs(),
 	)
 }

@@ -299,7 +299,8 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if n.docs, err = storage.OpenDocuments(n.cfg.Path("documents")); err != nil {
 		return err
 	}
-	if n.losses, err = ledger.OpenLosses(n.cfg.Path("lost"), n.incidents, n.services.RecordIsBack); err != nil {
+	state := func() *registry.State { return n.fsm.State() } // which is opened later
+	if n.losses, err = ledger.OpenLosses(n.cfg.Path("lost"), n.cfg.Centre, state, n.incidents, n.services.RecordIsBack); err != nil {
 		return err
 	}
 	if n.quarantine, err = intake.OpenQuarantine(n.cfg.Path("quarantine")); err != nil {

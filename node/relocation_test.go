@@ -72,7 +72,7 @@ func TestLostRecordsAreTakenAgain(t *testing.T) {
 			if err := c.Restore(t, number); !errors.Is(err, rpc.ErrLost) || !strings.Contains(err.Error(), ledger.LostRemedy().Text) {
 				t.Fatalf("Restore = %v; want ErrLost and the way back", err)
 			}
-			if c.losses, err = ledger.OpenLosses(c.cfg.Path("lost"), c.incidents, c.services.RecordIsBack); err != nil { // as after a restart
+			if c.losses, err = ledger.OpenLosses(c.cfg.Path("lost"), c.cfg.Centre, c.fsm.State, c.incidents, c.services.RecordIsBack); err != nil { // as after a restart
 				t.Fatal(err)
 			}
 			c.rewire(t)

@@ -33,6 +33,7 @@ import (
 	"dengbei/node/internal/people/superior"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/store/guard"
+	"dengbei/node/internal/store/loss"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/chain"
@@ -123,6 +124,7 @@ func (n *Node) rpcServer() (*grpc.Server, error) {
 func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterEnrolmentServer(s, cluster.EnrolmentServer{Service: n.services.Cluster})
 	nodepb.RegisterLaterDecisionsServer(s, n.services.Decisions)
+	nodepb.RegisterLossesServer(s, loss.Server{Service: n.services.Loss})
 	nodepb.RegisterLostCentresServer(s, replacement.LostCentresServer{Service: n.services.Replacement})
 	nodepb.RegisterReplacementServer(s, replacement.Server{Service: n.services.Replacement})
 	nodepb.RegisterSurvivorsServer(s, replacement.SurvivorsServer{Service: n.services.Replacement})

@@ -92,7 +92,7 @@ func (d *resticDoor) open(ctx context.Context, id string) (http.Handler, error) 
 	if err != nil {
 		return nil, err
 	}
-	set, gap, err := n.base.Repos.SetAt(ctx, id, sequence)
+	set, gap, err := n.base.Repos.ExpectedAt(ctx, id, sequence)
 	if err := errors.Join(err, gap); err != nil {
 		return nil, err
 	}

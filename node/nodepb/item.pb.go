@@ -50,6 +50,7 @@ type Item struct {
 	Converts            string                 `protobuf:"bytes,65,opt,name=converts,proto3" json:"converts,omitempty"`                                                     // Show only: ID of the item that this centre converted it from
 	Conversions         []*ItemConversion      `protobuf:"bytes,66,rep,name=conversions,proto3" json:"conversions,omitempty"`                                               // Show only: the records in force that this centre converted it to
 	ConversionDiffers   bool                   `protobuf:"varint,67,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"`         // as in Record
+	Lost                bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                           // its record is registered as lost
 	Closed              string                 `protobuf:"bytes,22,opt,name=closed,proto3" json:"closed,omitempty"`                                                         // Show only: why the caller cannot view all its files now, as in ListedFile
 	Opened              bool                   `protobuf:"varint,23,opt,name=opened,proto3" json:"opened,omitempty"`                                                        // Show and Readers.Check only: the opening review has opened it
 	unknownFields       protoimpl.UnknownFields
@@ -257,6 +258,13 @@ func (x *Item) GetConversions() []*ItemConversion {
 func (x *Item) GetConversionDiffers() bool {
 	if x != nil {
 		return x.ConversionDiffers
+	}
+	return false
+}
+
+func (x *Item) GetLost() bool {
+	if x != nil {
+		return x.Lost
 	}
 	return false
 }
@@ -1009,7 +1017,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xd0\x06\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xe5\x06\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1038,7 +1046,8 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x03use\x18\x13 \x01(\tR\x03use\x12\x1a\n" +
 	"\bconverts\x18A \x01(\tR\bconverts\x12A\n" +
 	"\vconversions\x18B \x03(\v2\x1f.dengbei.node.v1.ItemConversionR\vconversions\x12-\n" +
-	"\x12conversion_differs\x18C \x01(\bR\x11conversionDiffers\x12\x16\n" +
+	"\x12conversion_differs\x18C \x01(\bR\x11conversionDiffers\x12\x13\n" +
+	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12\x16\n" +
 	"\x06closed\x18\x16 \x01(\tR\x06closed\x12\x16\n" +
 	"\x06opened\x18\x17 \x01(\bR\x06opened\"\xbe\x01\n" +
 	"\x0eItemConversion\x12\x16\n" +

@@ -70,6 +70,7 @@ type Client struct {
 	Survivors     nodepb.SurvivorsClient
 
 	LaterDecisions nodepb.LaterDecisionsClient
+	Losses         nodepb.LossesClient
 
 	Placement     nodepb.PlacementClient
 	Peering       nodepb.PeeringClient
@@ -215,6 +216,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Survivors:     nodepb.NewSurvivorsClient(conn),
 
 		LaterDecisions: nodepb.NewLaterDecisionsClient(conn),
+		Losses:         nodepb.NewLossesClient(conn),
 
 		Placement:     nodepb.NewPlacementClient(conn),
 		Drills:        nodepb.NewDrillsClient(conn),

@@ -52,6 +52,7 @@ import (
 	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/guard"
+	"dengbei/node/internal/store/loss"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/replica"
 	"dengbei/node/links"
@@ -163,6 +164,10 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	l.BuildStorage(c, s.Pipeline)
 	s.Volumes = volumes.NewService(l.VolumeSet, l.Storage)
+	s.Loss = loss.New(loss.Config{
+		Node: c.Config, Member: p.Network.GetMember(), Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Documents: c.Docs,
+		Repositories: l.Repos, Holdings: l.Holdings, Storage: l.Storage,
+	})
 	s.Checkpoint, err = checkpoint.Open(checkpoint.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, Peers: p.Peers,
 		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner, Repositories: l.Repos,
@@ -201,7 +206,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Certificates = &certificates.Server{Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Info: s.Info}
 	s.Records = records.New(records.Config{
 		Node: c.Config, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Repositories: l.Repos, Catalogue: s.Catalogue, Files: s.FileLists,
-		Offsite: s.Offsite, Info: s.Info,
+		Offsite: s.Offsite, Info: s.Info, Losses: p.Losses,
 	})
 	s.Units = units.New(units.Config{
 		Node: c.Config, ServerID: c.ServerID, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Catalogue: s.Catalogue, Asks: s.asks,
@@ -212,7 +217,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Verifications = verification.New(verification.Config{
 		Node: c.Config, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos,
-		Catalogue: s.Catalogue, Files: s.FileLists, Asks: s.asks, Info: s.Info, Records: s.Records,
+		Catalogue: s.Catalogue, Files: s.FileLists, Asks: s.asks, Info: s.Info, Records: s.Records, Losses: p.Losses,
 	})
 	s.Successions = succession.New(succession.Config{
 		Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Catalogue: s.Catalogue, Records: s.Records,
@@ -281,7 +286,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	}
 	s.Recovery = recovery.New(recovery.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Network: p.Network, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger,
-		Outbox: l.Outbox, Losses: p.Losses, Documents: c.Docs, Repositories: l.Repos, Holdings: l.Holdings, Catalogue: s.Catalogue,
+		Outbox: l.Outbox, Losses: p.Losses, Loss: s.Loss, Documents: c.Docs, Repositories: l.Repos, Holdings: l.Holdings, Catalogue: s.Catalogue,
 		Pipeline: s.Pipeline, Cluster: s.Cluster, Integrity: s.Integrity, Offsite: s.Offsite, Units: s.Units,
 		Preservation: s.Preservation, Reinstate: s.Reinstate.Restore, Audit: p.Oversight.Note, Superior: s.Superior.Officers,
 		Recoverable: func(ctx context.Context) map[string][]string { return s.Readiness.Sentences(ctx) },

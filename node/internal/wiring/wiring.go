@@ -54,6 +54,7 @@ import (
 	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/guard"
+	"dengbei/node/internal/store/loss"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/internal/trust/replica"
@@ -159,6 +160,7 @@ type Services struct {
 	Statements     settings.Statements
 	Decisions      *decisions.Server
 	Reinstate      *reinstate.Service
+	Loss           *loss.Service
 	Recovery       *recovery.Service
 	Transfers      *transfer.Service
 	SingleSignOn   *sso.Server

@@ -58,6 +58,7 @@ type recordView struct {
 	Converts   string        `json:"converts,omitempty"`    // number of the record whose content it has in other formats
 	Conversion []string      `json:"conversions,omitempty"` // numbers of those that have its content so
 	Differs    bool          `json:"conversion_differs,omitempty"`
+	Lost       bool          `json:"lost,omitempty"`
 	Ended      string        `json:"ended_at,omitempty"`
 	Successor  string        `json:"superseded_by,omitempty"`
 	Versions   []versionView `json:"versions,omitempty"` // oldest first, this one among them
@@ -131,7 +132,7 @@ func recordOf(r *nodepb.Record) recordView {
 	}
 	v.Destroyed, v.Held, v.KeepUntil = term.Instant(x.GetDestroyedAtMillis()), registry.Held(x), keptUntil(x.GetKeepUntilMillis())
 	v.DestroyedItems = len(registry.DestroyedItems(x))
-	v.Expired, v.Suspect = x.GetExpired(), r.GetSuspect()
+	v.Expired, v.Suspect, v.Lost = x.GetExpired(), r.GetSuspect(), r.GetLost()
 	v.AssignedTo = registry.LastAssignment(x).GetTo()
 	v.Blocked, v.Purged = term.Instant(x.GetBlockedAtMillis()), term.Instant(x.GetPurgedAtMillis())
 	v.Transfer, v.Transferred = hex.EncodeToString(x.GetTransfer()), term.Instant(x.GetTransferredAtMillis())
@@ -212,6 +213,9 @@ func (v recordView) text(w io.Writer) {
 		fmt.Fprintf(w, "purged (涉密清除)\t%s\n", v.Purged)
 	} else if v.Blocked != "" {
 		fmt.Fprintf(w, "blocked (涉密封存)\tsince %s; see `dengbei record purge-report`\n", v.Blocked)
+	}
+	if v.Lost {
+		fmt.Fprintln(w, "lost (已丢失)\tno centre has a whole copy; it comes back when its unit submits the same files again")
 	}
 	if v.AssignedTo != "" {
 		fmt.Fprintf(w, "assigned to (划转给)\t%s\n", term.Safe(v.AssignedTo))

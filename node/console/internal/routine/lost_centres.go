@@ -10,6 +10,7 @@ import (
 func lostCentreJobs() []Job {
 	return []Job{
 		form("members/lost", "LostCentres/Declare", "", lostCentres),
+		form("copies/lost", "Losses/GiveUp", "backup lost", lostRecords),
 		form("members/withdraw-loss", "LostCentres/Withdraw", "", withdrawLoss),
 		form("members/later-decisions", "LaterDecisions/Confirm", "node later-decisions", laterDecisions),
 	}

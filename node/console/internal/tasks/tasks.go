@@ -42,6 +42,8 @@ func Kinds() map[string]Kind {
 		"classified": {"FullText/Answer", "full-text/answer?id={}", "", "", 0},
 		"opening":    {"Openings/Decide", "openings", "", "", 0},
 
+		"lost":            {"Losses/GiveUp", "copies/lost", "", alarm.Lost, Merged},
+		"silent_holder":   {"Losses/GiveUp", "copies/lost", "", "", Explained | Merged},
 		"later_decisions": {"LaterDecisions/Confirm", "members/later-decisions", "", "", 0},
 
 		"import":          {"Imports/Start", "imports/{}", "", "", Explained},

@@ -176,6 +176,9 @@ func (k *Checker) status(p paper, a *Answer) error {
 	default:
 		a.status = Part{p.t.Text("web.in_force"), good}
 	}
+	if registry.Lost(p.rec) {
+		a.loss = Part{p.t.Text("report.lost", "number", p.rec.GetNumber()), bad}
+	}
 	differs, err := recordinfo.ConversionDiffers(k.c.Ledger.State(), p.rec.GetSeq())
 	if differs {
 		a.conversion = Part{p.t.Text("certificate.conversion_differs"), bad}

@@ -2,13 +2,14 @@ package verification
 
 import "dengbei/node/internal/holdings/recordinfo"
 
-// markConversions notes which of the records in the report are conversions that differ from their originals.
-func (f *Findings) markConversions() (err error) {
+// markRecords notes which of the records in the report are lost, or are conversions that differ from their originals.
+func (f *Findings) markRecords() (err error) {
 	for i := range f.Report.Records {
 		x := &f.Report.Records[i]
 		if x.ConversionDiffers, err = recordinfo.ConversionDiffers(f.service.c.Ledger.State(), x.Position); err != nil {
 			return err
 		}
+		x.Lost = f.service.c.Losses.Has(x.Number) // after the content was read, which may have shown it
 	}
 	return nil
 }

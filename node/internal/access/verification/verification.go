@@ -42,6 +42,7 @@ type Config struct {
 	Keys         *keyring.Keys
 	Ledger       *ledger.Ledger
 	Outbox       *ledger.Outbox
+	Losses       *ledger.Losses
 	Repositories *storage.Repositories
 	Catalogue    *catalogue.Catalogue
 	Files        *filelist.Lists
@@ -471,7 +472,7 @@ func (s *Service) findings(ctx context.Context, i Inquiry) (*Findings, error) {
 	if f.Settle(); err != nil {
 		return f, err
 	}
-	return f, f.markConversions()
+	return f, f.markRecords()
 }
 
 // Settle makes a "no" about a file what it is once all were looked for: one that rests on lists that could not be read is none.

@@ -29,6 +29,9 @@ func (d *Pipeline) prepareAgain(ctx context.Context, own *storage.Repository, a 
 	var bags []storage.Bag
 	whole := true
 	for i, rec := range records {
+		if registry.Blocked(rec) && rec.GetPurgedAtMillis() == 0 { // it would move to a snapshot without its bag
+			return nil, storage.NotDestroyed(rec)
+		}
 		if storage.NotDestroyed(rec) != nil { // nor does it come back with what was handed in beside it
 			continue
 		}

@@ -378,10 +378,15 @@ func (s *Service) existing(ctx context.Context, id digest.Digest, signature []by
 		return nil, nil
 	case storage.IsNotExist(err):
 		view, err := s.RegisteredView(id)
-		if errors.Is(err, rpc.ErrNotFound) || err == nil && s.losses.Has(view.GetNumbers()...) {
+		if errors.Is(err, rpc.ErrNotFound) {
 			return nil, nil
+		} else if err != nil {
+			return nil, err
 		}
-		return &nodepb.SubmitReply{Id: id.Hex(), Existing: true, Submission: view}, err
+		if stored, err := s.isStored(ctx, id); !stored {
+			return nil, err
+		}
+		return &nodepb.SubmitReply{Id: id.Hex(), Existing: true, Submission: view}, nil
 	case err != nil:
 		return nil, err
 	}
@@ -390,6 +395,9 @@ func (s *Service) existing(ctx context.Context, id digest.Digest, signature []by
 	}
 	if state.Freed && state.Phase == intake.Registered {
 		if gone, err := s.forgotten(id); gone || err != nil {
+			return nil, err
+		}
+		if stored, err := s.isStored(ctx, id); !stored {
 			return nil, err
 		}
 	}

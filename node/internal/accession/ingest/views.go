@@ -138,6 +138,9 @@ func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 		if err != nil {
 			return err
 		}
+		if s.losses.Of(rec) {
+			copies = nil
+		}
 		if n := uint32(len(copies)); i == 0 || n < v.GetOffsiteCopies() {
 			v.OffsiteCopies = n
 		}

@@ -206,7 +206,7 @@ func (m *medium) listRepository(ctx context.Context, id string, l *setLists) err
 	if later, err := m.c.Ledger.State().ReleasesAfter(id, last); err != nil || len(later) > 0 {
 		return cmp.Or(err, errLimit) // the export may name packs that the set lacks: the next medium has both
 	}
-	set, gap, err := m.c.Repositories.SetAt(ctx, id, last)
+	set, gap, err := m.c.Repositories.ExpectedAt(ctx, id, last)
 	if err != nil || gap != nil && !errors.Is(gap, rpc.ErrLost) {
 		return cmp.Or(err, gap)
 	}

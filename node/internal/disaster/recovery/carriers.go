@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"slices"
 
@@ -96,7 +97,7 @@ func (s *Service) lacksOf(ctx context.Context, repository string) (bool, error) 
 	if coming, err := s.isComingBack(repository); !coming {
 		return false, err
 	}
-	chain, err := s.ledger.State().Manifests(repository, 0, 0)
+	chain, err := s.ledger.State().ManifestChain(repository, math.MaxUint64)
 	if err != nil {
 		return false, err
 	}
@@ -124,7 +125,9 @@ func (s *Service) lacksOf(ctx context.Context, repository string) (bool, error) 
 	if err != nil {
 		return false, err
 	}
-	files := slices.DeleteFunc(slices.Collect(set.Files()), func(f manifest.File) bool { return offsite.Everywhere(f.Name) })
+	files := slices.DeleteFunc(slices.Collect(set.Files()), func(f manifest.File) bool {
+		return offsite.Everywhere(f.Name) || s.repos.DeclaredLost(repository, f.Name)
+	})
 	files, err = absent(ctx, store, files)
 	return len(files) > 0, err
 }

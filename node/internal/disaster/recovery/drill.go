@@ -281,7 +281,7 @@ func (s *Service) recordsAt(x *registrypb.Receipt) iter.Seq2[*registrypb.Record,
 
 // isAt reports whether the copy that a receipt is for has the content of a record.
 func isAt(rec *registrypb.Record, x *registrypb.Receipt) bool {
-	return storage.NotDestroyed(rec) == nil && rec.GetRepository() == x.GetRepository() && rec.GetManifestSequence() <= x.GetManifestSequence()
+	return storage.NotDestroyed(rec) == nil && !registry.Lost(rec) && rec.GetRepository() == x.GetRepository() && rec.GetManifestSequence() <= x.GetManifestSequence()
 }
 
 // drawRecord returns a record of this centre that a holder has, nil if none was drawn. The month counts, for the log may stand still for longer.
@@ -452,7 +452,7 @@ func (s *Service) openDrawn(ctx context.Context, rec *registrypb.Record, repo *r
 // thereAt is the copy that a holder has given a receipt for. What is read of it comes into the scratch directory.
 func (s *Service) thereAt(ctx context.Context, x *registrypb.Receipt) (*thereFiles, error) {
 	id := x.GetRepository()
-	set, gap, err := s.repos.SetAt(ctx, id, x.GetManifestSequence())
+	set, gap, err := s.repos.ExpectedAt(ctx, id, x.GetManifestSequence())
 	if err = errors.Join(err, gap); err != nil {
 		return nil, err
 	}

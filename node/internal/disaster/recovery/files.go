@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -62,7 +64,7 @@ func (r *Session) Files(ctx context.Context, repo *registrypb.Repository) error 
 	if why != "" {
 		store = storage.RepairingStore{Store: plain} // it may have been closed because of damage
 	}
-	chain, err := s.ledger.State().Manifests(id, 0, 0)
+	chain, err := s.ledger.State().ManifestChain(id, math.MaxUint64)
 	if err != nil {
 		return err
 	}
@@ -100,7 +102,7 @@ func (r *Session) noteReverted(rec *registrypb.Record) error {
 	if _, err := r.service.ledger.State().Manifest(id, sequence); !errors.Is(err, registry.ErrNotFound) {
 		return err
 	}
-	r.LostFrom[id] = sequence
+	r.LostFrom[id], r.reverted[id] = sequence, true
 	return r.service.repos.Close(id, "it was reverted to before a break-in")
 }
 
@@ -149,6 +151,11 @@ func (r *Session) fetch(ctx context.Context, store replication.Store, repo *regi
 	if err != nil {
 		return "", fmt.Errorf("manifests of %s: %w", id, err)
 	}
+	declared, err := r.service.ledger.State().LostFiles(id)
+	if err != nil {
+		return "", err
+	}
+	set = set.Without(slices.Collect(maps.Keys(declared))) // nobody is waited for because of them
 	missing, err := r.gather(ctx, store, repo, slices.Collect(set.Files()), priorities(chain, docs))
 	if err != nil {
 		return "", err

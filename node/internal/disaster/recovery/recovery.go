@@ -180,6 +180,8 @@ type Session struct {
 	// NoKey are the repositories whose passwords are not to be had, and why: nobody can open a copy.
 	NoKey map[string]string
 
+	reverted map[string]bool // repositories of which a revert has cut off the manifest of a record
+
 	closed string // in a takeover, the centre to whose records the session is limited
 
 	oldestLost int64 // when the first of the lost records was registered, in milliseconds since 1970
@@ -214,6 +216,13 @@ func (s *Service) bringBack(ctx context.Context, secret *identity.Secret, withou
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, fmt.Errorf("bring the registry up to date: %w", err)
 	}
+	if err := s.loss.GiveUpHolders(ctx, without); err != nil && !errors.Is(err, registry.ErrLevel) {
+		return nil, err
+	}
+	var err error
+	if r.without, err = s.withGivenUp(without); err != nil {
+		return nil, err
+	}
 	if err := r.Keys(secret); err != nil {
 		return nil, err
 	}
@@ -240,8 +249,14 @@ func (s *Service) bringBack(ctx context.Context, secret *identity.Secret, withou
 		r.Report.Sources = append(r.Report.Sources, s)
 	}
 	slices.SortFunc(r.Report.Sources, func(a, b *nodepb.RecoverySource) int { return strings.Compare(a.GetServerId(), b.GetServerId()) })
+	if err := r.registerLosses(ctx, repos); err != nil {
+		return nil, err
+	}
 	ctx, healed := storage.CollectHealed(ctx)
 	if err := r.Verify(ctx); err != nil {
+		return nil, err
+	}
+	if err := r.registerLosses(ctx, repos); err != nil { // those that only the records show
 		return nil, err
 	}
 	for _, h := range healed.All() {
@@ -274,7 +289,7 @@ func byUrgency(state *registry.State, repos []*registrypb.Repository) error {
 // NewSession returns one run of a recovery. tell is told of its progress.
 func NewSession(s *Service, without []string, tell func(phase string, done, total uint64) error) *Session {
 	return &Session{service: s, Report: &nodepb.RecoveryReport{}, sources: map[string]*nodepb.RecoverySource{}, tell: tell,
-		without: without, Patience: recoveryPatience, LostFrom: map[string]uint64{}, NoKey: map[string]string{}}
+		without: without, Patience: recoveryPatience, LostFrom: map[string]uint64{}, NoKey: map[string]string{}, reverted: map[string]bool{}}
 }
 
 // openEscrow returns what the newest split holds that the secret belongs to. Later ones may not be this centre's doing, or their
@@ -392,6 +407,9 @@ func (r *Session) Verify(ctx context.Context) error {
 	}
 	for _, id := range slices.Sorted(maps.Keys(whole)) {
 		head, err := state.Head(id)
+		if errors.Is(err, registry.ErrNotFound) || r.NoKey[id] != "" { // nothing of it has come back
+			continue
+		}
 		if err != nil {
 			return err
 		}
@@ -419,21 +437,18 @@ func (r *Session) verifyUnits(ctx context.Context, scopes scheduling.Priority, p
 		}
 		for _, rec := range page {
 			seq = rec.GetSeq() + 1
-			if !r.covers(rec.GetAuthority()) || storage.NotDestroyed(rec) != nil || scopes.Scope(rec.GetRegistrant()).Priority() != priority {
+			gone := rec.GetDestroyedAtMillis() != 0 || rec.GetPurgedAtMillis() != 0
+			if !r.covers(rec.GetAuthority()) || gone || scopes.Scope(rec.GetRegistrant()).Priority() != priority {
 				continue
 			}
-			if id := rec.GetRepository(); r.NoKey[id] != "" {
-				r.lose(rec, fmt.Sprintf("%s: the password of repository %s %s; ask %s for the originals",
-					rec.GetNumber(), id, r.NoKey[id], rec.GetRegistrant()))
-				s.losses.Mark(rec, true)
-				continue
-			}
-			if err := r.noteReverted(rec); err != nil {
+			if lost, err := r.lostAlready(rec); err != nil {
 				return err
+			} else if lost {
+				whole[rec.GetRepository()] = false
+				continue
 			}
-			if from := r.LostFrom[rec.GetRepository()]; from > 0 && rec.GetManifestSequence() >= from {
-				r.lose(rec, rec.GetNumber()+": registered, but no centre has its copy; ask "+rec.GetRegistrant()+" for the originals")
-				s.losses.Mark(rec, true)
+			if registry.Blocked(rec) {
+				r.traceBlocked(ctx, rec)
 				continue
 			}
 			ok, known := r.VerifyRecord(ctx, rec)

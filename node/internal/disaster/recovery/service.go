@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/network/integrity"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/people/units"
+	"dengbei/node/internal/store/loss"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -38,6 +39,7 @@ type Config struct {
 	Ledger       *ledger.Ledger
 	Outbox       *ledger.Outbox
 	Losses       *ledger.Losses
+	Loss         *loss.Service
 	Documents    *storage.Documents
 	Repositories *storage.Repositories
 	Holdings     *storage.Holdings
@@ -70,6 +72,7 @@ type Service struct {
 	ledger       *ledger.Ledger
 	outbox       *ledger.Outbox
 	losses       *ledger.Losses
+	loss         *loss.Service
 	docs         *storage.Documents
 	repos        *storage.Repositories
 	holdings     *storage.Holdings
@@ -102,7 +105,7 @@ func New(c Config) *Service {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, network: c.Network, keys: c.Keys, accounts: c.Accounts, ledger: c.Ledger,
 		outbox: c.Outbox, losses: c.Losses, docs: c.Documents, repos: c.Repositories, holdings: c.Holdings, catalogue: c.Catalogue,
 		pipeline: c.Pipeline, cluster: c.Cluster, integrity: c.Integrity, offsite: c.Offsite, units: c.Units, preservation: c.Preservation,
-		reinstate: c.Reinstate, audit: c.Audit, superior: c.Superior, recoverable: c.Recoverable,
+		reinstate: c.Reinstate, audit: c.Audit, superior: c.Superior, recoverable: c.Recoverable, loss: c.Loss,
 	}
 }
 

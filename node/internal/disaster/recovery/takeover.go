@@ -67,6 +67,10 @@ func (s *Service) takeOver(ctx context.Context, code string) error {
 	defer s.recoverMu.Unlock()
 	r := NewSession(s, nil, func(string, uint64, uint64) error { return ctx.Err() })
 	r.closed, r.Patience = code, 0 // the job retries, and must not keep out a recovery that gives up a holder
+	var err error
+	if r.without, err = s.withGivenUp(nil); err != nil {
+		return err
+	}
 	if err := r.Keys(nil); err != nil {
 		return err
 	}
@@ -84,6 +88,9 @@ func (s *Service) takeOver(ctx context.Context, code string) error {
 		return err
 	}
 	s.pipeline.Poke()
+	if err := r.registerLosses(ctx, repos); err != nil {
+		return err
+	}
 	if err := r.Verify(ctx); err != nil {
 		return err
 	}

@@ -111,7 +111,8 @@ func (s *Service) recordViewWith(ctx context.Context, rec *registrypb.Record, hi
 		v.Title, v.Files, v.SizeBytes = hidden.Title()
 	}
 	v.Undisclosed = v.GetFiles() == 0 // a record has a file
-	if owner, err := state.Member(state.CentreOf(rec.GetAuthority())); err == nil {
+	v.Lost = s.c.Losses.Of(rec)
+	if owner, err := state.Member(state.CentreOf(rec.GetAuthority())); err == nil && !v.GetLost() {
 		v.Copies = append(v.Copies, &nodepb.Copy{
 			Centre: owner.GetCode(), ServerId: registry.MemberID(owner), Owner: true, VerifiedAtMillis: rec.GetRegisteredAtMillis(), Domain: owner.GetDomain(),
 		})
@@ -119,6 +120,9 @@ func (s *Service) recordViewWith(ctx context.Context, rec *registrypb.Record, hi
 	copies, err := state.OffsiteCopies(rec)
 	if err != nil {
 		return nil, err
+	}
+	if v.GetLost() { // which the registry may not know yet
+		copies = nil
 	}
 	for _, c := range copies {
 		x := &nodepb.Copy{Centre: c.GetHolder(), ServerId: registry.ServerID(c.GetHolder(), c.GetHolderSerial()), VerifiedAtMillis: c.GetVerifiedAtMillis()}

@@ -23,6 +23,7 @@ type Config struct {
 	Keys         *keyring.Keys
 	Peers        *rpc.Peers
 	Ledger       *ledger.Ledger
+	Losses       *ledger.Losses
 	Repositories *storage.Repositories
 	Catalogue    *catalogue.Catalogue
 	Files        *filelist.Lists

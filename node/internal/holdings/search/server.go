@@ -78,6 +78,7 @@ func (s *Service) page(scope itemindex.Scope, q itemindex.Query, result iteminde
 			view.Item.UnitName = unitName(s.cfg.Ledger, hit.Unit)
 			view.Item.State = recordinfo.StateName(rec, s.cfg.Ledger.State().Published(rec.GetSeq()))
 			markDestroyed(view, rec, hit.ID.Ordinal)
+			view.Item.Lost = registry.Lost(rec)
 			if view.Item.ConversionDiffers, err = recordinfo.ConversionDiffers(s.cfg.Ledger.State(), rec.GetSeq()); err != nil {
 				return nil, err
 			}

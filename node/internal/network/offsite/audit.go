@@ -138,7 +138,7 @@ func (s *Service) auditRepository(ctx context.Context, r *registrypb.Repository,
 		set, ok := sets[upTo]
 		if !ok { // most holders are at the same place
 			var gap error
-			if set, gap, err = s.repos.SetAt(ctx, r.GetId(), upTo); err != nil || gap != nil {
+			if set, gap, err = s.repos.ExpectedAt(ctx, r.GetId(), upTo); err != nil || gap != nil {
 				return errors.Join(err, gap)
 			}
 			sets[upTo] = set

@@ -163,6 +163,9 @@ func (s BackupsServer) Check(req *nodepb.CheckRequest, replies nodepb.Backups_Ch
 				continue
 			}
 			found[f.Name.String()] = true
+			if s.repos.DeclaredLost(r.GetId(), f.Name.String()) { // its records are reported as lost, and the others are sound
+				continue
+			}
 			if !f.Harmless && !chunkstore.Unreached(f.Err) {
 				s.repos.NoteDamaged(r.GetId(), f.Name.String())
 			}
@@ -236,7 +239,7 @@ func (s *Service) checkHeld(ctx context.Context, id string, readData bool, strea
 				return damaged, fmt.Errorf("check %s: %w", id, err)
 			}
 			done++
-			if !readData {
+			if !readData || s.repos.DeclaredLost(id, e.Name.String()) {
 				continue
 			}
 			if err := store.Files.Verify(ctx, e.Name); err != nil {
@@ -259,7 +262,7 @@ func (s *Service) checkHeld(ctx context.Context, id string, readData bool, strea
 // compareFiles names the files of a registered set that are missing here or have another length: what is gone is in no
 // listing of the disk. Files that were found damaged already are passed over.
 func (s *Service) compareFiles(ctx context.Context, id string, sequence uint64, store *storage.Store, found map[string]bool, stream nodepb.Backups_CheckServer) error {
-	set, gap, err := s.repos.SetAt(ctx, id, sequence)
+	set, gap, err := s.repos.ExpectedAt(ctx, id, sequence)
 	if err != nil {
 		return fmt.Errorf("check %s: %w", id, err)
 	}

@@ -131,6 +131,11 @@ type loading struct {
 	store      *storage.Store
 	skipLost   bool
 	released   map[string]bool // by orders to destroy records: they are nowhere any more
+
+	set     manifest.Set
+	chain   map[uint64]bool // sequences of the manifests that no loss has skipped
+	newest  uint64
+	history []*registrypb.LostFile // ascending by name
 }
 
 // roomFor returns how much room a file takes on a carrier: file systems of removable media have large blocks, and the lists grow.
@@ -213,6 +218,9 @@ func (s *Service) Fill(ctx context.Context, repository string, gap carrier.Gap, 
 	if l.released, err = s.repos.ReleasedNames(ctx, repository, set); err != nil {
 		return end, err
 	}
+	if err := l.readLosses(set); err != nil {
+		return end, err
+	}
 	defer s.repos.Urgent.Begin()()
 	for f := range set.Files() { // so that a carrier can be read without the others
 		if Everywhere(f.Name) {
@@ -229,13 +237,9 @@ func Everywhere(name string) bool { return name == "config" || strings.HasPrefix
 
 // fill sends files from one mark on while there is room, and returns where it stopped.
 func (l *loading) fill(ctx context.Context, from, until carrier.Mark) (carrier.Mark, error) {
-	head, err := l.service.ledger.State().Head(l.repository)
-	if err != nil {
-		return from, err
-	}
 	at := from
-	for at.Manifest <= head.GetSequence() {
-		files, err := l.brought(ctx, at.Manifest)
+	for at.Manifest <= l.newest {
+		files, err := l.toWrite(ctx, at.Manifest)
 		if l.stopsAt(err) {
 			return at, err
 		}
@@ -244,7 +248,7 @@ func (l *loading) fill(ctx context.Context, from, until carrier.Mark) (carrier.M
 			if until != (carrier.Mark{}) && at.Compare(until) >= 0 {
 				return at, nil
 			}
-			if l.released[f.Name] {
+			if l.released[f.Name] || l.leavesOut(f.Name, at.Manifest) {
 				continue
 			}
 			if fits, err := l.target.Fits(at, f); !fits {

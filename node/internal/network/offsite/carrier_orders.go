@@ -14,6 +14,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/carrier"
+	"dengbei/replication/manifest"
 )
 
 // releasedFile is where a file that an order has released goes on carriers.
@@ -41,6 +42,10 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 	if err != nil {
 		return nil, err
 	}
+	history, err := s.ledger.State().LossHistory(x.GetRepository())
+	if err != nil {
+		return nil, err
+	}
 	l, wanted := loading{service: s, repository: x.GetRepository()}, map[string]*registrypb.Release{}
 	for sequence := x.GetManifestSequence(); sequence > 0; sequence-- {
 		files, err := l.brought(ctx, sequence)
@@ -52,6 +57,11 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 			return nil, err
 		}
 		follow := sequence == x.GetManifestSequence()
+		for _, f := range history { // see toWrite
+			if f.GetFoundSequence() == sequence {
+				files = append(files, manifest.File{Name: f.GetName()})
+			}
+		}
 		for i, f := range files {
 			if order := wanted[f.Name]; order != nil {
 				_, document := storage.DocumentDigest(f.Name)

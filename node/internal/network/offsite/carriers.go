@@ -117,7 +117,7 @@ func (s *Service) samplings(all *carrier.Inventory, now time.Time) ([]carrier.Sa
 // CarrierSets returns the sets of carriers that have a record, all of them read back.
 func (s *Service) CarrierSets(rec *registrypb.Record) ([]string, error) {
 	all, err := s.CarrierIndex()
-	if err != nil {
+	if err != nil || registry.Lost(rec) { // those written since pass over its files
 		return nil, err
 	}
 	return slices.DeleteFunc(all.Sets(rec.GetRepository()), func(set string) bool {

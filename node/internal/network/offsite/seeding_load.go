@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"slices"
 
 	"dengbei/chunkstore/digest"
@@ -86,7 +87,7 @@ func (s *Service) LoadCarrier(ctx context.Context, dir string, done func(bytes i
 // takeManifests takes each from the carrier if it is sound there, and else from another centre. It returns the other files.
 func (u *unloading) takeManifests(ctx context.Context, files []carrier.Content, newest uint64) ([]carrier.Content, error) {
 	c := u.Carrier
-	chain, err := u.ledger.State().Manifests(c.Repository, c.From.Manifest-1, 0)
+	chain, err := u.ledger.State().ManifestChain(c.Repository, math.MaxUint64)
 	if err != nil {
 		return nil, err
 	}
@@ -97,6 +98,9 @@ func (u *unloading) takeManifests(ctx context.Context, files []carrier.Content, 
 	for _, m := range chain {
 		if m.GetSequence() > newest || c.To.Compare(carrier.Mark{Manifest: m.GetSequence()}) <= 0 {
 			break
+		}
+		if m.GetSequence() < c.From.Manifest {
+			continue
 		}
 		id, err := digest.FromBytes(digest.SHA256, m.GetDigest())
 		if err != nil {

@@ -57,6 +57,10 @@ func (s *Service) Borrows(c CopyOf, serial uint64, name string) (bool, error) {
 	if i < 0 {
 		return false, err
 	}
+	history, err := s.ledger.State().LossHistory(c.Repository)
+	if err != nil || slices.ContainsFunc(history, func(f *registrypb.LostFile) bool { return f.GetName() == name }) {
+		return false, err // its receipt may have left the file out
+	}
 	known, _ := s.fetching.LoadOrStore(c, &fetching{later: map[string]bool{}})
 	f := known.(*fetching)
 	f.mu.Lock()

@@ -63,10 +63,14 @@ func (k *Repositories) NoteDamaged(id, name string) {
 	if k.awaitsRecovery(id) {
 		return // it has not come back yet
 	}
+	if k.DeclaredLost(id, name) {
+		return
+	}
 	k.damage.change(id, func(names []string) []string {
 		if len(names) >= maxDamaged || slices.Contains(names, name) {
 			return names
 		}
+		k.damageVersion.Add(1)
 		return append(names, name)
 	})
 }

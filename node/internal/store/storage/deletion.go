@@ -30,6 +30,9 @@ func NotDestroyed(rec *registrypb.Record) error {
 	if rec.GetPurgedAtMillis() != 0 {
 		return purgedError{"record " + rec.GetNumber()}
 	}
+	if registry.Blocked(rec) && registry.Lost(rec) {
+		return fmt.Errorf("%w: %w: %w", message.New("about.record", "record", rec.GetNumber()), message.New("data_loss.also_lost"), registry.ErrBlocked)
+	}
 	if registry.Blocked(rec) {
 		return message.New("about.record", "record", rec.GetNumber()).Wrap(registry.ErrBlocked)
 	}
@@ -189,7 +192,7 @@ func (k *Repositories) ReleasedNames(ctx context.Context, id string, set manifes
 		return nil, err
 	}
 	out := map[string]bool{}
-	for _, r := range releases {
+	for _, r := range slices.DeleteFunc(releases, k.isOrderLost) {
 		doc, err := k.Order(ctx, r)
 		if err != nil {
 			return nil, err

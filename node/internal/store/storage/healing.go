@@ -118,6 +118,12 @@ func (h *healer) Heal(ctx context.Context, repository string, name chunkstore.Na
 			err = fmt.Errorf("others may have it, and the registry cannot be asked: %w: %w", rpc.ErrAway, err)
 		}
 	}
+	if h.repos.DeclaredLost(repository, f.Name) {
+		if errors.Is(err, ErrAllAnswered) || errors.Is(err, rpc.ErrAway) { // whoever is away was given up
+			return fmt.Errorf("%s was declared lost: %w: %w", name, rpc.ErrLost, cause)
+		}
+		defer h.repos.NoteReturned()
+	}
 	if _, coming := os.Stat(h.repos.RecoveringMark(repository)); coming == nil && errors.Is(err, ErrAllAnswered) {
 		return fmt.Errorf("%s has not come back yet, and no centre has it; a carrier may: %w: %w", name, rpc.ErrRecovering, cause)
 	}
@@ -162,7 +168,7 @@ func (h *healer) Document(ctx context.Context, repository string, d digest.Diges
 		text, from, err := replication.FetchDocument(ctx, repository, d, sources, h.holdings.docs)
 		if err == nil {
 			// A holder that is behind has yet to fetch it. Its scrub reports what it has confirmed and lacks.
-			if r.GetOwner() == h.repos.cfg.Centre || !errors.Is(cause, fs.ErrNotExist) {
+			if !errors.Is(cause, fs.ErrNotExist) || r.GetOwner() == h.repos.cfg.Centre && h.repos.isListed(ctx, repository, d) {
 				h.Note(ctx, Healed{repository, DocumentName(d), from})
 			}
 			return text, nil
@@ -173,11 +179,20 @@ func (h *healer) Document(ctx context.Context, repository string, d digest.Diges
 		}
 		away = append(away, gap.Unanswered...)
 	}
+	if h.repos.DeclaredLost(repository, DocumentName(d)) {
+		return nil, fmt.Errorf("it was declared lost: %w: %w", rpc.ErrLost, cause)
+	}
 	if len(away) > 0 {
+		if r.GetOwner() == h.repos.cfg.Centre {
+			h.repos.NoteDamaged(repository, DocumentName(d))
+		}
 		return nil, fmt.Errorf("%s may have it: %w: %w", strings.Join(away, ", "), rpc.ErrAway, cause)
 	}
 	if _, coming := os.Stat(h.repos.RecoveringMark(repository)); coming == nil {
 		return nil, fmt.Errorf("no centre has it, a carrier may: %w: %w", rpc.ErrRecovering, cause)
+	}
+	if r.GetOwner() == h.repos.cfg.Centre {
+		h.repos.NoteDamaged(repository, DocumentName(d))
 	}
 	return nil, fmt.Errorf("no centre has it: %w: %w", rpc.ErrLost, cause)
 }

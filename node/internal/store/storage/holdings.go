@@ -107,7 +107,7 @@ func (h *Holdings) Holdings(context.Context) ([]replication.Holding, error) {
 		if s.newest == 0 {
 			continue
 		}
-		holding := replication.Holding{Repository: r.GetId(), Owner: r.GetOwner(), Receipted: s.receipted.Sequence, Copies: s.copies, Manifests: []replication.ManifestRef{s.receipted}}
+		holding := replication.Holding{Repository: r.GetId(), Owner: r.GetOwner(), Receipted: s.receipted.Sequence, Copies: s.copies, Manifests: []replication.ManifestRef{s.receipted}, Lost: s.lost}
 		if r.Agreed && holding.Receipted != s.newest {
 			if holding.Manifests, err = h.chain(state, r.GetId()); err != nil {
 				return nil, fmt.Errorf("manifests of %s: %w", r.GetId(), err)
@@ -125,6 +125,7 @@ type standing struct {
 	newest    uint64                  // sequence of the newest manifest, 0 for none
 	receipted replication.ManifestRef // the newest that this centre has a receipt for, or zero
 	copies    int                     // other holders with a receipt for the newest
+	lost      map[string]replication.LostFile
 }
 
 func (h *Holdings) readStanding(state *registry.State, id string) (s standing, err error) {
@@ -140,6 +141,16 @@ func (h *Holdings) readStanding(state *registry.State, id string) (s standing, e
 		return s, err
 	}
 	s.newest = head.GetSequence()
+
+	history, err := state.LossHistory(id) // after the head, so that it explains every skipped manifest
+	if err != nil {
+		return s, err
+	}
+	s.lost = make(map[string]replication.LostFile, len(history))
+	for _, f := range history {
+		s.lost[f.GetName()] = replication.LostFile{From: f.GetSequence(), Until: f.GetFoundSequence()}
+	}
+
 	for _, x := range receipts {
 		switch {
 		case x.GetHolder() == h.cfg.Centre && x.GetHolderSerial() == h.serial:

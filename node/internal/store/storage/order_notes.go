@@ -99,7 +99,8 @@ func (k *Repositories) openOrders(id string) ([]*registrypb.Release, error) {
 			note.Settled = 0
 		}
 	}
-	return state.ReleasesAfter(id, note.Settled)
+	open, err := state.ReleasesAfter(id, note.Settled)
+	return slices.DeleteFunc(open, k.isOrderLost), err
 }
 
 // isForeign reports whether the owner must not obey an order, but undo it.

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"dengbei/chunkstore"
@@ -50,7 +51,7 @@ func (s *Service) Refill(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	set, gap, err := s.repos.RegisteredSet(ctx, id)
+	set, gap, err := s.repos.ExpectedAt(ctx, id, math.MaxUint64)
 	if err != nil || gap != nil && !errors.Is(gap, rpc.ErrLost) {
 		return errors.Join(err, gap)
 	}

@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"maps"
 	"math"
 	"os"
 	"path/filepath"
@@ -52,6 +53,9 @@ type Repositories struct {
 	deferrals  deferrals
 	damage     damage
 	registered registry.Memo[[]*registrypb.Repository]
+
+	lost          registry.Memo[map[string]bool] // by repository
+	damageVersion atomic.Uint64
 
 	mu     sync.Mutex // guards open and epochs; held while a repository is opened or made
 	open   opened
@@ -148,6 +152,7 @@ func (k *Repositories) closedMark(id string) string {
 // Close ends the writing into a repository: it is read as far as it goes, and the next epoch takes what comes. why is for
 // people.
 func (k *Repositories) Close(id, why string) error {
+	defer k.damageVersion.Add(1)
 	return datadir.WriteFile(k.closedMark(id), []byte(why+"\n"))
 }
 
@@ -157,7 +162,15 @@ func (k *Repositories) Closed(id string) (why string, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return "", message.New("about.repository", "repository", id).Wrap(err)
 	}
-	return strings.TrimSpace(string(b)), nil
+	if err == nil {
+		return strings.TrimSpace(string(b)), nil
+	}
+
+	history, err := k.ledger.State().LossHistory(id) // which a new machine knows too
+	if len(history) > 0 {
+		why = fmt.Sprintf("%d of its files were declared lost", len(history))
+	}
+	return why, err
 }
 
 // Forget has a repository opened anew, because files have come to it.
@@ -392,7 +405,7 @@ func (k *Repositories) openRegistered(ctx context.Context, id, class string) (*R
 		return nil, message.New("about.repository", "repository", id).Wrap(err)
 	}
 	// What is still missing after this is read around, if it can be.
-	lost := k.refill(ctx, id, files, set)
+	lost := k.refill(ctx, id, files, set.Without(slices.Collect(maps.Keys(k.lostFiles(id)))))
 	tracked := track(k.healing(id, files))
 	repo, err := repository.Open(ctx, tracked, strings.TrimSpace(string(b)), repository.Options{ReadHeaders: lost, CacheDir: datadir.TablesDir(k.cfg)})
 	if err != nil {
@@ -437,15 +450,12 @@ func (k *Repositories) RegisteredSet(ctx context.Context, id string) (set manife
 
 // SetAt is [Repositories.RegisteredSet] after one manifest of any repository, own or held.
 func (k *Repositories) SetAt(ctx context.Context, id string, sequence uint64) (set manifest.Set, gap, err error) {
-	chain, err := k.ledger.State().Manifests(id, 0, 0)
+	chain, err := k.ledger.State().ManifestChain(id, sequence)
 	if err != nil {
 		return set, nil, err
 	}
 	docs := make([]manifest.Document, 0, len(chain))
 	for _, m := range chain {
-		if m.GetSequence() > sequence {
-			break
-		}
 		text, err := k.Document(ctx, id, m.GetDigest())
 		if err != nil {
 			gap = fmt.Errorf("manifest %d of %s: %w", m.GetSequence(), id, err)

@@ -2,10 +2,7 @@ package storage
 
 import (
 	"errors"
-	"io/fs"
-	"os"
 
-	"dengbei/node/message"
 	"dengbei/registry"
 )
 
@@ -33,10 +30,8 @@ func (k *Repositories) currentEpoch(class string) (uint32, error) {
 // finished after a disposal has made it smaller.
 func (k *Repositories) finished(class string, epoch uint32) (bool, error) {
 	id, state := registry.RepositoryID(k.cfg.Centre, class, epoch), k.ledger.State()
-	if _, err := os.Stat(k.closedMark(id)); err == nil {
-		return true, nil
-	} else if !errors.Is(err, fs.ErrNotExist) {
-		return false, message.New("about.repository", "repository", id).Wrap(err)
+	if why, err := k.Closed(id); why != "" || err != nil {
+		return why != "", err
 	}
 	if _, err := state.Repository(registry.RepositoryID(k.cfg.Centre, class, epoch+1)); !errors.Is(err, registry.ErrNotFound) {
 		return err == nil, err

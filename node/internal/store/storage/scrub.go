@@ -93,7 +93,7 @@ func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress,
 	if err != nil {
 		return err
 	}
-	set, gap, err := s.repos.SetAt(ctx, id, k.UpTo.GetSequence())
+	set, gap, err := s.repos.ExpectedAt(ctx, id, k.UpTo.GetSequence())
 	if err != nil || gap != nil && !errors.Is(gap, rpc.ErrLost) { // up to a manifest that is lost everything is read
 		return errors.Join(err, gap)
 	}
@@ -251,7 +251,7 @@ func (s *Service) lookAt(ctx context.Context, file suspect) error {
 	if err != nil {
 		return err
 	}
-	set, _, err := s.repos.SetAt(ctx, file.repository, all[i].UpTo.GetSequence())
+	set, _, err := s.repos.ExpectedAt(ctx, file.repository, all[i].UpTo.GetSequence())
 	if err != nil {
 		return err
 	}

@@ -297,18 +297,19 @@ func unique(files []manifest.File) []manifest.File {
 }
 
 // added lists every file of the repository that no manifest names yet and hashes it as it lies on disk. Other
-// snapshots than those just taken are left out. whole says that all files that a manifest names are there, by their sizes.
+// snapshots than those just taken are left out. whole says that all files that a manifest names are there, by their sizes, or
+// were declared lost.
 func (k *Repositories) added(ctx context.Context, own *Repository, snapshots ...digest.Digest) (out []manifest.File, whole bool, err error) {
 	own.tracked.forget()
 	var fresh []chunkstore.Name
-	here := 0
+	here, lost := 0, k.lostFiles(own.ID)
 	for _, kind := range []chunkstore.Kind{chunkstore.Config, chunkstore.Key, chunkstore.Pack, chunkstore.Index, chunkstore.Snapshot} {
 		for e, err := range own.Files.List(ctx, kind) {
 			if err != nil {
 				return nil, false, err
 			}
 			if f, ok := own.set.File(e.Name.String()); ok {
-				if f.SizeBytes == e.SizeBytes {
+				if f.SizeBytes == e.SizeBytes && !lost[f.Name] {
 					here++
 				}
 				continue
@@ -320,7 +321,7 @@ func (k *Repositories) added(ctx context.Context, own *Repository, snapshots ...
 		}
 	}
 	for f := range own.set.Files() {
-		if _, ok := DocumentDigest(f.Name); ok {
+		if _, ok := DocumentDigest(f.Name); ok || lost[f.Name] {
 			here++
 		}
 	}
@@ -361,8 +362,8 @@ func readBackAll(ctx context.Context, own *Repository, names []chunkstore.Name) 
 func (k *Repositories) complete(ctx context.Context, own *Repository) error {
 	for f := range own.set.Files() {
 		name, err := chunkstore.ParseName(f.Name)
-		if err != nil {
-			continue // a document
+		if err != nil || k.DeclaredLost(own.ID, f.Name) {
+			continue // a document, or nowhere to be had
 		}
 		size, err := own.Files.Stat(name)
 		if err == nil && size != f.SizeBytes {

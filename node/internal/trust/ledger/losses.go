@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"dengbei/node/alarm"
 	"dengbei/node/internal/host/datadir"
@@ -18,10 +20,14 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// Losses are the registered records whose bytes this centre has lost, as a recovery or a restore found out: a file for each,
-// named by its number. Their registrants have to be asked, and what these hand in again is taken.
+// Losses are the registered records whose bytes this centre has lost: those that the registry lists, and those that a recovery or a
+// restore has found missing. The latter have a file each, named by the number, since registering a loss may have to wait. Their
+// registrants have to be asked, and what these hand in again is taken.
 type Losses struct {
 	dir       string
+	centre    string
+	state     func() *registry.State
+	version   atomic.Uint64
 	incidents *incident.Reporter
 	back      func(number string) // told of a record that is lost no longer
 
@@ -30,8 +36,8 @@ type Losses struct {
 }
 
 // OpenLosses reads the list in dir. back is told of each record that is lost no longer.
-func OpenLosses(dir string, incidents *incident.Reporter, back func(number string)) (*Losses, error) {
-	l := &Losses{dir: dir, incidents: incidents, back: back, numbers: map[string]bool{}}
+func OpenLosses(dir, centre string, state func() *registry.State, incidents *incident.Reporter, back func(number string)) (*Losses, error) {
+	l := &Losses{dir: dir, centre: centre, state: state, incidents: incidents, back: back, numbers: map[string]bool{}}
 	entries, err := os.ReadDir(dir)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list of lost records: %w", err)
@@ -47,6 +53,9 @@ func OpenLosses(dir string, incidents *incident.Reporter, back func(number strin
 // Note remembers, durably, that a record is lost or that it is not.
 func (l *Losses) Note(number string, lost bool) error {
 	changed, err := l.note(number, lost)
+	if changed {
+		l.version.Add(1)
+	}
 	if changed && !lost {
 		l.back(number)
 	}
@@ -74,11 +83,57 @@ func (l *Losses) note(number string, lost bool) (changed bool, err error) {
 	return true, nil
 }
 
-// Has reports whether one of the records is lost.
-func (l *Losses) Has(numbers ...string) bool {
+// Version changes with each note.
+func (l *Losses) Version() uint64 { return l.version.Load() }
+
+// Noted reports whether this centre has found a record missing, whatever the registry says.
+func (l *Losses) Noted(number string) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	return slices.ContainsFunc(numbers, func(n string) bool { _, ok := l.numbers[n]; return ok })
+	_, ok := l.numbers[number]
+	return ok
+}
+
+// Has reports whether one of the records is lost.
+func (l *Losses) Has(numbers ...string) bool {
+	return slices.ContainsFunc(numbers, func(number string) bool {
+		if l.Noted(number) {
+			return true
+		}
+		rec, err := l.state().RecordByNumber(number)
+		return err == nil && registry.Lost(rec)
+	})
+}
+
+// Of is [Losses.Has] for a record that was read from the registry just now.
+func (l *Losses) Of(rec *registrypb.Record) bool {
+	return registry.Lost(rec) || l.Noted(rec.GetNumber())
+}
+
+// Records returns the lost records that are to be kept, by position.
+func (l *Losses) Records() ([]*registrypb.Record, error) {
+	records, err := l.state().LostRecords(l.centre)
+	if err != nil {
+		return nil, err
+	}
+
+	l.mu.Lock()
+	noted := slices.Collect(maps.Keys(l.numbers))
+	l.mu.Unlock()
+	for _, number := range noted {
+		rec, err := l.state().RecordByNumber(number)
+		if errors.Is(err, registry.ErrNotFound) { // a registry that was continued after a loss may lack it
+			continue
+		} else if err != nil {
+			return nil, err
+		}
+		if rec.GetLostAtMillis() == 0 && rec.GetDestroyedAtMillis() == 0 && rec.GetPurgedAtMillis() == 0 {
+			records = append(records, rec)
+		}
+	}
+
+	slices.SortFunc(records, func(a, b *registrypb.Record) int { return cmp.Compare(a.GetSeq(), b.GetSeq()) })
+	return records, nil
 }
 
 // LostRemedy is what can be done about a lost record.
@@ -91,17 +146,21 @@ func (l *Losses) Mark(rec *registrypb.Record, lost bool) {
 	}
 }
 
-// Alarms names the lost records.
+// Alarms names the lost records that nobody has given up.
 func (l *Losses) Alarms() []error {
 	const most = 20
-	l.mu.Lock()
-	defer l.mu.Unlock()
+	records, err := l.Records()
+	if err != nil {
+		return []error{message.New("data_loss.unlisted").Wrap(err)}
+	}
+	records = slices.DeleteFunc(records, func(rec *registrypb.Record) bool { return rec.GetGivenUpAtMillis() != 0 })
+
 	var out []error
-	for i, n := range slices.Sorted(maps.Keys(l.numbers)) {
+	for i, rec := range records {
 		if i == most {
-			return append(out, message.New("record.more_lost", "n", fmt.Sprint(len(l.numbers)-most)))
+			return append(out, message.New("record.more_lost", "n", fmt.Sprint(len(records)-most)))
 		}
-		out = append(out, message.New("about.record", "record", n).Wrap(LostRemedy()))
+		out = append(out, message.New("about.record", "record", rec.GetNumber()).Wrap(LostRemedy()))
 	}
 	return out
 }

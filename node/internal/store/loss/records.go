@@ -1,0 +1,146 @@
+package loss
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"dengbei/chunkstore/repository"
+	"dengbei/node/internal/store/storage"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// recordPage is how many records are read from the registry at once.
+const recordPage = 256
+
+// verdict is what tracing a record has shown.
+type verdict struct {
+	record  *registrypb.Record
+	lost    bool
+	renewed bool // it is whole through a file that no receipt so far vouches for
+}
+
+// isKept reports whether a record's content is to be in a repository. That of a blocked record is.
+func isKept(rec *registrypb.Record, repository string) bool {
+	return rec.GetRepository() == repository && rec.GetDestroyedAtMillis() == 0 && rec.GetPurgedAtMillis() == 0
+}
+
+// keptRecords reads the whole registry, which has no list by repository. That happens once for each change of the lost files.
+func (r *round) keptRecords() (records []*registrypb.Record, _ error) {
+	for seq := uint64(0); ; {
+		page, err := r.Ledger.State().Records(seq, recordPage)
+		if err != nil || len(page) == 0 {
+			return records, err
+		}
+		seq = page[len(page)-1].GetSeq() + 1
+		records = append(records, slices.DeleteFunc(page, func(rec *registrypb.Record) bool { return !isKept(rec, r.id) })...)
+	}
+}
+
+// lostRecords returns those of the repository that are declared lost, or that this centre has found missing.
+func (r *round) lostRecords() ([]*registrypb.Record, error) {
+	all, err := r.Losses.Records()
+	return slices.DeleteFunc(all, func(rec *registrypb.Record) bool { return !isKept(rec, r.id) }), err
+}
+
+// recordsToTrace returns all records if the files change, and else those about which this centre and the registry may disagree.
+func (r *round) recordsToTrace() ([]*registrypb.Record, error) {
+	if r.changesFiles() {
+		return r.keptRecords()
+	}
+	lost, err := r.lostRecords()
+	if r.fetched {
+		return lost, err
+	}
+	return slices.DeleteFunc(lost, func(rec *registrypb.Record) bool { return registry.Lost(rec) == r.Losses.Noted(rec.GetNumber()) }), err
+}
+
+func (r *round) trace(ctx context.Context, v view, records []*registrypb.Record) ([]verdict, error) {
+	var verdicts []verdict
+	for _, listed := range records {
+		rec, err := r.Ledger.State().RecordBySeq(listed.GetSeq()) // it may have been stored again since
+		if err != nil {
+			return nil, err
+		}
+		if !isKept(rec, r.id) {
+			continue
+		}
+
+		x, err := r.traceRecord(ctx, v, rec)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return nil, fmt.Errorf("trace record %s: %w", rec.GetNumber(), err)
+		}
+		verdicts = append(verdicts, x)
+	}
+	return verdicts, nil
+}
+
+func (r *round) traceRecord(ctx context.Context, v view, rec *registrypb.Record) (verdict, error) {
+	snapshot := "snapshots/" + rec.GetSnapshot()
+	if _, inSet := r.files[snapshot]; !inSet || v.lost[snapshot] {
+		return verdict{record: rec, lost: true}, nil
+	}
+
+	x := verdict{record: rec, renewed: v.renewed[snapshot]}
+	err := storage.EachBlob(ctx, v.repo, rec, func(places []repository.Location) error {
+		pack, ok := r.soundPlace(v, places)
+		if !ok {
+			return repository.ErrNoBlob
+		}
+		x.renewed = x.renewed || v.renewed[pack]
+		return nil
+	})
+	if isMissing(err) {
+		return verdict{record: rec, lost: true}, nil
+	}
+	return x, err
+}
+
+// enter puts the verdicts into a command, as far as the registry does not have them.
+func (r *round) enter(c *registrypb.DeclareLoss, verdicts []verdict) {
+	for _, x := range verdicts {
+		switch declared := registry.Lost(x.record); {
+		case x.lost && !declared:
+			c.LostRecords = append(c.LostRecords, x.record.GetSeq())
+		case !x.lost && (declared || x.renewed):
+			c.WholeRecords = append(c.WholeRecords, x.record.GetSeq())
+		}
+	}
+}
+
+// mark brings this centre's own notes in line with the verdicts. A record that failed to read stays noted if no file has changed:
+// tracing reads no content.
+func (r *round) mark(verdicts []verdict) error {
+	for _, x := range verdicts {
+		if !x.lost && !registry.Lost(x.record) && !r.changesFiles() && !r.fetched {
+			continue
+		}
+		if err := r.Losses.Note(x.record.GetNumber(), x.lost); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// declareUnopenable registers the records of a repository whose password is lost. Holders have its files, and nobody can read them.
+func (r *round) declareUnopenable(ctx context.Context) error {
+	lost, err := r.lostRecords()
+	if err != nil {
+		return err
+	}
+	c := r.command()
+	for _, rec := range slices.DeleteFunc(lost, registry.Lost) {
+		c.LostRecords = append(c.LostRecords, rec.GetSeq())
+	}
+	if len(c.GetLostRecords()) == 0 {
+		return nil
+	}
+
+	if err := r.sign(c); err != nil {
+		return err
+	}
+	_, err = r.Ledger.ProposeOne(ctx, wrap(c))
+	return err
+}

@@ -1,0 +1,369 @@
+package loss
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"slices"
+	"strings"
+
+	"dengbei/chunkstore"
+	"dengbei/node/internal/store/storage"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+	"dengbei/replication"
+	"dengbei/replication/manifest"
+)
+
+// survey works out what the set is to have, and fetches what is not here.
+func (r *round) survey(ctx context.Context) error {
+	for _, f := range r.repository.GetFiles() {
+		if err := (storage.RepairingStore{Store: r.store}).Take(ctx, f); err != nil {
+			return err
+		}
+	}
+
+	if err := r.readManifests(ctx); err != nil {
+		return err
+	}
+	if len(r.skipped) > 0 {
+		if err := r.addUnlisted(ctx); err != nil {
+			return err
+		}
+	}
+
+	search, err := r.searchesLost()
+	if err != nil {
+		return err
+	}
+	if search {
+		if err := r.addReturned(ctx); err != nil {
+			return err
+		}
+	}
+	return r.fetchAbsent(ctx, search)
+}
+
+// readManifests follows the chain to the first document that no centre gives, and takes from the later ones what they add and release.
+func (r *round) readManifests(ctx context.Context) error {
+	chain, err := r.Ledger.State().ManifestChain(r.id, r.head.GetSequence())
+	if err != nil {
+		return err
+	}
+
+	r.files, r.released = map[string]manifest.File{}, map[string]bool{}
+	var followed []manifest.Document
+	for _, m := range chain {
+		doc, ok, err := r.document(ctx, m)
+		if err != nil {
+			return err
+		}
+		if !ok {
+			r.missing = append(r.missing, storage.DocumentName(digestOf(m)))
+		}
+		if len(r.missing) == 0 {
+			followed = append(followed, doc)
+		} else {
+			r.skipped = append(r.skipped, m)
+		}
+
+		for _, name := range doc.Released {
+			delete(r.files, name)
+			r.released[name] = true
+		}
+		for _, f := range doc.Added {
+			r.files[f.Name] = f
+			delete(r.released, f.Name)
+		}
+	}
+
+	r.base, err = manifest.Apply(manifest.Set{}, followed...)
+	return err
+}
+
+// document returns a manifest from this disk or from a holder. ok is false if none gave it.
+func (r *round) document(ctx context.Context, m *registrypb.Manifest) (doc manifest.Document, ok bool, err error) {
+	text, err := r.Documents.Get(r.id, digestOf(m))
+	if errors.Is(err, fs.ErrNotExist) || storage.IsDamaged(err) {
+		text, _, err = replication.FetchDocument(ctx, r.id, digestOf(m), r.sources(ctx), r.Documents)
+		if r.nobodyGave(err) {
+			return doc, false, nil
+		}
+		r.fetched = r.fetched || err == nil
+	}
+	if err != nil {
+		return doc, false, fmt.Errorf("manifest %d: %w", m.GetSequence(), err)
+	}
+
+	doc, err = manifest.Parse(text)
+	return doc, err == nil, err
+}
+
+func (r *round) sources(ctx context.Context) []replication.Source {
+	var ids []string
+	for _, m := range r.holders {
+		ids = append(ids, registry.MemberID(m))
+	}
+	sources, away := r.Holdings.DialAll(ctx, ids)
+	r.unasked = r.unasked || len(away) > 0
+	return sources
+}
+
+// nobodyGave reports whether a fetch has only found no source for something.
+func (r *round) nobodyGave(err error) bool {
+	var incomplete *replication.IncompleteError
+	if errors.As(err, &incomplete) {
+		r.unasked = r.unasked || len(incomplete.Unanswered) > 0
+		return true
+	}
+	return errors.Is(err, replication.ErrNoSource)
+}
+
+// addUnlisted adds the files that lost manifests may have brought: what this centre or a holder has beyond all documents.
+func (r *round) addUnlisted(ctx context.Context) error {
+	records, err := r.keptRecords()
+	if err != nil {
+		return err
+	}
+	snapshots, err := r.namedSnapshots()
+	if err != nil {
+		return err
+	}
+
+	own, err := unlisted(ctx, r.store, r.isKnown)
+	if err != nil {
+		return err
+	}
+	add := func(files []manifest.File) {
+		for _, f := range files {
+			// Another snapshot was never registered, or was cut off by a revert.
+			if !r.isKnown(f.Name) && (!strings.HasPrefix(f.Name, "snapshots/") || snapshots[f.Name]) {
+				r.files[f.Name] = f
+			}
+		}
+	}
+	add(own)
+	held, err := r.unlistedAtHolders(ctx)
+	if err != nil {
+		return err
+	}
+	add(held)
+
+	return r.addReports(ctx, records)
+}
+
+func (r *round) isKnown(name string) bool {
+	_, ok := r.files[name]
+	return ok || r.released[name]
+}
+
+// namedSnapshots returns the snapshots that the skipped manifests have brought, by the registry. It drops those that an order among
+// them has replaced, since its document may be the lost one.
+func (r *round) namedSnapshots() (map[string]bool, error) {
+	names := map[string]bool{}
+	for _, m := range r.skipped {
+		names["snapshots/"+m.GetSnapshot()] = true
+	}
+
+	orders, err := r.Ledger.State().ReleasesAfter(r.id, r.skipped[0].GetSequence()-1)
+	for _, x := range orders {
+		for _, moved := range x.GetMoved() {
+			names["snapshots/"+moved.GetTo()] = true
+			delete(r.files, "snapshots/"+moved.GetFrom())
+			r.released["snapshots/"+moved.GetFrom()] = true
+		}
+	}
+	return names, err
+}
+
+// addReports adds the inspection reports that the registry names for records, where a lost manifest has brought them.
+func (r *round) addReports(ctx context.Context, records []*registrypb.Record) error {
+	asked := map[string]bool{}
+	for _, rec := range records {
+		report := &registrypb.Manifest{Digest: rec.GetContent().GetSealedReport()}
+		name := storage.DocumentName(digestOf(report))
+		if len(report.GetDigest()) == 0 || rec.GetReportPurged() || r.isKnown(name) || asked[name] {
+			continue
+		}
+		asked[name] = true
+
+		if _, err := r.Documents.Get(r.id, digestOf(report)); err != nil {
+			if _, _, err = replication.FetchDocument(ctx, r.id, digestOf(report), r.sources(ctx), r.Documents); r.nobodyGave(err) {
+				continue
+			} else if err != nil {
+				return err
+			}
+		}
+		f, err := describe(ctx, r.store, name)
+		if err != nil {
+			return err
+		}
+		r.files[name] = f
+	}
+	return nil
+}
+
+// unlisted describes the sound files of a store that are not known.
+func unlisted(ctx context.Context, store *storage.Store, known func(name string) bool) (files []manifest.File, _ error) {
+	for _, kind := range []chunkstore.Kind{chunkstore.Config, chunkstore.Key, chunkstore.Pack, chunkstore.Index, chunkstore.Snapshot} {
+		for e, err := range store.Files.List(ctx, kind) {
+			if err != nil {
+				return nil, err
+			}
+			if known(e.Name.String()) {
+				continue
+			}
+
+			f, err := describe(ctx, store, e.Name.String())
+			if err == nil {
+				files = append(files, f)
+			} else if !storage.IsDamaged(err) {
+				return nil, err
+			}
+		}
+	}
+	return files, nil
+}
+
+// searchesLost reports whether declared files are looked for. They may hold a record that was destroyed while it was lost, so they
+// are then brought back only for the sake of a record that is kept.
+func (r *round) searchesLost() (bool, error) {
+	if len(r.declared) == 0 {
+		return false, nil
+	}
+	lost, err := r.lostRecords()
+	if err != nil || len(lost) > 0 {
+		return true, err
+	}
+	orders, err := r.Repositories.Destructions(r.id)
+	return len(orders) == 0, err
+}
+
+// addReturned adds the files of lost manifests that have turned up, as far as they can be had.
+func (r *round) addReturned(ctx context.Context) error {
+	if lost, err := r.lostRecords(); err != nil || len(lost) == 0 {
+		return err // their records are whole without them, here or in another repository
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(r.declared)) {
+		d, isDocument := storage.DocumentDigest(name)
+		if _, inSet := r.files[name]; inSet || !isDocument {
+			continue
+		}
+		m, err := r.Ledger.State().ManifestByDigest(d.Bytes())
+		if errors.Is(err, registry.ErrNotFound) {
+			continue // a report that an order has released
+		} else if err != nil {
+			return err
+		}
+
+		doc, ok, err := r.document(ctx, m)
+		if err != nil {
+			return err
+		}
+		if ok {
+			if err := r.addFilesOf(ctx, name, doc); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// addFilesOf counts a manifest as found once all of its files are here.
+func (r *round) addFilesOf(ctx context.Context, name string, doc manifest.Document) error {
+	wanted := slices.DeleteFunc(slices.Clone(doc.Added), func(f manifest.File) bool { return r.isKnown(f.Name) })
+	missing, err := r.gather(ctx, wanted)
+	if err != nil {
+		return err
+	}
+
+	for _, f := range wanted {
+		if !slices.Contains(missing, f.Name) {
+			r.files[f.Name] = f
+		}
+	}
+	if len(missing) == 0 {
+		r.found = append(r.found, name)
+	}
+	return nil
+}
+
+// fetchAbsent looks for every file of the set. It reads only those with known damage, and with search the declared ones.
+func (r *round) fetchAbsent(ctx context.Context, search bool) (err error) {
+	if r.checked, err = r.Repositories.DamagedFiles(r.id); err != nil {
+		return err
+	}
+
+	var absent []manifest.File
+	for _, name := range slices.Sorted(maps.Keys(r.files)) {
+		if r.declared[name] && !search {
+			continue
+		}
+		var store replication.Store = r.store
+		if r.declared[name] || slices.Contains(r.checked, name) {
+			store = storage.RepairingStore{Store: r.store}
+		}
+
+		switch size, ok, err := store.Has(ctx, name); {
+		case err != nil || ctx.Err() != nil:
+			return fmt.Errorf("%s: %w", name, errors.Join(err, ctx.Err()))
+		case !ok || size != r.files[name].SizeBytes:
+			absent = append(absent, r.files[name])
+		case r.declared[name]:
+			r.found = append(r.found, name)
+		}
+	}
+
+	missing, err := r.gather(ctx, absent)
+	if err != nil {
+		return err
+	}
+	for _, f := range absent {
+		switch _, isMissing := slices.BinarySearch(missing, f.Name); {
+		case isMissing && !r.declared[f.Name]:
+			r.missing = append(r.missing, f.Name)
+		case !isMissing && r.declared[f.Name]:
+			r.found = append(r.found, f.Name)
+		}
+	}
+	return nil
+}
+
+// gather fetches files, and returns the names of those that did not come, ascending.
+func (r *round) gather(ctx context.Context, files []manifest.File) (missing []string, _ error) {
+	if len(files) == 0 {
+		return nil, nil
+	}
+
+	store := storage.RepairingStore{Store: r.store}
+	if sources := r.sources(ctx); len(sources) > 0 {
+		_, err := replication.Gather(ctx, replication.GatherConfig{
+			Repository: r.id, Files: files, Sources: sources, Store: store, Logger: r.Log,
+			OnFile: func(source string, f manifest.File) {
+				if _, ok := r.base.File(f.Name); ok { // a recovery has not asked for what lies beyond a lost manifest
+					r.Repositories.Healer.Note(ctx, storage.Healed{Repository: r.id, File: f.Name, Source: source})
+				}
+			},
+		})
+		if err != nil && !r.nobodyGave(err) {
+			return nil, err
+		}
+	}
+
+	for _, f := range files {
+		size, ok, err := store.Has(ctx, f.Name)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return nil, fmt.Errorf("%s: %w", f.Name, err)
+		}
+		if ok && size == f.SizeBytes {
+			r.fetched = true
+		} else {
+			missing = append(missing, f.Name)
+		}
+	}
+	slices.Sort(missing)
+	return missing, nil
+}

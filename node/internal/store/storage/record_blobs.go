@@ -1,0 +1,109 @@
+package storage
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/repository"
+	"dengbei/registry/registrypb"
+)
+
+// EachBlob calls visit with the places of every blob that a restore of a record reads, and stops at the first error. It loads
+// the snapshot and the trees, and no content.
+func EachBlob(ctx context.Context, repo *repository.Repository, rec *registrypb.Record, visit func([]repository.Location) error) error {
+	id, err := digest.Parse(rec.GetSnapshot())
+	if err != nil {
+		return err
+	}
+	snapshot, err := repo.LoadSnapshot(ctx, id)
+	if err != nil {
+		return err
+	}
+
+	w := blobWalk{repo: repo, visit: visit}
+	return w.tree(ctx, snapshot.Tree, strings.Split(rec.GetContent().GetPath(), "/"))
+}
+
+type blobWalk struct {
+	repo  *repository.Repository
+	visit func([]repository.Location) error
+}
+
+// tree follows path from a directory, and takes everything below its end.
+func (w blobWalk) tree(ctx context.Context, id repository.ID, path []string) error {
+	if err := w.blob(repository.TreeBlob, id); err != nil {
+		return err
+	}
+	tree, err := w.repo.LoadTree(ctx, id)
+	if err != nil {
+		return err
+	}
+
+	if len(path) > 0 {
+		next := tree.Find(path[0])
+		if next == nil || next.Subtree == nil {
+			return fmt.Errorf("directory %q: %w", path[0], repository.ErrNoBlob)
+		}
+		return w.tree(ctx, *next.Subtree, path[1:])
+	}
+	for _, node := range tree.Nodes {
+		if node.Subtree != nil {
+			if err := w.tree(ctx, *node.Subtree, nil); err != nil {
+				return err
+			}
+		}
+		for _, blob := range node.Content {
+			if err := w.blob(repository.DataBlob, blob); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (w blobWalk) blob(typ repository.BlobType, id repository.ID) error {
+	places := w.repo.Locate(typ, id)
+	if len(places) == 0 {
+		return fmt.Errorf("%s blob %s: %w", typ, id, repository.ErrNoBlob)
+	}
+	return w.visit(places)
+}
+
+// Present returns nil if every file that a record needs is on this centre's disk with its size, after fetching those that are not. It
+// reads no content, so it costs far less than the delivery.
+func (k *Repositories) Present(ctx context.Context, rec *registrypb.Record) error {
+	own, err := k.Registered(ctx, rec.GetRepository())
+	if err != nil {
+		return err
+	}
+	own.mu.Lock() // a rewrite replaces packs and the set
+	defer own.mu.Unlock()
+
+	packs := map[chunkstore.Name]error{}
+	return EachBlob(ctx, own.Repo, rec, func(places []repository.Location) (err error) {
+		for _, l := range places {
+			if _, seen := packs[l.Pack]; !seen {
+				packs[l.Pack] = k.packPresent(ctx, own, l.Pack)
+			}
+			if err = packs[l.Pack]; err == nil {
+				break
+			}
+		}
+		return err
+	})
+}
+
+func (k *Repositories) packPresent(ctx context.Context, own *Repository, pack chunkstore.Name) error {
+	f, registered := own.set.File(pack.String())
+	size, err := own.Files.Stat(pack)
+	if err == nil && registered && size != f.SizeBytes {
+		err = fmt.Errorf("%s has %d bytes, registered are %d: %w", pack, size, f.SizeBytes, digest.ErrMismatch)
+	}
+	if err != nil {
+		return k.Healer.Heal(ctx, own.ID, pack, err)
+	}
+	return nil
+}
