@@ -174,15 +174,16 @@ func RestoreTree(ctx context.Context, repo *repository.Repository, tree reposito
 
 // restorer is one restore.
 type restorer struct {
-	repo    *repository.Repository
-	options Options
-	process process
-	begun   time.Time
-	root    *dir
-	device  uint64 // of the target's file system
-	dirs    dirs
-	plan    plan
-	named   names
+	repo     *repository.Repository
+	options  Options
+	process  process
+	begun    time.Time
+	root     *dir
+	device   uint64 // of the target's file system
+	overFUSE bool   // it does not pass a syncfs on, so each file is synced
+	dirs     dirs
+	plan     plan
+	named    names
 
 	mendMu   sync.Mutex // guards mendings
 	mendings map[digest.Digest]*mending
@@ -219,6 +220,8 @@ func (r *restorer) openTarget(target string) error {
 		return errors.Join(fmt.Errorf("open %s: %w", target, err), unix.Close(fd))
 	}
 	r.root.fd, r.root.ready, r.device = fd, true, st.Dev
+	var fs unix.Statfs_t
+	r.overFUSE = unix.Fstatfs(fd, &fs) != nil || uint32(fs.Type) == unix.FUSE_SUPER_MAGIC
 	return nil
 }
 

@@ -446,6 +446,11 @@ func (r *restorer) complete(f *file, fd int, st *unix.Stat_t) error {
 	if err := r.set(fd, &f.attrs, st, f.was >= 0); err != nil {
 		return err
 	}
+	if r.overFUSE && !r.options.NoSync {
+		if err := unix.Fsync(fd); err != nil {
+			return fmt.Errorf("sync: %w", err)
+		}
+	}
 	f.mu.Lock()
 	f.state = written
 	f.mu.Unlock()

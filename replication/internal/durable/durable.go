@@ -4,8 +4,10 @@ package durable
 import (
 	"errors"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"syscall"
 )
 
@@ -27,6 +29,33 @@ func Replace(path string, write func(io.Writer) error) error {
 	if err := os.Rename(f.Name(), path); err != nil {
 		return err
 	}
+	return syncDir(dir)
+}
+
+// SyncEach syncs every file and directory below dir, one after the other.
+func SyncEach(dir string) error {
+	return filepath.WalkDir(dir, func(name string, e fs.DirEntry, err error) error {
+		switch {
+		case err != nil:
+			return err
+		case e.IsDir() && runtime.GOOS != "windows":
+			return syncDir(name)
+		case !e.Type().IsRegular():
+			return nil
+		}
+		flag := os.O_RDONLY // a write-once medium opens no file for writing again
+		if runtime.GOOS == "windows" {
+			flag = os.O_WRONLY
+		}
+		f, err := os.OpenFile(name, flag, 0)
+		if err != nil {
+			return err
+		}
+		return errors.Join(f.Sync(), f.Close())
+	})
+}
+
+func syncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
 		return err
