@@ -87,6 +87,7 @@ func (j *Join) note(name, text string) error {
 // Settled is what [Join.Settle] has done and found.
 type Settled struct {
 	Deleted int      // files and folders that deletion orders name
+	Kept    int      // files that they name too, and that stay because what replaces them is missing or damaged
 	Missing []string // paths that the set should have
 	Media   []string // numbers of the media that the newest one names, and that were not joined without a fault
 	NoLists bool     // the medium with the system backup is missing, so that orders and missing records are not all known
@@ -99,14 +100,20 @@ func (j *Join) Settle() (out Settled, _ error) {
 		return out, err
 	}
 	defer root.Close()
-	remove := func(name string) error {
-		if _, err := root.Lstat(name); err != nil {
+	kept := map[string]bool{}
+	remove := func(name string, replaced bool) error {
+		if _, err := root.Lstat(name); err != nil || kept[name] {
+			return nil
+		}
+		if !replaced {
+			kept[name] = true
+			out.Kept++
 			return nil
 		}
 		out.Deleted++
 		return root.RemoveAll(name)
 	}
-	if err := j.eachReleased(root, remove); err != nil {
+	if err := j.eachReleased(remove); err != nil {
 		return out, err
 	}
 	set, err := root.ReadFile(mediaDir + "/set")
@@ -124,26 +131,34 @@ func (j *Join) Settle() (out Settled, _ error) {
 			out.Media = append(out.Media, number)
 		}
 	}
-	if err := eachLine(root, DeletedList, remove); errors.Is(err, fs.ErrNotExist) {
-		out.NoLists = true
-	} else if err != nil {
-		return out, err
-	}
+
+	lacking := map[string]bool{} // top folders
 	err = eachLine(root, ExpectedList, func(name string) error {
 		if _, err := root.Lstat(name); err != nil {
-			out.Missing = append(out.Missing, name)
+			top, _, _ := strings.Cut(name, "/")
+			out.Missing, lacking[top] = append(out.Missing, name), true
 		}
 		return nil
 	})
-	if errors.Is(err, fs.ErrNotExist) {
-		out.NoLists, err = true, nil
+	unlisted := errors.Is(err, fs.ErrNotExist)
+	if err != nil && !unlisted {
+		return out, err
 	}
+	err = eachLine(root, DeletedList, func(name string) error {
+		top, _, _ := strings.Cut(name, "/")
+		ofRecord := top+"/" == Records || top+"/" == Certificates // nothing replaces these
+		return remove(name, ofRecord || !unlisted && !lacking[top])
+	})
+	if errors.Is(err, fs.ErrNotExist) {
+		unlisted, err = true, nil
+	}
+	out.NoLists = out.NoLists || unlisted
 	return out, err
 }
 
-// eachReleased visits what the joined manifests have released. It skips a repository that lacks the new files of an order, which hold what was kept.
-func (j *Join) eachReleased(root *os.Root, visit func(name string) error) error {
-	dirs, _ := fs.Glob(root.FS(), "*.documents") // the pattern is valid
+// eachReleased visits what the joined manifests have released, and says whether all that was kept of it is here in other files.
+func (j *Join) eachReleased(visit func(name string, replaced bool) error) error {
+	dirs, _ := fs.Glob(os.DirFS(j.dir), "*.documents") // the pattern is valid
 	for _, dir := range dirs {
 		repository := strings.TrimSuffix(dir, ".documents")
 		docs, err := j.chain(repository)
@@ -154,31 +169,59 @@ func (j *Join) eachReleased(root *os.Root, visit func(name string) error) error 
 		if err != nil {
 			return fmt.Errorf("manifests of %s: %w", repository, err)
 		}
-		lacks := func(f manifest.File) bool {
-			_, needed := set.File(f.Name)
-			_, err := os.Lstat(j.path(repository, f.Name))
-			return needed && err != nil
-		}
-		docs = slices.DeleteFunc(docs, func(d manifest.Document) bool { return len(d.Released) == 0 })
-		if slices.ContainsFunc(docs, func(d manifest.Document) bool { return slices.ContainsFunc(d.Added, lacks) }) {
-			continue
-		}
-		for _, d := range docs {
-			for _, name := range d.Released {
-				if _, needed := set.File(name); needed {
-					continue
-				}
+
+		var replaced *manifest.Set // by the newest order whose set is whole here; it has all that earlier orders kept
+		for i, d := range slices.Backward(docs) {
+			names := slices.DeleteFunc(slices.Clone(d.Released), func(name string) bool {
+				_, needed := set.File(name)
+				_, err := os.Lstat(j.path(repository, name))
+				return needed || err != nil
+			})
+			if replaced == nil && len(d.Released) > 0 {
+				replaced = j.wholeAfter(repository, docs[:i+1])
+			}
+			for _, name := range names {
 				inside, err := filepath.Rel(j.dir, j.path(repository, name))
-				if err != nil {
-					return err
+				if err == nil {
+					err = visit(filepath.ToSlash(inside), strings.HasPrefix(name, documents) || replaced != nil && !inSet(*replaced, name))
 				}
-				if err := visit(inside); err != nil {
+				if err != nil {
 					return err
 				}
 			}
 		}
 	}
 	return nil
+}
+
+func inSet(set manifest.Set, name string) bool {
+	_, ok := set.File(name)
+	return ok
+}
+
+// wholeAfter returns the set after some manifests if it passes [manifest.Set.CheckReplaced] here, else nil.
+func (j *Join) wholeAfter(repository string, docs []manifest.Document) *manifest.Set {
+	stat := func(f manifest.File) error {
+		info, err := os.Lstat(j.path(repository, f.Name))
+		if err == nil && info.Size() != f.SizeBytes {
+			return digest.ErrMismatch
+		}
+		return err
+	}
+	read := func(f manifest.File) error { // an earlier run may have copied it
+		in, err := os.Open(j.path(repository, f.Name))
+		if err != nil {
+			return err
+		}
+		defer in.Close()
+		return copyChecked(context.Background(), io.Discard, in, Content{File: f}, func(int) {})
+	}
+
+	set, err := manifest.Apply(manifest.Set{}, docs...)
+	if err != nil || set.CheckReplaced(nil, stat, read) != nil || set.CheckReplaced(docs, stat, read) != nil { // the cheap one first
+		return nil
+	}
+	return &set
 }
 
 func eachLine(root *os.Root, list string, visit func(string) error) error {

@@ -2,6 +2,7 @@ package carrier
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -207,5 +208,75 @@ func TestSettleComparesWithoutTheListOfDeletions(t *testing.T) {
 	j := joinedDir(t, map[string]string{mediaDir + "/set": "1 ", mediaDir + "/system": "1", ExpectedList: record + "\n"})
 	if out, err := j.Settle(); err != nil || !out.NoLists || !slices.Equal(out.Missing, []string{record}) {
 		t.Errorf("Settle = %+v, %v; want NoLists and %s missing", out, err, record)
+	}
+}
+
+// rewritten returns the files of a joined directory in which an order has released the pack old, after a rewrite has added the pack next.
+func rewritten(t *testing.T) (files map[string]string, old, next string) {
+	t.Helper()
+	files = map[string]string{}
+	place := func(f manifest.File, text string) string {
+		name := (&Join{}).path(repository, f.Name)
+		files[name] = text
+		return name
+	}
+	pack := func(text string) manifest.File {
+		f := fileOf("data", text)
+		f.LeafRoot, _, _ = manifest.LeafRoot(strings.NewReader(text))
+		return f
+	}
+	old, next = place(pack("old"), "old"), place(pack("new"), "new")
+
+	var set manifest.Set
+	for _, step := range []struct {
+		added    []manifest.File
+		released []string
+	}{{added: []manifest.File{pack("old")}}, {added: []manifest.File{pack("new")}}, {released: []string{pack("old").Name}}} {
+		d, after, err := manifest.Next(set, repository, "", step.added, step.released)
+		if err != nil {
+			t.Fatal(err)
+		}
+		text, err := d.Encode()
+		if err != nil {
+			t.Fatal(err)
+		}
+		set = after
+		place(fileOf("documents", string(text)), string(text))
+	}
+	return files, old, next
+}
+
+func TestSettleDeletesOnlyWhatIsReplaced(t *testing.T) {
+	for _, tt := range []struct {
+		name, replacement string
+		lists, manifests  bool
+		deleted           bool
+	}{
+		{name: "the replacement is sound", replacement: "new", manifests: true, deleted: true},
+		{name: "it is missing", manifests: true},
+		{name: "it has rotted since it was joined", replacement: "nEw", manifests: true},
+		{name: "it has rotted, and a set lists the deletion", replacement: "nEw", manifests: true, lists: true},
+		{name: "only a set lists the deletion", replacement: "new", lists: true, deleted: true},
+		{name: "only a set lists the deletion, and the replacement is missing", lists: true},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			files, old, next := rewritten(t)
+			if files[next] = tt.replacement; tt.replacement == "" {
+				delete(files, next)
+			}
+			if !tt.manifests {
+				maps.DeleteFunc(files, func(name, _ string) bool { return strings.Contains(name, ".documents") })
+			}
+			if tt.lists {
+				maps.Copy(files, map[string]string{mediaDir + "/set": "1 ", mediaDir + "/system": "1", DeletedList: old + "\n", ExpectedList: next + "\n"})
+			}
+
+			j := joinedDir(t, files)
+			out, err := j.Settle()
+			_, gone := os.Stat(filepath.Join(j.dir, old))
+			if err != nil || (gone != nil) != tt.deleted || out.Deleted+out.Kept != 1 || (out.Deleted == 1) != tt.deleted {
+				t.Errorf("Settle = %+v, %v, and the old pack: %v; want it deleted: %t", out, err, gone, tt.deleted)
+			}
+		})
 	}
 }

@@ -21,6 +21,7 @@ import (
 // joinedSet is what a join has found beyond single repositories.
 type joinedSet struct {
 	Deleted      int      `json:"deleted"` // files and folders, by deletion orders
+	Kept         int      `json:"kept"`    // files that orders name, and whose replacements are missing
 	Missing      []string `json:"missing"` // paths
 	Media        []string `json:"missing_media"`
 	NoLists      bool     `json:"last_medium_missing"`
@@ -32,6 +33,9 @@ type joinedSet struct {
 func (v joinedSet) text(w io.Writer) {
 	if v.Deleted > 0 {
 		fmt.Fprintf(w, "deleted\t%d files and folders that were destroyed by order\n", v.Deleted)
+	}
+	if v.Kept > 0 {
+		fmt.Fprintf(w, "KEPT\t%d files that orders have released: they hold destroyed content, and may be the only copy of other records\n", v.Kept)
 	}
 	for _, name := range slices.Concat(v.Media, v.Missing, v.Unopened) {
 		fmt.Fprintf(w, "MISSING\t%s\n", term.Safe(name))
@@ -50,6 +54,8 @@ func (v joinedSet) wrong() error {
 		return term.Falsef("the set's last medium is missing: without its lists, destroyed content may be here, and more may be missing")
 	case len(v.Missing)+len(v.Media)+len(v.Unopened) > 0:
 		return term.Falsef("the set is not whole: %d media and %d files are missing, and the shares do not open %d", len(v.Media), len(v.Missing), len(v.Unopened))
+	case v.Kept > 0:
+		return term.Falsef("%d released files are kept, since what replaces them is missing or damaged here: join the carriers into a new directory", v.Kept)
 	}
 	return nil
 }

@@ -238,6 +238,14 @@ type joinedRepository struct {
 	whole        bool
 }
 
+// wanted names the carriers that have the missing files. None is known if these are damaged on a carrier that was joined.
+func (r joinedRepository) wanted() string {
+	if len(r.Carriers) == 0 {
+		return "another copy of the damaged carrier"
+	}
+	return "carrier " + strings.Join(r.Carriers, ", ")
+}
+
 func (v joinedView) text(w io.Writer) {
 	v.broughtView.text(w)
 	defer v.Set.text(w)
@@ -245,7 +253,7 @@ func (v joinedView) text(w io.Writer) {
 		fmt.Fprintf(w, "repository %s\t%s\n", r.ID, r.Path)
 		fmt.Fprintf(w, "\t%d backups, as of %s; what came later lies on later carriers\n", r.Backups, r.Until)
 		if !r.whole {
-			fmt.Fprintf(w, "MISSING\t%d files; look for carrier %s\n", len(r.Missing), strings.Join(r.Carriers, ", "))
+			fmt.Fprintf(w, "MISSING\t%d files; look for %s\n", len(r.Missing), r.wanted())
 		}
 		if r.PasswordFile != "" {
 			fmt.Fprintf(w, "password\t%s\n", r.PasswordFile)
@@ -256,8 +264,8 @@ func (v joinedView) text(w io.Writer) {
 func (v joinedView) wrong() error {
 	for _, r := range v.Repositories {
 		if !r.whole {
-			return term.Falsef("%s is not whole, %d files are missing: get carrier %s too, or run `dengbei repo repair index` and restore what is left",
-				r.ID, len(r.Missing), strings.Join(r.Carriers, ", "))
+			return term.Falsef("%s is not whole, %d files are missing: get %s too, or run `dengbei repo repair index` and restore what is left",
+				r.ID, len(r.Missing), r.wanted())
 		}
 	}
 	if err := v.broughtView.wrong(); err != nil {
@@ -297,7 +305,7 @@ func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares []str
 	if err != nil {
 		return v, err
 	}
-	v.Set = joinedSet{Deleted: settled.Deleted, Missing: term.OrEmpty(settled.Missing), Media: term.OrEmpty(settled.Media), NoLists: settled.NoLists}
+	v.Set = joinedSet{Deleted: settled.Deleted, Kept: settled.Kept, Missing: term.OrEmpty(settled.Missing), Media: term.OrEmpty(settled.Media), NoLists: settled.NoLists}
 	joined, err := j.Repositories()
 	if err != nil {
 		return v, err
@@ -408,7 +416,7 @@ func restoreBag(ctx context.Context, dir, password, bag string, held *certificat
 	if err != nil {
 		return nil, nil, err
 	}
-	repo, err := repository.Open(ctx, files, password, repository.Options{})
+	repo, err := repository.Open(ctx, files, password, repository.Options{ReadHeaders: true})
 	if err != nil {
 		return nil, nil, err
 	}
@@ -418,6 +426,7 @@ func restoreBag(ctx context.Context, dir, password, bag string, held *certificat
 	}
 	// A disposal of items that was stopped leaves a snapshot without them beside the one that counts, so the fullest bag is taken.
 	var fullest *repository.ID
+	var unreadable error // an older snapshot may have the bag all the same
 	for _, s := range slices.Backward(snapshots) {
 		root, err := restore.Find(ctx, repo, s.ID, bag)
 		if errors.Is(err, fs.ErrNotExist) {
@@ -430,10 +439,11 @@ func restoreBag(ctx context.Context, dir, password, bag string, held *certificat
 		if err == nil {
 			gone, err = readDestroyed(ctx, repo, *root.Subtree)
 		}
-		if err != nil && fullest == nil {
-			return nil, nil, err
+		if err != nil {
+			unreadable = err
+			continue
 		}
-		if err == nil && (fullest == nil || len(gone) < len(destroyed)) {
+		if fullest == nil || len(gone) < len(destroyed) {
 			fullest, destroyed = root.Subtree, gone
 		}
 		if len(destroyed) == 0 {
@@ -443,6 +453,9 @@ func restoreBag(ctx context.Context, dir, password, bag string, held *certificat
 	if fullest != nil {
 		renamed, err = writeBag(ctx, repo, *fullest, destroyed, held, target)
 		return renamed, destroyed, err
+	}
+	if unreadable != nil {
+		return nil, nil, unreadable
 	}
 	return nil, nil, term.Falsef("none of %d snapshots has %s: it lies in another repository, or on a carrier that is missing", len(snapshots), bag)
 }
