@@ -14,10 +14,10 @@ import (
 	"dengbei/chunkstore/repository"
 )
 
-// view shows files as they will be. What is removed through it is hidden if it has to stay for now.
+// view shows files as they will be. What is removed through it is only hidden.
 type view struct {
 	repository.Files
-	stays func(chunkstore.Name) bool
+	lost map[chunkstore.Name]bool
 
 	mu     sync.Mutex // guards hidden
 	hidden map[chunkstore.Name]bool
@@ -26,7 +26,7 @@ type view struct {
 // healingView is a view of files that can heal.
 type healingView struct {
 	*view
-	repository.Healer
+	healer repository.Healer
 }
 
 var (
@@ -34,8 +34,34 @@ var (
 	_ repository.Healer      = healingView{}
 )
 
-func newView(files repository.Files, stays func(chunkstore.Name) bool) *view {
-	return &view{Files: files, stays: stays, hidden: map[chunkstore.Name]bool{}}
+func newView(s Store, hidden ...chunkstore.Name) *view {
+	v := &view{Files: s.Files, lost: s.Lost, hidden: map[chunkstore.Name]bool{}}
+	for _, name := range hidden {
+		v.hidden[name] = true
+	}
+	return v
+}
+
+// Heal implements [repository.Healer]. It asks nobody for a file that is hidden or known to be lost.
+func (v healingView) Heal(ctx context.Context, name chunkstore.Name, cause error) error {
+	if v.lost[name] || v.gone(name) != nil {
+		return cause
+	}
+	return v.healer.Heal(ctx, name, cause)
+}
+
+// OpenRanges implements [repository.RangeOpener]. Repacking copies blobs through it and heals nothing itself, so a damaged pack is
+// healed first. If that fails, the blobs that are needed may be sound all the same.
+func (v healingView) OpenRanges(ctx context.Context, name chunkstore.Name) (chunkstore.RangeReader, error) {
+	r, err := v.Open(ctx, name)
+	if err == nil {
+		_, err = io.Copy(io.Discard, r)
+		r.Close()
+	}
+	if err != nil {
+		_ = v.Heal(ctx, name, err)
+	}
+	return v.view.OpenRanges(ctx, name)
 }
 
 // shown returns what a repository is opened on.
@@ -69,15 +95,14 @@ func (v *view) surplus() []chunkstore.Name {
 	for name := range v.hidden {
 		out = append(out, name)
 	}
-	slices.SortFunc(out, func(a, b chunkstore.Name) int { return strings.Compare(a.String(), b.String()) })
+	slices.SortFunc(out, compareNames)
 	return out
 }
 
+func compareNames(a, b chunkstore.Name) int { return strings.Compare(a.String(), b.String()) }
+
 // Remove implements [repository.Files].
-func (v *view) Remove(ctx context.Context, name chunkstore.Name) error {
-	if !v.stays(name) {
-		return v.Files.Remove(ctx, name)
-	}
+func (v *view) Remove(_ context.Context, name chunkstore.Name) error {
 	v.hide(name)
 	return nil
 }

@@ -33,7 +33,7 @@ func arrows() map[string][]string {
 		"chunkstore/browse":     {"chunkstore", "chunkstore/digest", "chunkstore/repository", "chunkstore/pattern"},
 		"chunkstore/retention":  {"chunkstore", "chunkstore/digest", "chunkstore/repository"},
 		"chunkstore/prune":      {"chunkstore", "chunkstore/digest", "chunkstore/repository"},
-		"chunkstore/removal":    {"chunkstore", "chunkstore/check", "chunkstore/digest", "chunkstore/prune", "chunkstore/repository"}, // both work on its view
+		"chunkstore/removal":    {"chunkstore", "chunkstore/digest", "chunkstore/prune", "chunkstore/repository"}, // prune works on its view
 		"chunkstore/repair":     {"chunkstore", "chunkstore/digest", "chunkstore/repository"},
 		"chunkstore/transcribe": {"chunkstore", "chunkstore/digest", "chunkstore/repository"},
 		"chunkstore/restserver": {"chunkstore", "chunkstore/digest", "chunkstore/repository"},
