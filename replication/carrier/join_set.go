@@ -113,7 +113,7 @@ func (j *Join) Settle() (out Settled, _ error) {
 		out.Deleted++
 		return root.RemoveAll(name)
 	}
-	if err := j.eachReleased(remove); err != nil {
+	if err := j.eachReleased(j.lostByLists(root), remove); err != nil {
 		return out, err
 	}
 	set, err := root.ReadFile(mediaDir + "/set")
@@ -146,8 +146,7 @@ func (j *Join) Settle() (out Settled, _ error) {
 	}
 	err = eachLine(root, DeletedList, func(name string) error {
 		top, _, _ := strings.Cut(name, "/")
-		ofRecord := top+"/" == Records || top+"/" == Certificates // nothing replaces these
-		return remove(name, ofRecord || !unlisted && !lacking[top])
+		return remove(name, isOfRecord(name) || !unlisted && !lacking[top])
 	})
 	if errors.Is(err, fs.ErrNotExist) {
 		unlisted, err = true, nil
@@ -157,7 +156,7 @@ func (j *Join) Settle() (out Settled, _ error) {
 }
 
 // eachReleased visits what the joined manifests have released, and says whether all that was kept of it is here in other files.
-func (j *Join) eachReleased(visit func(name string, replaced bool) error) error {
+func (j *Join) eachReleased(lost lostFunc, visit func(name string, replaced bool) error) error {
 	dirs, _ := fs.Glob(os.DirFS(j.dir), "*.documents") // the pattern is valid
 	for _, dir := range dirs {
 		repository := strings.TrimSuffix(dir, ".documents")
@@ -178,7 +177,7 @@ func (j *Join) eachReleased(visit func(name string, replaced bool) error) error 
 				return needed || err != nil
 			})
 			if replaced == nil && len(d.Released) > 0 {
-				replaced = j.wholeAfter(repository, docs[:i+1])
+				replaced = j.wholeAfter(repository, docs[:i+1], lost)
 			}
 			for _, name := range names {
 				inside, err := filepath.Rel(j.dir, j.path(repository, name))
@@ -194,15 +193,46 @@ func (j *Join) eachReleased(visit func(name string, replaced bool) error) error 
 	return nil
 }
 
+// lostFunc reports whether a file of the set after an order is known to be on no carrier.
+type lostFunc func(order manifest.Document, name string) bool
+
+// lostByLists asks the lists of a complete set: if they know an order, they expect every file that it keeps, unless that was declared lost.
+func (j *Join) lostByLists(root *os.Root) lostFunc {
+	read := func(list string) (map[string]bool, error) {
+		paths := map[string]bool{}
+		return paths, eachLine(root, list, func(name string) error {
+			if !isOfRecord(name) {
+				paths[filepath.Join(j.dir, filepath.FromSlash(name))] = true
+			}
+			return nil
+		})
+	}
+	expected, errExpected := read(ExpectedList)
+	deleted, errDeleted := read(DeletedList)
+
+	return func(order manifest.Document, name string) bool {
+		path := j.path(order.Repository, name)
+		return errExpected == nil && errDeleted == nil && deleted[j.path(order.Repository, order.Released[0])] && !expected[path] && !deleted[path]
+	}
+}
+
+// isOfRecord reports whether a path is a record's own, and no file of a repository.
+func isOfRecord(name string) bool {
+	return strings.HasPrefix(name, Records) || strings.HasPrefix(name, Certificates)
+}
+
 func inSet(set manifest.Set, name string) bool {
 	_, ok := set.File(name)
 	return ok
 }
 
 // wholeAfter returns the set after some manifests if it passes [manifest.Set.CheckReplaced] here, else nil.
-func (j *Join) wholeAfter(repository string, docs []manifest.Document) *manifest.Set {
+func (j *Join) wholeAfter(repository string, docs []manifest.Document, lost lostFunc) *manifest.Set {
 	stat := func(f manifest.File) error {
 		info, err := os.Lstat(j.path(repository, f.Name))
+		if err != nil && lost(docs[len(docs)-1], f.Name) {
+			return nil
+		}
 		if err == nil && info.Size() != f.SizeBytes {
 			return digest.ErrMismatch
 		}

@@ -212,7 +212,7 @@ func TestSettleComparesWithoutTheListOfDeletions(t *testing.T) {
 }
 
 // rewritten returns the files of a joined directory in which an order has released the pack old, after a rewrite has added the pack next.
-func rewritten(t *testing.T) (files map[string]string, old, next string) {
+func rewritten(t *testing.T, absent ...string) (files map[string]string, old, next string) {
 	t.Helper()
 	files = map[string]string{}
 	place := func(f manifest.File, text string) string {
@@ -227,12 +227,21 @@ func rewritten(t *testing.T) (files map[string]string, old, next string) {
 	}
 	old, next = place(pack("old"), "old"), place(pack("new"), "new")
 
+	first := []manifest.File{pack("old")}
+	for _, text := range absent {
+		first = append(first, pack(text))
+	}
+
 	var set manifest.Set
-	for _, step := range []struct {
+	for i, step := range []struct {
 		added    []manifest.File
 		released []string
-	}{{added: []manifest.File{pack("old")}}, {added: []manifest.File{pack("new")}}, {released: []string{pack("old").Name}}} {
-		d, after, err := manifest.Next(set, repository, "", step.added, step.released)
+	}{{added: first}, {added: []manifest.File{pack("new")}}, {released: []string{pack("old").Name}}} {
+		snapshot := ""
+		if i == 0 {
+			snapshot = digest.Of(nil).Hex()
+		}
+		d, after, err := manifest.Next(set, repository, snapshot, step.added, step.released)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -250,17 +259,20 @@ func TestSettleDeletesOnlyWhatIsReplaced(t *testing.T) {
 	for _, tt := range []struct {
 		name, replacement string
 		lists, manifests  bool
+		absent            []string // other packs
 		deleted           bool
 	}{
 		{name: "the replacement is sound", replacement: "new", manifests: true, deleted: true},
 		{name: "it is missing", manifests: true},
+		{name: "another pack is missing", replacement: "new", manifests: true, absent: []string{"other"}},
+		{name: "another pack is lost, as a set says", replacement: "new", manifests: true, lists: true, absent: []string{"other"}, deleted: true},
 		{name: "it has rotted since it was joined", replacement: "nEw", manifests: true},
 		{name: "it has rotted, and a set lists the deletion", replacement: "nEw", manifests: true, lists: true},
 		{name: "only a set lists the deletion", replacement: "new", lists: true, deleted: true},
 		{name: "only a set lists the deletion, and the replacement is missing", lists: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			files, old, next := rewritten(t)
+			files, old, next := rewritten(t, tt.absent...)
 			if files[next] = tt.replacement; tt.replacement == "" {
 				delete(files, next)
 			}
