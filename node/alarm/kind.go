@@ -60,6 +60,7 @@ const (
 	Overrun     Kind = "overrun"
 	Timestamp   Kind = "time-stamp"
 	CatchUp     Kind = "catch-up"
+	Undeleted   Kind = "undeleted"
 )
 
 // Severity says how soon somebody has to act.
@@ -120,6 +121,7 @@ var kinds = map[Kind]struct {
 	Overrun:     {Warning, Copies},
 	Timestamp:   {Warning, Network},
 	CatchUp:     {Warning, Network},
+	Undeleted:   {Warning, Records},
 	Volume:      {Critical, Records},
 	Rollback:    {Critical, Node},
 	Interrupted: {Notice, Node},                                                                     // nothing that was acknowledged is lost by it

@@ -39,6 +39,8 @@ var (
 	ErrAway = errors.New("another centre does not answer")
 	// ErrVolume is returned when a volume of this centre is not mounted or does not answer; the text says which.
 	ErrVolume = errors.New("a storage volume is unreachable")
+	// ErrUndeleted is returned when files cannot be deleted safely; the text says why.
+	ErrUndeleted = errors.New("a deletion cannot proceed")
 	// ErrSigner is returned when the device with the authority's key does not sign; the text says why.
 	ErrSigner = errors.New("the signing device is unavailable")
 	// ErrInvalid is returned for a request that cannot be meant.
@@ -78,6 +80,7 @@ func statusTable() []row {
 		{ErrRecovering, codes.FailedPrecondition, "RECOVERING"},
 		{ErrAway, codes.Unavailable, "CENTRE_AWAY"},
 		{ErrVolume, codes.Unavailable, "VOLUME_UNREACHABLE"},
+		{ErrUndeleted, codes.FailedPrecondition, "DELETION_STALLED"},
 		{ErrSigner, codes.Unavailable, "SIGNER_UNAVAILABLE"},
 		{ErrInvalid, codes.InvalidArgument, "INVALID"},
 		{ErrDiverged, codes.DataLoss, "DIVERGED"},

@@ -287,7 +287,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Recovery = recovery.New(recovery.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Network: p.Network, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger,
 		Outbox: l.Outbox, Losses: p.Losses, Loss: s.Loss, Documents: c.Docs, Repositories: l.Repos, Holdings: l.Holdings, Catalogue: s.Catalogue,
-		Pipeline: s.Pipeline, Cluster: s.Cluster, Integrity: s.Integrity, Offsite: s.Offsite, Units: s.Units,
+		Pipeline: s.Pipeline, Cluster: s.Cluster, Integrity: s.Integrity, Offsite: s.Offsite, Units: s.Units, Storage: l.Storage,
 		Preservation: s.Preservation, Reinstate: s.Reinstate.Restore, Audit: p.Oversight.Note, Superior: s.Superior.Officers,
 		Recoverable: func(ctx context.Context) map[string][]string { return s.Readiness.Sentences(ctx) },
 	})

@@ -12,11 +12,9 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/internal/store/volumes"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -80,7 +78,7 @@ func (r *Session) Files(ctx context.Context, repo *registrypb.Repository) error 
 			return err
 		}
 	}
-	if coming == nil && r.LostFrom[id] == 0 {
+	if coming == nil {
 		if err := r.dropUnregistered(ctx, id, plain.Files); err != nil {
 			return err
 		}
@@ -88,6 +86,9 @@ func (r *Session) Files(ctx context.Context, repo *registrypb.Repository) error 
 	s.repos.Forget(id)
 	if err := os.Remove(mark); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return message.New("about.repository", "repository", id).Wrap(err)
+	}
+	if r.lacksPacks[id] && r.LostFrom[id] == 0 {
+		return s.storage.Salvage(ctx, id)
 	}
 	return nil
 }
@@ -104,29 +105,6 @@ func (r *Session) noteReverted(rec *registrypb.Record) error {
 	}
 	r.LostFrom[id], r.reverted[id] = sequence, true
 	return r.service.repos.Close(id, "it was reverted to before a break-in")
-}
-
-// dropUnregistered removes what carriers have brought and no manifest names: it may be of records that were destroyed since, and the next backup
-// would take it for its own. While a repository comes back nothing else writes into it.
-func (r *Session) dropUnregistered(ctx context.Context, id string, files volumes.Files) error {
-	set, gap, err := r.service.repos.RegisteredSet(ctx, id)
-	if err = errors.Join(err, gap); err != nil {
-		return err
-	}
-	for _, kind := range []chunkstore.Kind{chunkstore.Snapshot, chunkstore.Index, chunkstore.Pack} {
-		for e, err := range files.List(ctx, kind) {
-			if err != nil {
-				return message.New("about.repository", "repository", id).Wrap(err)
-			}
-			if _, registered := set.File(e.Name.String()); registered {
-				continue
-			}
-			if err := files.Remove(ctx, e.Name); err != nil {
-				return message.New("about.repository", "repository", id).Wrap(err)
-			}
-		}
-	}
-	return nil
 }
 
 // fetch gets every file of a repository that some centre has, and says what is lost, if anything. The repository has to be
@@ -158,6 +136,9 @@ func (r *Session) fetch(ctx context.Context, store replication.Store, repo *regi
 	set = set.Without(slices.Collect(maps.Keys(declared))) // nobody is waited for because of them
 	missing, err := r.gather(ctx, store, repo, slices.Collect(set.Files()), priorities(chain, docs))
 	if err != nil {
+		return "", err
+	}
+	if err := r.fetchReplaced(ctx, store, repo, docs, set, missing); err != nil {
 		return "", err
 	}
 	r.Report.RepositoryFiles += uint64(set.Len())

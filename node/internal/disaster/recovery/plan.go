@@ -10,6 +10,7 @@ import (
 	"io/fs"
 	"os"
 
+	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/call"
@@ -118,7 +119,7 @@ func (s RecoveryServer) Escrowed(ctx context.Context, _ *nodepb.EscrowedRequest)
 
 // Bring stores files that come from carriers where a recovery finds them. What they are is said by their names alone: until the manifests are back
 // nobody knows which of them are registered. A recovery removes the others; a repository that is whole takes none.
-func (s RecoveryServer) Bring(stream nodepb.Recovery_BringServer) error {
+func (s RecoveryServer) Bring(stream nodepb.Recovery_BringServer) (err error) {
 	ctx := stream.Context()
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return err
@@ -131,6 +132,8 @@ func (s RecoveryServer) Bring(stream nodepb.Recovery_BringServer) error {
 		return err
 	}
 	sets := map[string]*manifest.Set{}
+	old := replacedFiles{Service: s.Service, released: map[string]map[chunkstore.Name]bool{}}
+	defer func() { err = errors.Join(err, old.salvage(context.WithoutCancel(ctx))) }()
 	for {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -148,7 +151,9 @@ func (s RecoveryServer) Bring(stream nodepb.Recovery_BringServer) error {
 			sets[x.GetRepository()] = set
 		}
 		if set != nil {
-			if _, registered := set.File(x.GetName()); !registered {
+			if wanted, err := old.wants(ctx, x, *set); err != nil {
+				return err
+			} else if !wanted {
 				if err := stream.Send(&nodepb.BringReply{}); err != nil {
 					return err
 				}

@@ -180,7 +180,8 @@ type Session struct {
 	// NoKey are the repositories whose passwords are not to be had, and why: nobody can open a copy.
 	NoKey map[string]string
 
-	reverted map[string]bool // repositories of which a revert has cut off the manifest of a record
+	reverted   map[string]bool // repositories of which a revert has cut off the manifest of a record
+	lacksPacks map[string]bool // repositories that lack files, and in which an order has replaced packs
 
 	closed string // in a takeover, the centre to whose records the session is limited
 
@@ -289,7 +290,8 @@ func byUrgency(state *registry.State, repos []*registrypb.Repository) error {
 // NewSession returns one run of a recovery. tell is told of its progress.
 func NewSession(s *Service, without []string, tell func(phase string, done, total uint64) error) *Session {
 	return &Session{service: s, Report: &nodepb.RecoveryReport{}, sources: map[string]*nodepb.RecoverySource{}, tell: tell,
-		without: without, Patience: recoveryPatience, LostFrom: map[string]uint64{}, NoKey: map[string]string{}, reverted: map[string]bool{}}
+		without: without, Patience: recoveryPatience, LostFrom: map[string]uint64{}, NoKey: map[string]string{}, reverted: map[string]bool{},
+		lacksPacks: map[string]bool{}}
 }
 
 // openEscrow returns what the newest split holds that the secret belongs to. Later ones may not be this centre's doing, or their

@@ -43,6 +43,7 @@ type Config struct {
 	Documents    *storage.Documents
 	Repositories *storage.Repositories
 	Holdings     *storage.Holdings
+	Storage      *storage.Service
 	Catalogue    *catalogue.Catalogue
 	Pipeline     *ingest.Pipeline
 	Cluster      *cluster.Service
@@ -76,6 +77,7 @@ type Service struct {
 	docs         *storage.Documents
 	repos        *storage.Repositories
 	holdings     *storage.Holdings
+	storage      *storage.Service
 	catalogue    *catalogue.Catalogue
 	pipeline     *ingest.Pipeline
 	cluster      *cluster.Service
@@ -105,7 +107,7 @@ func New(c Config) *Service {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, network: c.Network, keys: c.Keys, accounts: c.Accounts, ledger: c.Ledger,
 		outbox: c.Outbox, losses: c.Losses, docs: c.Documents, repos: c.Repositories, holdings: c.Holdings, catalogue: c.Catalogue,
 		pipeline: c.Pipeline, cluster: c.Cluster, integrity: c.Integrity, offsite: c.Offsite, units: c.Units, preservation: c.Preservation,
-		reinstate: c.Reinstate, audit: c.Audit, superior: c.Superior, recoverable: c.Recoverable, loss: c.Loss,
+		reinstate: c.Reinstate, audit: c.Audit, superior: c.Superior, recoverable: c.Recoverable, loss: c.Loss, storage: c.Storage,
 	}
 }
 

@@ -90,6 +90,9 @@ func (k *Repositories) obey(ctx context.Context, files volumes.Files, r *registr
 	if doc, err = k.Order(ctx, r); err != nil {
 		return doc, err
 	}
+	if err := k.checkReplaced(ctx, files, r, set); err != nil {
+		return doc, err
+	}
 	longest := k.deferrals.get(keyOf(r)).file
 	end := func(outcome error) error {
 		return volumes.IgnoreLock(k.deferrals.note(keyOf(r), longest, k.ledger.Now(), outcome))
@@ -122,7 +125,7 @@ func (k *Repositories) obey(ctx context.Context, files volumes.Files, r *registr
 			continue
 		}
 		if err := collect(name, k.erase(ctx, files, r, name)); err != nil {
-			return doc, fmt.Errorf("delete %s by order %d of %s: %w", name, r.GetManifestSequence(), r.GetRepository(), err)
+			return doc, k.stalled(ctx, r.GetRepository(), fmt.Errorf("delete %s by order %d: %w", name, r.GetManifestSequence(), err))
 		}
 	}
 	return doc, end(locks.Result(collect("", k.otherLocks(ctx, files, r, set))))
@@ -155,7 +158,7 @@ func (k *Repositories) finishDeletions(ctx context.Context, id string, files vol
 	}
 	for _, r := range open {
 		err := k.finishDeletion(ctx, files, r, set, settle)
-		if settle == nil && (errors.Is(err, errForeignOrder) || errors.Is(err, registry.ErrSignature)) {
+		if settle == nil && (errors.Is(err, errForeignOrder) || errors.Is(err, errUnreplaced) || errors.Is(err, registry.ErrSignature)) {
 			continue // the repository is being opened, and its records can still be read
 		}
 		if err != nil {
@@ -338,6 +341,7 @@ func (s *Service) followOrders(ctx context.Context, r *registrypb.Repository, ro
 		if gap = gap || !done || err != nil; !gap {
 			settled = x
 		}
+		s.repairUnsound(err)
 		failed = append(failed, err)
 	}
 	if settled != nil {

@@ -44,9 +44,10 @@ type Repositories struct {
 	keys    *keyring.Keys
 	volumes *volumes.Set
 	// Healer repairs what cannot be read here.
-	Healer Healer
-	log    *slog.Logger
-	Urgent Precedence // backups and restores are under way
+	Healer    Healer
+	log       *slog.Logger
+	incidents *incident.Reporter
+	Urgent    Precedence // backups and restores are under way
 	// unanswered is a rewrite that was proposed, and may still be committed.
 	unanswered atomic.Pointer[registrypb.Command]
 	orders     orderNotes
@@ -82,7 +83,7 @@ type Repository struct {
 func NewRepositories(h *Holdings, incidents *incident.Reporter, log *slog.Logger) *Repositories {
 	k := &Repositories{
 		cfg: h.cfg, ledger: h.ledger, docs: h.docs, keys: h.keys, volumes: h.Volumes, log: incidents.Logger(alarm.Damaged),
-		epochs: map[string]uint32{}, passwords: map[string][]byte{},
+		epochs: map[string]uint32{}, passwords: map[string][]byte{}, incidents: incidents,
 	}
 	k.damage = damage{cfg: h.cfg, log: log, files: map[string][]string{}}
 	k.Healer = &healer{repos: k, holdings: h, incidents: incidents, log: log}

@@ -15,7 +15,7 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
+	"dengbei/node/internal/store/volumes"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
@@ -64,7 +64,7 @@ func (s *Service) Rewrite(ctx context.Context, id string, rewrite func(*Rewriter
 			}
 			k.Forget(id)
 		}
-		return message.New("about.repository", "repository", id).Wrap(errGap)
+		return s.repos.stalled(ctx, id, errGap)
 	})
 }
 
@@ -140,9 +140,6 @@ func (s *Service) BehindPlan(repository *registrypb.Repository, r Removal) ([]st
 // Prepare writes what is to stay into files of its own and registers these, unless an earlier plan still holds. It returns nil if the
 // repository has nothing to remove, and no path is untraced.
 func (w *Rewriter) Prepare(ctx context.Context, r Removal) (_ *Rewritten, err error) {
-	if err := w.repairSnapshots(ctx); err != nil {
-		return nil, message.New("about.repository", "repository", w.own.ID).Wrap(err)
-	}
 	s, done, err := w.store()
 	if err != nil {
 		return nil, err
@@ -152,29 +149,37 @@ func (w *Rewriter) Prepare(ctx context.Context, r Removal) (_ *Rewritten, err er
 	if !r.isDisposal() && r.Reason != registrypb.OrderReason_ORDER_REASON_PURGE {
 		s.MaxUnused = prune.Limit{Percent: unusedPercent}
 	}
+	if len(s.Lost) > 0 || s.Partial { // the plan would take released files for the remains of a lost record
+		if err := w.dropReleased(ctx, s); err != nil {
+			return nil, w.service.repos.stalled(ctx, w.own.ID, err)
+		}
+	}
 	return w.current(ctx, s, r)
 }
 
-// repairSnapshots fetches the registered snapshots that are missing here. A plan knows only those that it can list, and would release the
-// packs of the others. One that no centre has is left to [Rewriter.register], which refuses any plan then.
-func (w *Rewriter) repairSnapshots(ctx context.Context) error {
-	here := map[chunkstore.Name]bool{}
-	for e, err := range w.own.Files.List(ctx, chunkstore.Snapshot) {
-		if err != nil {
-			return err
-		}
-		here[e.Name] = true
+// fetchMissing fetches the registered files of some kinds that are missing here or cut off, unless they were declared lost.
+func (w *Rewriter) fetchMissing(ctx context.Context, lost map[chunkstore.Name]bool, kinds ...chunkstore.Kind) error {
+	sizes, err := listSizes(ctx, w.own.Files, kinds...)
+	if err != nil {
+		return err
 	}
+
+	var first error
 	for f := range w.own.set.Files() {
 		name, err := chunkstore.ParseName(f.Name)
-		if err != nil || name.Kind != chunkstore.Snapshot || here[name] {
+		if size, here := sizes[name]; err != nil || !slices.Contains(kinds, name.Kind) || lost[name] || here && size == f.SizeBytes {
 			continue
 		}
-		if err := w.service.repos.healing(w.own.ID, w.own.Files).Heal(ctx, name, os.ErrNotExist); err != nil && !errors.Is(err, rpc.ErrLost) {
+		// A lost file is no reason to stop: the others are then registered as lost with it.
+		err = w.service.repos.Healer.Heal(ctx, w.own.ID, name, fmt.Errorf("%s: %w", name, os.ErrNotExist))
+		if err != nil && !errors.Is(err, rpc.ErrLost) {
 			return err
 		}
+		if first == nil {
+			first = err
+		}
 	}
-	return nil
+	return first
 }
 
 // Release builds the manifest without the surplus files, and calls register to register the order that carries it.
@@ -215,25 +220,53 @@ func (w *Rewriter) ReleaseAndDelete(ctx context.Context, surplus []string, regis
 
 // store shows the repository to whatever rewrites it. done removes what that has cached.
 func (w *Rewriter) store() (s removal.Store, done func() error, err error) {
-	password, err := identity.ReadPrivate(datadir.RepositoryPasswordPath(w.service.cfg, w.own.ID))
+	return w.service.repos.removalStore(w.own.ID, w.own.Files, w.own.set)
+}
+
+// removalStore is [Rewriter.store] for any repository of this centre.
+func (k *Repositories) removalStore(id string, files volumes.Files, set manifest.Set) (s removal.Store, done func() error, err error) {
+	password, err := identity.ReadPrivate(datadir.RepositoryPasswordPath(k.cfg, id))
 	if err != nil {
-		return s, nil, fmt.Errorf("password of repository %s: %w", w.own.ID, err)
+		return s, nil, fmt.Errorf("password of repository %s: %w", id, err)
 	}
-	cache := w.service.cfg.Path("disposal", "tables")
+	s = removal.Store{Files: k.healing(id, files), Stays: inSet(set)}
+	if s.Lost, s.Partial, err = k.losses(id, set); err != nil {
+		return s, nil, err
+	}
+
+	cache := k.cfg.Path("disposal", "tables", id)
 	if err := os.MkdirAll(cache, 0o700); err != nil {
 		return s, nil, err
 	}
-	return removal.Store{
-		Files: w.service.repos.healing(w.own.ID, w.own.Files),
-		Open: func(ctx context.Context, files repository.Files) (*repository.Repository, error) {
-			tables, err := os.MkdirTemp(cache, "") // each sees another index
-			if err != nil {
-				return nil, err
-			}
-			return repository.Open(ctx, files, strings.TrimSpace(string(password)), repository.Options{CacheDir: tables})
-		},
-		Stays: func(name chunkstore.Name) bool { _, ok := w.own.set.File(name.String()); return ok },
-	}, func() error { return os.RemoveAll(cache) }, nil
+	s.Open = func(ctx context.Context, files repository.Files) (*repository.Repository, error) {
+		tables, err := os.MkdirTemp(cache, "") // each sees another index
+		if err != nil {
+			return nil, err
+		}
+		return repository.Open(ctx, files, strings.TrimSpace(string(password)), repository.Options{CacheDir: tables})
+	}
+	return s, func() error { return os.RemoveAll(cache) }, nil
+}
+
+// losses returns the files of a set that were declared lost. partial says that a lost record's snapshot is not even in the set, as
+// after the loss of its manifest.
+func (k *Repositories) losses(id string, set manifest.Set) (lost map[chunkstore.Name]bool, partial bool, err error) {
+	names, err := k.ledger.State().LostFiles(id)
+	if err != nil {
+		return nil, false, err
+	}
+	lost = map[chunkstore.Name]bool{}
+	for text := range names {
+		if name, err := chunkstore.ParseName(text); err == nil && inSet(set)(name) {
+			lost[name] = true
+		}
+	}
+
+	records, err := lostRecordsIn(k.ledger.State(), id)
+	return lost, slices.ContainsFunc(records, func(r *registrypb.Record) bool {
+		_, named := set.File("snapshots/" + r.GetSnapshot())
+		return !named
+	}), err
 }
 
 // current returns the plan for a repository if it still holds, or makes and registers it anew; nil if the repository has nothing of the records.
@@ -242,8 +275,16 @@ func (w *Rewriter) current(ctx context.Context, s removal.Store, r Removal) (*Re
 	if err := datadir.LoadProgress(w.service.cfg, w.service.log, "disposal", name, x); err != nil {
 		return nil, err
 	}
+
+	// A plan knows only the snapshots that it can list, and would release the packs of the others. A missing pack matters only if
+	// there is something to remove.
+	if err := w.fetchMissing(ctx, s.Lost, chunkstore.Snapshot, chunkstore.Index); err != nil {
+		return nil, w.service.repos.stalled(ctx, w.own.ID, err)
+	}
+	missing := w.fetchMissing(ctx, s.Lost, chunkstore.Pack)
+
 	released := slices.ContainsFunc(x.Surplus, func(name string) bool { _, ok := w.own.set.File(name); return !ok })
-	if slices.Equal(x.Paths, paths) && len(x.Surplus) > 0 && !released {
+	if slices.Equal(x.Paths, paths) && len(x.Surplus) > 0 && !released && missing == nil {
 		plan, err := x.plan()
 		if err == nil {
 			err = removal.Check(ctx, s, paths, plan)
@@ -257,7 +298,7 @@ func (w *Rewriter) current(ctx context.Context, s removal.Store, r Removal) (*Re
 		w.service.log.Info("what is to stay of a repository is written anew", "repository", w.own.ID, "err", err)
 	}
 	if err := dropOrphans(ctx, w.own.Files, w.own.set); err != nil {
-		return nil, message.New("about.repository", "repository", w.own.ID).Wrap(err)
+		return nil, w.service.repos.stalled(ctx, w.own.ID, err)
 	}
 	var plan *removal.Plan
 	var err error
@@ -267,10 +308,15 @@ func (w *Rewriter) current(ctx context.Context, s removal.Store, r Removal) (*Re
 		plan, err = removal.Rewrite(ctx, s, paths)
 	}
 	// Unregistered packs may be gone now, and the next backup must not count on them.
-	if err = errors.Join(err, w.own.Repo.Reload(context.WithoutCancel(ctx))); err != nil || len(plan.Moves)+len(plan.Surplus) == 0 {
-		return nil, err
+	err = errors.Join(err, w.own.Repo.Reload(context.WithoutCancel(ctx)))
+	if err == nil && len(plan.Moves)+len(plan.Surplus)+len(plan.Untraced) == 0 {
+		return nil, nil
 	}
-	x = &Rewritten{Paths: paths}
+	if err = errors.Join(missing, err); err != nil {
+		return nil, w.service.repos.stalled(ctx, w.own.ID, err)
+	}
+
+	x = &Rewritten{Paths: paths, Untraced: plan.Untraced}
 	var snapshots []digest.Digest
 	for _, m := range plan.Moves {
 		move := [2]string{m.From.Hex()}
@@ -296,7 +342,7 @@ func (w *Rewriter) register(ctx context.Context, r Removal, snapshots []digest.D
 		err = w.service.repos.complete(ctx, w.own)
 	}
 	if err != nil {
-		return 0, fmt.Errorf("read back %s: %w", w.own.ID, err)
+		return 0, w.service.repos.stalled(ctx, w.own.ID, fmt.Errorf("read back: %w", err))
 	}
 	if len(added) == 0 {
 		head, err := w.service.ledger.State().Head(w.own.ID)

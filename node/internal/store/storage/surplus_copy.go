@@ -24,6 +24,9 @@ import (
 // wants have signed for at least as much. It verifies their receipts. Only chosen holders count, so two surplus copies never rely on
 // each other.
 func isSurplus(state *registry.State, r *registrypb.Repository, own *registrypb.Receipt) (bool, error) {
+	if lost, err := lostRecordsIn(state, r.GetId()); err != nil || len(lost) > 0 { // any copy may have what is left of them
+		return false, err
+	}
 	facts, err := assignment.Read(&state.Reader)
 	if err != nil {
 		return false, err
@@ -91,6 +94,9 @@ func (s *Service) ReleaseSurplusCopies(ctx context.Context, r *registrypb.Reposi
 		} else if !surplus {
 			continue
 		}
+		if err := s.readOwnCopy(ctx, r.GetId()); err != nil {
+			return s.repos.stalled(ctx, r.GetId(), err)
+		}
 		if err := s.Issue(ctx, &registrypb.ReleaseRecords{
 			Id: NewOrderID(), Manifest: &registrypb.Manifest{Repository: r.GetId(), Digest: x.GetManifest(), Sequence: x.GetManifestSequence()},
 			Terms: &registrypb.OrderTerms{Reason: registrypb.OrderReason_ORDER_REASON_SURPLUS_COPY, Holder: x.GetHolder()},
@@ -131,7 +137,7 @@ func (s *Service) followCopyOrders(ctx context.Context) error {
 	}
 	var failed []error
 	for _, x := range orders {
-		receipt, err := s.surplusHere(x)
+		receipt, err := s.surplusHere(ctx, x)
 		if err == nil && receipt != nil && !slices.Contains(leaving.Repositories, x.GetRepository()) {
 			leaving.Repositories = append(leaving.Repositories, x.GetRepository())
 			err = save()
@@ -157,7 +163,7 @@ func (s *Service) followCopyOrders(ctx context.Context) error {
 }
 
 // surplusHere returns this centre's receipt for a copy that an order releases, if it may go now; else nil.
-func (s *Service) surplusHere(x *registrypb.Release) (*registrypb.Receipt, error) {
+func (s *Service) surplusHere(ctx context.Context, x *registrypb.Release) (*registrypb.Receipt, error) {
 	state := s.ledger.State()
 	receipt, err := s.holdings.Receipt(x.GetRepository())
 	if err != nil || receipt.GetManifestSequence() != x.GetManifestSequence() || !s.hasWaited(x) {
@@ -177,6 +183,9 @@ func (s *Service) surplusHere(x *registrypb.Release) (*registrypb.Receipt, error
 		return nil, err
 	}
 	if surplus, err := isSurplus(state, r, receipt); err != nil || !surplus {
+		return nil, err
+	}
+	if has, err := s.hasLostFile(ctx, r.GetId()); err != nil || has {
 		return nil, err
 	}
 	return receipt, nil

@@ -1,0 +1,79 @@
+package integration
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/repository"
+	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/network/offsite"
+	"dengbei/node/nodepb"
+)
+
+// A record was repacked after its carrier was written, and the new packs are lost.
+func TestRecoveryUsesPacksFromBeforeARewrite(t *testing.T) {
+	t.Parallel()
+	for name, late := range map[string]bool{"the carrier comes first": false, "the carrier comes after the recovery": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := &testCentre{Centre: servicetest.NewCentre(t, servicetest.Waiting(0))}
+			reportLevel(t, c.Centre)
+			records := c.Expired(t, "destroyed", "kept")
+			c.Certify(t)
+			secret := identity.Secret{1}
+			must(t, c.Recovery.Escrow(t.Context(), secret, 2, 3))
+			disc := &servicetest.LoadStream{Ctx: c.Caller(t, "wang", identity.Custodian), Dir: t.TempDir(), Number: "K-1"}
+			must(t, offsite.CarriersServer{Service: c.Offsite}.Load(&nodepb.LoadRequest{Set: "sealed", SizeBytes: 1 << 30, Number: disc.Number}, disc))
+			c.Destroyed(t, records[0])
+			c.Permit(t, "unit")
+
+			// The holders have kept all but the packs.
+			held, dirs := t.TempDir(), []string{"repositories", "documents"}
+			c.LosePacks(t)
+			for _, dir := range dirs {
+				must(t, os.CopyFS(filepath.Join(held, dir), os.DirFS(c.Config.Path(dir))))
+			}
+			c.Burn(t)
+			for _, dir := range dirs {
+				must(t, os.CopyFS(c.Config.Path(dir), os.DirFS(filepath.Join(held, dir))))
+			}
+
+			recoverAll := func() *nodepb.RecoveryReport {
+				report, err := c.Recovery.Recover(c.Caller(t, "operator", identity.Operator), &secret, nil, servicetest.Quiet)
+				must(t, err)
+				return report
+			}
+			if late && len(recoverAll().GetMismatches()) == 0 && c.Restore(t, records[1].GetNumber()) == nil {
+				t.Fatal("the record is there without its packs")
+			}
+			c.bring(t, disc.Dir)
+			if report := recoverAll(); len(report.GetMismatches()) > 0 || strings.Contains(strings.Join(report.GetLost(), " "), records[1].GetNumber()) {
+				t.Errorf("Recover = %v; want the kept record whole", report)
+			}
+			must(t, c.Restore(t, records[1].GetNumber()))
+
+			own, err := c.Repos.Registered(t.Context(), fixture.Owned)
+			must(t, err)
+			set := c.RegisteredFiles(t, own)
+			for e, err := range own.Files.List(t.Context(), chunkstore.Pack) {
+				must(t, err)
+				if _, ok := set.File(e.Name.String()); !ok {
+					t.Errorf("%s is not registered", e.Name)
+				}
+				blobs, err := own.Repo.PackHeader(t.Context(), e.Name, e.SizeBytes)
+				must(t, err)
+				for _, b := range blobs {
+					if b.ID == repository.IDOf(digest.Of([]byte("destroyed"))) {
+						t.Errorf("%s has the destroyed record", e.Name)
+					}
+				}
+			}
+		})
+	}
+}

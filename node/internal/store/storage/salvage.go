@@ -1,0 +1,134 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"dengbei/chunkstore"
+	"dengbei/chunkstore/removal"
+	"dengbei/node/internal/store/volumes"
+	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
+	"dengbei/replication/manifest"
+)
+
+// A pack that an order has released may turn up again, on a carrier or at a holder that has not deleted it yet. It holds what was
+// destroyed, and it may be the only copy of what was kept. So the blobs that registered snapshots need are copied out of it, and
+// only then is it deleted again.
+
+// DeletedNames returns the files that are not in set, and that the owner of a repository has deleted by an order. It leaves out those
+// of an order whose document is lost.
+func (k *Repositories) DeletedNames(ctx context.Context, id string, set manifest.Set) (map[chunkstore.Name]bool, error) {
+	orders, err := k.ledger.State().Releases(id)
+	if err != nil {
+		return nil, err
+	}
+	names := map[chunkstore.Name]bool{}
+	for _, x := range orders {
+		if done, err := deletedBy(k.ledger.State(), x, x.GetAuthority()); err != nil {
+			return nil, err
+		} else if !done {
+			continue
+		}
+		doc, err := k.Order(ctx, x)
+		if err != nil && !errors.Is(err, rpc.ErrLost) && !errors.Is(err, rpc.ErrRecovering) {
+			return nil, err
+		}
+		for _, text := range doc.Released {
+			if name, err := chunkstore.ParseName(text); err == nil && !inSet(set)(name) {
+				names[name] = true
+			}
+		}
+	}
+	return names, nil
+}
+
+// DropReplaced removes the packs, index files and snapshots for which goes is true from a repository of this centre that is coming back.
+// What its snapshots need of them is salvaged first, into files that [Service.Salvage] registers.
+func (k *Repositories) DropReplaced(ctx context.Context, id string, files volumes.Files, set manifest.Set, goes func(chunkstore.Name) bool) (err error) {
+	s, done, err := k.removalStore(id, files, set)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, done()) }()
+	return dropReplaced(ctx, s, files, set, goes)
+}
+
+// dropReplaced can be repeated after a crash: the new files are durable before the first old one goes.
+func dropReplaced(ctx context.Context, s removal.Store, files volumes.Files, set manifest.Set, goes func(chunkstore.Name) bool) error {
+	sizes, err := listSizes(ctx, files, chunkstore.Pack, chunkstore.Index, chunkstore.Snapshot)
+	if err != nil {
+		return err
+	}
+	var old []chunkstore.Name
+	for name := range sizes {
+		if goes(name) {
+			old = append(old, name)
+		}
+	}
+	if len(old) == 0 {
+		return nil
+	}
+
+	lacks := len(s.Lost) > 0
+	for f := range set.Files() {
+		name, err := chunkstore.ParseName(f.Name)
+		lacks = lacks || err == nil && name.Kind == chunkstore.Pack && sizes[name] != f.SizeBytes
+	}
+	if lacks {
+		s.Stays = func(name chunkstore.Name) bool { return !goes(name) }
+		if _, err := removal.Salvage(ctx, s); err != nil {
+			return err
+		}
+	}
+
+	for _, kind := range []chunkstore.Kind{chunkstore.Snapshot, chunkstore.Index, chunkstore.Pack} {
+		for _, name := range old {
+			if name.Kind != kind {
+				continue
+			}
+			if err := volumes.IgnoreLock(files.Erase(ctx, name)); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// dropReleased is [dropReplaced] for what was brought back into a repository that has lost files.
+func (w *Rewriter) dropReleased(ctx context.Context, s removal.Store) error {
+	deleted, err := w.service.repos.DeletedNames(ctx, w.own.ID, w.own.set)
+	if err != nil {
+		return err
+	}
+	err = dropReplaced(ctx, s, w.own.Files, w.own.set, func(name chunkstore.Name) bool { return deleted[name] })
+	return errors.Join(err, w.own.Repo.Reload(context.WithoutCancel(ctx)))
+}
+
+// Salvage copies what a repository of this centre has lost out of released files that were brought back, deletes these, and registers
+// what was salvaged, so that the holders fetch it.
+func (s *Service) Salvage(ctx context.Context, id string) error {
+	return s.Rewrite(ctx, id, func(w *Rewriter) (err error) {
+		store, done, err := w.store()
+		if err != nil {
+			return err
+		}
+		defer func() { err = errors.Join(err, done()) }()
+		if err := w.dropReleased(ctx, store); err != nil {
+			return err
+		}
+
+		added, _, err := s.repos.added(ctx, w.own)
+		if err != nil || !slices.ContainsFunc(added, func(f manifest.File) bool { return isPack(f.Name) }) {
+			return err
+		}
+		_, err = w.Add(ctx, Removal{Reason: registrypb.OrderReason_ORDER_REASON_UNUSED_FILES}, added)
+		return err
+	})
+}
+
+func isPack(text string) bool {
+	name, err := chunkstore.ParseName(text)
+	return err == nil && name.Kind == chunkstore.Pack
+}

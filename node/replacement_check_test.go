@@ -1,0 +1,155 @@
+package node
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"dengbei/node/alarm"
+	"dengbei/node/identity"
+	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
+)
+
+// pathOf returns where a node has a file of the owner's repository.
+func (n *Node) pathOf(t *testing.T, name string) string {
+	t.Helper()
+	store, err := n.base.Holdings.Store(fixture.Owned, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if hex, ok := strings.CutPrefix(name, "data/"); ok {
+		name = filepath.Join("data", hex[:2], hex)
+	}
+	return filepath.Join(store.Files.Dir(), name)
+}
+
+// disposal prepares the destruction of a record, and returns the function that releases it.
+func (w *orderNetwork) disposal(t *testing.T, rec *registrypb.Record) (prepare, release func() error) {
+	t.Helper()
+	x, r := w.DestructionOf(t, rec)
+	prepare = func() error {
+		_, err := x.Prepare(t.Context(), r)
+		return err
+	}
+	return prepare, func() error {
+		_, err := preservation.DisposalsServer{Service: w.services.Preservation}.Release(w.Caller(t, "deputy", identity.Registrar),
+			&nodepb.ReleaseDisposalRequest{Id: fmt.Sprintf("%x", x.ID), Witnesses: []string{"甲", "乙"}})
+		return err
+	}
+}
+
+func (n *Node) hasAlarm(kind alarm.Kind) bool {
+	return slices.ContainsFunc(n.alarms.With(nil, n.ledger.Now()), func(a alarm.Alarm) bool { return a.Kind == kind })
+}
+
+func TestHolderKeepsReleasedFilesWhileTheirReplacementIsDamaged(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	records := w.Expired(t, "goes", "stays")
+	holder := w.addHolder(t, "330100", 0)
+	w.settle(t)
+	old, _ := holder.onDisk(t, fixture.Owned)
+	prepare, release := w.disposal(t, records[0])
+	if err := prepare(); err != nil {
+		t.Fatal(err)
+	}
+	w.settle(t)
+	if err := release(); err != nil {
+		t.Fatal(err)
+	}
+	w.fetch(t)
+
+	all, _ := holder.onDisk(t, fixture.Owned)
+	written := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return slices.Contains(old, name) })
+	servicetest.Rot(t, holder.pathOf(t, written[0]))
+	err := holder.base.Storage.FollowAll(t.Context())
+	if now, _ := holder.onDisk(t, fixture.Owned); !errors.Is(err, rpc.ErrUndeleted) || !slices.Equal(now, all) || !holder.hasAlarm(alarm.Undeleted) {
+		t.Fatalf("with %s damaged: %v, and it has %v; want an alarm, and all of %v", written[0], err, now, all)
+	}
+
+	servicetest.Rot(t, holder.pathOf(t, written[0])) // flips the bit back
+	w.settle(t)
+	own, _ := w.onDisk(t, fixture.Owned)
+	if held, _ := holder.onDisk(t, fixture.Owned); !slices.Equal(own, held) {
+		t.Errorf("once it is sound, the holder has %v; want %v", held, own)
+	}
+}
+
+func TestOwnerRepairsItsFilesBeforeItDeletes(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	records := w.Expired(t, "goes", "stays")
+	alone := w.dial
+	w.addHolder(t, "330100", 0)
+	w.settle(t)
+	prepare, release := w.disposal(t, records[0])
+	old, _ := w.onDisk(t, fixture.Owned)
+	for _, name := range old {
+		if err := os.Remove(w.pathOf(t, name)); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	linked := w.dial
+	w.dial = alone
+	if err := prepare(); err == nil || rpc.ReasonOf(err) == "INTERNAL" || !w.hasAlarm(alarm.Undeleted) {
+		t.Fatalf("while the holder is away: %v, and the alarms %q; want the cause in both", err, fixture.AlarmTexts(&w.alarms))
+	}
+	w.dial = linked
+	if err := prepare(); err != nil {
+		t.Fatal(err)
+	}
+	w.settle(t)
+
+	all, _ := w.onDisk(t, fixture.Owned)
+	for _, name := range all {
+		if !slices.Contains(old, name) {
+			servicetest.Rot(t, w.pathOf(t, name))
+		}
+	}
+	if err := release(); err != nil {
+		t.Fatal(err)
+	}
+	if own := w.Sound(t); servicetest.Has(own, "goes") || !servicetest.Has(own, "stays") {
+		t.Error("the repository has not just the record that stays")
+	}
+}
+
+// The receipts of the other holders may be years old.
+func TestOwnerRepairsItsCopyBeforeASurplusOneGoes(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	w.Expired(t, "a record")
+	leaving := w.addHolder(t, "330100", 0)
+	w.addHolder(t, "330200", 0)
+	w.settle(t)
+	w.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{By: "330000",
+		Agreement: &registrypb.Agreement{Id: "330100", Owner: "330000", Holder: "330100", Ended: true}}}})
+	w.addHolder(t, "330300", 0)
+	w.settle(t)
+
+	all, _ := w.onDisk(t, fixture.Owned)
+	for _, n := range []*Node{w.Node, w.holders[1], w.holders[2]} {
+		servicetest.Rot(t, n.pathOf(t, all[0]))
+	}
+	r, err := w.ledger.State().Repository(fixture.Owned)
+	if err == nil {
+		err = w.base.Storage.ReleaseSurplusCopies(t.Context(), r)
+	}
+	if err == nil {
+		err = leaving.base.Storage.FollowAll(t.Context())
+	}
+	if left, _ := leaving.onDisk(t, fixture.Owned); err != nil || len(left) > 0 {
+		t.Fatalf("the surplus copy has %v, %v; want it deleted", left, err)
+	}
+	w.Sound(t)
+}
