@@ -113,7 +113,7 @@ func (j *Join) Settle() (out Settled, _ error) {
 		out.Deleted++
 		return root.RemoveAll(name)
 	}
-	if err := j.eachReleased(j.lostByLists(root), remove); err != nil {
+	if err := j.eachReleased(remove); err != nil {
 		return out, err
 	}
 	set, err := root.ReadFile(mediaDir + "/set")
@@ -156,7 +156,7 @@ func (j *Join) Settle() (out Settled, _ error) {
 }
 
 // eachReleased visits what the joined manifests have released, and says whether all that was kept of it is here in other files.
-func (j *Join) eachReleased(lost lostFunc, visit func(name string, replaced bool) error) error {
+func (j *Join) eachReleased(visit func(name string, replaced bool) error) error {
 	dirs, _ := fs.Glob(os.DirFS(j.dir), "*.documents") // the pattern is valid
 	for _, dir := range dirs {
 		repository := strings.TrimSuffix(dir, ".documents")
@@ -177,7 +177,7 @@ func (j *Join) eachReleased(lost lostFunc, visit func(name string, replaced bool
 				return needed || err != nil
 			})
 			if replaced == nil && len(d.Released) > 0 {
-				replaced = j.wholeAfter(repository, docs[:i+1], lost)
+				replaced = j.wholeAfter(repository, docs[:i+1], j.lostAfter(repository, docs))
 			}
 			for _, name := range names {
 				inside, err := filepath.Rel(j.dir, j.path(repository, name))
@@ -193,27 +193,20 @@ func (j *Join) eachReleased(lost lostFunc, visit func(name string, replaced bool
 	return nil
 }
 
-// lostFunc reports whether a file of the set after an order is known to be on no carrier.
-type lostFunc func(order manifest.Document, name string) bool
-
-// lostByLists asks the lists of a complete set: if they know an order, they expect every file that it keeps, unless that was declared lost.
-func (j *Join) lostByLists(root *os.Root) lostFunc {
-	read := func(list string) (map[string]bool, error) {
-		paths := map[string]bool{}
-		return paths, eachLine(root, list, func(name string) error {
-			if !isOfRecord(name) {
-				paths[filepath.Join(j.dir, filepath.FromSlash(name))] = true
+// lostAfter returns the files that the newest loss among some manifests names.
+func (j *Join) lostAfter(repository string, docs []manifest.Document) []string {
+	for _, d := range slices.Backward(docs) {
+		for _, f := range d.Added {
+			if d.Snapshot != "" || !strings.HasPrefix(f.Name, documents) || f.SizeBytes > manifest.MaxDocumentBytes {
+				continue
 			}
-			return nil
-		})
+			text, _ := os.ReadFile(j.path(repository, f.Name)) // without the note, its files count as missing
+			if note, err := manifest.ParseLossNote(text); err == nil && digest.Of(text) == f.SHA256 {
+				return note.Lost
+			}
+		}
 	}
-	expected, errExpected := read(ExpectedList)
-	deleted, errDeleted := read(DeletedList)
-
-	return func(order manifest.Document, name string) bool {
-		path := j.path(order.Repository, name)
-		return errExpected == nil && errDeleted == nil && deleted[j.path(order.Repository, order.Released[0])] && !expected[path] && !deleted[path]
-	}
+	return nil
 }
 
 // isOfRecord reports whether a path is a record's own, and no file of a repository.
@@ -226,11 +219,12 @@ func inSet(set manifest.Set, name string) bool {
 	return ok
 }
 
-// wholeAfter returns the set after some manifests if it passes [manifest.Set.CheckReplaced] here, else nil.
-func (j *Join) wholeAfter(repository string, docs []manifest.Document, lost lostFunc) *manifest.Set {
+// wholeAfter returns the set after some manifests if it passes [manifest.Set.CheckReplaced] here, else nil. A file that is lost by now
+// may be missing, unless it is a replacement that was lost after them.
+func (j *Join) wholeAfter(repository string, docs []manifest.Document, lost []string) *manifest.Set {
 	stat := func(f manifest.File) error {
 		info, err := os.Lstat(j.path(repository, f.Name))
-		if err != nil && lost(docs[len(docs)-1], f.Name) {
+		if _, isLost := slices.BinarySearch(lost, f.Name); isLost {
 			return nil
 		}
 		if err == nil && info.Size() != f.SizeBytes {
@@ -248,7 +242,8 @@ func (j *Join) wholeAfter(repository string, docs []manifest.Document, lost lost
 	}
 
 	set, err := manifest.Apply(manifest.Set{}, docs...)
-	if err != nil || set.CheckReplaced(nil, stat, read) != nil || set.CheckReplaced(docs, stat, read) != nil { // the cheap one first
+	expected := set.Without(j.lostAfter(repository, docs))
+	if err != nil || expected.CheckReplaced(nil, stat, read) != nil || expected.CheckReplaced(docs, stat, read) != nil { // the cheap one first
 		return nil
 	}
 	return &set

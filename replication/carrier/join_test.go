@@ -212,36 +212,23 @@ func TestSettleComparesWithoutTheListOfDeletions(t *testing.T) {
 }
 
 // rewritten returns the files of a joined directory in which an order has released the pack old, after a rewrite has added the pack next.
-func rewritten(t *testing.T, absent ...string) (files map[string]string, old, next string) {
+// Another pack is in no directory. lost, if not empty, is the content of a pack that is declared lost after the order.
+func rewritten(t *testing.T, another bool, lost string) (files map[string]string, old, next string) {
 	t.Helper()
 	files = map[string]string{}
-	place := func(f manifest.File, text string) string {
-		name := (&Join{}).path(repository, f.Name)
-		files[name] = text
-		return name
-	}
-	pack := func(text string) manifest.File {
-		f := fileOf("data", text)
+	file := func(dir, text string) manifest.File {
+		f := fileOf(dir, text)
 		f.LeafRoot, _, _ = manifest.LeafRoot(strings.NewReader(text))
 		return f
 	}
-	old, next = place(pack("old"), "old"), place(pack("new"), "new")
-
-	first := []manifest.File{pack("old")}
-	for _, text := range absent {
-		first = append(first, pack(text))
+	place := func(dir, text string) string {
+		name := (&Join{}).path(repository, file(dir, text).Name)
+		files[name] = text
+		return name
 	}
-
 	var set manifest.Set
-	for i, step := range []struct {
-		added    []manifest.File
-		released []string
-	}{{added: first}, {added: []manifest.File{pack("new")}}, {released: []string{pack("old").Name}}} {
-		snapshot := ""
-		if i == 0 {
-			snapshot = digest.Of(nil).Hex()
-		}
-		d, after, err := manifest.Next(set, repository, snapshot, step.added, step.released)
+	register := func(snapshot string, released []string, added ...manifest.File) {
+		d, after, err := manifest.Next(set, repository, snapshot, added, released)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -250,29 +237,43 @@ func rewritten(t *testing.T, absent ...string) (files map[string]string, old, ne
 			t.Fatal(err)
 		}
 		set = after
-		place(fileOf("documents", string(text)), string(text))
+		place("documents", string(text))
 	}
-	return files, old, next
+
+	register(digest.Of(nil).Hex(), nil, file("data", "old"))
+	if another {
+		register(digest.Of(nil).Hex(), nil, file("data", "another"))
+	}
+	register("", nil, file("data", "new"))
+	register("", []string{file("data", "old").Name})
+	if lost != "" {
+		note := string(manifest.LossNote{After: set.Tip(), Lost: []string{file("data", lost).Name}}.Encode())
+		register("", nil, file("documents", note))
+		place("documents", note)
+	}
+	return files, place("data", "old"), place("data", "new")
 }
 
 func TestSettleDeletesOnlyWhatIsReplaced(t *testing.T) {
 	for _, tt := range []struct {
 		name, replacement string
 		lists, manifests  bool
-		absent            []string // other packs
+		another           bool // a pack that no carrier has
+		lost              string
 		deleted           bool
 	}{
 		{name: "the replacement is sound", replacement: "new", manifests: true, deleted: true},
 		{name: "it is missing", manifests: true},
-		{name: "another pack is missing", replacement: "new", manifests: true, absent: []string{"other"}},
-		{name: "another pack is lost, as a set says", replacement: "new", manifests: true, lists: true, absent: []string{"other"}, deleted: true},
+		{name: "another pack is missing", replacement: "new", manifests: true, another: true},
+		{name: "another pack was declared lost", replacement: "new", manifests: true, another: true, lost: "another", deleted: true},
+		{name: "the replacement was declared lost", manifests: true, lost: "new"},
 		{name: "it has rotted since it was joined", replacement: "nEw", manifests: true},
 		{name: "it has rotted, and a set lists the deletion", replacement: "nEw", manifests: true, lists: true},
 		{name: "only a set lists the deletion", replacement: "new", lists: true, deleted: true},
 		{name: "only a set lists the deletion, and the replacement is missing", lists: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			files, old, next := rewritten(t, tt.absent...)
+			files, old, next := rewritten(t, tt.another, tt.lost)
 			if files[next] = tt.replacement; tt.replacement == "" {
 				delete(files, next)
 			}

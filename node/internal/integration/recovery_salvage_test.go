@@ -22,7 +22,7 @@ func TestRecoveryUsesPacksFromBeforeARewrite(t *testing.T) {
 	for name, late := range map[string]bool{"the carrier comes first": false, "the carrier comes after the recovery": true} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			c := &testCentre{Centre: servicetest.NewCentre(t, servicetest.Waiting(0))}
+			c := newTestCentre(t, servicetest.Waiting(0))
 			reportLevel(t, c.Centre)
 			records := c.Expired(t, "destroyed", "kept")
 			c.Certify(t)
@@ -57,6 +57,9 @@ func TestRecoveryUsesPacksFromBeforeARewrite(t *testing.T) {
 				t.Errorf("Recover = %v; want the kept record whole", report)
 			}
 			must(t, c.Restore(t, records[1].GetNumber()))
+			if lost, err := c.Ledger.State().LostRecords("330000"); err != nil || len(lost) > 0 {
+				t.Errorf("lost are %v, %v; want none", lost, err)
+			}
 
 			own, err := c.Repos.Registered(t.Context(), fixture.Owned)
 			must(t, err)

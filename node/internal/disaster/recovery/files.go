@@ -88,7 +88,7 @@ func (r *Session) Files(ctx context.Context, repo *registrypb.Repository) error 
 		return message.New("about.repository", "repository", id).Wrap(err)
 	}
 	if r.lacksPacks[id] && r.LostFrom[id] == 0 {
-		return s.storage.Salvage(ctx, id)
+		return s.salvage(ctx, id)
 	}
 	return nil
 }

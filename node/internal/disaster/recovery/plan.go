@@ -118,7 +118,8 @@ func (s RecoveryServer) Escrowed(ctx context.Context, _ *nodepb.EscrowedRequest)
 }
 
 // Bring stores files that come from carriers where a recovery finds them. What they are is said by their names alone: until the manifests are back
-// nobody knows which of them are registered. A recovery removes the others; a repository that is whole takes none.
+// nobody knows which of them are registered. A recovery removes the others; a repository that is back takes none, unless it has lost
+// files whose blobs may be in them.
 func (s RecoveryServer) Bring(stream nodepb.Recovery_BringServer) (err error) {
 	ctx := stream.Context()
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
@@ -133,7 +134,7 @@ func (s RecoveryServer) Bring(stream nodepb.Recovery_BringServer) (err error) {
 	}
 	sets := map[string]*manifest.Set{}
 	old := replacedFiles{Service: s.Service, released: map[string]map[chunkstore.Name]bool{}}
-	defer func() { err = errors.Join(err, old.salvage(context.WithoutCancel(ctx))) }()
+	defer func() { err = errors.Join(err, old.finish(context.WithoutCancel(ctx))) }()
 	for {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {

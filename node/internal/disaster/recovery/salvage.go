@@ -74,6 +74,21 @@ func (r *Session) dropUnregistered(ctx context.Context, id string, files volumes
 	return nil
 }
 
+// salvage registers what released files have given to a repository, and has its lost records traced again: that happens to each
+// about which this centre's notes and the registry disagree.
+func (s *Service) salvage(ctx context.Context, id string) error {
+	if salvaged, err := s.storage.Salvage(ctx, id); err != nil || !salvaged {
+		return err
+	}
+	lost, err := s.ledger.State().LostRecords(s.cfg.Centre)
+	for _, rec := range lost {
+		if rec.GetRepository() == id {
+			s.losses.Mark(rec, false)
+		}
+	}
+	return err
+}
+
 // replacedFiles lets carriers bring released files into repositories that are back, and have lost something.
 type replacedFiles struct {
 	*Service
@@ -106,21 +121,17 @@ func (o *replacedFiles) wants(ctx context.Context, x *nodepb.BroughtFile, set ma
 func (o *replacedFiles) load(ctx context.Context, id string, set manifest.Set) error {
 	o.released[id] = nil
 	closed, err := o.repos.Closed(id)
-	if err != nil {
-		return err
-	}
-	lost, err := o.ledger.State().LostFiles(id)
-	if err != nil || closed == "" && len(lost) == 0 {
+	if err != nil || closed == "" {
 		return err
 	}
 	o.released[id], err = o.repos.DeletedNames(ctx, id, set)
 	return err
 }
 
-// salvage takes what is needed out of the files that were brought, and deletes them.
-func (o *replacedFiles) salvage(ctx context.Context) (err error) {
+// finish takes what is needed out of the files that were brought, and deletes them.
+func (o *replacedFiles) finish(ctx context.Context) (err error) {
 	for _, id := range o.brought {
-		err = errors.Join(err, o.storage.Salvage(ctx, id))
+		err = errors.Join(err, o.salvage(ctx, id))
 	}
 	return err
 }

@@ -141,7 +141,7 @@ func (k *Repositories) rewritesBefore(ctx context.Context, x *registrypb.Release
 	if err != nil {
 		return nil, err
 	}
-	lost, err := k.ledger.State().LossHistory(x.GetRepository())
+	lost, err := k.ledger.State().LossHistory(x.GetRepository()) // the manifest of a loss may add whole backups again
 	if err != nil {
 		return nil, err
 	}

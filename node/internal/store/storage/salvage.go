@@ -108,8 +108,8 @@ func (w *Rewriter) dropReleased(ctx context.Context, s removal.Store) error {
 
 // Salvage copies what a repository of this centre has lost out of released files that were brought back, deletes these, and registers
 // what was salvaged, so that the holders fetch it.
-func (s *Service) Salvage(ctx context.Context, id string) error {
-	return s.Rewrite(ctx, id, func(w *Rewriter) (err error) {
+func (s *Service) Salvage(ctx context.Context, id string) (salvaged bool, err error) {
+	err = s.Rewrite(ctx, id, func(w *Rewriter) (err error) {
 		store, done, err := w.store()
 		if err != nil {
 			return err
@@ -123,9 +123,11 @@ func (s *Service) Salvage(ctx context.Context, id string) error {
 		if err != nil || !slices.ContainsFunc(added, func(f manifest.File) bool { return isPack(f.Name) }) {
 			return err
 		}
+		salvaged = true
 		_, err = w.Add(ctx, Removal{Reason: registrypb.OrderReason_ORDER_REASON_UNUSED_FILES}, added)
 		return err
 	})
+	return salvaged, err
 }
 
 func isPack(text string) bool {
