@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
 	"dengbei/node/handover"
 	"dengbei/node/identity"
@@ -22,12 +23,15 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/fixture/storagetest"
+	"dengbei/node/internal/network/offsite"
+	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/appraisal"
 	"dengbei/registry/registrypb"
+	"dengbei/replication/manifest"
 )
 
 const doomedText = "the text that has to go"
@@ -128,7 +132,7 @@ func (p deletionPaper) names(t *testing.T, places ...string) {
 // hasText decrypts every pack in the directory of a repository, whatever index or snapshot it has, and searches it.
 func (w *orderNetwork) hasText(t *testing.T, dir, text string) bool {
 	t.Helper()
-	own, err := w.base.Repos.Registered(t.Context(), fixture.Owned)
+	own, err := w.base.Repos.Registered(t.Context(), filepath.Base(dir))
 	fixture.Must(t, err)
 	packs, err := filepath.Glob(filepath.Join(dir, "data", "*", "*"))
 	fixture.Must(t, err)
@@ -170,13 +174,13 @@ func givePacks(t *testing.T, dir string, n *Node) {
 }
 
 // declareLost registers a loss of a centre that has no holder.
-func (w *orderNetwork) declareLost(t *testing.T, files []string, records ...uint64) {
+func (w *orderNetwork) declareLost(t *testing.T, id string, files []string, records ...uint64) {
 	t.Helper()
 	keys, err := w.keys.Signing()
 	fixture.Must(t, err)
-	fixture.Must(t, w.base.Storage.Rewrite(t.Context(), fixture.Owned, func(r *storage.Rewriter) error {
+	fixture.Must(t, w.base.Storage.Rewrite(t.Context(), id, func(r *storage.Rewriter) error {
 		return r.Release(nil, func(m *registrypb.Manifest) error {
-			c := &registrypb.DeclareLoss{Authority: "330000", Repository: fixture.Owned, Head: m.GetParent(), Manifest: m, LostFiles: files, LostRecords: records}
+			c := &registrypb.DeclareLoss{Authority: "330000", Repository: id, Head: m.GetParent(), Manifest: m, LostFiles: files, LostRecords: records}
 			c.Signature = ed25519.Sign(keys.Receipt, registry.DataLossStatement(fixture.Origin, c))
 			_, err := w.ledger.ProposeOne(t.Context(), &registrypb.Command{Kind: &registrypb.Command_DeclareLoss{DeclareLoss: c}})
 			return err
@@ -300,7 +304,7 @@ func newLostSnapshot(t *testing.T, textIsLost bool) (w *orderNetwork, sound, los
 
 	name := "snapshots/" + lost.GetSnapshot()
 	fixture.Must(t, os.Remove(filepath.Join(w.repositoryDir(), name)))
-	w.declareLost(t, []string{name}, lost.GetSeq())
+	w.declareLost(t, fixture.Owned, []string{name}, lost.GetSeq())
 	return w, sound, lost
 }
 
@@ -335,15 +339,128 @@ func TestDisposalOfARecordWithoutItsSnapshotStaysOpen(t *testing.T) {
 	fixture.Must(t, w.Restore(t, sound.GetNumber()))
 }
 
+func TestDeletionBesideALossLeavesItsRemains(t *testing.T) {
+	forEachDeletion(t, func(t *testing.T, destroy deletionKind) {
+		w, sound, _ := newLostSnapshot(t, false)
+		p := destroy(t, w, sound)()
+		w.reclaim(t)
+		w.wantAt(t, p, w.Node, false)
+		p.names(t)
+		if !w.hasText(t, w.repositoryDir(), "stays") {
+			t.Error("what was left of the lost record is gone")
+		}
+	})
+}
+
 func TestAutomaticOrderLeavesAFileThatWasDeclaredLost(t *testing.T) {
 	t.Parallel()
 	w := newOrderNetwork(t)
 	w.Expired(t, "a record")
 	all, _ := w.onDisk(t, fixture.Owned)
-	w.declareLost(t, all[:1])
+	w.declareLost(t, fixture.Owned, all[:1])
 
 	fixture.Must(t, (&guardedNetwork{orderNetwork: w, t: t}).order(unusedOrder(), all, nil))
 	if left, _ := w.onDisk(t, fixture.Owned); !slices.Equal(left, all[:1]) {
 		t.Errorf("%v is left; want %v", left, all[:1])
+	}
+}
+
+// An expiry leaves a version's chunks in the packs that other versions need.
+func TestPurgeOfAnExpiredVersion(t *testing.T) {
+	t.Parallel()
+	for name, besideLoss := range map[string]bool{"sound": false, "beside a loss": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newOrderNetwork(t)
+			signed := w.Offer(t, &nodepb.ProposeUnitAgreementRequest{Use: true, Retention: &registrypb.RetentionRule{Daily: 1}})
+			_, err := units.RegistrantsServer{Service: w.services.Units}.Agree(w.Caller(t, "unit", identity.Registrant), signed)
+			fixture.Must(t, err)
+
+			var versions []*registrypb.Record
+			for _, end := range []string{doomedText, "the text that stays for now"} {
+				v := w.Version(t, "db", string(noise(0, 3<<20))+end)
+				fixture.Must(t, w.services.Series.Submit(v))
+				id := servicetest.IDOf(t, v.Reply)
+				w.Accept(t, id)
+				w.Register(t)
+				w.ListItems(t)
+				versions = append(versions, w.RecordsOf(t, id)[0])
+			}
+			w.pass(t, 3*oneDay)
+			w.reclaim(t)
+			id := versions[0].GetRepository()
+			dir := w.base.Holdings.Volumes.Location(id, false)
+			if rec, _ := w.ledger.State().RecordBySeq(versions[0].GetSeq()); !rec.GetExpired() || !w.hasText(t, dir, doomedText) {
+				t.Fatalf("the first version is %v; want it expired, and its end left in a pack", rec)
+			}
+
+			var open []string
+			if besideLoss {
+				snapshot := "snapshots/" + versions[1].GetSnapshot()
+				fixture.Must(t, os.Remove(filepath.Join(dir, snapshot)))
+				w.declareLost(t, id, []string{snapshot}, versions[1].GetSeq())
+				open = []string{"untraced " + id}
+			}
+			byPurge(t, w, versions[0])().names(t, open...)
+			if !w.hasText(t, dir, "the text that stays") || !besideLoss && w.hasText(t, dir, doomedText) {
+				t.Error("want the packs to have the second version, and without a loss not the first")
+			}
+		})
+	}
+}
+
+// The order cannot name the files of a lost record, by which carriers are found otherwise.
+func TestCarrierWithALostRecordIsNamed(t *testing.T) {
+	t.Parallel()
+	for name, storedAgain := range map[string]bool{"lost": false, "stored again": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newOrderNetwork(t)
+			server, custodian := offsite.CarriersServer{Service: w.Offsite}, w.Caller(t, "wang", identity.Custodian)
+			var id digest.Digest
+			for i, text := range []string{"stays", doomedText} {
+				id = servicetest.IDOf(t, w.Submit(t, text))
+				w.Accept(t, id)
+				w.Register(t)
+				l := &servicetest.LoadStream{Ctx: custodian, Dir: t.TempDir(), Number: fmt.Sprint("K-", i)}
+				fixture.Must(t, server.Load(&nodepb.LoadRequest{Set: "sealed", SizeBytes: 1 << 30, Number: l.Number}, l))
+				description, err := l.Written.Encode()
+				fixture.Must(t, err)
+				_, err = server.Report(custodian, &nodepb.ReportCarrierRequest{Description: description})
+				fixture.Must(t, err)
+			}
+
+			rec := w.RecordsOf(t, id)[0]
+			w.Catalogued(t)
+			w.EmptyQuarantine(t)
+			m, err := w.ledger.State().Manifest(fixture.Owned, rec.GetManifestSequence())
+			fixture.Must(t, err)
+			text, err := w.base.Repos.Document(t.Context(), fixture.Owned, m.GetDigest())
+			fixture.Must(t, err)
+			doc, err := manifest.Parse(text)
+			fixture.Must(t, err)
+			var files []string
+			for _, f := range doc.Added {
+				if name, err := chunkstore.ParseName(f.Name); err == nil {
+					store, err := w.base.Holdings.Store(fixture.Owned, false)
+					fixture.Must(t, errors.Join(err, store.Files.Remove(t.Context(), name)))
+					files = append(files, f.Name)
+				}
+			}
+			w.declareLost(t, fixture.Owned, files, rec.GetSeq())
+
+			if storedAgain {
+				fixture.Must(t, w.base.Repos.Close(fixture.Owned, "a loss"))
+				w.Submit(t, doomedText)
+				fixture.Must(t, w.Pipeline.Inspect(t.Context(), id))
+				w.Register(t)
+				if now := w.RecordsOf(t, id)[0]; now.GetRelocatedAtMillis() == 0 {
+					t.Fatalf("the record is %v; want it stored again", now)
+				}
+			}
+			if p := byPurge(t, w, rec)(); !strings.Contains(p.page, "K-1<") || strings.Contains(p.page, "K-0<") {
+				t.Error("want the report to name the carrier with the record, and not the other")
+			}
+		})
 	}
 }

@@ -189,6 +189,9 @@ func (s *Service) name(ctx context.Context, c *registrypb.ReleaseRecords, p *reg
 func (s *Service) release(ctx context.Context, w *storage.Rewriter, r *registrypb.Repository, removal storage.Removal, c *registrypb.ReleaseRecords,
 	open *preservation.OpenPlaces, rec *registrypb.Record) error {
 	plan, err := w.Prepare(ctx, removal)
+	if err == nil && plan == nil && rec.GetExpired() && r.GetId() == rec.GetRepository() {
+		plan, err = s.planRestOfExpired(ctx, w, rec, open)
+	}
 	if err == nil {
 		err = s.c.Preservation.NotePlan(open, r.GetId(), plan, rec.GetSeq())
 	}
@@ -226,4 +229,21 @@ func (s *Service) release(ctx context.Context, w *storage.Rewriter, r *registryp
 		c.Manifest = m
 		return s.c.Storage.Issue(ctx, c)
 	})
+}
+
+// planRestOfExpired plans to delete what an expiry has left of a version in shared packs. No snapshot leads to that any more, so all
+// goes that no other record needs. Beside a loss nobody can tell what that is.
+func (s *Service) planRestOfExpired(ctx context.Context, w *storage.Rewriter, rec *registrypb.Record, open *preservation.OpenPlaces) (
+	*storage.Rewritten, error) {
+	files, errFiles := s.c.Ledger.State().LostFiles(rec.GetRepository())
+	records, errRecords := s.c.Ledger.State().LostRecords(s.c.Node.Centre)
+	if err := errors.Join(errFiles, errRecords); err != nil {
+		return nil, err
+	}
+
+	if len(files) > 0 || slices.ContainsFunc(records, func(r *registrypb.Record) bool { return r.GetRepository() == rec.GetRepository() }) {
+		open.AddUntraced(rec.GetRepository())
+		return nil, nil
+	}
+	return w.Prepare(ctx, storage.Removal{Reason: reason})
 }

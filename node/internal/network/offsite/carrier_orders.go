@@ -111,7 +111,11 @@ func (s *Service) mediumHas(e *carrier.Entry, x *registrypb.Release) bool {
 func (s *Service) AffectedCarriers(ctx context.Context, all *carrier.Inventory, x *registrypb.Release) ([]*carrier.Entry, error) {
 	affected := map[string]bool{}
 	for _, e := range all.Entries() {
-		if e.Kind != "" && s.mediumHas(e, x) {
+		lost, err := s.hasLostCopy(e, x)
+		if err != nil {
+			return nil, err
+		}
+		if lost || e.Kind != "" && s.mediumHas(e, x) {
 			affected[e.Number] = true
 		} else if e.Repository == x.GetRepository() {
 			files, err := s.releasedBy(ctx, x)
