@@ -38,11 +38,11 @@ func rollBack(t *testing.T, n *network.Network, c *network.Centre) {
 	ctx := t.Context()
 	submit := func(d *delivery) {
 		t.Helper()
-		_, err := c.Registrant.Submit(ctx, d.Parcel)
-		for try := 0; err != nil && try < 5; try++ { // its connection may be from before a restart
-			_, err = c.Registrant.Submit(ctx, d.Parcel)
-		}
-		must(t, err)
+		// After a restart the connection may be old, and the node may not have heard the leader yet.
+		network.Until(t, time.Minute, "the submission is received", func(ctx context.Context) error {
+			_, err := c.Registrant.Submit(ctx, d.Parcel)
+			return err
+		})
 	}
 	deputy := n.Path("deputy-" + c.Code)
 	signIn := func() error {
