@@ -163,6 +163,7 @@ type Joined struct {
 	Backups    int       // of which the carriers tell, from the first one on
 	Until      time.Time // when the newest carrier was written: what was backed up later lies on others, of which these cannot know
 	Missing    []string  // files that one of these backups names and no carrier had
+	Lost       []string  // files that no centre had when the carriers were written; they are not missing
 	Carriers   []string  // numbers of carriers that were not added and have something that is missing, as far as the others knew
 }
 
@@ -188,16 +189,24 @@ func (j *Join) Repositories() ([]Joined, error) {
 		if err != nil {
 			return nil, err
 		}
-		x.Backups = len(docs)
+		x.Backups = j.length(docs)
 		set, err := manifest.Apply(manifest.Set{}, docs...)
 		if err != nil {
 			return nil, fmt.Errorf("manifests of %s: %w", x.Repository, err)
 		}
+
+		lost := j.lostAfter(docs)
 		for f := range set.Files() {
-			if info, err := os.Lstat(j.path(x.Repository, f.Name)); err != nil || info.Size() != f.SizeBytes {
+			if info, err := os.Lstat(j.path(x.Repository, f.Name)); err == nil && info.Size() == f.SizeBytes {
+				continue
+			}
+			if _, isLost := slices.BinarySearch(lost, f.Name); isLost {
+				x.Lost = append(x.Lost, f.Name)
+			} else {
 				x.Missing = append(x.Missing, f.Name)
 			}
 		}
+
 		if newest := j.newest(x.Repository); uint64(x.Backups)+1 < newest.Manifest || len(x.Missing) > 0 {
 			x.Carriers = j.absent(x.Repository)
 		}
@@ -281,7 +290,7 @@ func (j *Join) chain(repository string) ([]manifest.Document, error) {
 				}
 				way = append(way, more[0])
 			}
-			if len(way) > len(best) {
+			if j.length(way) > j.length(best) {
 				best = way
 			}
 		}

@@ -177,7 +177,7 @@ func (j *Join) eachReleased(visit func(name string, replaced bool) error) error 
 				return needed || err != nil
 			})
 			if replaced == nil && len(d.Released) > 0 {
-				replaced = j.wholeAfter(repository, docs[:i+1], j.lostAfter(repository, docs))
+				replaced = j.wholeAfter(repository, docs[:i+1], j.lostAfter(docs))
 			}
 			for _, name := range names {
 				inside, err := filepath.Rel(j.dir, j.path(repository, name))
@@ -187,22 +187,6 @@ func (j *Join) eachReleased(visit func(name string, replaced bool) error) error 
 				if err != nil {
 					return err
 				}
-			}
-		}
-	}
-	return nil
-}
-
-// lostAfter returns the files that the newest loss among some manifests names.
-func (j *Join) lostAfter(repository string, docs []manifest.Document) []string {
-	for _, d := range slices.Backward(docs) {
-		for _, f := range d.Added {
-			if d.Snapshot != "" || !strings.HasPrefix(f.Name, documents) || f.SizeBytes > manifest.MaxDocumentBytes {
-				continue
-			}
-			text, _ := os.ReadFile(j.path(repository, f.Name)) // without the note, its files count as missing
-			if note, err := manifest.ParseLossNote(text); err == nil && digest.Of(text) == f.SHA256 {
-				return note.Lost
 			}
 		}
 	}
@@ -242,7 +226,7 @@ func (j *Join) wholeAfter(repository string, docs []manifest.Document, lost []st
 	}
 
 	set, err := manifest.Apply(manifest.Set{}, docs...)
-	expected := set.Without(j.lostAfter(repository, docs))
+	expected := set.Without(j.lostAfter(docs))
 	if err != nil || expected.CheckReplaced(nil, stat, read) != nil || expected.CheckReplaced(docs, stat, read) != nil { // the cheap one first
 		return nil
 	}

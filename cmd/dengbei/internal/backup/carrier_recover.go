@@ -232,9 +232,10 @@ type joinedRepository struct {
 	Path         string   `json:"path"`
 	PasswordFile string   `json:"password_file,omitempty"`
 	Backups      int      `json:"backups"`
-	Until        string   `json:"until"`            // when the newest of the carriers was written
-	Missing      []string `json:"missing_files"`    // of these backups
-	Carriers     []string `json:"missing_carriers"` // that have them
+	Until        string   `json:"until"`                // when the newest of the carriers was written
+	Missing      []string `json:"missing_files"`        // of these backups
+	Carriers     []string `json:"missing_carriers"`     // that have them
+	Lost         []string `json:"lost_files,omitempty"` // that no centre had either
 	whole        bool
 }
 
@@ -254,6 +255,9 @@ func (v joinedView) text(w io.Writer) {
 		fmt.Fprintf(w, "\t%d backups, as of %s; what came later lies on later carriers\n", r.Backups, r.Until)
 		if !r.whole {
 			fmt.Fprintf(w, "MISSING\t%d files; look for %s\n", len(r.Missing), r.wanted())
+		}
+		if len(r.Lost) > 0 {
+			fmt.Fprintf(w, "LOST\t%d files were registered as lost when the carriers were written; an older carrier may have them\n", len(r.Lost))
 		}
 		if r.PasswordFile != "" {
 			fmt.Fprintf(w, "password\t%s\n", r.PasswordFile)
@@ -321,7 +325,7 @@ func joinCarriers(ctx context.Context, a *cli.App, to string, dirs, shares []str
 	}
 	for _, x := range joined {
 		r := joinedRepository{ID: x.Repository, Path: j.Path(x.Repository), Backups: x.Backups, Until: term.Instant(x.Until.UnixMilli()),
-			Missing: term.OrEmpty(x.Missing), Carriers: term.OrEmpty(x.Carriers), whole: x.Whole()}
+			Missing: term.OrEmpty(x.Missing), Carriers: term.OrEmpty(x.Carriers), Lost: x.Lost, whole: x.Whole()}
 		if err := chunkstore.WriteSheet(r.Path); err != nil {
 			return v, err
 		}

@@ -29,10 +29,11 @@ type round struct {
 	store      *storage.Store
 	declared   map[string]bool // files that the registry lists as lost
 
-	base     manifest.Set             // after the last manifest that can be followed
-	skipped  []*registrypb.Manifest   // those after it
-	files    map[string]manifest.File // what the set is to have
-	released map[string]bool          // by the documents that were read, and not added again
+	base         manifest.Set             // after the last manifest that can be followed
+	baseSequence uint64                   // of that manifest
+	skipped      []*registrypb.Manifest   // those after it
+	files        map[string]manifest.File // what the set is to have
+	released     map[string]bool          // by the documents that were read, and not added again
 
 	missing []string // files and manifests that no centre gave, and that are not declared yet; manifests first
 	found   []string // declared files that are here again
@@ -221,9 +222,16 @@ func (r *round) storeNote(ctx context.Context, c *registrypb.DeclareLoss) (manif
 	})
 
 	note := manifest.LossNote{After: digestOf(r.head), Lost: slices.Sorted(maps.Keys(lost))}
-	for _, m := range r.skipped {
-		note.Skipped = append(note.Skipped, digestOf(m))
+	if len(r.skipped) > 0 {
+		skipped, err := r.Ledger.State().Manifests(r.id, r.baseSequence, 0) // with those that an earlier loss has skipped
+		if err != nil {
+			return manifest.File{}, err
+		}
+		for _, m := range skipped {
+			note.Skipped = append(note.Skipped, digestOf(m))
+		}
 	}
+
 	d, err := r.Documents.PutBytes(r.id, note.Encode())
 	if err != nil {
 		return manifest.File{}, err

@@ -64,7 +64,7 @@ func (r *round) readManifests(ctx context.Context) error {
 			r.missing = append(r.missing, storage.DocumentName(digestOf(m)))
 		}
 		if len(r.missing) == 0 {
-			followed = append(followed, doc)
+			followed, r.baseSequence = append(followed, doc), m.GetSequence()
 		} else {
 			r.skipped = append(r.skipped, m)
 		}
