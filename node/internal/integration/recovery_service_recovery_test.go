@@ -1,9 +1,7 @@
 package integration
 
 import (
-	"context"
 	"errors"
-	"io"
 	"os"
 	"path/filepath"
 	"strings"
@@ -18,74 +16,13 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/replication/carrier"
 )
 
-// bringStream is a carrier that is read into a node.
-type bringStream struct {
-	nodepb.Recovery_BringServer
-	t    *testing.T
-	ctx  context.Context
-	from *carrier.Opened
-	left []carrier.Content
-	data []byte // of the file that is wanted
-
-	stored int
-	faults []string
-}
-
-func (s *bringStream) Context() context.Context { return s.ctx }
-
-func (s *bringStream) Recv() (*nodepb.BringRequest, error) {
-	if s.data != nil {
-		m := &nodepb.BringRequest{Data: s.data}
-		s.data = nil
-		return m, nil
-	}
-	if len(s.left) == 0 {
-		return nil, io.EOF
-	}
-	f := s.left[0]
-	return &nodepb.BringRequest{File: &nodepb.BroughtFile{
-		Repository: s.from.Carrier.Repository, Name: f.Name, SizeBytes: uint64(f.SizeBytes), Sha256: f.SHA256.Bytes(),
-	}}, nil
-}
-
-func (s *bringStream) Send(m *nodepb.BringReply) error {
-	f := s.left[0]
-	if m.GetWanted() {
-		r, err := s.from.Read(f)
-		if err != nil {
-			return err
-		}
-		defer r.Close()
-		s.data, err = io.ReadAll(r)
-		s.stored++
-		return err
-	}
-	if m.GetFault() != "" {
-		s.faults = append(s.faults, m.GetFault())
-	}
-	s.left = s.left[1:]
-	return nil
-}
-
 // bring reads a carrier into the centre.
-func (c *testCentre) bring(t *testing.T, dir string) *bringStream {
+func (c *testCentre) bring(t *testing.T, dir string) *servicetest.BringStream {
 	t.Helper()
-	o, err := carrier.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer o.Close()
-	files, faults := o.Contents()
-	if len(faults) > 0 {
-		t.Fatal(faults)
-	}
-	s := &bringStream{t: t, ctx: c.Caller(t, "operator", identity.Operator), from: o, left: files}
-	if err := (recovery.RecoveryServer{Service: c.Recovery}).Bring(s); err != nil {
-		t.Fatal(err)
-	}
+	s := servicetest.NewBringStream(t, c.Caller(t, "operator", identity.Operator), dir)
+	must(t, recovery.RecoveryServer{Service: c.Recovery}.Bring(s))
 	return s
 }
 
@@ -149,12 +86,12 @@ func TestCentreComesBackFromCarriersAlone(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i := range discs {
-		if s := c.bring(t, discs[len(discs)-1-i]); s.stored == 0 || len(s.faults) > 0 {
-			t.Errorf("disc %d brought %d files, faults %q", i, s.stored, s.faults)
+		if s := c.bring(t, discs[len(discs)-1-i]); s.Stored == 0 || len(s.Faults) > 0 {
+			t.Errorf("disc %d brought %d files, faults %q", i, s.Stored, s.Faults)
 		}
 	}
-	if s := c.bring(t, discs[0]); s.stored != 0 {
-		t.Errorf("read again the first disc brought %d files; want none", s.stored)
+	if s := c.bring(t, discs[0]); s.Stored != 0 {
+		t.Errorf("read again the first disc brought %d files; want none", s.Stored)
 	}
 	if err := c.Restore(t, numbers[2]); err != nil {
 		t.Errorf("Restore while the recovery is under way = %v", err)
@@ -177,8 +114,8 @@ func TestCentreComesBackFromCarriersAlone(t *testing.T) {
 	if strayed() {
 		t.Error("what no manifest names has come back")
 	}
-	if s := c.bring(t, discs[0]); s.stored != 0 || strayed() {
-		t.Errorf("a whole repository has taken %d files", s.stored)
+	if s := c.bring(t, discs[0]); s.Stored != 0 || strayed() {
+		t.Errorf("a whole repository has taken %d files", s.Stored)
 	}
 }
 

@@ -165,7 +165,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	l.BuildStorage(c, s.Pipeline)
 	s.Volumes = volumes.NewService(l.VolumeSet, l.Storage)
 	s.Loss = loss.New(loss.Config{
-		Node: c.Config, Member: p.Network.GetMember(), Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Documents: c.Docs,
+		Node: c.Config, ServerID: c.ServerID, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Documents: c.Docs,
 		Repositories: l.Repos, Holdings: l.Holdings, Storage: l.Storage,
 	})
 	s.Checkpoint, err = checkpoint.Open(checkpoint.Config{

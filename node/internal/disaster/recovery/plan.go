@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"os"
 
-	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/call"
@@ -119,7 +118,7 @@ func (s RecoveryServer) Escrowed(ctx context.Context, _ *nodepb.EscrowedRequest)
 
 // Bring stores files that come from carriers where a recovery finds them. What they are is said by their names alone: until the manifests are back
 // nobody knows which of them are registered. A recovery removes the others; a repository that is back takes none, unless it has lost
-// files whose blobs may be in them.
+// them, or files whose blobs may be in them.
 func (s RecoveryServer) Bring(stream nodepb.Recovery_BringServer) (err error) {
 	ctx := stream.Context()
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
@@ -133,8 +132,8 @@ func (s RecoveryServer) Bring(stream nodepb.Recovery_BringServer) (err error) {
 		return err
 	}
 	sets := map[string]*manifest.Set{}
-	old := replacedFiles{Service: s.Service, released: map[string]map[chunkstore.Name]bool{}}
-	defer func() { err = errors.Join(err, old.finish(context.WithoutCancel(ctx))) }()
+	returned := newReturnedFiles(s.Service)
+	defer func() { err = errors.Join(err, returned.finish(context.WithoutCancel(ctx))) }()
 	for {
 		m, err := stream.Recv()
 		if errors.Is(err, io.EOF) {
@@ -152,7 +151,7 @@ func (s RecoveryServer) Bring(stream nodepb.Recovery_BringServer) (err error) {
 			sets[x.GetRepository()] = set
 		}
 		if set != nil {
-			if wanted, err := old.wants(ctx, x, *set); err != nil {
+			if wanted, err := returned.wants(ctx, x, *set); err != nil {
 				return err
 			} else if !wanted {
 				if err := stream.Send(&nodepb.BringReply{}); err != nil {

@@ -2,7 +2,6 @@ package recovery
 
 import (
 	"context"
-	"errors"
 	"maps"
 	"os"
 	"slices"
@@ -11,7 +10,6 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/message"
-	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
 	"dengbei/replication/manifest"
@@ -85,53 +83,6 @@ func (s *Service) salvage(ctx context.Context, id string) error {
 		if rec.GetRepository() == id {
 			s.losses.Mark(rec, false)
 		}
-	}
-	return err
-}
-
-// replacedFiles lets carriers bring released files into repositories that are back, and have lost something.
-type replacedFiles struct {
-	*Service
-	released map[string]map[chunkstore.Name]bool // by repository; nil for one that is whole
-	brought  []string                            // repositories
-}
-
-// wants reports whether a repository with this set takes a file.
-func (o *replacedFiles) wants(ctx context.Context, x *nodepb.BroughtFile, set manifest.Set) (bool, error) {
-	if _, registered := set.File(x.GetName()); registered {
-		return true, nil
-	}
-	id := x.GetRepository()
-	if _, known := o.released[id]; !known {
-		if err := o.load(ctx, id, set); err != nil {
-			return false, err
-		}
-	}
-
-	name, err := chunkstore.ParseName(x.GetName())
-	if err != nil || !o.released[id][name] || name.Kind == chunkstore.Index {
-		return false, nil
-	}
-	if !slices.Contains(o.brought, id) {
-		o.brought = append(o.brought, id)
-	}
-	return true, nil
-}
-
-func (o *replacedFiles) load(ctx context.Context, id string, set manifest.Set) error {
-	o.released[id] = nil
-	closed, err := o.repos.Closed(id)
-	if err != nil || closed == "" {
-		return err
-	}
-	o.released[id], err = o.repos.DeletedNames(ctx, id, set)
-	return err
-}
-
-// finish takes what is needed out of the files that were brought, and deletes them.
-func (o *replacedFiles) finish(ctx context.Context) (err error) {
-	for _, id := range o.brought {
-		err = errors.Join(err, o.salvage(ctx, id))
 	}
 	return err
 }

@@ -35,7 +35,7 @@ const (
 // Config is what a [Service] works with.
 type Config struct {
 	Node         config.Config
-	Member       *registrypb.Member // this server
+	ServerID     string
 	Log          *slog.Logger
 	Keys         *keyring.Keys
 	Ledger       *ledger.Ledger

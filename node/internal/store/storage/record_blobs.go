@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"dengbei/chunkstore"
@@ -72,38 +73,26 @@ func (w blobWalk) blob(typ repository.BlobType, id repository.ID) error {
 	return w.visit(places)
 }
 
-// Present returns nil if every file that a record needs is on this centre's disk with its size, after fetching those that are not. It
-// reads no content, so it costs far less than the delivery.
+// Present returns nil if every file that a record needs is on this centre's disk and long enough, after fetching those that are not.
+// It reads no content, so it costs far less than the delivery.
 func (k *Repositories) Present(ctx context.Context, rec *registrypb.Record) error {
 	own, err := k.Registered(ctx, rec.GetRepository())
 	if err != nil {
 		return err
 	}
-	own.mu.Lock() // a rewrite replaces packs and the set
-	defer own.mu.Unlock()
 
-	packs := map[chunkstore.Name]error{}
-	return EachBlob(ctx, own.Repo, rec, func(places []repository.Location) (err error) {
-		for _, l := range places {
-			if _, seen := packs[l.Pack]; !seen {
-				packs[l.Pack] = k.packPresent(ctx, own, l.Pack)
-			}
-			if err = packs[l.Pack]; err == nil {
-				break
-			}
+	sizes := map[chunkstore.Name]int64{}
+	isHere := func(l repository.Location) bool {
+		if _, known := sizes[l.Pack]; !known {
+			sizes[l.Pack], _ = own.Files.Stat(l.Pack) // the repair names the cause
 		}
-		return err
+		return int64(l.Blob.Offset)+int64(l.Blob.Length) <= sizes[l.Pack]
+	}
+	return EachBlob(ctx, own.Repo, rec, func(places []repository.Location) error {
+		if slices.ContainsFunc(places, isHere) {
+			return nil
+		}
+		delete(sizes, places[0].Pack)
+		return k.Healer.Heal(ctx, own.ID, places[0].Pack, fmt.Errorf("%s: %w", places[0].Pack, repository.ErrDamaged))
 	})
-}
-
-func (k *Repositories) packPresent(ctx context.Context, own *Repository, pack chunkstore.Name) error {
-	f, registered := own.set.File(pack.String())
-	size, err := own.Files.Stat(pack)
-	if err == nil && registered && size != f.SizeBytes {
-		err = fmt.Errorf("%s has %d bytes, registered are %d: %w", pack, size, f.SizeBytes, digest.ErrMismatch)
-	}
-	if err != nil {
-		return k.Healer.Heal(ctx, own.ID, pack, err)
-	}
-	return nil
 }

@@ -1,0 +1,54 @@
+package loss
+
+import (
+	"dengbei/node/internal/store/storage"
+	"dengbei/registry/registrypb"
+	"dengbei/replication/manifest"
+)
+
+// Sought returns the names of the files that a repository of this centre wants back from a carrier: those that are declared lost,
+// and what the lost manifests among them have brought, once these are here.
+func (s *Service) Sought(id string) (names map[string]bool, err error) {
+	r := &round{Config: s.c, id: id}
+	if r.declared, err = r.Ledger.State().LostFiles(id); err != nil {
+		return nil, err
+	}
+	if search, err := r.searchesLost(); !search || err != nil {
+		return nil, err
+	}
+	records, err := r.lostRecords()
+	if err != nil {
+		return nil, err
+	}
+
+	names = map[string]bool{}
+	for _, rec := range records { // a carrier may offer a report before the manifest that names it
+		if report := rec.GetContent().GetSealedReport(); len(report) > 0 && !rec.GetReportPurged() {
+			names[storage.DocumentName(digestOf(&registrypb.Manifest{Digest: report}))] = true
+		}
+	}
+
+	for name := range r.declared {
+		names[name] = true
+		if len(records) > 0 {
+			for _, f := range r.addedBy(name) {
+				names[f.Name] = true
+			}
+		}
+	}
+	return names, nil
+}
+
+// addedBy returns the files that a document adds, if it is a manifest and on this disk.
+func (r *round) addedBy(name string) []manifest.File {
+	d, ok := storage.DocumentDigest(name)
+	if !ok {
+		return nil
+	}
+	text, err := r.Documents.Get(r.id, d)
+	if err != nil {
+		return nil
+	}
+	doc, _ := manifest.Parse(text) // a report adds nothing
+	return doc.Added
+}
