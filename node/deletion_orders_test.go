@@ -30,6 +30,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/store/loss"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
@@ -52,7 +53,11 @@ type orderNetwork struct {
 
 func newOrderNetwork(t *testing.T, change ...func(*config.Config)) *orderNetwork {
 	t.Helper()
-	w := &orderNetwork{testCentre: newTestCentre(t, append(change, servicetest.Waiting(0))...)}
+	return orderNetworkOf(newTestCentre(t, append(change, servicetest.Waiting(0))...))
+}
+
+func orderNetworkOf(c *testCentre) *orderNetwork {
+	w := &orderNetwork{testCentre: c}
 	w.ledger.Now = func() time.Time { return time.Now().Add(time.Duration(w.ahead.Load())) }
 	w.dial = func(id string) (grpc.ClientConnInterface, error) { return nil, fmt.Errorf("no centre %s", id) }
 	w.base.Holdings.Conn = func(id string) (grpc.ClientConnInterface, error) { return w.dial(id) }
@@ -91,6 +96,7 @@ func linkTo(t *testing.T, n *Node, from string) *grpc.ClientConn {
 	}
 	replicationpb.RegisterTransferServer(server, transfer)
 	nodepb.RegisterOrdersServer(server, storage.OrdersServer{Service: n.base.Storage})
+	nodepb.RegisterLossesServer(server, loss.Server{Service: n.services.Loss})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

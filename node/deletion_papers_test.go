@@ -145,7 +145,7 @@ func (w *orderNetwork) hasText(t *testing.T, dir, text string) bool {
 		fixture.Must(t, err)
 		for _, blob := range blobs {
 			plain, err := own.Repo.OpenEnvelope(b[blob.Offset:][:blob.Length], blob)
-			if fixture.Must(t, err); bytes.Contains(plain, []byte(text)) {
+			if err == nil && bytes.Contains(plain, []byte(text)) { // nobody reads a blob that has rotted
 				return true
 			}
 		}

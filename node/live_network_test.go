@@ -111,18 +111,24 @@ func newLiveNetwork(t *testing.T, votes ...bool) ([]*liveCentre, replacement.Sha
 
 	all := []*liveCentre{founder}
 	for i, vote := range votes {
-		c := newLiveCentre(t, fmt.Sprintf("330%d00", i+1))
-		invitation, err := founder.node().services.Cluster.InviteWith(t.Context(), &nodepb.InviteRequest{Code: c.cfg.Centre, Voter: vote}, nil)
-		fixture.Must(t, err)
-		_, err = cluster.Enrol(t.Context(), c.cfg, invitation.GetToken(), false)
-		fixture.Must(t, err)
-		c.start()
-		all = append(all, c)
+		all = append(all, founder.admit(fmt.Sprintf("330%d00", i+1), vote))
 	}
 
 	files := founder.split()
 	awaitWhole(t, all...)
 	return all, files
+}
+
+// admit invites a further centre and starts it.
+func (c *liveCentre) admit(code string, vote bool) *liveCentre {
+	c.t.Helper()
+	other := newLiveCentre(c.t, code)
+	invitation, err := c.node().services.Cluster.InviteWith(c.t.Context(), &nodepb.InviteRequest{Code: code, Voter: vote}, nil)
+	fixture.Must(c.t, err)
+	_, err = cluster.Enrol(c.t.Context(), other.cfg, invitation.GetToken(), false)
+	fixture.Must(c.t, err)
+	other.start()
+	return other
 }
 
 // split puts the centre's keys and the CA into escrow, for two of three holders.

@@ -4,9 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"testing"
 
 	"dengbei/node/alarm"
@@ -18,19 +16,6 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )
-
-// pathOf returns where a node has a file of the owner's repository.
-func (n *Node) pathOf(t *testing.T, name string) string {
-	t.Helper()
-	store, err := n.base.Holdings.Store(fixture.Owned, false)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if hex, ok := strings.CutPrefix(name, "data/"); ok {
-		name = filepath.Join("data", hex[:2], hex)
-	}
-	return filepath.Join(store.Files.Dir(), name)
-}
 
 // disposal prepares the destruction of a record, and returns the function that releases it.
 func (w *orderNetwork) disposal(t *testing.T, rec *registrypb.Record) (prepare, release func() error) {
@@ -70,13 +55,13 @@ func TestHolderKeepsReleasedFilesWhileTheirReplacementIsDamaged(t *testing.T) {
 
 	all, _ := holder.onDisk(t, fixture.Owned)
 	written := slices.DeleteFunc(slices.Clone(all), func(name string) bool { return slices.Contains(old, name) })
-	servicetest.Rot(t, holder.pathOf(t, written[0]))
+	servicetest.Rot(t, holder.pathOf(t, fixture.Owned, written[0]))
 	err := holder.base.Storage.FollowAll(t.Context())
 	if now, _ := holder.onDisk(t, fixture.Owned); !errors.Is(err, rpc.ErrUndeleted) || !slices.Equal(now, all) || !holder.hasAlarm(alarm.Undeleted) {
 		t.Fatalf("with %s damaged: %v, and it has %v; want an alarm, and all of %v", written[0], err, now, all)
 	}
 
-	servicetest.Rot(t, holder.pathOf(t, written[0])) // flips the bit back
+	servicetest.Rot(t, holder.pathOf(t, fixture.Owned, written[0])) // flips the bit back
 	w.settle(t)
 	own, _ := w.onDisk(t, fixture.Owned)
 	if held, _ := holder.onDisk(t, fixture.Owned); !slices.Equal(own, held) {
@@ -94,7 +79,7 @@ func TestOwnerRepairsItsFilesBeforeItDeletes(t *testing.T) {
 	prepare, release := w.disposal(t, records[0])
 	old, _ := w.onDisk(t, fixture.Owned)
 	for _, name := range old {
-		if err := os.Remove(w.pathOf(t, name)); err != nil {
+		if err := os.Remove(w.pathOf(t, fixture.Owned, name)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -113,7 +98,7 @@ func TestOwnerRepairsItsFilesBeforeItDeletes(t *testing.T) {
 	all, _ := w.onDisk(t, fixture.Owned)
 	for _, name := range all {
 		if !slices.Contains(old, name) {
-			servicetest.Rot(t, w.pathOf(t, name))
+			servicetest.Rot(t, w.pathOf(t, fixture.Owned, name))
 		}
 	}
 	if err := release(); err != nil {
@@ -139,7 +124,7 @@ func TestOwnerRepairsItsCopyBeforeASurplusOneGoes(t *testing.T) {
 
 	all, _ := w.onDisk(t, fixture.Owned)
 	for _, n := range []*Node{w.Node, w.holders[1], w.holders[2]} {
-		servicetest.Rot(t, n.pathOf(t, all[0]))
+		servicetest.Rot(t, n.pathOf(t, fixture.Owned, all[0]))
 	}
 	r, err := w.ledger.State().Repository(fixture.Owned)
 	if err == nil {

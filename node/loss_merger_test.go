@@ -1,0 +1,179 @@
+package node
+
+import (
+	"crypto/ed25519"
+	"slices"
+	"testing"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/recovery"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/network/cluster"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
+)
+
+// A merger takes whole nodes, so one repository has all losses of the table at once.
+func TestMergerAfterLosses(t *testing.T) {
+	t.Parallel()
+	centres, _ := newLiveNetwork(t, false)
+	holder, successor, county := centres[0], centres[1], centres[0].admit("330127", false)
+	awaitWhole(t, holder, successor, county)
+	holder.holds(county)
+	holder.holds(successor)
+
+	type backup struct {
+		*registrypb.Record
+		kind       lossKind
+		everywhere bool
+	}
+	var backups []backup
+	submit := county.newUnit()
+	sound := submit("sound")
+	for _, kind := range lossKinds {
+		for _, everywhere := range []bool{false, true} {
+			backups = append(backups, backup{submit(largeText(byte(len(backups)), "text")), kind, everywhere})
+		}
+	}
+	county.awaitCopy(backups[len(backups)-1].Record)
+	shares := county.escrow()
+
+	var spoils []func()
+	for _, b := range backups {
+		places := []*Node{county.node()}
+		if b.everywhere {
+			places = append(places, holder.node())
+		}
+		spoils = append(spoils, prepareSpoil(t, b.Record, b.kind, places...))
+	}
+	for _, spoil := range spoils {
+		spoil()
+	}
+	await(t, "the losses", func() bool {
+		return !slices.ContainsFunc(backups, func(b backup) bool {
+			lost := county.node().readBack(t.Context(), b.Record) != nil
+			return lost != (b.kind.needed && b.everywhere) || lost != registry.Lost(county.node().current(t, b.Record))
+		})
+	})
+	county.awaitCopy(sound)
+
+	closure := county.mergeInto(successor, holder, shares)
+	county.stop()
+	lost := 0
+	for _, b := range backups {
+		if b.kind.needed && b.everywhere {
+			if lost++; !registry.Lost(successor.node().current(t, b.Record)) {
+				t.Errorf("the record without its %s is not lost at the successor", b.kind.name)
+			}
+			continue
+		}
+		fixture.Must(t, successor.node().readBack(t.Context(), b.Record))
+		successor.awaitCopy(b.Record)
+	}
+	if int(closure.GetFaults()) != lost || int(closure.GetRecords()) != len(backups)+1-lost {
+		t.Errorf("the takeover found %v; want %d records lost, and the others verified", closure, lost)
+	}
+}
+
+func (c *liveCentre) propose(command *registrypb.Command) {
+	c.t.Helper()
+	_, err := c.node().ledger.ProposeOne(c.t.Context(), command)
+	fixture.Must(c.t, err)
+}
+
+// holds agrees to hold another centre's copies.
+func (c *liveCentre) holds(owner *liveCentre) {
+	for _, by := range []*liveCentre{owner, c} {
+		by.propose(&registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{
+			Agreement: &registrypb.Agreement{Id: owner.cfg.Centre, Owner: owner.cfg.Centre, Holder: c.cfg.Centre}, By: by.cfg.Centre}}})
+	}
+}
+
+// newUnit enters a unit, and returns a function that registers a text of it in a backup of its own.
+func (c *liveCentre) newUnit() (submit func(text string) *registrypb.Record) {
+	t, code := c.t, c.cfg.Centre
+	desk := &testCentre{c.node(), servicetest.Bare(c.cfg)}
+	desk.share()
+	desk.Unit = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
+	c.propose(&registrypb.Command{Kind: &registrypb.Command_PutRegistrant{PutRegistrant: &registrypb.PutRegistrant{Registrant: &registrypb.Registrant{
+		Id: code + "/unit", Authority: code, Name: "某单位", PublicKey: desk.Unit.Public().(ed25519.PublicKey), CredentialSha256: digest.Of(nil).Bytes(),
+	}}}})
+
+	return func(text string) *registrypb.Record {
+		sub := fixture.Submission(text)
+		sub.Registrant, sub.Authority = code+"/unit", code
+		id := desk.Receive(t, sub, text)
+		desk.Pipeline.Poke()
+		await(t, "the inspection", func() bool { return desk.State(t, id).Phase == intake.Inspected })
+		officer := desk.Officer("registrar")
+		officer.Code = code
+		fixture.Must(t, desk.Pipeline.Decide(id, "accept", officer, nil))
+
+		var records []*registrypb.Record
+		await(t, "the registration", func() bool {
+			records, _ = desk.ledger.State().RecordsBySubmission(code, id.Bytes())
+			return len(records) > 0
+		})
+		return records[0]
+	}
+}
+
+// awaitCopy waits until a record has an off-site copy, and the centre has nothing left to certify or list.
+func (c *liveCentre) awaitCopy(rec *registrypb.Record) {
+	await(c.t, "a copy of "+rec.GetNumber(), func() bool {
+		state := c.node().ledger.State()
+		copies, _ := state.OffsiteCopies(c.node().current(c.t, rec))
+		return len(copies) > 0 && state.Closable(c.cfg.Centre) == nil
+	})
+}
+
+func (c *liveCentre) escrow() []identity.Share {
+	secret, shares, err := identity.Split("test", c.cfg.Centre, 3, 2)
+	fixture.Must(c.t, err)
+	fixture.Must(c.t, c.node().Escrow(c.t.Context(), secret, 2, 3))
+	return shares
+}
+
+// mergeInto has the province merge the centre's division, closes the centre, and waits until the successor has verified its records.
+func (c *liveCentre) mergeInto(successor, province *liveCentre, shares []identity.Share) (closure *nodepb.CentreClosure) {
+	t, code := c.t, c.cfg.Centre
+	division, err := province.node().ledger.State().Divisions().Of(code)
+	fixture.Must(t, err)
+	row := division.Row()
+	row.Until, row.Successor = 2026, successor.cfg.Centre
+	_, err = cluster.DivisionsServer{Service: province.node().services.Cluster}.Import(province.as("operator"),
+		&nodepb.ImportDivisionsRequest{Rows: []*registrypb.Division{row}})
+	fixture.Must(t, err)
+	fixture.Must(t, c.node().ledger.Await(t.Context(), nodepb.ReadLevel_LINEARIZABLE))
+	divisions := cluster.DivisionsServer{Service: c.node().services.Cluster}
+	waiting, err := divisions.List(t.Context(), &nodepb.ListDivisionsRequest{RegisteredOnly: true})
+	fixture.Must(t, err)
+	_, err = divisions.Consent(c.as("operator"), &nodepb.ConsentDivisionsRequest{Sequence: waiting.GetSequence(), Place: waiting.GetMoves()[0].GetTo()})
+	fixture.Must(t, err)
+
+	closures := func(c *liveCentre) recovery.ClosuresServer {
+		return recovery.ClosuresServer{Service: c.node().services.Recovery, Papers: c.node().services.Certificates}
+	}
+	_, err = closures(c).Offer(c.as("operator"), &nodepb.OfferClosureRequest{Successor: successor.cfg.Centre})
+	fixture.Must(t, err)
+	for i, account := range []string{"operator", "registrar"} {
+		text, err := shares[i].Encode()
+		fixture.Must(t, err)
+		_, err = successor.node().services.Recovery.PresentAs(t.Context(), account, text)
+		fixture.Must(t, err)
+	}
+	_, err = closures(successor).Accept(successor.as("operator"), &nodepb.AcceptClosureRequest{Code: code})
+	fixture.Must(t, err)
+
+	await(t, "the takeover", func() bool {
+		list, err := closures(successor).List(successor.as("operator"), nil)
+		fixture.Must(t, err)
+		closure = list.GetClosures()[0]
+		return closure.GetState() == "checked"
+	})
+	return closure
+}
