@@ -309,6 +309,12 @@ func (d *Pipeline) Fault(ctx context.Context, id digest.Digest, cause error) {
 			return
 		}
 	}
+	if errors.Is(cause, errSealedToThief) {
+		reason := intake.Reason{Item: "SEALED", Record: -1, Text: cause.Error(), Way: message.New("submission.as_new").Text}
+		if d.TurnBack(id, "system", reason) == nil {
+			return
+		}
+	}
 	if errors.Is(cause, errReport) && d.reinspect(id) == nil {
 		return
 	}

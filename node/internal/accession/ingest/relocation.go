@@ -89,6 +89,11 @@ func (d *Pipeline) SameBag(a *Accepted, rec *registrypb.Record) (intake.BagDiges
 		return intake.BagDigests{}, err
 	}
 	hidden, sealed := d.keys.OpenHidden(content.GetSealed())
+	if sealed != nil {
+		if err := d.checkUnsealable(rec); err != nil {
+			return intake.BagDigests{}, err
+		}
+	}
 	bag, err := d.writeBag(a, int(rec.GetOrdinal()), time.UnixMilli(rec.GetReceivedAtMillis()), report, content.GetOpenSeed(), hidden.Seed)
 	if err != nil || sealed != nil {
 		return bag, err

@@ -24,7 +24,11 @@ const sealedList = "list:"
 
 // recordCipher has a key that comes from a record's sealed values, so a block hides what it has encrypted and a purge destroys that.
 func recordCipher(rec *registrypb.Record) cipher.AEAD {
-	key := sha256.Sum256(slices.Concat([]byte("dengbei/appraised-items/v1\n"), rec.GetContent().GetSealed()))
+	sealed := rec.GetFirstSealed() // which stays when the record is sealed again
+	if len(sealed) == 0 {
+		sealed = rec.GetContent().GetSealed()
+	}
+	key := sha256.Sum256(slices.Concat([]byte("dengbei/appraised-items/v1\n"), sealed))
 	block, _ := aes.NewCipher(key[:]) // neither fails with a key of this size
 	aead, _ := cipher.NewGCMWithRandomNonce(block)
 	return aead
