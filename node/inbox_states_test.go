@@ -59,6 +59,10 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.Jump(t, "330100", true)
 			o.waits("later_decisions", staff, "/members/later-decisions")
 		},
+		"break_in": func(_ *testing.T, o *office) {
+			o.injected = []*nodepb.DueItem{{Kind: "break_in", Subject: "330000", SinceMillis: 1}}
+			o.waits("break_in", staff, "/members/later-decisions")
+		},
 		"countersign guard": func(_ *testing.T, o *office) {
 			o.injected = []*nodepb.DueItem{{Kind: "countersign", Subject: "330102", SinceMillis: 1}, {Kind: "guard", Subject: "330102", SinceMillis: 1}}
 			o.waits("countersign", staff, "上城区")

@@ -145,6 +145,7 @@ func arrows() map[string][]string {
 		},
 		"node/console/internal/handin":    {"chunkstore/digest", "registry/..."},
 		"node/console/internal/imports":   {"node/console/internal/routine", "node/nodepb", "node/rpc", "node/sheet", "registry/..."},
+		"node/console/internal/later":     {"node/nodepb", "node/console/internal/widget"},
 		"node/console/internal/menu":      {},
 		"node/console/internal/picture":   {"registry"},
 		"node/console/internal/tasks":     {"node/alarm"},
@@ -154,7 +155,7 @@ func arrows() map[string][]string {
 		"node/console/internal/sharefile": {"node/escrow", "node/identity", "registry/typed"},
 		"node/console/internal/unitkeys":  {"node/identity", "node/console/internal/widget"},
 		"node/console/internal/routine": {
-			"node/console/internal/offered", "node/console/internal/sharefile", "node/console/internal/unitkeys",
+			"node/console/internal/later", "node/console/internal/offered", "node/console/internal/sharefile", "node/console/internal/unitkeys",
 			"node/account", // for its test of similar names
 			"node/review",  // to recognise a request that waits
 			"node/config", "node/rpc", "node/access", "node/escrow", "node/handover", "node/identity", "node/nodepb", "node/recipient", "node/sheet", "registry", "registry/...", "replication/carrier",

@@ -29,7 +29,7 @@ func nodeGroups() []group {
 		{"accession", []string{"importplan", "importreport", "series", "ingest", "conversion", "importer"}},
 		{"access", []string{"verification", "papercheck", "retrieval", "viewer"}},
 		{"custody", []string{"preservation", "transfer", "opening", "purge"}},
-		{"disaster", []string{"snapshot", "replacement", "recovery", "offline", "readiness", "rollback", "reinstate", "decisions"}},
+		{"disaster", []string{"snapshot", "replacement", "recovery", "offline", "readiness", "rollback", "reinstate", "reseal", "decisions"}},
 		{"admin", []string{"setup", "centres", "dossier"}},
 		{"wiring", []string{"base", "."}},
 

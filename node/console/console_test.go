@@ -42,7 +42,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"menu": "members", "kept": "own media set", "escrowed": "held departed uncollected outdated none unknown",
 		"recoverable": "ready at_risk partial blocked empty unknown",
 		"remedy":      "damaged recovering holder shortfall lag line paused escrow quorum draining unreachable web volume interrupted clock failure undelivered rollback",
-		"drill":       "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up", "imported": "entered known new refused",
+		"drill":       "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up suspended", "imported": "entered known new refused",
 		"share": "none preparing ready collected lost wanted presented", "checklist": "officers recovery sheet escrow ca address unit record copies guard notifications stand_in",
 		"grounds": "4-1 4-2 4-7 X-2",
 		"closed":  "request trade-secret withheld limits unavailable",

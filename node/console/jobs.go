@@ -161,6 +161,9 @@ func (j jobConsole) Explain(err error) string {
 	return cmp.Or(strings.Join(j.c.detail(j.v, messageOf(err), "").Lines, " "), j.Text(key))
 }
 
+// Note implements [routine.Console].
+func (j jobConsole) Note(text string) string { return j.c.note(j.v, text) }
+
 // Size implements [routine.Console].
 func (j jobConsole) Size(bytes uint64) string { return size(bytes) }
 

@@ -26,6 +26,7 @@ import (
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/disaster/reinstate"
 	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/internal/disaster/reseal"
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/holdings/filelist"
@@ -299,7 +300,10 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Lists: s.Lists, Records: s.Records, Successions: s.Successions, Units: s.Units, Retrieval: s.Retrieval,
 		Preservation: s.Preservation,
 	})
-	s.Decisions = &decisions.Server{Member: p.Network.GetMember(), Keys: c.Keys, Ledger: c.Ledger, AuditDir: c.Config.Path("logbooks", c.ServerID)}
+	s.Decisions = &decisions.Server{
+		Member: p.Network.GetMember(), Keys: c.Keys, Ledger: c.Ledger, AuditDir: c.Config.Path("logbooks", c.ServerID), Approval: s.Retrieval.Approval,
+	}
+	s.Resealing = reseal.New(reseal.Config{Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Refill: s.Catalogue.Refill})
 	s.SingleSignOn = sso.New(c.Config, p.Accounts, c.Log)
 	s.Staffing = staffing.New(staffing.Config{
 		Centre: c.Config.Centre, Accounts: p.Accounts, Ledger: c.Ledger, Auditor: s.Superior.Auditor, StandIn: s.Superior.StandIn,

@@ -29,6 +29,7 @@ import (
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/disaster/reinstate"
 	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/internal/disaster/reseal"
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/holdings/filelist"
@@ -159,6 +160,7 @@ type Services struct {
 	Administration settings.Administration
 	Statements     settings.Statements
 	Decisions      *decisions.Server
+	Resealing      *reseal.Service
 	Reinstate      *reinstate.Service
 	Loss           *loss.Service
 	Recovery       *recovery.Service

@@ -388,7 +388,7 @@ func logbookOf(ctx context.Context, c *rpc.Client, id string) (*nodepb.Logbook, 
 			return l, nil
 		}
 	}
-	return nil, fmt.Errorf("logbook %s is not at this node: %w", id, rpc.ErrNotFound)
+	return nil, fmt.Errorf("logbook %s is not at this node, or not for you to read; `dengbei disposal guard show CODE` names the centres with a copy: %w", id, rpc.ErrNotFound)
 }
 
 // copyOf opens the copy that another centre has.

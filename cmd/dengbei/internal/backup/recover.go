@@ -49,6 +49,7 @@ registers again then. Should shares turn up later, have them presented and run t
 					return err
 				}
 				v := recoveryOf(r)
+				v.Confirm = decisionsToConfirm(cmd.Context(), c)
 				if err := a.Print(v, v.text); err != nil {
 					return err
 				}
@@ -90,6 +91,17 @@ func recoverCentre(ctx context.Context, c *rpc.Client, req *nodepb.RecoverReques
 	return report, nil
 }
 
+// decisionsToConfirm returns the reminders of what a recovery may have lost, or a thief may have decided.
+func decisionsToConfirm(ctx context.Context, c *rpc.Client) (texts []string) {
+	due, _ := c.Network.Due(ctx, &nodepb.DueRequest{}) // the report matters more, and the inbox has them too
+	for _, item := range due.GetItems() {
+		if item.GetKind() == "break_in" || item.GetKind() == "later_decisions" {
+			texts = append(texts, item.GetText())
+		}
+	}
+	return texts
+}
+
 // RecoveryView is the output of recover.
 type RecoveryView struct {
 	OK              bool                `json:"ok"`
@@ -103,9 +115,10 @@ type RecoveryView struct {
 	Sources         []sourceView        `json:"sources"`
 	Damaged         []record.HealedView `json:"damaged"`
 	Lost            []string            `json:"lost"`
-	Split           uint64              `json:"escrow_split"`  // to which the shares belong; 0 = none
-	Splits          uint64              `json:"escrow_splits"` // how many there are
-	Achieved        *achievedView       `json:"achieved"`      // null if the centre was never missed
+	Split           uint64              `json:"escrow_split"`      // to which the shares belong; 0 = none
+	Splits          uint64              `json:"escrow_splits"`     // how many there are
+	Achieved        *achievedView       `json:"achieved"`          // null if the centre was never missed
+	Confirm         []string            `json:"confirm,omitempty"` // decisions that officers have to confirm
 }
 
 // achievedView is what a recovery has achieved, in the terms of GB/T 20988.
@@ -180,6 +193,9 @@ func (v RecoveryView) text(w io.Writer) {
 		fmt.Fprintln(w, "nothing is known to be lost")
 	}
 	v.Achieved.text(w)
+	for _, text := range v.Confirm {
+		fmt.Fprintf(w, "next\t%s\n", term.Safe(text))
+	}
 	fmt.Fprintln(w, "next\tsplit the keys with `dengbei escrow split`, if that was not done since this centre was enrolled again: it has new ones")
 }
 

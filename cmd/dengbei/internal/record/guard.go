@@ -21,6 +21,7 @@ type guardsView struct {
 	Requests []deletionRequestView `json:"requests,omitempty"`
 	Orders   []waitingOrdersView   `json:"orders,omitempty"`
 	Backups  []backupHourView      `json:"backups,omitempty"`
+	AuditLog []string              `json:"audit_log_at,omitempty"`
 }
 
 type guardView struct {
@@ -80,6 +81,7 @@ func guardsOf(r *nodepb.GuardsReply) (v guardsView) {
 	for _, h := range r.GetBackups() {
 		v.Backups = append(v.Backups, backupHourView{term.Instant(h.GetFromMillis()), h.GetBackups()})
 	}
+	v.AuditLog = r.GetAuditLogAt()
 	return v
 }
 
@@ -102,6 +104,7 @@ func (v guardsView) text(w io.Writer) {
 		line("  stopped by", strings.Join(g.StoppedBy, ", "))
 		line("  suspended", sayIf(g.Suspended, "any orders that waited when it was revoked"))
 	}
+	line("  copies of its audit log at", strings.Join(v.AuditLog, ", "))
 	for _, x := range v.Requests {
 		line(x.Reason+" by "+x.Centre, x.ID)
 		line("  records", strings.Join(x.Records, ", "))

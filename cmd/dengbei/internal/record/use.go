@@ -29,7 +29,7 @@ func useCommand(a *cli.App) *cobra.Command {
 // useView is a request for use and what came of it.
 type useView struct {
 	ID        string            `json:"id"`
-	State     string            `json:"state"` // open, approved, refused, withdrawn, expired or used-up
+	State     string            `json:"state"` // open, approved, refused, withdrawn, expired, used-up or suspended
 	By        string            `json:"by"`
 	What      string            `json:"what"`
 	Recipient string            `json:"recipient,omitempty"`

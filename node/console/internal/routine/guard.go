@@ -54,16 +54,20 @@ func (r *Request) guardState(g *nodepb.CentreGuard) Cell {
 	} else if g.GetOn() {
 		c = Cell{Text: r.Text("guard.on"), Mood: good}
 	}
-	var by []string
-	for _, code := range g.GetStoppedBy() {
-		by = append(by, r.Centre(code))
-	}
-	if len(by) > 0 {
-		c.Note = r.Text("guard.stopped_by", r.list(by))
+	if by := g.GetStoppedBy(); len(by) > 0 {
+		c.Note = r.Text("guard.stopped_by", r.centreNames(by))
 	} else if g.GetSuspended() {
 		c.Note = r.Text("guard.suspended")
 	}
 	return c
+}
+
+func (r *Request) centreNames(codes []string) string {
+	var names []string
+	for _, code := range codes {
+		names = append(names, r.Centre(code))
+	}
+	return r.list(names)
 }
 
 func (r *Request) waitingOrders(all *nodepb.GuardsReply) {
@@ -99,6 +103,7 @@ func (r *Request) guarded() (*nodepb.GuardsReply, error) {
 		s := r.section("")
 		r.fact(s, "column.centre", r.Centre(g.GetCentre()))
 		r.fact(s, "job.copies/guard", r.guardState(g).Text)
+		r.fact(s, "guard.audit_log", r.centreNames(all.GetAuditLogAt()))
 	}
 	if len(all.GetOrders()) > 0 {
 		r.waitingOrders(all)

@@ -1,42 +1,40 @@
 package routine
 
 import (
+	"strconv"
+
+	"dengbei/node/console/internal/later"
 	"dengbei/node/nodepb"
 )
 
 func laterDecisions(r *Request) error {
-	reply, err := r.LaterDecisions.Show(r.Ctx, &nodepb.ShowLaterDecisionsRequest{})
+	skip, _ := strconv.ParseUint(r.value("skip"), 10, 32)
+	reply, err := r.LaterDecisions.Show(r.Ctx, &nodepb.ShowLaterDecisionsRequest{Skip: uint32(skip)})
 	if err != nil {
 		return err
 	}
-	if reply.GetRecoveries() == 0 {
+	b := reply.GetBreakIn()
+	if reply.GetRecoveries() == 0 && b == nil {
 		r.result(good, r.Text("later.none"))
 		return nil
 	}
 
-	s := r.section("")
-	s.Mood, s.Text = look, []string{r.Text("later.missing", moment(reply.GetSinceMillis()), moment(reply.GetUntilMillis()))}
-	if reply.GetRestricted() {
-		s.Text = append(s.Text, r.Text("later.restricted"))
+	w, f := later.Words{Text: r.Text, Name: r.Name, Note: r.Note, Moment: moment, Record: r.record}, r.form()
+	if reply.GetRecoveries() > 0 {
+		r.page.Sections = append(r.page.Sections, &Section{Mood: look, Text: w.Missing(reply), Actions: w.Places()})
+		s := r.table("later.logged", "later.not_logged", "later.at", "later.by", "later.decision", "later.record")
+		s.Text, s.Rows = []string{r.Text("later.incomplete")}, w.Logged(reply.GetLogged())
+		f.Confirm("entered")
 	}
-	s.Text = append(s.Text, r.Text("later.how"))
-	s.Actions = []Link{
-		{Text: r.Text("later.records"), Href: "records", Plain: true},
-		{Text: r.Text("later.disposals"), Href: "disposals", Plain: true},
-		{Text: r.Text("later.openings"), Href: "openings", Plain: true},
-	}
-
-	s = r.table("later.logged", "later.not_logged", "later.at", "later.by", "later.decision", "later.record")
-	s.Text = []string{r.Text("later.incomplete")}
-	names := map[string]string{"Purges/Block": "later.block", "Purges/Approve": "later.purge", "Disposals/Hold": "later.hold"}
-	for _, e := range reply.GetLogged() {
-		s.row(text(moment(e.GetAtMillis())), text(r.Name(e.GetActor())), text(r.Text(names[e.GetAction()])), r.record(e.GetObject(), ""))
+	if b != nil {
+		r.page.Sections = append(r.page.Sections, &Section{Mood: look, Text: w.BreakIn(b), Actions: w.Places()})
+		s := r.table("later.decided", "later.not_logged", "later.at", "later.by", "later.decision", "later.subject")
+		s.Rows, s.Actions = w.Decided(b), w.Next(b, uint32(skip))
+		f.Confirm("checked")
 	}
 
-	f := r.form()
-	f.Confirm("entered")
 	if !f.Accepted() {
 		return nil
 	}
-	return r.done(failure(r.LaterDecisions.Confirm(r.Ctx, &nodepb.ConfirmLaterDecisionsRequest{Recoveries: reply.GetRecoveries()})))
+	return r.done(failure(r.LaterDecisions.Confirm(r.Ctx, &nodepb.ConfirmLaterDecisionsRequest{Recoveries: reply.GetRecoveries(), BreakIns: b.GetNumber()})))
 }

@@ -26,6 +26,8 @@ type Console interface {
 	Name(id string) string
 	// NameAt is Name for one who acted at an instant: an account may have had another holder then.
 	NameAt(id string, millis int64) string
+	// Note returns the note of an event in the reader's language.
+	Note(text string) string
 	// Explain says why a call has failed.
 	Explain(err error) string
 	// KnownDivisions returns the network's table of divisions.

@@ -44,6 +44,7 @@ func Kinds() map[string]Kind {
 
 		"lost":            {"Losses/GiveUp", "copies/lost", "", alarm.Lost, Merged},
 		"silent_holder":   {"Losses/GiveUp", "copies/lost", "", "", Explained | Merged},
+		"break_in":        {"LaterDecisions/Confirm", "members/later-decisions", "", "", 0},
 		"later_decisions": {"LaterDecisions/Confirm", "members/later-decisions", "", "", 0},
 
 		"import":          {"Imports/Start", "imports/{}", "", "", Explained},

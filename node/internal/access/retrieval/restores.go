@@ -97,6 +97,9 @@ func (s *Service) anyGrant(ctx context.Context, req *nodepb.RestoreRequest) (g g
 	if err := registry.MayRestore(g.use.Use, max(time.Now().UnixMilli(), s.ledger.State().NowMillis())); err != nil {
 		return g, err
 	}
+	if err := s.notSuspended(g.use.Use); err != nil {
+		return g, err
+	}
 	g.selections, g.unit = append(g.selections, g.use.request.GetSelection()), g.use.unit()
 	g.note = use.Words(g.selections[0]) + "; for " + cmp.Or(g.use.request.GetRecipient(), g.use.by) + "; purpose: " + g.use.request.GetPurpose()
 	return g, nil

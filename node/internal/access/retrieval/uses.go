@@ -283,6 +283,8 @@ func (s *Service) shownUse(caller identity.Subject, u *registrypb.Use) (*nodepb.
 		v.State = "refused"
 	case u.GetRestores() >= d.GetRestores():
 		v.State = "used-up"
+	case s.notSuspended(u) != nil:
+		v.State = "suspended"
 	default:
 		v.State = "approved"
 	}

@@ -106,7 +106,8 @@ func (s *Service) Viewing(ctx context.Context, rec *registrypb.Record, id string
 
 // usable reports whether a new restore could begin under a request.
 func (s *Service) usable(u *registrypb.Use) bool {
-	return registry.MayRestore(u, max(time.Now().UnixMilli(), s.ledger.State().NowMillis())) == nil && u.GetRestores() < u.GetDecision().GetRestores()
+	return registry.MayRestore(u, max(time.Now().UnixMilli(), s.ledger.State().NowMillis())) == nil && u.GetRestores() < u.GetDecision().GetRestores() &&
+		s.notSuspended(u) == nil
 }
 
 // approved returns the request with an ID if the caller can use it now. Only a custodian acts under somebody else's.

@@ -1,8 +1,11 @@
-// Package decisions has officers confirm that they have entered again the purges, blocks and holds that a recovery may have lost.
+// Package decisions has officers confirm that they have entered again the purges, blocks and holds that a recovery may have lost,
+// and that they have checked what was decided during a break-in.
 package decisions
 
 import (
 	"context"
+	"errors"
+	"slices"
 	"time"
 
 	"dengbei/node/internal/host/call"
@@ -24,6 +27,9 @@ type Server struct {
 	Keys     *keyring.Keys
 	Ledger   *ledger.Ledger
 	AuditDir string // of this server's audit log
+
+	// Approval says who has approved an access request, and what it gives to whom.
+	Approval func(*registrypb.Use) (by, what string, _ error)
 }
 
 // Restrict refuses a method that has to wait for the confirmation.
@@ -37,25 +43,34 @@ func (s *Server) Restrict(method string) error {
 	return s.Ledger.CheckDecisions(s.Member.GetCode())
 }
 
-// Due reminds of the confirmation.
-func (s *Server) Due() ([]*nodepb.DueItem, error) {
-	u, err := s.Ledger.Unconfirmed(s.Member.GetCode())
-	if err != nil || u.Recoveries == 0 {
-		return nil, err
+// Due reminds of the confirmations.
+func (s *Server) Due() (items []*nodepb.DueItem, _ error) {
+	u, errRecoveries := s.Ledger.Unconfirmed(s.Member.GetCode())
+	if u.Recoveries > 0 {
+		item := &nodepb.DueItem{Kind: "later_decisions", Subject: s.Member.GetCode(), SinceMillis: u.UntilMillis}
+		items = append(items, call.Remind(item, message.New("due.later_decisions")))
 	}
 
-	item := &nodepb.DueItem{Kind: "later_decisions", Subject: s.Member.GetCode(), SinceMillis: u.UntilMillis}
-	return []*nodepb.DueItem{call.Remind(item, message.New("due.later_decisions"))}, nil
+	b, err := s.breakIns()
+	if len(b.open) > 0 {
+		item := &nodepb.DueItem{Kind: "break_in", Subject: s.Member.GetCode()}
+		_, item.SinceMillis = b.span()
+		items = append(items, call.Remind(item, message.New("due.break_in")))
+	}
+	return items, errors.Join(errRecoveries, err)
 }
 
 // Show implements [nodepb.LaterDecisionsServer].
-func (s *Server) Show(ctx context.Context, _ *nodepb.ShowLaterDecisionsRequest) (*nodepb.LaterDecisionsReply, error) {
+func (s *Server) Show(ctx context.Context, req *nodepb.ShowLaterDecisionsRequest) (*nodepb.LaterDecisionsReply, error) {
 	u, err := s.unconfirmed(ctx)
-	if err != nil || u.Recoveries == 0 {
-		return &nodepb.LaterDecisionsReply{}, err
+	if err != nil {
+		return nil, err
 	}
 
 	reply := &nodepb.LaterDecisionsReply{Recoveries: u.Recoveries, SinceMillis: u.SinceMillis, UntilMillis: u.UntilMillis, Restricted: u.Restricts}
+	if reply.BreakIn, err = s.showBreakIn(ctx, req.GetSkip()); err != nil || u.Recoveries == 0 {
+		return reply, err
+	}
 	reply.Logged, err = logged(ctx, s.AuditDir, time.UnixMilli(u.SinceMillis), time.UnixMilli(u.UntilMillis))
 	return reply, err
 }
@@ -74,8 +89,28 @@ func (s *Server) Preconditions() call.Checks {
 
 func (s *Server) checkConfirm(ctx context.Context, req *nodepb.ConfirmLaterDecisionsRequest) error {
 	u, err := s.unconfirmed(ctx)
-	if err == nil && (u.Recoveries == 0 || u.Recoveries != req.GetRecoveries()) {
+	if err != nil {
+		return err
+	}
+	b, err := s.breakIns()
+	if err != nil {
+		return err
+	}
+
+	recoveries, breakIns := req.GetRecoveries(), req.GetBreakIns()
+	if recoveries == 0 && breakIns == 0 || recoveries != 0 && recoveries != u.Recoveries || breakIns != 0 && (breakIns != b.number || len(b.open) == 0) {
 		return message.New("decisions.changed").Wrap(rpc.ErrState)
+	}
+	if breakIns == 0 {
+		return nil
+	}
+
+	g, err := s.Ledger.State().Guard(s.Member.GetCode())
+	unnoted := func(x *registrypb.GuardStep) bool {
+		return x.GetKind() == registrypb.GuardStep_REVERT && !x.GetNotesBreakIn()
+	}
+	if slices.ContainsFunc(g.GetStops(), unnoted) {
+		return message.New("decisions.by_resuming").Wrap(rpc.ErrState)
 	}
 	return err
 }
@@ -87,7 +122,7 @@ func (s *Server) Confirm(ctx context.Context, req *nodepb.ConfirmLaterDecisionsR
 		return nil, err
 	}
 
-	c := &registrypb.ConfirmDecisions{Code: s.Member.GetCode(), Serial: s.Member.GetSerial(), Recoveries: req.GetRecoveries()}
+	c := &registrypb.ConfirmDecisions{Code: s.Member.GetCode(), Serial: s.Member.GetSerial(), Recoveries: req.GetRecoveries(), BreakIns: req.GetBreakIns()}
 	_, c.Signature, err = s.Keys.SignStatement(func(origin string) []byte { return registry.DecisionsStatement(origin, c) })
 	if err != nil {
 		return nil, err

@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
+	"dengbei/registry"
 	"dengbei/registry/fournature"
 	"dengbei/registry/registrypb"
 )
@@ -57,7 +58,9 @@ func (s *Service) questions(seq uint64, known []itemindex.Question) (map[int]ite
 	var failed error
 	err := s.events.Each(seq, func(e *registrypb.Event, v *markEvent, unopened error) {
 		if unopened != nil { // it may withhold any item
-			failed = unopened
+			if !s.ofConfirmedBreakIn(e) {
+				failed = unopened
+			}
 			return
 		}
 		if cleared[v.Item] == nil {
@@ -77,6 +80,13 @@ func (s *Service) questions(seq uint64, known []itemindex.Question) (map[int]ite
 		all[q.Ordinal] = merge(q.Ordinal, q.Marks, q.SinceMillis)
 	}
 	return all, errors.Join(err, failed)
+}
+
+// ofConfirmedBreakIn reports whether officers have had an event on the list of a break-in. If it is sealed to the thief's key, it then counts
+// for nothing: an item that it has cleared stays withheld, and OCR asks its question again.
+func (s *Service) ofConfirmedBreakIn(e *registrypb.Event) bool {
+	all, _ := s.cfg.Ledger.State().BreakIns(s.cfg.Centre) // without them the event withholds
+	return slices.ContainsFunc(all, func(b *registrypb.BreakIn) bool { return b.GetConfirmedAtMillis() != 0 && registry.EventDuring(b, e) })
 }
 
 // settle brings the index's questions about a record up to date with the registry and with marks that were just found, and returns them.

@@ -142,6 +142,9 @@ func (s BackupsServer) Check(req *nodepb.CheckRequest, replies nodepb.Backups_Ch
 		if lost, err := s.repos.KeyLost(r.GetId()); err != nil {
 			return err
 		} else if lost {
+			if _, err := s.ledger.State().Head(r.GetId()); errors.Is(err, registry.ErrNotFound) { // a thief's, of which a revert has left nothing
+				continue
+			}
 			err := stream.Send(&nodepb.CheckReply{Repository: r.GetId(), Finding: "its password was lost with the centre and is in no escrow: nobody can open it"})
 			if err != nil {
 				return err

@@ -104,7 +104,11 @@ func (s Server) Revert(ctx context.Context, req *nodepb.RevertCentreRequest) (*n
 	if err := s.checkRevert(ctx, req); err != nil {
 		return nil, err
 	}
-	return s.step(ctx, &registrypb.GuardStep{Kind: registrypb.GuardStep_REVERT, Centre: req.GetCentre(), SinceMillis: sinceOf(req)})
+	c := &registrypb.GuardStep{Kind: registrypb.GuardStep_REVERT, Centre: req.GetCentre(), SinceMillis: sinceOf(req), NotesBreakIn: true}
+	if errors.Is(s.c.Ledger.State().AdmitLevel(command(c)), registry.ErrLevel) { // a revert cannot wait for upgrades
+		c.NotesBreakIn = false
+	}
+	return s.step(ctx, c)
 }
 
 // sinceOf returns 0 for what is no time.

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/vouch"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -37,6 +38,10 @@ func (s Server) Show(ctx context.Context, req *nodepb.GuardRequest) (*nodepb.Gua
 	if len(reply.GetCentres()) == 0 {
 		return nil, message.New("about.centre", "centre", call.Clip(code, 12)).Wrap(rpc.ErrNotFound)
 	}
+	var err error
+	if reply.AuditLogAt, err = auditLogAt(s.c.Ledger.State(), code); err != nil {
+		return nil, err
+	}
 	hour := &nodepb.BackupHour{}
 	return reply, s.c.Ledger.State().Undos(code, s.c.Ledger.Now().Add(-backupsShown).UnixMilli(), func(u *registrypb.Undo) {
 		if u == nil || u.Record != nil {
@@ -48,6 +53,26 @@ func (s Server) Show(ctx context.Context, req *nodepb.GuardRequest) (*nodepb.Gua
 		}
 		hour.Backups++
 	})
+}
+
+// auditLogAt returns the centres that keep a copy of the audit log of a centre's newest server, which may be revoked.
+func auditLogAt(state *registry.State, code string) (codes []string, _ error) {
+	members, err := state.AllMembers()
+	var newest *registrypb.Member
+	var active []string
+	for _, m := range members {
+		if m.GetCode() == code && m.GetSerial() > newest.GetSerial() {
+			newest = m
+		}
+		if registry.Active(m) {
+			active = append(active, registry.MemberID(m))
+		}
+	}
+	for _, id := range vouch.Holders(registry.MemberID(newest), active) {
+		holder, _, _ := strings.Cut(id, "-")
+		codes = append(codes, holder)
+	}
+	return codes, err
 }
 
 // about keeps what is about a centre, or all if code is empty.
