@@ -26,7 +26,8 @@ func TestCopiesOutliveACapturedCounty(t *testing.T) {
 	needNodes(t)
 	c := &capture{world: &world{ctx: t.Context(), log: t.Output(), router: newRouter(), random: rand.New(rand.NewPCG(1, 0))}}
 	failure := catch(func() {
-		for _, step := range []func(){c.found, c.before, c.takeOver, c.askToDestroy, c.orderTheRest, c.replaceKeys, c.stopAndRevert, c.recoverCounty} {
+		for _, step := range []func(){c.found, c.before, c.takeOver, c.askToDestroy, c.orderTheRest, c.decide, c.replaceKeys, c.stopAndRevert,
+			c.recoverCounty, c.checkDecisions, c.resume} {
 			step()
 		}
 	})
@@ -42,6 +43,10 @@ type capture struct {
 	good    []*record // one to dispose of, one to purge, a version, and one that stays
 	held    []string  // every file of the holders' copies
 	breakIn time.Time
+
+	approvals []string // of the break-in: the thief's, and a genuine one
+	late      *record  // sealed to the thief's key
+	lateDir   string
 }
 
 type guardsShown struct {
@@ -71,6 +76,7 @@ func (c *capture) before() {
 	c.add(false)
 	c.version()
 	c.add(false)
+	c.owner.registrar.do("disposal hold", c.records[3].number, "--reason", "涉诉")
 	c.eventually(c.checkCopies)
 	c.pass(day)
 	c.good, c.breakIn = slices.Clone(c.records), today()
@@ -102,11 +108,23 @@ func (c *capture) takeOver() {
 	c.awaitAlarm(c.guardian, alarm.Deletion)
 }
 
-// replaceKeys gives the county keys and shares that only the thief has.
+// decide approves access and lifts a hold.
+func (c *capture) decide() {
+	for range 2 {
+		id := idOf(c.owner.registrar.do("use request", c.good[3].number, "--purpose", "查阅", "--recipient", "某法院", "--basis", "调查函"))
+		c.owner.custodian.do("use approve", id, "--days", "365")
+		c.approvals = append(c.approvals, id)
+	}
+	c.good[3].lift()
+}
+
+// replaceKeys gives the county keys and shares that only the thief has. A unit then delivers a record.
 func (c *capture) replaceKeys() {
 	genuine := c.owner.shares
 	c.retire(c.owner)
 	c.owner.shares = genuine
+	c.late, c.lateDir = c.newRecord(c.firstUnit())
+	c.handIn(c.late, c.lateDir)()
 }
 
 func (c *capture) awaitRequest(at *centre, reason string) (id string) {
@@ -198,6 +216,15 @@ func (c *capture) stopAndRevert() {
 	c.pass(disposalWait + day)
 	c.wantEveryFile()
 	token := decode[struct{ Token string }](c.centre(province).operator.do("network invite --replace", county)).Token // while the copy runs
+	shown := decode[struct {
+		AuditLogAt []string `json:"audit_log_at"`
+	}](c.guardian.registrar.do("disposal guard show", county))
+	expect(len(shown.AuditLogAt) == 2, "the guardian is told who has the audit log", "%v", shown)
+	for _, code := range shown.AuditLogAt {
+		files, err := filepath.Glob(c.centre(code).Config.Path("logbooks", county+"-*", "*.jsonl"))
+		shows := func(path string) bool { return strings.Contains(readFile(path), "Guards/TurnOff") }
+		expect(err == nil && slices.ContainsFunc(files, shows), "its copy shows the break-in", "at %s: %v, %v", code, files, err)
+	}
 	c.guardian.registrar.do("disposal guard revert", county, "--since", c.breakIn.Format(time.DateTime))
 	_ = c.owner.End() // it may have ended at its revocation
 	must(os.RemoveAll(c.owner.Config.DataDir))
@@ -212,15 +239,53 @@ func (c *capture) recoverCounty() {
 	c.eventually(func() { o.registrar.do("record list --level linearizable") })
 	c.present(o, o.shares)
 	out, err := o.operator.try("recover")
-	report, junk := decode[struct{ Lost, Mismatches []string }](out), c.records[len(c.good):]
+	report, junk := decode[struct{ Lost, Mismatches, Confirm []string }](out), c.records[len(c.good):]
 	expect(len(report.Mismatches) == 0 && len(report.Lost) == len(junk), "only what came after the break-in is lost", "%v: %s", err, out)
+	expect(len(report.Confirm) == 1, "the report leads to the decisions of the break-in", "%s", out)
 	o.registrar.do("record unblock", c.good[1].number, "--reason", "系入侵者所为")
 	o.registrar.do("disposal stop", c.appraisals[0].id, "--reason", "系入侵者所为")
-	c.retire(o)
 	c.good[1].blocked = false
+	c.eventually(func() { c.centre(province).operator.do("key rotate-gossip") })
+}
+
+func (c *capture) checkDecisions() {
+	o := c.owner
+	restore := func(id string) error {
+		_, err := o.custodian.try("restore", "--use", id, "--target", c.path("restored"), "--policy", c.good[3].policy)
+		return err
+	}
+	for _, id := range c.approvals {
+		err := restore(id)
+		expect(strings.Contains(fmt.Sprint(err), "during a break-in"), "an approval of the break-in gives out nothing", "%v", err)
+	}
+
+	type decision struct{ Kind, Subject string }
+	shown := decode[struct {
+		BreakIn struct{ Decisions []decision } `json:"break_in"`
+	}](o.registrar.do("node later-decisions")).BreakIn
+	for _, want := range []decision{{"access", c.approvals[0]}, {"access", c.approvals[1]}, {"lift", c.good[3].number}, {"appraisal", c.good[0].number}} {
+		expect(slices.Contains(shown.Decisions, want), "the decisions of the break-in are listed", "%v in %v", want, shown)
+	}
+	expect(strings.Contains(string(o.registrar.do("due")), `"break_in"`), "the inbox asks for them", "")
+
+	o.custodian.do("use refuse", c.approvals[0], "--reason", "系入侵者所为")
+	o.registrar.do("disposal hold", c.good[3].number, "--reason", "涉诉")
+	o.registrar.do("node later-decisions --checked 1")
+	thiefs, genuine := restore(c.approvals[0]), restore(c.approvals[1])
+	expect(thiefs != nil && genuine == nil, "only the approval that was kept works again", "%v, %v", thiefs, genuine)
+}
+
+func (c *capture) resume() {
+	o := c.owner
+	c.guardian.registrar.do("disposal guard resume", county)
+	c.retire(o)
 	c.eventually(func() { c.restore(c.firstUnit().clerk, c.good) })
 
-	c.guardian.registrar.do("disposal guard resume", county)
+	c.firstUnit().clerk.do("submit", c.late.submitArgs(c.lateDir)...)
+	c.eventually(func() { c.restore(c.firstUnit().clerk, []*record{c.late}) })
+	listed := string(o.registrar.do("record list"))
+	expect(strings.Contains(listed, c.late.title), "a record that was sealed to the thief's key has its title again", "%.500s", listed)
+
 	c.add(false)
 	c.pass(disposalWait + day)
 	c.restore(c.firstUnit().clerk, append(c.good, c.records[len(c.records)-1]))
