@@ -138,3 +138,36 @@ func TestOwnerRepairsItsCopyBeforeASurplusOneGoes(t *testing.T) {
 	}
 	w.Sound(t)
 }
+
+// The holder has not obeyed the order yet, and has lost the packs that replace the old ones.
+func TestRecoveryUsesReleasedPacksOfAHolder(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	records := w.Expired(t, doomedText, "stays")
+	w.Certify(t)
+	secret := identity.Secret{1}
+	fixture.Must(t, w.Recovery.Escrow(t.Context(), secret, 2, 3))
+	holder := w.addHolder(t, "330100", 0)
+	w.settle(t)
+	old, _ := holder.onDisk(t, fixture.Owned)
+	prepare, release := w.disposal(t, records[0])
+	fixture.Must(t, prepare())
+	w.settle(t)
+	fixture.Must(t, release())
+	w.fetch(t)
+
+	w.Burn(t)
+	all, _ := holder.onDisk(t, fixture.Owned)
+	for _, name := range all {
+		if strings.HasPrefix(name, "data/") && !slices.Contains(old, name) {
+			fixture.Must(t, os.Remove(holder.pathOf(t, name)))
+		}
+	}
+	report, err := w.Recovery.Recover(w.Caller(t, "operator", identity.Operator), &secret, nil, servicetest.Quiet)
+	if err != nil || report.GetRecords() != 1 || len(report.GetMismatches()) > 0 {
+		t.Fatalf("Recover = %v, %v; want the record that stays", report, err)
+	}
+	if !w.hasText(t, w.repositoryDir(), "stays") || w.hasText(t, w.repositoryDir(), doomedText) {
+		t.Error("the packs have not just the record that stays")
+	}
+}
