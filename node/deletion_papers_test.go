@@ -18,6 +18,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/handover"
 	"dengbei/node/identity"
+	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/fixture"
@@ -30,6 +31,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/appraisal"
+	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
 )
@@ -409,6 +411,22 @@ func TestPurgeOfAnExpiredVersion(t *testing.T) {
 	}
 }
 
+// submitExpired submits a record whose retention term has ended, as its unit does.
+func (w *orderNetwork) submitExpired(t *testing.T, text string) digest.Digest {
+	t.Helper()
+	sub := fixture.Submission(text)
+	sub.Records[0].Metadata = []intake.Element{{Name: "年度", Value: "2001"}, {Name: "保管期限", Value: "10年"}}
+	id, signature := w.Sign(t, sub)
+	description, err := intake.Encode(sub)
+	fixture.Must(t, err)
+
+	stream := w.Deliver(t, text)
+	announcement := stream.Messages[0].GetAnnouncement()
+	announcement.Submission, announcement.Signature = description, signature
+	fixture.Must(t, ingest.SubmissionsServer{Service: w.Ingest}.Submit(stream))
+	return id
+}
+
 // The order cannot name the files of a lost record, by which carriers are found otherwise.
 func TestCarrierWithALostRecordIsNamed(t *testing.T) {
 	t.Parallel()
@@ -419,7 +437,7 @@ func TestCarrierWithALostRecordIsNamed(t *testing.T) {
 			server, custodian := offsite.CarriersServer{Service: w.Offsite}, w.Caller(t, "wang", identity.Custodian)
 			var id digest.Digest
 			for i, text := range []string{"stays", doomedText} {
-				id = servicetest.IDOf(t, w.Submit(t, text))
+				id = w.submitExpired(t, text)
 				w.Accept(t, id)
 				w.Register(t)
 				l := &servicetest.LoadStream{Ctx: custodian, Dir: t.TempDir(), Number: fmt.Sprint("K-", i)}
@@ -451,15 +469,15 @@ func TestCarrierWithALostRecordIsNamed(t *testing.T) {
 
 			if storedAgain {
 				fixture.Must(t, w.base.Repos.Close(fixture.Owned, "a loss"))
-				w.Submit(t, doomedText)
+				w.submitExpired(t, doomedText)
 				fixture.Must(t, w.Pipeline.Inspect(t.Context(), id))
 				w.Register(t)
 				if now := w.RecordsOf(t, id)[0]; now.GetRelocatedAtMillis() == 0 {
 					t.Fatalf("the record is %v; want it stored again", now)
 				}
 			}
-			if p := byPurge(t, w, rec)(); !strings.Contains(p.page, "K-1<") || strings.Contains(p.page, "K-0<") {
-				t.Error("want the report to name the carrier with the record, and not the other")
+			if p := byDisposal(t, w, rec)(); !strings.Contains(p.page, "K-1<") || strings.Contains(p.page, "K-0<") {
+				t.Error("want the certificate to name the carrier with the record, and not the other")
 			}
 		})
 	}

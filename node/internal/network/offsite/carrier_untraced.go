@@ -12,8 +12,7 @@ import (
 // hasLostCopy reports whether a plain carrier has a backup with a record of an order that the centres have lost. The order could not
 // name the files of that backup, so they do not lead to the carrier.
 func (s *Service) hasLostCopy(e *carrier.Entry, x *registrypb.Release) (bool, error) {
-	written := e.Written.UnixMilli()
-	if e.Kind != "" || e.Contents.PartOf != "" || written > x.GetReleasedAtMillis() { // the medium of a set lists its records
+	if e.Kind != "" || e.Contents.PartOf != "" || e.Written.UnixMilli() > x.GetReleasedAtMillis() { // the medium of a set lists its records
 		return false, nil
 	}
 
@@ -25,7 +24,8 @@ func (s *Service) hasLostCopy(e *carrier.Entry, x *registrypb.Release) (bool, er
 		if rec.GetLostAtMillis() != 0 && e.Repository == rec.GetRepository() && hasBackup(e, rec.GetManifestSequence()) {
 			return true, nil
 		}
-		if rec.GetRegisteredAtMillis() <= written && written < rec.GetRelocatedAtMillis() { // its first place is not known any more
+		// The first place of a record that was stored again is not known any more. The two clocks may differ, hence the day.
+		if rec.GetRelocatedAtMillis() != 0 && rec.GetRegisteredAtMillis() <= e.Written.AddDate(0, 0, 1).UnixMilli() {
 			if has, err := s.hasLostBackup(e); has || err != nil {
 				return has, err
 			}
