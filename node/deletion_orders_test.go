@@ -30,6 +30,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/loss"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -136,7 +137,7 @@ func (w *orderNetwork) enrolHolder(t *testing.T, code string, wait time.Duration
 	var err error
 	n.keys, err = keyring.Load(cfg, fixture.Origin, nil)
 	do(err)
-	n.docs, err = storage.OpenDocuments(cfg.Path("documents"))
+	n.docs, err = filestore.OpenDocuments(cfg.Path("documents"))
 	do(err)
 	m, err := cluster.DescribeMember(cfg, n.keys)
 	do(err)

@@ -16,6 +16,7 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
@@ -69,7 +70,7 @@ func (n *Node) fileOf(t *testing.T, rec *registrypb.Record, kind lossKind) (name
 
 	switch kind.name {
 	case "manifest":
-		return storage.DocumentName(digest.Of(text)), 0
+		return filestore.DocumentName(digest.Of(text)), 0
 	case "snapshot":
 		return "snapshots/" + rec.GetSnapshot(), 0
 	case "index":
@@ -103,7 +104,7 @@ func (n *Node) fileOf(t *testing.T, rec *registrypb.Record, kind lossKind) (name
 // pathOf returns where a file of a repository lies at a centre.
 func (n *Node) pathOf(t *testing.T, id, name string) string {
 	t.Helper()
-	if d, ok := storage.DocumentDigest(name); ok {
+	if d, ok := filestore.DocumentDigest(name); ok {
 		return n.docs.Path(id, d)
 	}
 	file, err := chunkstore.ParseName(name)

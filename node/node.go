@@ -40,7 +40,7 @@ import (
 	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/people/dualcontrol"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -104,7 +104,7 @@ type Node struct {
 	toldFull sync.Once
 
 	// The services, and the stores that the node opens for them.
-	docs       *storage.Documents
+	docs       *filestore.Documents
 	losses     *ledger.Losses
 	quarantine *intake.Quarantine
 	freeBytes  func() (int64, error) // on the disk of the quarantine, and on the volumes
@@ -296,7 +296,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	}
 	n.cred, n.trust = identity.NewCurrent(cred), identity.NewTrust(n.network.GetNetwork(), cred.CA)
 	n.trust.Follow(cred.CA, cred.Former)
-	if n.docs, err = storage.OpenDocuments(n.cfg.Path("documents")); err != nil {
+	if n.docs, err = filestore.OpenDocuments(n.cfg.Path("documents")); err != nil {
 		return err
 	}
 	state := func() *registry.State { return n.fsm.State() } // which is opened later

@@ -6,7 +6,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/alarm"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/message"
 	"dengbei/registry"
 	"dengbei/replication"
@@ -18,7 +18,7 @@ type observer struct{ n *Node }
 
 // Received implements [replication.Observer]. What was moved aside as damaged is of no use any more.
 func (o observer) Received(repository, _ string, f manifest.File) {
-	if _, isDocument := storage.DocumentDigest(f.Name); isDocument {
+	if _, isDocument := filestore.DocumentDigest(f.Name); isDocument {
 		return
 	}
 	store, err := o.n.base.Holdings.Store(repository, false)

@@ -30,6 +30,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/fixture/storagetest"
 	"dengbei/node/internal/network/offsite"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/links"
 	"dengbei/node/nodepb"
@@ -135,7 +136,7 @@ func (h *seeded) restart(t *testing.T) {
 	fixture.Must(t, err)
 	n := servicetest.Bare(h.cfg)
 	n.Ledger = h.owner.Ledger
-	n.Docs, err = storage.OpenDocuments(h.cfg.Path("documents"))
+	n.Docs, err = filestore.OpenDocuments(h.cfg.Path("documents"))
 	fixture.Must(t, err)
 	dial := func(string) (grpc.ClientConnInterface, error) { return source.Conn, nil }
 	n.Holdings = storage.NewHoldings(h.cfg, n.Ledger, nil, n.Docs, dial, m.GetSerial())

@@ -19,6 +19,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -214,7 +215,7 @@ func TestPatrolPassesOverWhatNobodyCanTell(t *testing.T) {
 	all := c.RegisteredRecords(t, "one\n")
 	c.LosePacks(t)
 	later := func() time.Time { return time.Now().Add(366 * 24 * time.Hour) }
-	for _, why := range []error{rpc.ErrAway, chunkstore.ErrFull, storage.ErrUnhealed, syscall.EMFILE} {
+	for _, why := range []error{rpc.ErrAway, chunkstore.ErrFull, filestore.ErrUnhealed, syscall.EMFILE} {
 		c.HealWith(func(_ context.Context, _ string, name chunkstore.Name, cause error) error {
 			return fmt.Errorf("%s could not be fetched: %w: %w", name, why, cause)
 		})

@@ -18,7 +18,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/fixture/storagetest"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -45,7 +45,7 @@ func (c *testCentre) copyHolder(t *testing.T, code string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	h := &storagetest.Holder{ID: id, Store: &storage.Store{ID: fixture.Owned, Files: files, Docs: c.Docs, Config: own.Config}}
+	h := &storagetest.Holder{ID: id, Store: &filestore.Store{ID: fixture.Owned, Files: files, Docs: c.Docs, Config: own.Config}}
 	h.Serve(t)
 	conn := c.Dial
 	c.Dial = func(server string) (grpc.ClientConnInterface, error) {

@@ -21,7 +21,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/rpc"
@@ -190,7 +190,7 @@ func TestRecoveryWithATroubleOfItsOwn(t *testing.T) {
 	c.Register(t)
 	c.Certify(t)
 	c.LosePacks(t)
-	for _, why := range []error{chunkstore.ErrFull, storage.ErrUnhealed} {
+	for _, why := range []error{chunkstore.ErrFull, filestore.ErrUnhealed} {
 		c.HealWith(func(_ context.Context, _ string, name chunkstore.Name, cause error) error {
 			return fmt.Errorf("%s could not be fetched: %w: %w", name, why, cause)
 		})

@@ -10,6 +10,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -104,7 +105,7 @@ func sendFile(stream nodepb.Items_GetServer, files *itemlist.Payload, f item.Fil
 	defer content.Close()
 	pair := digest.NewPair()
 	if _, err := io.Copy(pair, io.NewSectionReader(content, 0, f.SizeBytes)); err != nil {
-		return fmt.Errorf("%s: %w", f.FullPath(), storage.Unreadable(err))
+		return fmt.Errorf("%s: %w", f.FullPath(), filestore.Unreadable(err))
 	}
 	if sha256, sm3 := pair.Sums(); sha256.Hex() != f.SHA256 || sm3.Hex() != f.SM3 {
 		return fmt.Errorf("%s: %w", f.FullPath(), digest.ErrMismatch)
@@ -115,7 +116,7 @@ func sendFile(stream nodepb.Items_GetServer, files *itemlist.Payload, f item.Fil
 	for offset := int64(0); offset < f.SizeBytes; offset += storage.RestorePiece {
 		piece := make([]byte, min(storage.RestorePiece, f.SizeBytes-offset)) // the stream may keep it
 		if n, err := content.ReadAt(piece, offset); n < len(piece) {
-			return fmt.Errorf("%s: %w", f.FullPath(), storage.Unreadable(err))
+			return fmt.Errorf("%s: %w", f.FullPath(), filestore.Unreadable(err))
 		}
 		if err := stream.Send(&nodepb.GetItemsReply{Part: &nodepb.GetItemsReply_Data{Data: piece}}); err != nil {
 			return err

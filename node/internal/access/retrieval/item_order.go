@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -60,7 +61,7 @@ func (s *Service) ItemOrder(ctx context.Context, rec *registrypb.Record) (*nodep
 		}
 	})
 	if err != nil {
-		return nil, storage.Unreadable(err)
+		return nil, filestore.Unreadable(err)
 	}
 	order.ManifestSHA256 = bag.Want.ManifestSHA256.Hex()
 	signature, err := s.keys.SignNow(s.ledger.State(), func(origin string) []byte {

@@ -24,7 +24,9 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/people/units"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
@@ -603,7 +605,7 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 			name := strings.TrimPrefix(path, "/")
 			listed, isPayload := sums[name], strings.HasPrefix(name, BagPayload)
 			if err != nil { // a folder that cannot be read, whose files are named below
-				absent = storage.Unreadable(err)
+				absent = filestore.Unreadable(err)
 				return nil
 			}
 			if node.Type != repository.TypeFile || payload && !isPayload {
@@ -641,7 +643,7 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 			return
 		}
 		if err != nil {
-			yield(nil, message.New("about.record", "record", rec.GetNumber()).Wrap(storage.Unreadable(err)))
+			yield(nil, message.New("about.record", "record", rec.GetNumber()).Wrap(filestore.Unreadable(err)))
 			return
 		}
 		destroyed, _ := bag.Destroyed(ctx) // without a readable note they count as lost, and so does the note
@@ -665,7 +667,7 @@ type certifiedSums struct {
 }
 
 // certified opens a record's bag with the lists that its leaf commits to, by path in the bag.
-func (s *Service) certified(ctx context.Context, rec *registrypb.Record) (*storage.RegisteredBag, map[string]*certifiedSums, error) {
+func (s *Service) certified(ctx context.Context, rec *registrypb.Record) (*storedbag.RegisteredBag, map[string]*certifiedSums, error) {
 	if _, err := s.repos.Readable(ctx, rec.GetRepository()); errors.Is(err, rpc.ErrRecovering) {
 		return nil, nil, err // its keys come back too
 	}
@@ -694,7 +696,7 @@ func (s *Service) certified(ctx context.Context, rec *registrypb.Record) (*stora
 			}
 		})
 		if err != nil {
-			return nil, nil, storage.Unreadable(err)
+			return nil, nil, filestore.Unreadable(err)
 		}
 	}
 	for path, x := range sums {
@@ -716,7 +718,7 @@ func readFrom(ctx context.Context, repo *repository.Repository, node *repository
 		size := at[0].Blob.PlainBytes()
 		rest.Content, rest.SizeBytes, from = rest.Content[1:], rest.SizeBytes-uint64(size), from-size
 	}
-	return storage.BagCheck{Repo: repo}.Dump(ctx, &rest, writeFunc(func(b []byte) (int, error) {
+	return storedbag.BagCheck{Repo: repo}.Dump(ctx, &rest, writeFunc(func(b []byte) (int, error) {
 		skip := min(from, int64(len(b)))
 		from -= skip
 		if skip == int64(len(b)) {

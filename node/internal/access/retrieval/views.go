@@ -14,7 +14,7 @@ import (
 	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -208,7 +208,7 @@ func (s *Service) selectFiles(ctx context.Context, sel *nodepb.Selection, rec *r
 			}
 		})
 		if err != nil {
-			return storage.Unreadable(err)
+			return filestore.Unreadable(err)
 		}
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -122,7 +123,7 @@ func (s *Server) markDestroyed(ctx context.Context, rec *registrypb.Record, file
 	destroyed, err := bag.Destroyed(ctx)
 	for _, f := range files {
 		for name := f.GetPath(); name != "." && name != "/" && !f.GetDestroyed(); name = path.Dir(name) {
-			f.Destroyed = destroyed[storage.PayloadDir+intake.StoredPath(name)]
+			f.Destroyed = destroyed[storedbag.PayloadDir+intake.StoredPath(name)]
 		}
 	}
 	return err

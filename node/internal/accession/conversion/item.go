@@ -16,8 +16,8 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/programs"
 	"dengbei/node/internal/render"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/payload"
-	"dengbei/node/internal/store/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -67,7 +67,7 @@ func blame(err error) error {
 		{registry.ErrItemDestroyed, reasonWithdrawn}, {registry.ErrBlocked, reasonWithdrawn},
 		{rpc.ErrLost, reasonUnreadable}, {digest.ErrMismatch, reasonUnreadable}, {rpc.ErrAway, reasonUnreadable}, {intake.ErrRule, reasonInspection},
 	} {
-		if errors.Is(err, known.cause) && !storage.IsFull(err) {
+		if errors.Is(err, known.cause) && !filestore.IsFull(err) {
 			return &failure{Reason: known.reason}
 		}
 	}
@@ -210,7 +210,7 @@ func openVerified(from *itemlist.Payload, f item.File) (*payload.File, error) {
 	}
 	pair := digest.NewPair()
 	if _, err := io.Copy(pair, io.NewSectionReader(content, 0, content.Size())); err != nil {
-		return nil, errors.Join(storage.Unreadable(err), content.Close())
+		return nil, errors.Join(filestore.Unreadable(err), content.Close())
 	}
 	if sha256, sm3 := pair.Sums(); sha256.Hex() != f.SHA256 || sm3.Hex() != f.SM3 {
 		return nil, errors.Join(digest.ErrMismatch, content.Close())

@@ -24,6 +24,7 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/scheduling"
 	"dengbei/node/internal/host/incident"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/approval"
 	"dengbei/node/internal/trust/keyring"
@@ -59,7 +60,7 @@ type Pipeline struct {
 	repos      *storage.Repositories
 	ledger     *ledger.Ledger
 	keys       *keyring.Keys
-	docs       *storage.Documents
+	docs       *filestore.Documents
 	losses     *ledger.Losses
 	log        *slog.Logger
 
@@ -124,7 +125,7 @@ type PipelineConfig struct {
 	Outbox       *ledger.Outbox
 	Losses       *ledger.Losses
 	Repositories *storage.Repositories
-	Documents    *storage.Documents
+	Documents    *filestore.Documents
 	Files        *filelist.Lists
 	Quarantine   *intake.Quarantine
 	Restricted   func() bool // reports that the auto-approval policy must not decide; nil: never
@@ -253,7 +254,7 @@ func (d *Pipeline) retryOf(id digest.Digest) *retryState {
 }
 
 func (s *retryState) note(err error) {
-	if storage.IsFull(err) {
+	if filestore.IsFull(err) {
 		err = fmt.Errorf("%w; %w", err, message.New("submission.free_space"))
 	}
 	s.why = message.Of(err)
@@ -265,7 +266,7 @@ func (d *Pipeline) setBack(id digest.Digest, err error) {
 	d.mu.Lock()
 	s := d.retryOf(id)
 	s.note(err)
-	if s.wait = min(max(2*s.wait, standBack), longestStandBack); storage.IsFull(err) || errors.Is(err, rpc.ErrVolume) || errors.Is(err, rpc.ErrSigner) {
+	if s.wait = min(max(2*s.wait, standBack), longestStandBack); filestore.IsFull(err) || errors.Is(err, rpc.ErrVolume) || errors.Is(err, rpc.ErrSigner) {
 		s.wait = standBack
 	}
 	s.until = time.Now().Add(s.wait)

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/scheduling"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -259,7 +260,7 @@ func (d *Pipeline) ScopeOf(all []Accepted) registry.Scope {
 
 // snapshotFailed finds out which submissions a snapshot failed for, so that the others go on without them.
 func (d *Pipeline) snapshotFailed(ctx context.Context, class string, ready []Accepted, err error) error {
-	if ctx.Err() != nil || storage.IsFull(err) { // no submission's fault
+	if ctx.Err() != nil || filestore.IsFull(err) { // no submission's fault
 		d.backClasses[class] = time.Now().Add(standBack)
 		for _, a := range ready {
 			d.noteError(a.ID, err)
@@ -318,7 +319,7 @@ func (d *Pipeline) Fault(ctx context.Context, id digest.Digest, cause error) {
 	if errors.Is(cause, errReport) && d.reinspect(id) == nil {
 		return
 	}
-	if storage.IsFull(cause) || errors.Is(cause, rpc.ErrVolume) || errors.Is(cause, rpc.ErrSigner) || !d.returnDamaged(ctx, id, cause) {
+	if filestore.IsFull(cause) || errors.Is(cause, rpc.ErrVolume) || errors.Is(cause, rpc.ErrSigner) || !d.returnDamaged(ctx, id, cause) {
 		d.setBack(id, cause)
 	}
 }

@@ -24,6 +24,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/message"
 	"dengbei/registry"
@@ -118,7 +119,7 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 // writeBag makes a record of a submission a bag.
 func (d *Pipeline) writeBag(a *Accepted, ordinal int, receivedAt time.Time, report digest.Digest, openSeed, hiddenSeed []byte) (intake.BagDigests, error) {
 	rec := &a.Sub.Records[ordinal]
-	inBag, err := storage.RecordJSON{
+	inBag, err := storedbag.RecordJSON{
 		Format: "dengbei/record/v1", Submission: a.ID.Hex(), Ordinal: ordinal, Registrant: a.Sub.Registrant, Title: rec.Title,
 		Opening: rec.Opening, Secrecy: rec.Secrecy, Amends: rec.Amends, Converts: rec.Converts, Metadata: rec.Metadata, Report: report.Hex(),
 		Batch: a.Sub.Batch, Case: a.Sub.Case, Agencies: a.Sub.Agencies,

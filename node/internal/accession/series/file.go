@@ -11,8 +11,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/payload"
-	"dengbei/node/internal/store/storage"
 	"dengbei/node/rpc"
 )
 
@@ -58,7 +58,7 @@ func (s source) loadStored(id repository.ID, buf []byte) ([]byte, error) {
 		return b, nil
 	case ctx.Err() != nil:
 		return nil, ctx.Err()
-	case errors.Is(storage.Unreadable(err), rpc.ErrLost):
+	case errors.Is(filestore.Unreadable(err), rpc.ErrLost):
 		return nil, fmt.Errorf("%w: %v", rpc.ErrLost, err)
 	}
 	return nil, fmt.Errorf("read an earlier version: %v", err) // as text, like [orLost]

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/removal"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -206,7 +206,7 @@ func (items keptItems) cut(rec *registrypb.Record, ordinals []uint32, appraisalI
 	for _, ordinal := range ordinals {
 		for _, f := range items[ordinal-1].Files {
 			if _, stays := staying[storedFile(f)]; !stays {
-				sums[storage.PayloadDir+intake.StoredPath(f.Path)] = f.SHA256
+				sums[storedbag.PayloadDir+intake.StoredPath(f.Path)] = f.SHA256
 			}
 		}
 	}

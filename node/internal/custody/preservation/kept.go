@@ -15,7 +15,9 @@ import (
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/holdings/inspection"
 	"dengbei/node/internal/network/checkpoint"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/fournature"
@@ -35,8 +37,8 @@ type kept struct {
 	destroyed int // files that left it by order
 }
 
-// openKept reads all of a record's bag but the payload: see [storage.RegisteredBag.Contents].
-func openKept(ctx context.Context, bag *storage.RegisteredBag, pace func(context.Context, int) error) (*kept, error) {
+// openKept reads all of a record's bag but the payload: see [storedbag.RegisteredBag.Contents].
+func openKept(ctx context.Context, bag *storedbag.RegisteredBag, pace func(context.Context, int) error) (*kept, error) {
 	k := &kept{ctx: ctx, repo: bag.Check.Repo, pace: pace}
 	contents, err := bag.Contents(ctx, func(node *repository.Node) io.Reader { return k.open(node) })
 	if err != nil {
@@ -86,7 +88,7 @@ func (f *keptFile) after(n int, err error) error {
 	switch {
 	case err == nil && f.kept.pace != nil:
 		return f.kept.pace(f.kept.ctx, n)
-	case err == nil, errors.Is(err, io.EOF), !errors.Is(storage.Unreadable(err), rpc.ErrLost):
+	case err == nil, errors.Is(err, io.EOF), !errors.Is(filestore.Unreadable(err), rpc.ErrLost):
 		return err
 	default:
 		return fmt.Errorf("%w: %w", fournature.ErrUnreadable, err)
@@ -117,7 +119,7 @@ func (s *Service) inspectKept(ctx context.Context, rec *registrypb.Record, pace 
 }
 
 // InspectBag inspects a record wherever its bag lies. afterwards is as in [fournature.Package].
-func (s *Service) InspectBag(ctx context.Context, rec *registrypb.Record, bag *storage.RegisteredBag, scheme fournature.Scheme, options fournature.Options,
+func (s *Service) InspectBag(ctx context.Context, rec *registrypb.Record, bag *storedbag.RegisteredBag, scheme fournature.Scheme, options fournature.Options,
 	pace func(context.Context, int) error, afterwards func() (fournature.Reading, error)) (*fournature.Report, error) {
 	k, err := openKept(ctx, bag, pace)
 	if err != nil {
@@ -184,7 +186,7 @@ func (s *Service) storedOf(ctx context.Context, rec *registrypb.Record) (stored 
 	}
 	stored.Proven = err == nil
 	_, err = s.repos.InspectionReport(ctx, rec)
-	if ctx.Err() != nil || err != nil && !errors.Is(storage.Unreadable(err), rpc.ErrLost) {
+	if ctx.Err() != nil || err != nil && !errors.Is(filestore.Unreadable(err), rpc.ErrLost) {
 		return stored, errors.Join(err, ctx.Err())
 	}
 	stored.Reported = err == nil || rec.GetReportPurged()

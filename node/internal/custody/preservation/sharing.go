@@ -7,7 +7,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -122,7 +122,7 @@ func (d *Destruction) eachFile(ctx context.Context, rec *registrypb.Record, take
 		}
 		return err
 	}
-	bag := "/" + strings.Trim(rec.GetContent().GetPath(), "/") + "/" + storage.PayloadDir
+	bag := "/" + strings.Trim(rec.GetContent().GetPath(), "/") + "/" + storedbag.PayloadDir
 	return d.Service.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 		for _, f := range it.Files {
 			cut := slices.ContainsFunc(d.cuts, func(c itemCut) bool { _, ok := slices.BinarySearch(c.paths, bag+intake.StoredPath(f.Path)); return ok })

@@ -14,6 +14,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -209,8 +210,8 @@ func (s *Service) release(ctx context.Context, w *storage.Rewriter, r *registryp
 		return err
 	}
 	released := slices.Clone(plan.Surplus)
-	if report, err := digest.FromBytes(digest.SHA256, rec.GetContent().GetSealedReport()); err == nil && w.Has(storage.DocumentName(report)) {
-		released = append(released, storage.DocumentName(report))
+	if report, err := digest.FromBytes(digest.SHA256, rec.GetContent().GetSealedReport()); err == nil && w.Has(filestore.DocumentName(report)) {
+		released = append(released, filestore.DocumentName(report))
 	}
 	if len(released)+len(c.GetRecords()) == 0 {
 		return nil

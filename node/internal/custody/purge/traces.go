@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/rpc"
@@ -146,7 +147,7 @@ func (s *Service) addLinked(ctx context.Context, x *sharing, rec *registrypb.Rec
 
 // isGone reports whether reading a record has failed for good.
 func isGone(rec *registrypb.Record, err error) bool {
-	return storage.NotDestroyed(rec) != nil || errors.Is(storage.Unreadable(err), rpc.ErrLost)
+	return storage.NotDestroyed(rec) != nil || errors.Is(filestore.Unreadable(err), rpc.ErrLost)
 }
 
 // quotingTexts returns the access requests, restores, verifications, drill reports and appraisals that name a record and quote a title

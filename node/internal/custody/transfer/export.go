@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -193,7 +194,7 @@ func (e *export) signatures() []byte {
 	}...)
 }
 
-func contentsOf(ctx context.Context, bag *storage.RegisteredBag) (*storage.Contents, error) {
+func contentsOf(ctx context.Context, bag *storedbag.RegisteredBag) (*storedbag.Contents, error) {
 	return bag.Contents(ctx, func(node *repository.Node) io.Reader { return restore.OpenNode(ctx, bag.Check.Repo, node) })
 }
 

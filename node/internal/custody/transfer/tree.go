@@ -14,7 +14,8 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/restored"
@@ -242,7 +243,7 @@ type source struct{ io.Reader }
 func (s source) Read(b []byte) (int, error) {
 	n, err := s.Reader.Read(b)
 	if err != nil && err != io.EOF {
-		err = storage.Unreadable(err)
+		err = filestore.Unreadable(err)
 	}
 	return n, err
 }
@@ -258,7 +259,7 @@ func (t *tree) document(name string, content []byte) error {
 
 func (t *tree) write(name string, content io.Reader) (intake.File, error) {
 	if t.bag && !strings.HasPrefix(name, names.OtherFolder+"/") {
-		name = storage.PayloadDir + name
+		name = storedbag.PayloadDir + name
 	}
 	w, err := t.create(name)
 	if err != nil {
@@ -328,7 +329,7 @@ func (t *tree) describeBag() error {
 	var others []byte // lines of the tag manifest
 	for _, f := range slices.SortedFunc(slices.Values(t.files), func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) }) {
 		var inside bool
-		if f.Path, inside = strings.CutPrefix(f.Path, storage.PayloadDir); inside {
+		if f.Path, inside = strings.CutPrefix(f.Path, storedbag.PayloadDir); inside {
 			payload = append(payload, f)
 		} else {
 			others = fmt.Appendf(others, "%s  %s\n", f.SHA256.Hex(), strings.ReplaceAll(f.Path, "%", "%25"))

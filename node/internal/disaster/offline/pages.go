@@ -18,7 +18,7 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/network/offsite"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -82,7 +82,7 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 	return v, m.c.Lists.Each(ctx, r.rec, func(id item.ID, it *item.Item) error {
 		row := itemView{Code: it.Code, Title: it.Title, Date: it.Date, Destroyed: registry.ItemDestroyedAt(r.rec, id.Ordinal) != 0}
 		for _, f := range it.Files {
-			target := url.URL{Path: "bag/" + r.names.of(storage.PayloadDir+intake.StoredPath(cmp.Or(f.Container, f.Path)))}
+			target := url.URL{Path: "bag/" + r.names.of(storedbag.PayloadDir+intake.StoredPath(cmp.Or(f.Container, f.Path)))}
 			row.Files = append(row.Files, link{f.FullPath(), target.EscapedPath()})
 		}
 		if v.tradeSecret = v.tradeSecret || it.TradeSecret; !it.Accompanying {

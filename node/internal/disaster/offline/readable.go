@@ -18,7 +18,8 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
@@ -80,7 +81,7 @@ func (n names) of(registered string) string {
 // readable is a record on its way to a medium.
 type readable struct {
 	rec   *registrypb.Record
-	bag   *storage.RegisteredBag
+	bag   *storedbag.RegisteredBag
 	names names
 	files []bagFile
 }
@@ -98,7 +99,7 @@ func (m *medium) openReadable(ctx context.Context, rec *registrypb.Record) (r *r
 	}
 	sums := map[string]digest.Digest{}
 	if err := r.bag.Each(ctx, digest.SHA256, func(_ []byte, sum digest.Digest, path string) { sums[path] = sum }); err != nil {
-		return nil, storage.Unreadable(err)
+		return nil, filestore.Unreadable(err)
 	}
 	destroyed, err := r.bag.Destroyed(ctx)
 	if err != nil {
@@ -113,7 +114,7 @@ func (m *medium) openReadable(ctx context.Context, rec *registrypb.Record) (r *r
 		return err
 	})
 	if err != nil {
-		return nil, storage.Unreadable(err)
+		return nil, filestore.Unreadable(err)
 	}
 	if maps.DeleteFunc(sums, func(name string, _ digest.Digest) bool { return destroyed[name] }); len(sums) > 0 {
 		return nil, fmt.Errorf("%d files are missing: %w", len(sums), rpc.ErrLost)
@@ -200,7 +201,7 @@ func (m *medium) addReadable(ctx context.Context, rec *registrypb.Record, first 
 
 func (m *medium) addFile(ctx context.Context, r *readable, folder string, f bagFile) error {
 	sum, err := m.stream(folder+"bag/"+r.names.of(f.path), func(w io.Writer) error { return r.bag.Check.Dump(ctx, f.node, w) })
-	if err == nil && strings.HasPrefix(f.path, storage.PayloadDir) && sum != f.sum {
+	if err == nil && strings.HasPrefix(f.path, storedbag.PayloadDir) && sum != f.sum {
 		err = fmt.Errorf("a file differs from the certificate: %w", rpc.ErrLost)
 	}
 	return err

@@ -18,7 +18,7 @@ import (
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/network/offsite"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -169,7 +169,7 @@ func (m *medium) repeatManifest(ctx context.Context, w *carrier.Writer) error {
 		return err
 	}
 	id := digest.Of(text)
-	return w.Add(manifest.File{Name: storage.DocumentName(id), SizeBytes: int64(len(text)), SHA256: id}, bytes.NewReader(text))
+	return w.Add(manifest.File{Name: filestore.DocumentName(id), SizeBytes: int64(len(text)), SHA256: id}, bytes.NewReader(text))
 }
 
 // Load implements [nodepb.SeedingsServer].

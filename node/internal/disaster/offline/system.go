@@ -20,7 +20,7 @@ import (
 	"dengbei/node/durable"
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -219,7 +219,7 @@ func (m *medium) listRepository(ctx context.Context, id string, l *setLists) err
 		fmt.Fprintln(&l.deleted, place(name))
 	}
 	for f := range set.Files() {
-		if _, document := storage.DocumentDigest(f.Name); !document {
+		if _, document := filestore.DocumentDigest(f.Name); !document {
 			fmt.Fprintln(&l.expected, place(f.Name))
 		}
 	}

@@ -24,7 +24,9 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/offsite"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -400,7 +402,7 @@ func (s *Service) getBackFrom(
 		}
 		if err == nil {
 			var files, size uint64
-			files, size, err = storage.BagCheck{Repo: repo}.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), want)
+			files, size, err = storedbag.BagCheck{Repo: repo}.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), want)
 			aboutCopy = ctx.Err() == nil && there.accuses(err)
 			err = errors.Join(there.failed, err)
 			t.Records, t.Files, t.SizeBytes = t.Records+1, t.Files+files, t.SizeBytes+size
@@ -468,7 +470,7 @@ func (s *Service) thereAt(ctx context.Context, x *registrypb.Receipt) (*thereFil
 	config, _ := set.File("config")
 	return &thereFiles{Files: store, set: set, from: replication.GatherConfig{
 		Repository: id, Sources: []replication.Source{{ServerID: server, Client: client}}, Logger: s.log,
-		Store: &storage.Store{ID: id, Files: store, Docs: s.docs, Config: config.SHA256, Reserve: s.cfg.ReserveBytes},
+		Store: &filestore.Store{ID: id, Files: store, Docs: s.docs, Config: config.SHA256, Reserve: s.cfg.ReserveBytes},
 	}}, nil
 }
 
@@ -476,7 +478,7 @@ func (s *Service) thereAt(ctx context.Context, x *registrypb.Receipt) (*thereFil
 func (s *Service) openThere(ctx context.Context, there *thereFiles) (*repository.Repository, error) {
 	var first []manifest.File
 	for f := range there.set.Files() {
-		if _, isDocument := storage.DocumentDigest(f.Name); !isDocument && !strings.HasPrefix(f.Name, "data/") {
+		if _, isDocument := filestore.DocumentDigest(f.Name); !isDocument && !strings.HasPrefix(f.Name, "data/") {
 			first = append(first, f)
 		}
 	}
@@ -508,7 +510,7 @@ type thereFiles struct {
 
 // accuses reports whether an error of reading what came from the holder is about its copy, and not about the line or this machine.
 func (t *thereFiles) accuses(err error) bool {
-	here := chunkstore.Unreached(err) || storage.IsFull(err) || errors.Is(err, syscall.EIO) // a holder's own errors come without their numbers
+	here := chunkstore.Unreached(err) || filestore.IsFull(err) || errors.Is(err, syscall.EIO) // a holder's own errors come without their numbers
 	return err != nil && !here && (t.failed == nil || lacks(t.failed))
 }
 

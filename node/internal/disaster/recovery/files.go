@@ -14,6 +14,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -54,13 +55,13 @@ func (r *Session) Files(ctx context.Context, repo *registrypb.Repository) error 
 		return err
 	}
 	for _, f := range repo.GetFiles() {
-		if err := (storage.RepairingStore{Store: plain}).Take(ctx, f); err != nil {
+		if err := (filestore.RepairingStore{Store: plain}).Take(ctx, f); err != nil {
 			return message.New("about.repository", "repository", id).Wrap(err)
 		}
 	}
 	store := replication.Store(plain) // what has come back before was read then
 	if why != "" {
-		store = storage.RepairingStore{Store: plain} // it may have been closed because of damage
+		store = filestore.RepairingStore{Store: plain} // it may have been closed because of damage
 	}
 	chain, err := s.ledger.State().ManifestChain(id, math.MaxUint64)
 	if err != nil {

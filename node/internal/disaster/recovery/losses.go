@@ -4,7 +4,7 @@ import (
 	"context"
 	"errors"
 
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -77,7 +77,7 @@ func (r *Session) lostAlready(rec *registrypb.Record) (bool, error) {
 // traceBlocked looks for the files of a blocked record. A block hides its content, and must not hide its loss.
 func (r *Session) traceBlocked(ctx context.Context, rec *registrypb.Record) {
 	err := r.service.repos.Present(ctx, rec)
-	if err != nil && ctx.Err() == nil && errors.Is(storage.Unreadable(err), rpc.ErrLost) {
+	if err != nil && ctx.Err() == nil && errors.Is(filestore.Unreadable(err), rpc.ErrLost) {
 		r.lose(rec, rec.GetNumber()+": blocked, and some of its files are lost")
 		r.service.losses.Mark(rec, true)
 	}

@@ -15,7 +15,7 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/offsite"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -218,7 +218,7 @@ func (s *Service) incoming(ctx context.Context, repository string, f manifest.Fi
 	var to replication.Store = store
 	_, here, err := store.Has(ctx, f.Name)
 	if err == nil && here {
-		to = storage.RepairingStore{Store: store}
+		to = filestore.RepairingStore{Store: store}
 		_, here, err = to.Has(ctx, f.Name)
 	}
 	if err != nil || here || offsite.Everywhere(f.Name) { // the registry has config and keys

@@ -22,7 +22,9 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
@@ -503,7 +505,7 @@ func (r *Session) verifyBag(ctx context.Context, rec *registrypb.Record, digests
 	files, size, err := s.compareBag(ctx, rec, digests)
 	r.Report.Files += files
 	r.Report.SizeBytes += size
-	known = ctx.Err() == nil && !errors.Is(err, keyring.ErrSealed) && (err == nil || errors.Is(storage.Unreadable(err), rpc.ErrLost))
+	known = ctx.Err() == nil && !errors.Is(err, keyring.ErrSealed) && (err == nil || errors.Is(filestore.Unreadable(err), rpc.ErrLost))
 	if known {
 		s.losses.Mark(rec, err != nil)
 	}
@@ -533,7 +535,7 @@ func (s *Service) compareBag(ctx context.Context, rec *registrypb.Record, digest
 	if err != nil {
 		return 0, 0, err
 	}
-	return storage.BagCheck{Repo: own.Repo, SM3: true}.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), want)
+	return storedbag.BagCheck{Repo: own.Repo, SM3: true}.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), want)
 }
 
 // Recover rebuilds this centre.

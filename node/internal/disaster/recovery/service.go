@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/network/integrity"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/people/units"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/loss"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -40,7 +41,7 @@ type Config struct {
 	Outbox       *ledger.Outbox
 	Losses       *ledger.Losses
 	Loss         *loss.Service
-	Documents    *storage.Documents
+	Documents    *filestore.Documents
 	Repositories *storage.Repositories
 	Holdings     *storage.Holdings
 	Storage      *storage.Service
@@ -74,7 +75,7 @@ type Service struct {
 	outbox       *ledger.Outbox
 	losses       *ledger.Losses
 	loss         *loss.Service
-	docs         *storage.Documents
+	docs         *filestore.Documents
 	repos        *storage.Repositories
 	holdings     *storage.Holdings
 	storage      *storage.Service

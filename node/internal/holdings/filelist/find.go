@@ -7,7 +7,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -91,7 +91,7 @@ func (f *Lists) proveMember(ctx context.Context, rec *registrypb.Record, file di
 	if err != nil || e == nil {
 		return nil, err
 	}
-	x := &nodepb.FoundRecord{Record: &nodepb.Record{Record: rec}, Path: storage.PayloadDir + member.FullPath(), Item: e.ID.String(),
+	x := &nodepb.FoundRecord{Record: &nodepb.Record{Record: rec}, Path: storedbag.PayloadDir + member.FullPath(), Item: e.ID.String(),
 		ProofNamesContainer: e.ProofNamesContainer()}
 	if x.ItemProof, _, err = f.lists.Prove(e); errors.Is(err, rpc.ErrNotPublished) {
 		err = nil

@@ -12,7 +12,9 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -81,7 +83,7 @@ func (f *Lists) Some(ctx context.Context, now time.Time) (int, error) {
 		}
 		list, err := f.list(ctx, rec)
 		formats, unknown := reports.formats(ctx, rec)
-		if unknown != nil && !errors.Is(storage.Unreadable(unknown), rpc.ErrLost) { // it may come back
+		if unknown != nil && !errors.Is(filestore.Unreadable(unknown), rpc.ErrLost) { // it may come back
 			err = cmp.Or(err, unknown)
 		} else if unknown != nil && ctx.Err() == nil {
 			f.log.Warn("nobody knows the formats of a record's files", "number", rec.GetNumber(), "err", unknown)
@@ -145,7 +147,7 @@ func (f *Lists) list(ctx context.Context, rec *registrypb.Record) (all []digest.
 	return all, nil
 }
 
-func (f *Lists) digests(ctx context.Context, rec *registrypb.Record) (_ *storage.RegisteredBag, all []digest.Digest, err error) {
+func (f *Lists) digests(ctx context.Context, rec *registrypb.Record) (_ *storedbag.RegisteredBag, all []digest.Digest, err error) {
 	bag, err := f.repos.OpenBag(ctx, rec)
 	for _, alg := range []digest.Algorithm{digest.SHA256, digest.SM3} {
 		if err == nil {

@@ -15,6 +15,7 @@ import (
 	"dengbei/chunkstore/restore"
 	"dengbei/node/config"
 	"dengbei/node/internal/holdings/certificates"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
@@ -166,7 +167,7 @@ func (l *Lists) readRegistered(ctx context.Context, rec *registrypb.Record, visi
 	case visitErr != nil, ctx.Err() != nil:
 		return nil, nil, err
 	}
-	if err = storage.Unreadable(err); errors.Is(err, rpc.ErrLost) {
+	if err = filestore.Unreadable(err); errors.Is(err, rpc.ErrLost) {
 		return nil, nil, fmt.Errorf("%w: %w: %w", message.New("about.record", "record", rec.GetNumber()), errListLost, err)
 	}
 	return nil, nil, fmt.Errorf("items of record %s: %w", rec.GetNumber(), err)

@@ -10,7 +10,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
@@ -19,14 +19,14 @@ import (
 )
 
 // IsContainer reports whether a record was submitted as one ZIP or TAR file, of whose members its bag knows nothing.
-func IsContainer(bag *storage.RegisteredBag) bool {
+func IsContainer(bag *storedbag.RegisteredBag) bool {
 	form := bag.Hidden.Fields[keyring.SealedPackage]
 	return form != "" && !slices.Contains(delivery.Forms(), form)
 }
 
 // MemberDigests returns the digests, in both algorithms, of the members of a record that [IsContainer]. It does not wait for the record's
 // list to be registered, so they only say where to look: [Lists.FindMember] has the last word.
-func MemberDigests(ctx context.Context, rec *registrypb.Record, bag *storage.RegisteredBag) (all []digest.Digest, err error) {
+func MemberDigests(ctx context.Context, rec *registrypb.Record, bag *storedbag.RegisteredBag) (all []digest.Digest, err error) {
 	add := func(it, _ *item.Item) error {
 		for _, f := range it.Files {
 			sha256, err1 := digest.Parse(f.SHA256)
@@ -61,7 +61,7 @@ func MemberDigests(ctx context.Context, rec *registrypb.Record, bag *storage.Reg
 }
 
 // submitted returns a stored record as it was submitted, and what opens its files.
-func submitted(ctx context.Context, bag *storage.RegisteredBag) (*intake.Record, func(path string) (io.ReadCloser, error), error) {
+func submitted(ctx context.Context, bag *storedbag.RegisteredBag) (*intake.Record, func(path string) (io.ReadCloser, error), error) {
 	contents, err := bag.Contents(ctx, func(node *repository.Node) io.Reader { return restore.OpenNode(ctx, bag.Check.Repo, node) })
 	if err != nil {
 		return nil, nil, err

@@ -14,6 +14,7 @@ import (
 	"dengbei/chunkstore/check"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
@@ -91,7 +92,7 @@ func (s BackupsServer) List(ctx context.Context, req *nodepb.ListBackupsRequest)
 	return reply, nil
 }
 
-func (s *Service) measureCopy(ctx context.Context, store *storage.Store, x *nodepb.Repository) error {
+func (s *Service) measureCopy(ctx context.Context, store *filestore.Store, x *nodepb.Repository) error {
 	var files, sizeBytes, snapshots uint64
 	for _, kind := range chunkstore.Kinds() {
 		if kind == chunkstore.Lock {
@@ -247,7 +248,7 @@ func (s *Service) checkHeld(ctx context.Context, id string, readData bool, strea
 			}
 			if err := store.Files.Verify(ctx, e.Name); err != nil {
 				found[e.Name.String()] = true
-				if storage.IsDamaged(err) {
+				if filestore.IsDamaged(err) {
 					damaged = append(damaged, e.Name)
 				}
 				if err := stream.Send(&nodepb.CheckReply{Repository: id, Finding: fmt.Sprintf("%s: %v", e.Name, err), Done: done}); err != nil {
@@ -264,7 +265,7 @@ func (s *Service) checkHeld(ctx context.Context, id string, readData bool, strea
 
 // compareFiles names the files of a registered set that are missing here or have another length: what is gone is in no
 // listing of the disk. Files that were found damaged already are passed over.
-func (s *Service) compareFiles(ctx context.Context, id string, sequence uint64, store *storage.Store, found map[string]bool, stream nodepb.Backups_CheckServer) error {
+func (s *Service) compareFiles(ctx context.Context, id string, sequence uint64, store *filestore.Store, found map[string]bool, stream nodepb.Backups_CheckServer) error {
 	set, gap, err := s.repos.ExpectedAt(ctx, id, sequence)
 	if err != nil {
 		return fmt.Errorf("check %s: %w", id, err)

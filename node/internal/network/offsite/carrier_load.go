@@ -15,6 +15,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -128,7 +129,7 @@ type loading struct {
 	service    *Service
 	target     Target
 	repository string
-	store      *storage.Store
+	store      *filestore.Store
 	skipLost   bool
 	released   map[string]bool // by orders to destroy records: they are nowhere any more
 
@@ -302,7 +303,7 @@ func (l *loading) brought(ctx context.Context, sequence uint64) ([]manifest.File
 		return nil, fmt.Errorf("manifest %d of %s: %w", sequence, l.repository, err)
 	}
 	id := digest.Of(text)
-	files := []manifest.File{{Name: storage.DocumentName(id), SizeBytes: int64(len(text)), SHA256: id}}
+	files := []manifest.File{{Name: filestore.DocumentName(id), SizeBytes: int64(len(text)), SHA256: id}}
 	for _, f := range doc.Added {
 		if !Everywhere(f.Name) {
 			files = append(files, f)
@@ -314,11 +315,11 @@ func (l *loading) brought(ctx context.Context, sequence uint64) ([]manifest.File
 
 // send gives a file to the carrier. It was read and found sound before, or was healed.
 func (l *loading) send(ctx context.Context, f manifest.File) error {
-	if d, ok := storage.DocumentDigest(f.Name); ok {
+	if d, ok := filestore.DocumentDigest(f.Name); ok {
 		if _, err := l.service.repos.Document(ctx, l.repository, d.Bytes()); err != nil {
 			return err
 		}
-	} else if _, sound, err := (storage.RepairingStore{Store: l.store}).Has(ctx, f.Name); err != nil {
+	} else if _, sound, err := (filestore.RepairingStore{Store: l.store}).Has(ctx, f.Name); err != nil {
 		return err
 	} else if !sound {
 		name, err := l.store.Name(f.Name)

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -64,7 +65,7 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 		}
 		for i, f := range files {
 			if order := wanted[f.Name]; order != nil {
-				_, document := storage.DocumentDigest(f.Name)
+				_, document := filestore.DocumentDigest(f.Name)
 				pack := strings.HasPrefix(f.Name, "data/")
 				found, follow = append(found, releasedFile{carrier.Mark{Manifest: sequence, Files: uint64(i)}, order, pack || document}), follow || pack
 			}

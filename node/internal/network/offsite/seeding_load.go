@@ -10,7 +10,7 @@ import (
 	"slices"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -36,7 +36,7 @@ func (s *Service) HoldingOn(ctx context.Context, c carrier.Carrier) (*replicatio
 type unloading struct {
 	*Service
 	*carrier.Opened
-	store     *storage.Store
+	store     *filestore.Store
 	count     *nodepb.LoadedFiles
 	named     map[string]manifest.File // by the registered manifests between the carrier's marks
 	released  map[string]bool          // by the orders up to lastOrder
@@ -106,7 +106,7 @@ func (u *unloading) takeManifests(ctx context.Context, files []carrier.Content, 
 		if err != nil {
 			return nil, err
 		}
-		if f, ok := rest[storage.DocumentName(id)]; ok {
+		if f, ok := rest[filestore.DocumentName(id)]; ok {
 			delete(rest, f.Name)
 			if err := u.tally(u.copy(ctx, f, manifest.File{Name: f.Name, SizeBytes: int64(m.GetDocumentBytes()), SHA256: id})); err != nil {
 				return nil, err

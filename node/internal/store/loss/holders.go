@@ -12,7 +12,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -187,22 +187,22 @@ func (s Server) Lack(ctx context.Context, req *nodepb.LackRequest) (*nodepb.Lack
 }
 
 // has reads a file of a held copy, which may be nil. A disk that cannot tell is an error, and no lack.
-func (s *Service) has(ctx context.Context, store *storage.Store, repository, name string) (bool, error) {
+func (s *Service) has(ctx context.Context, store *filestore.Store, repository, name string) (bool, error) {
 	if _, err := manifest.ParseName(name); err != nil {
 		return false, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
-	if _, isDocument := storage.DocumentDigest(name); isDocument {
-		store = &storage.Store{ID: repository, Docs: s.c.Documents} // manifests arrive before the first file
+	if _, isDocument := filestore.DocumentDigest(name); isDocument {
+		store = &filestore.Store{ID: repository, Docs: s.c.Documents} // manifests arrive before the first file
 	} else if store == nil {
 		return false, nil
 	}
 
-	_, sound, err := storage.RepairingStore{Store: store}.Has(ctx, name)
+	_, sound, err := filestore.RepairingStore{Store: store}.Has(ctx, name)
 	return sound, errors.Join(err, ctx.Err())
 }
 
 // heldCopy returns this centre's copy of a repository of the caller, nil if it has none.
-func (s *Service) heldCopy(ctx context.Context, id string) (*storage.Store, error) {
+func (s *Service) heldCopy(ctx context.Context, id string) (*filestore.Store, error) {
 	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, err
 	}

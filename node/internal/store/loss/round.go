@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -26,7 +26,7 @@ type round struct {
 	repository *registrypb.Repository
 	head       *registrypb.Manifest
 	holders    []*registrypb.Member
-	store      *storage.Store
+	store      *filestore.Store
 	declared   map[string]bool // files that the registry lists as lost
 
 	base         manifest.Set             // after the last manifest that can be followed
@@ -236,7 +236,7 @@ func (r *round) storeNote(ctx context.Context, c *registrypb.DeclareLoss) (manif
 	if err != nil {
 		return manifest.File{}, err
 	}
-	return describe(ctx, r.store, storage.DocumentName(d))
+	return describe(ctx, r.store, filestore.DocumentName(d))
 }
 
 func digestOf(m *registrypb.Manifest) digest.Digest {
@@ -245,7 +245,7 @@ func digestOf(m *registrypb.Manifest) digest.Digest {
 }
 
 // describe reads a stored file, held to its name, and returns its line for a manifest.
-func describe(ctx context.Context, store *storage.Store, name string) (manifest.File, error) {
+func describe(ctx context.Context, store *filestore.Store, name string) (manifest.File, error) {
 	sum, err := manifest.ParseName(name)
 	if err != nil {
 		return manifest.File{}, err

@@ -15,6 +15,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -40,7 +41,7 @@ type Config struct {
 	Keys         *keyring.Keys
 	Ledger       *ledger.Ledger
 	Losses       *ledger.Losses
-	Documents    *storage.Documents
+	Documents    *filestore.Documents
 	Repositories *storage.Repositories
 	Holdings     *storage.Holdings
 	Storage      *storage.Service

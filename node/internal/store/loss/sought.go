@@ -1,7 +1,7 @@
 package loss
 
 import (
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
 )
@@ -24,7 +24,7 @@ func (s *Service) Sought(id string) (names map[string]bool, err error) {
 	names = map[string]bool{}
 	for _, rec := range records { // a carrier may offer a report before the manifest that names it
 		if report := rec.GetContent().GetSealedReport(); len(report) > 0 && !rec.GetReportPurged() {
-			names[storage.DocumentName(digestOf(&registrypb.Manifest{Digest: report}))] = true
+			names[filestore.DocumentName(digestOf(&registrypb.Manifest{Digest: report}))] = true
 		}
 	}
 
@@ -41,7 +41,7 @@ func (s *Service) Sought(id string) (names map[string]bool, err error) {
 
 // addedBy returns the files that a document adds, if it is a manifest and on this disk.
 func (r *round) addedBy(name string) []manifest.File {
-	d, ok := storage.DocumentDigest(name)
+	d, ok := filestore.DocumentDigest(name)
 	if !ok {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"dengbei/chunkstore"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -20,7 +21,7 @@ import (
 // survey works out what the set is to have, and fetches what is not here.
 func (r *round) survey(ctx context.Context) error {
 	for _, f := range r.repository.GetFiles() {
-		if err := (storage.RepairingStore{Store: r.store}).Take(ctx, f); err != nil {
+		if err := (filestore.RepairingStore{Store: r.store}).Take(ctx, f); err != nil {
 			return err
 		}
 	}
@@ -61,7 +62,7 @@ func (r *round) readManifests(ctx context.Context) error {
 			return err
 		}
 		if !ok {
-			r.missing = append(r.missing, storage.DocumentName(digestOf(m)))
+			r.missing = append(r.missing, filestore.DocumentName(digestOf(m)))
 		}
 		if len(r.missing) == 0 {
 			followed, r.baseSequence = append(followed, doc), m.GetSequence()
@@ -86,7 +87,7 @@ func (r *round) readManifests(ctx context.Context) error {
 // document returns a manifest from this disk or from a holder. ok is false if none gave it.
 func (r *round) document(ctx context.Context, m *registrypb.Manifest) (doc manifest.Document, ok bool, err error) {
 	text, err := r.Documents.Get(r.id, digestOf(m))
-	if errors.Is(err, fs.ErrNotExist) || storage.IsDamaged(err) {
+	if errors.Is(err, fs.ErrNotExist) || filestore.IsDamaged(err) {
 		text, _, err = replication.FetchDocument(ctx, r.id, digestOf(m), r.sources(ctx), r.Documents)
 		if r.nobodyGave(err) {
 			return doc, false, nil
@@ -183,7 +184,7 @@ func (r *round) addReports(ctx context.Context, records []*registrypb.Record) er
 	asked := map[string]bool{}
 	for _, rec := range records {
 		report := &registrypb.Manifest{Digest: rec.GetContent().GetSealedReport()}
-		name := storage.DocumentName(digestOf(report))
+		name := filestore.DocumentName(digestOf(report))
 		if len(report.GetDigest()) == 0 || rec.GetReportPurged() || r.isKnown(name) || asked[name] {
 			continue
 		}
@@ -206,7 +207,7 @@ func (r *round) addReports(ctx context.Context, records []*registrypb.Record) er
 }
 
 // unlisted describes the sound files of a store that are not known.
-func unlisted(ctx context.Context, store *storage.Store, known func(name string) bool) (files []manifest.File, _ error) {
+func unlisted(ctx context.Context, store *filestore.Store, known func(name string) bool) (files []manifest.File, _ error) {
 	for _, kind := range []chunkstore.Kind{chunkstore.Config, chunkstore.Key, chunkstore.Pack, chunkstore.Index, chunkstore.Snapshot} {
 		for e, err := range store.Files.List(ctx, kind) {
 			if err != nil {
@@ -219,7 +220,7 @@ func unlisted(ctx context.Context, store *storage.Store, known func(name string)
 			f, err := describe(ctx, store, e.Name.String())
 			if err == nil {
 				files = append(files, f)
-			} else if !storage.IsDamaged(err) {
+			} else if !filestore.IsDamaged(err) {
 				return nil, err
 			}
 		}
@@ -248,7 +249,7 @@ func (r *round) addReturned(ctx context.Context) error {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(r.declared)) {
-		d, isDocument := storage.DocumentDigest(name)
+		d, isDocument := filestore.DocumentDigest(name)
 		if _, inSet := r.files[name]; inSet || !isDocument {
 			continue
 		}
@@ -304,7 +305,7 @@ func (r *round) fetchAbsent(ctx context.Context, search bool) (err error) {
 		}
 		var store replication.Store = r.store
 		if r.declared[name] || slices.Contains(r.checked, name) {
-			store = storage.RepairingStore{Store: r.store}
+			store = filestore.RepairingStore{Store: r.store}
 		}
 
 		switch size, ok, err := store.Has(ctx, name); {
@@ -338,7 +339,7 @@ func (r *round) gather(ctx context.Context, files []manifest.File) (missing []st
 		return nil, nil
 	}
 
-	store := storage.RepairingStore{Store: r.store}
+	store := filestore.RepairingStore{Store: r.store}
 	if sources := r.sources(ctx); len(sources) > 0 {
 		_, err := replication.Gather(ctx, replication.GatherConfig{
 			Repository: r.id, Files: files, Sources: sources, Store: store, Logger: r.Log,

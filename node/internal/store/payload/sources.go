@@ -11,7 +11,8 @@ import (
 
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 )
@@ -20,21 +21,21 @@ import (
 const maxFolders = 64
 
 // Stored returns the files of a registered record. They can be read until ctx ends. Large members are unpacked below tempDir.
-func Stored(ctx context.Context, bag *storage.RegisteredBag, tempDir string) *Files {
+func Stored(ctx context.Context, bag *storedbag.RegisteredBag, tempDir string) *Files {
 	s := &stored{ctx: ctx, bag: bag, folders: map[string]*repository.Tree{}}
 	return &Files{ctx: ctx, tempDir: tempDir, open: s.open}
 }
 
 type stored struct {
 	ctx     context.Context
-	bag     *storage.RegisteredBag
+	bag     *storedbag.RegisteredBag
 	folders map[string]*repository.Tree // by path in the bag
 
 	destroyed map[string]bool // nil until a file is not found
 }
 
 func (s *stored) open(name string) (*File, error) {
-	path := storage.PayloadDir + intake.StoredPath(name)
+	path := storedbag.PayloadDir + intake.StoredPath(name)
 	node, err := s.node(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		err = s.whyAbsent(path)
@@ -118,7 +119,7 @@ func newReadError(err error) error {
 	if errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
 	}
-	return readError{storage.Unreadable(err)}
+	return readError{filestore.Unreadable(err)}
 }
 
 func (e readError) Error() string        { return e.err.Error() }

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/assignment"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -133,13 +134,13 @@ func (k *Repositories) obey(ctx context.Context, files volumes.Files, r *registr
 
 // erase deletes one file that an order has released. The only document that can go is the inspection report of a purged record.
 func (k *Repositories) erase(ctx context.Context, files volumes.Files, r *registrypb.Release, name string) error {
-	if d, ok := DocumentDigest(name); ok && isPurge(r) {
+	if d, ok := filestore.DocumentDigest(name); ok && isPurge(r) {
 		rec, err := k.ledger.State().RecordBySeq(r.GetTerms().GetPurge().GetSeq())
 		if err != nil {
 			return err
 		}
 		if bytes.Equal(d.Bytes(), rec.GetContent().GetSealedReport()) {
-			return k.docs.erase(r.GetRepository(), d)
+			return k.docs.Erase(r.GetRepository(), d)
 		}
 	}
 	n, err := chunkstore.ParseName(name)

@@ -14,6 +14,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/alarm"
 	"dengbei/node/internal/host/incident"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -44,9 +45,6 @@ type healer struct {
 
 // Healed is one file that was replaced.
 type Healed struct{ Repository, File, Source string }
-
-// ErrUnhealed is matched when something here keeps a file from being replaced: other centres may well have it.
-var ErrUnhealed = errors.New("this centre cannot put a sound copy in its place")
 
 type healedKey struct{}
 
@@ -90,7 +88,7 @@ func (h *healer) Note(ctx context.Context, x Healed) {
 // [rpc.ErrAway], and ErrUnhealed if the reason is here.
 func (h *healer) Heal(ctx context.Context, repository string, name chunkstore.Name, cause error) error {
 	unhealed := func(err error) error {
-		return fmt.Errorf("%s is damaged or missing, and %w: %w: %w", name, ErrUnhealed, err, cause)
+		return fmt.Errorf("%s is damaged or missing, and %w: %w: %w", name, filestore.ErrUnhealed, err, cause)
 	}
 	set, gap, err := h.repos.RegisteredSet(ctx, repository)
 	if err != nil {
@@ -104,7 +102,7 @@ func (h *healer) Heal(ctx context.Context, repository string, name chunkstore.Na
 	if err != nil {
 		return unhealed(err)
 	}
-	mending := RepairingStore{store}
+	mending := filestore.RepairingStore{Store: store}
 	if _, sound, err := mending.Has(ctx, f.Name); ctx.Err() != nil || sound {
 		return errors.Join(cause, ctx.Err())
 	} else if err != nil {
@@ -169,7 +167,7 @@ func (h *healer) Document(ctx context.Context, repository string, d digest.Diges
 		if err == nil {
 			// A holder that is behind has yet to fetch it. Its scrub reports what it has confirmed and lacks.
 			if !errors.Is(cause, fs.ErrNotExist) || r.GetOwner() == h.repos.cfg.Centre && h.repos.isListed(ctx, repository, d) {
-				h.Note(ctx, Healed{repository, DocumentName(d), from})
+				h.Note(ctx, Healed{repository, filestore.DocumentName(d), from})
 			}
 			return text, nil
 		}
@@ -179,12 +177,12 @@ func (h *healer) Document(ctx context.Context, repository string, d digest.Diges
 		}
 		away = append(away, gap.Unanswered...)
 	}
-	if h.repos.DeclaredLost(repository, DocumentName(d)) {
+	if h.repos.DeclaredLost(repository, filestore.DocumentName(d)) {
 		return nil, fmt.Errorf("it was declared lost: %w: %w", rpc.ErrLost, cause)
 	}
 	if len(away) > 0 {
 		if r.GetOwner() == h.repos.cfg.Centre {
-			h.repos.NoteDamaged(repository, DocumentName(d))
+			h.repos.NoteDamaged(repository, filestore.DocumentName(d))
 		}
 		return nil, fmt.Errorf("%s may have it: %w: %w", strings.Join(away, ", "), rpc.ErrAway, cause)
 	}
@@ -192,14 +190,14 @@ func (h *healer) Document(ctx context.Context, repository string, d digest.Diges
 		return nil, fmt.Errorf("no centre has it, a carrier may: %w: %w", rpc.ErrRecovering, cause)
 	}
 	if r.GetOwner() == h.repos.cfg.Centre {
-		h.repos.NoteDamaged(repository, DocumentName(d))
+		h.repos.NoteDamaged(repository, filestore.DocumentName(d))
 	}
 	return nil, fmt.Errorf("no centre has it: %w: %w", rpc.ErrLost, cause)
 }
 
 // fetch gets a file from the registry or a holder, and returns from where. It gives ErrAllAnswered if no centre that could
 // have it has it.
-func (h *healer) fetch(ctx context.Context, repository string, f manifest.File, store RepairingStore) (from string, err error) {
+func (h *healer) fetch(ctx context.Context, repository string, f manifest.File, store filestore.RepairingStore) (from string, err error) {
 	r, err := h.repos.ledger.State().Repository(repository)
 	if err != nil {
 		return "", err

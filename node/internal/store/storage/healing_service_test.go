@@ -12,7 +12,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/storagetest"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/rpc"
 )
 
@@ -98,7 +98,7 @@ func TestHealWithATroubleOfItsOwn(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = o.Repos.Healer.Heal(t.Context(), fixture.Owned, chunkstore.Name{Kind: chunkstore.Pack, ID: pack.SHA256}, fs.ErrNotExist)
-	if err == nil || errors.Is(storage.Unreadable(err), rpc.ErrLost) {
+	if err == nil || errors.Is(filestore.Unreadable(err), rpc.ErrLost) {
 		t.Errorf("Heal = %v; want an error that does not say that the file is lost", err)
 	}
 	if why, err := o.Repos.Closed(fixture.Owned); err != nil || why != "" {
@@ -126,11 +126,11 @@ func TestWhatCannotBeOpenedIsNotDamaged(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	docs, err := storage.OpenDocuments(t.TempDir())
+	docs, err := filestore.OpenDocuments(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := storage.RepairingStore{Store: &storage.Store{ID: fixture.Owned, Files: files, Docs: docs}}
+	s := filestore.RepairingStore{Store: &filestore.Store{ID: fixture.Owned, Files: files, Docs: docs}}
 	pack := fixture.FileOf(t, "data/"+digest.Of([]byte("sound")).Hex(), []byte("sound"))
 	storagetest.Put(t, s.Store, pack, []byte("sound"))
 	var limit syscall.Rlimit

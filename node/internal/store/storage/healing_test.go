@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/store/filestore"
 )
 
 // A document that the disk cannot read is to be fetched again, like one that was changed.
@@ -14,7 +15,7 @@ func TestDocumentsThatCannotBeRead(t *testing.T) {
 	if _, err := os.ReadFile("/proc/self/mem"); !errors.Is(err, syscall.EIO) {
 		t.Skip("NOT CHECKED: there is no file here that gives EIO:", err)
 	}
-	docs, err := OpenDocuments(t.TempDir())
+	docs, err := filestore.OpenDocuments(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +27,7 @@ func TestDocumentsThatCannotBeRead(t *testing.T) {
 	if err := errors.Join(os.Remove(path), os.Symlink("/proc/self/mem", path)); err != nil {
 		t.Fatal(err)
 	}
-	if _, ok, err := (&Store{ID: fixture.Owned, Docs: docs}).Has(t.Context(), DocumentName(d)); ok || err != nil {
+	if _, ok, err := (&filestore.Store{ID: fixture.Owned, Docs: docs}).Has(t.Context(), filestore.DocumentName(d)); ok || err != nil {
 		t.Errorf("Has = %t, %v; want it missing", ok, err)
 	}
 	if _, err := docs.PutBytes(fixture.Owned, []byte("report")); err != nil {

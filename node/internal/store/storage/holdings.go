@@ -17,6 +17,7 @@ import (
 	"dengbei/node/assignment"
 	"dengbei/node/config"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -35,7 +36,7 @@ type Holdings struct {
 	cfg    config.Config
 	ledger *ledger.Ledger
 	keys   *keyring.Keys
-	docs   *Documents
+	docs   *filestore.Documents
 	Conn   func(serverID string) (grpc.ClientConnInterface, error) // to another centre
 	serial uint64
 	// Volumes finds and opens every repository and copy of this centre.
@@ -53,13 +54,13 @@ type Holdings struct {
 	promised map[string]uint64
 
 	mu     sync.Mutex // guards stores, held while a directory is opened
-	stores map[string]*Store
+	stores map[string]*filestore.Store
 }
 
 // NewHoldings returns the holdings of the centre that is enrolled with this serial. conn reaches other centres.
-func NewHoldings(cfg config.Config, l *ledger.Ledger, ks *keyring.Keys, docs *Documents, conn func(serverID string) (grpc.ClientConnInterface, error), serial uint64) *Holdings {
+func NewHoldings(cfg config.Config, l *ledger.Ledger, ks *keyring.Keys, docs *filestore.Documents, conn func(serverID string) (grpc.ClientConnInterface, error), serial uint64) *Holdings {
 	return &Holdings{cfg: cfg, ledger: l, keys: ks, docs: docs, Conn: conn, serial: serial, Volumes: volumes.New(cfg),
-		changed: make(chan struct{}, 1), stores: map[string]*Store{}, chains: map[string]chain{}, promised: map[string]uint64{}}
+		changed: make(chan struct{}, 1), stores: map[string]*filestore.Store{}, chains: map[string]chain{}, promised: map[string]uint64{}}
 }
 
 var (
@@ -393,7 +394,7 @@ func (h *Holdings) OpenStore(_ context.Context, repository string) (replication.
 }
 
 // Store opens a repository on this node, own or held. With create a missing directory is made.
-func (h *Holdings) Store(id string, create bool) (*Store, error) {
+func (h *Holdings) Store(id string, create bool) (*filestore.Store, error) {
 	r, err := h.ledger.State().Repository(id)
 	if err != nil {
 		return nil, err
@@ -408,9 +409,9 @@ func (h *Holdings) Store(id string, create bool) (*Store, error) {
 	}
 	files, err := h.Volumes.Open(id, registry.FirstOwner(id) != h.cfg.Centre, create)
 	if err != nil {
-		return nil, message.New("about.repository", "repository", id).Wrap(storeError(err))
+		return nil, message.New("about.repository", "repository", id).Wrap(filestore.StoreError(err))
 	}
-	s := &Store{ID: id, Files: files, Docs: h.docs}
+	s := &filestore.Store{ID: id, Files: files, Docs: h.docs}
 	for _, f := range r.GetFiles() {
 		if f.GetName() == "config" {
 			s.Config = digest.Of(f.GetContent())
@@ -454,16 +455,16 @@ func (h *Holdings) Allow(ctx context.Context, repository string) error {
 func (h *Holdings) OpenContent(ctx context.Context, repository, name string) (replication.Content, int64, error) {
 	s, err := h.Store(repository, false)
 	if err != nil {
-		return nil, 0, ServeError(err)
+		return nil, 0, filestore.ServeError(err)
 	}
 	content, size, err := s.Content(ctx, name)
-	return content, size, ServeError(err)
+	return content, size, filestore.ServeError(err)
 }
 
 // OpenDocument opens a document of a repository for a peer that may read the repository.
 func (h *Holdings) OpenDocument(_ context.Context, repository string, d digest.Digest) (replication.Content, int64, error) {
 	content, size, err := h.docs.Content(repository, d)
-	return content, size, ServeError(err)
+	return content, size, filestore.ServeError(err)
 }
 
 // DialAll dials servers; away are those that there is no way to.

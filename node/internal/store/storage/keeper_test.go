@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/storagetest"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
@@ -89,7 +90,7 @@ func TestSnapshotCountsOnNoLostPack(t *testing.T) {
 			if next.ID != "330000-permanent-2" {
 				t.Errorf("after that it went to %s; want the next repository", next.ID)
 			}
-			if _, _, err := (storage.BagCheck{Repo: next.Repo}).Run(ctx, second.Snapshot, bags[0].Path, digests); err != nil {
+			if _, _, err := (storedbag.BagCheck{Repo: next.Repo}).Run(ctx, second.Snapshot, bags[0].Path, digests); err != nil {
 				t.Errorf("the next repository does not hold all of it: %v", err)
 			}
 		})

@@ -10,6 +10,7 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
@@ -107,6 +108,6 @@ func (k *Repositories) isListed(ctx context.Context, id string, d digest.Digest)
 		return true
 	}
 	set, gap, err := k.RegisteredSet(ctx, id)
-	_, ok := set.File(DocumentName(d))
+	_, ok := set.File(filestore.DocumentName(d))
 	return ok || gap != nil || err != nil
 }

@@ -9,6 +9,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/replication/manifest"
 )
@@ -38,7 +39,7 @@ func readPacksEarly(ctx context.Context, own *Repository) (stop func()) {
 
 // compareBack is [readBack] for a file that this process has named: the checksum that it took then stands in for the name.
 func compareBack(ctx context.Context, files volumes.Files, n chunkstore.Name, written digest.Checksum) (manifest.File, error) {
-	content, size, err := openContent(ctx, files, n)
+	content, size, err := filestore.OpenContent(ctx, files, n)
 	if err != nil {
 		return manifest.File{}, err
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"dengbei/chunkstore"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -56,7 +57,7 @@ func (s *Service) Refill(ctx context.Context, id string) error {
 		return errors.Join(err, gap)
 	}
 	for _, f := range r.GetFiles() {
-		if err := (RepairingStore{store}).Take(ctx, f); err != nil {
+		if err := (filestore.RepairingStore{Store: store}).Take(ctx, f); err != nil {
 			return err
 		}
 	}
@@ -75,7 +76,7 @@ func (s *Service) Refill(ctx context.Context, id string) error {
 }
 
 // finishRefill erases the files that an order has released while they were fetched, and looks for those that did not come.
-func (s *Service) finishRefill(ctx context.Context, store *Store, files []manifest.File) error {
+func (s *Service) finishRefill(ctx context.Context, store *filestore.Store, files []manifest.File) error {
 	set, _, err := s.repos.RegisteredSet(ctx, store.ID)
 	if err != nil {
 		return err

@@ -24,6 +24,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/incident"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -40,7 +41,7 @@ import (
 type Repositories struct {
 	cfg     config.Config
 	ledger  *ledger.Ledger
-	docs    *Documents
+	docs    *filestore.Documents
 	keys    *keyring.Keys
 	volumes *volumes.Set
 	// Healer repairs what cannot be read here.

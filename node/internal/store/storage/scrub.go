@@ -12,6 +12,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -154,9 +155,9 @@ func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress,
 
 // scrubFile reports whether a file is as registered. One that is not is replaced: at once, or if it is held for another centre, as soon as
 // the replicator gets to it.
-func (s *Service) scrubFile(ctx context.Context, store *Store, own bool, f manifest.File) (sound bool, err error) {
+func (s *Service) scrubFile(ctx context.Context, store *filestore.Store, own bool, f manifest.File) (sound bool, err error) {
 	look := func() (bool, error) {
-		size, ok, err := RepairingStore{store}.Has(ctx, f.Name)
+		size, ok, err := filestore.RepairingStore{Store: store}.Has(ctx, f.Name)
 		return ok && size == f.SizeBytes, errors.Join(err, ctx.Err()) // what was cut off looks damaged
 	}
 	if sound, err = look(); sound || err != nil {
@@ -181,8 +182,8 @@ func (s *Service) scrubFile(ctx context.Context, store *Store, own bool, f manif
 	return false, err
 }
 
-func (s *Service) healOwn(ctx context.Context, store *Store, f manifest.File) error {
-	if d, ok := DocumentDigest(f.Name); ok {
+func (s *Service) healOwn(ctx context.Context, store *filestore.Store, f manifest.File) error {
+	if d, ok := filestore.DocumentDigest(f.Name); ok {
 		_, err := s.repos.Healer.Document(ctx, store.ID, d, errRot)
 		return err
 	}
@@ -193,11 +194,11 @@ func (s *Service) healOwn(ctx context.Context, store *Store, f manifest.File) er
 	return s.repos.Healer.Heal(ctx, store.ID, name, errRot)
 }
 
-func (s *Service) repairHeldFile(ctx context.Context, store *Store, f manifest.File) error {
+func (s *Service) repairHeldFile(ctx context.Context, store *filestore.Store, f manifest.File) error {
 	var damaged []chunkstore.Name
 	if _, ok, err := store.Has(ctx, f.Name); err != nil {
 		return err
-	} else if _, isDocument := DocumentDigest(f.Name); ok && !isDocument {
+	} else if _, isDocument := filestore.DocumentDigest(f.Name); ok && !isDocument {
 		name, err := store.Name(f.Name)
 		if err != nil {
 			return err
@@ -284,7 +285,7 @@ func (s *Service) RepairHeld(ctx context.Context, id string, damaged []chunkstor
 			return fmt.Errorf("mend %s: %w", id, err)
 		}
 		for _, name := range damaged {
-			if IsDamaged(store.Files.Verify(ctx, name)) { // else a backup has brought a sound one since
+			if filestore.IsDamaged(store.Files.Verify(ctx, name)) { // else a backup has brought a sound one since
 				errs = append(errs, store.Files.Quarantine(name))
 			}
 		}

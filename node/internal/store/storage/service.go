@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/host/throughput"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/registry"
@@ -28,7 +29,7 @@ type Config struct {
 	Keys         *keyring.Keys
 	Ledger       *ledger.Ledger
 	Outbox       *ledger.Outbox
-	Documents    *Documents
+	Documents    *filestore.Documents
 	Repositories *Repositories
 	Holdings     *Holdings
 	Replicator   *replication.Replicator
@@ -43,7 +44,7 @@ type Service struct {
 	keys       *keyring.Keys
 	ledger     *ledger.Ledger
 	outbox     *ledger.Outbox
-	docs       *Documents
+	docs       *filestore.Documents
 	repos      *Repositories
 	holdings   *Holdings
 	replicator *replication.Replicator

@@ -17,6 +17,8 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/archive"
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -233,7 +235,7 @@ func (k *Repositories) prove(ctx context.Context, own *Repository, snapshot dige
 	g.SetLimit(runtime.GOMAXPROCS(0))
 	for _, b := range bags {
 		g.Go(func() error {
-			if _, _, err := (BagCheck{Repo: own.Repo}).Run(ctx, snapshot, b.Path, b.Digests); errors.Is(err, rpc.ErrVolume) {
+			if _, _, err := (storedbag.BagCheck{Repo: own.Repo}).Run(ctx, snapshot, b.Path, b.Digests); errors.Is(err, rpc.ErrVolume) {
 				return err
 			} else if err != nil {
 				mu.Lock()
@@ -263,7 +265,7 @@ func (k *Repositories) Whole(ctx context.Context, rec *registrypb.Record, want i
 	if err != nil {
 		return err
 	}
-	_, _, err = BagCheck{Repo: own.Repo}.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), want)
+	_, _, err = storedbag.BagCheck{Repo: own.Repo}.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), want)
 	return err
 }
 
@@ -321,7 +323,7 @@ func (k *Repositories) added(ctx context.Context, own *Repository, snapshots ...
 		}
 	}
 	for f := range own.set.Files() {
-		if _, ok := DocumentDigest(f.Name); ok || lost[f.Name] {
+		if _, ok := filestore.DocumentDigest(f.Name); ok || lost[f.Name] {
 			here++
 		}
 	}
@@ -430,8 +432,5 @@ func (k *Repositories) body(repository string, d digest.Digest) (manifest.File, 
 	if err != nil {
 		return manifest.File{}, err
 	}
-	return manifest.File{Name: DocumentName(d), SizeBytes: size, SHA256: d, LeafRoot: root}, nil
+	return manifest.File{Name: filestore.DocumentName(d), SizeBytes: size, SHA256: d, LeafRoot: root}, nil
 }
-
-// DocumentName returns the name under which manifests list a document.
-func DocumentName(d digest.Digest) string { return "documents/" + d.Hex() }

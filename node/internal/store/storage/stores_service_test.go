@@ -8,7 +8,7 @@ import (
 
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/storagetest"
-	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/replication"
 )
 
@@ -30,7 +30,7 @@ func TestServingTellsAbsentFromUnknown(t *testing.T) {
 	if err := open(); !errors.Is(err, replication.ErrLater) {
 		t.Errorf("while another state is put in place: %v; want ErrLater", err)
 	}
-	if err := storage.ServeError(&fs.PathError{Op: "open", Err: syscall.EMFILE}); !errors.Is(err, replication.ErrLater) {
+	if err := filestore.ServeError(&fs.PathError{Op: "open", Err: syscall.EMFILE}); !errors.Is(err, replication.ErrLater) {
 		t.Errorf("without a file descriptor: %v; want ErrLater", err)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/internal/host/incident"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/keyring"
@@ -30,7 +31,7 @@ type Core struct {
 	FSM       *registry.FSM
 	Raft      *consensus.Raft
 	Ledger    *ledger.Ledger
-	Docs      *storage.Documents
+	Docs      *filestore.Documents
 	Dial      func(serverID string) (grpc.ClientConnInterface, error) // for bulk transfers
 }
 

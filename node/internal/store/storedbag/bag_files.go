@@ -1,4 +1,4 @@
-package storage
+package storedbag
 
 import (
 	"context"
@@ -17,6 +17,9 @@ import (
 
 // Small files of one blob are read in batches of at most this size.
 const batchFiles, batchBytes = 512, 4 << 20
+
+// wideAtOnce is how many large reads run at once, so that some are hashed while the disk reads others.
+const wideAtOnce = 4
 
 var batchRooms = sync.Pool{New: func() any { return new([batchBytes]byte) }}
 
@@ -42,7 +45,7 @@ type bagFiles struct {
 }
 
 func (c BagCheck) newFiles() *bagFiles {
-	b := &bagFiles{BagCheck: c, wide: make(chan struct{}, min(runtime.GOMAXPROCS(0), readBackAtOnce))}
+	b := &bagFiles{BagCheck: c, wide: make(chan struct{}, min(runtime.GOMAXPROCS(0), wideAtOnce))}
 	lanes := digest.SHA256.Concurrency()
 	if c.SM3 {
 		lanes = max(lanes, digest.SM3.Concurrency())

@@ -1,4 +1,4 @@
-package storage
+package filestore
 
 import (
 	"bytes"
@@ -114,8 +114,8 @@ func (d *Documents) Get(repository string, id digest.Digest) ([]byte, error) {
 	return b, nil
 }
 
-// erase deletes a document durably. One that is not there is no error.
-func (d *Documents) erase(repository string, id digest.Digest) error {
+// Erase deletes a document durably. One that is not there is no error.
+func (d *Documents) Erase(repository string, id digest.Digest) error {
 	path := d.Path(repository, id)
 	if err := os.Remove(path); errors.Is(err, fs.ErrNotExist) {
 		return nil

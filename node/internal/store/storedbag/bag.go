@@ -1,4 +1,5 @@
-package storage
+// Package storedbag reads the bag of a record as it lies in a repository, and holds it to its certified digests.
+package storedbag
 
 import (
 	"bytes"
@@ -9,10 +10,13 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"sync"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
+	"dengbei/node/internal/store/filestore"
+	"dengbei/node/rpc"
 	"dengbei/registry/intake"
 )
 
@@ -149,7 +153,7 @@ const fewBlobs = 8
 func (c BagCheck) Dump(ctx context.Context, node *repository.Node, w io.Writer) error {
 	if len(node.Content) > fewBlobs {
 		if err := restore.Dump(ctx, c.Repo, node, w); err != nil {
-			return Unreadable(err)
+			return filestore.Unreadable(err)
 		}
 		return nil
 	}
@@ -167,3 +171,36 @@ type bagSums struct {
 
 // maxBagManifestBytes bounds what is read of a bag manifest.
 const maxBagManifestBytes = 512 << 20
+
+var blobBuffers sync.Pool // of *[]byte
+
+// maxKeptBlobBytes is enough for nearly all blobs. Many files are read at once, and their buffers must not all grow to the largest.
+const maxKeptBlobBytes = 4 << 20
+
+// copyContent gives write the content of a file blob by blob, each held to its hash, and returns how much there was. The
+// bytes are write's until it returns.
+func copyContent(ctx context.Context, repo *repository.Repository, node *repository.Node, write func([]byte) error) (int64, error) {
+	var total int64
+	buf, _ := blobBuffers.Get().(*[]byte)
+	if buf == nil {
+		buf = new([]byte)
+	}
+	defer blobBuffers.Put(buf)
+	for _, id := range node.Content {
+		b, err := repo.LoadBlob(ctx, repository.DataBlob, id, (*buf)[:0])
+		if err != nil {
+			return total, filestore.Unreadable(err)
+		}
+		total += int64(len(b))
+		if err := write(b); err != nil {
+			return total, err
+		}
+		if cap(b) <= maxKeptBlobBytes {
+			*buf = b
+		}
+	}
+	if total != int64(node.SizeBytes) {
+		return total, fmt.Errorf("content of %d bytes, the snapshot says %d: %w", total, node.SizeBytes, rpc.ErrLost)
+	}
+	return total, nil
+}

@@ -1,4 +1,5 @@
-package storage
+// Package filestore keeps the files and documents of one repository by the names that manifests give them, for replication and repair.
+package filestore
 
 import (
 	"bytes"
@@ -32,6 +33,9 @@ type Store struct {
 }
 
 var _ replication.Store = (*Store)(nil)
+
+// DocumentName returns the name under which manifests list a document.
+func DocumentName(d digest.Digest) string { return "documents/" + d.Hex() }
 
 // DocumentDigest returns the digest in the name of a document.
 func DocumentDigest(name string) (digest.Digest, bool) {
@@ -88,17 +92,17 @@ func (s *Store) Receive(ctx context.Context, f manifest.File) (replication.Incom
 	}
 	n.ID = f.SHA256
 	if err := volumes.KeepFree(s.Files.Dir(), s.Reserve); err != nil {
-		return nil, storeError(err)
+		return nil, StoreError(err)
 	}
 	in, err := volumes.Receive(s.Files, n, f.SizeBytes, false)
 	if err != nil {
-		return nil, storeError(err)
+		return nil, StoreError(err)
 	}
 	return incomingFile{in}, nil
 }
 
-// storeError lets replication recognise what it acts on.
-func storeError(err error) error {
+// StoreError lets replication recognise what it acts on.
+func StoreError(err error) error {
 	switch {
 	case errors.Is(err, chunkstore.ErrFull):
 		return fmt.Errorf("%w: %w", replication.ErrFull, err)
@@ -125,10 +129,10 @@ type incomingFile struct{ volumes.Incoming }
 
 func (i incomingFile) Write(b []byte) (int, error) {
 	n, err := i.Incoming.Write(b)
-	return n, storeError(err)
+	return n, StoreError(err)
 }
 
-func (i incomingFile) Commit(ctx context.Context) error { return storeError(i.Incoming.Commit(ctx)) }
+func (i incomingFile) Commit(ctx context.Context) error { return StoreError(i.Incoming.Commit(ctx)) }
 
 // incomingDocument collects a document; it is small, so an interrupted one begins anew.
 type incomingDocument struct {
@@ -220,7 +224,7 @@ func (s RepairingStore) Receive(ctx context.Context, f manifest.File) (replicati
 	n.ID = f.SHA256
 	in, err := volumes.Receive(s.Files, n, f.SizeBytes, true)
 	if err != nil {
-		return nil, storeError(err)
+		return nil, StoreError(err)
 	}
 	return incomingFile{in}, nil
 }
@@ -252,11 +256,11 @@ func (s *Store) Content(ctx context.Context, name string) (replication.Content, 
 	if err != nil {
 		return nil, 0, err
 	}
-	return openContent(ctx, s.Files, n)
+	return OpenContent(ctx, s.Files, n)
 }
 
-// openContent opens a file without verifying it, and returns its size.
-func openContent(ctx context.Context, files volumes.Files, n chunkstore.Name) (replication.Content, int64, error) {
+// OpenContent opens a file without verifying it, and returns its size.
+func OpenContent(ctx context.Context, files volumes.Files, n chunkstore.Name) (replication.Content, int64, error) {
 	size, err := files.Stat(n)
 	if err != nil {
 		return nil, 0, err

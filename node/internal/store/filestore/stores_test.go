@@ -1,4 +1,4 @@
-package storage
+package filestore
 
 import (
 	"bytes"
@@ -114,8 +114,8 @@ func TestBackupStoreTellsWhatReplicationActsOn(t *testing.T) {
 		{chunkstore.ErrBusy, replication.ErrBusy},
 		{fs.ErrNotExist, fs.ErrNotExist},
 	} {
-		if got := storeError(tt.give); !errors.Is(got, tt.want) || !errors.Is(got, tt.give) {
-			t.Errorf("storeError(%v) = %v; want one that matches both it and %v", tt.give, got, tt.want)
+		if got := StoreError(tt.give); !errors.Is(got, tt.want) || !errors.Is(got, tt.give) {
+			t.Errorf("StoreError(%v) = %v; want one that matches both it and %v", tt.give, got, tt.want)
 		}
 	}
 }
@@ -138,10 +138,6 @@ func TestDocumentsBelongToARepository(t *testing.T) {
 	}
 	if _, ok, err := s.Has(ctx, name); ok || err != nil {
 		t.Errorf("Has of another repository's document = %v, %v; want false", ok, err)
-	}
-	h := &Holdings{docs: s.Docs}
-	if _, _, err := h.OpenDocument(ctx, s.ID, id); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("OpenDocument of another repository's document = %v; want that there is none", err)
 	}
 }
 

@@ -1,4 +1,4 @@
-package storage
+package storedbag
 
 import (
 	"bytes"
@@ -12,6 +12,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
@@ -47,7 +48,7 @@ func (b *RegisteredBag) Contents(ctx context.Context, open func(*repository.Node
 			}
 		})
 		if err != nil {
-			return nil, Unreadable(err)
+			return nil, filestore.Unreadable(err)
 		}
 	}
 	destroyed, err := b.Destroyed(ctx)
@@ -64,7 +65,7 @@ func (b *RegisteredBag) Contents(ctx context.Context, open func(*repository.Node
 		name := strings.TrimPrefix(path, "/")
 		switch inside, payload := strings.CutPrefix(name, PayloadDir); {
 		case err != nil:
-			return Unreadable(err)
+			return filestore.Unreadable(err)
 		case node.Type != repository.TypeFile:
 			return nil
 		case payload && files[inside] == nil:
@@ -81,7 +82,7 @@ func (b *RegisteredBag) Contents(ctx context.Context, open func(*repository.Node
 			to = &names
 		}
 		if _, err := io.Copy(to, open(node)); err != nil {
-			return Unreadable(err)
+			return filestore.Unreadable(err)
 		}
 		return nil
 	})
@@ -112,7 +113,7 @@ func (b *RegisteredBag) Metadata(ctx context.Context) ([]intake.Element, error) 
 	}
 	tree, err := b.Check.Repo.LoadTree(ctx, *dir.Subtree)
 	if err != nil {
-		return nil, Unreadable(err)
+		return nil, filestore.Unreadable(err)
 	}
 	node := tree.Find(name)
 	if node == nil {
@@ -131,7 +132,7 @@ func readRecordJSON(node *repository.Node, r io.Reader, about *RecordJSON) error
 	}
 	text, err := io.ReadAll(r)
 	if err != nil {
-		return Unreadable(err)
+		return filestore.Unreadable(err)
 	}
 	if err := json.Unmarshal(text, about); err != nil {
 		return fmt.Errorf("%s: %w: %w", intake.BagRecord, rpc.ErrLost, err)

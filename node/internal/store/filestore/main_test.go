@@ -1,0 +1,9 @@
+package filestore
+
+import (
+	"testing"
+
+	"dengbei/node/internal/fixture"
+)
+
+func TestMain(m *testing.M) { fixture.Main(m) }
