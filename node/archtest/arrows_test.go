@@ -149,9 +149,9 @@ func arrows() map[string][]string {
 		"node/console/internal/menu":      {},
 		"node/console/internal/picture":   {"registry"},
 		"node/console/internal/tasks":     {"node/alarm"},
-		"node/console/internal/verdict":   {"node/alarm", "node/nodepb", "registry/page"},
+		"node/console/internal/verdict":   {"node/alarm", "node/console/internal/widget", "node/nodepb", "registry/page"},
 		"node/console/internal/widget":    {"registry/typed"},
-		"node/console/internal/offered":   {"node/nodepb", "registry", "registry/..."},
+		"node/console/internal/offered":   {"node/console/internal/widget", "node/nodepb", "registry", "registry/..."},
 		"node/console/internal/sharefile": {"node/escrow", "node/identity", "registry/typed"},
 		"node/console/internal/unitkeys":  {"node/identity", "node/console/internal/widget"},
 		"node/console/internal/routine": {

@@ -44,7 +44,7 @@ func (v volume) Bucket() bool { return strings.HasPrefix(v.GetLocation(), "s3:")
 
 // copyRow is a copy, for all repositories of which the same is to be said.
 type copyRow struct {
-	routine.Standing
+	verdict.Standing
 	Note, Place     string
 	Own, ByOperator bool
 	CheckedAtMillis int64 // of the repository that was checked longest ago
@@ -130,7 +130,7 @@ func (c *console) copyRows(v *visit, repositories []*nodepb.RepositorySafety, se
 
 // copyRow offers a remedy only while the repository lacks something.
 func (c *console) copyRow(v *visit, x *nodepb.CopyStanding, r *nodepb.RepositorySafety) copyRow {
-	row := copyRow{Standing: routine.StandingOf(jobConsole{c, v}, x), Place: x.GetSite(), Own: x.GetKind() == "own",
+	row := copyRow{Standing: verdict.StandingOf(jobConsole{c, v}, x), Place: x.GetSite(), Own: x.GetKind() == "own",
 		CheckedAtMillis: x.GetCheckedAtMillis()}
 	if x.GetKind() != "centre" {
 		row.Note = v.l.word("kept", x.GetKind())

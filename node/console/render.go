@@ -66,7 +66,7 @@ func (r *renderer) functions() template.FuncMap {
 			return r.c.detail(r.v, m, strings.Join(reason, ""))
 		},
 		"reminder": func(m *message.Message) *detail { return r.c.reminder(r.v, m) },
-		"standing": func(x *nodepb.CopyStanding) routine.Standing { return routine.StandingOf(jobConsole{r.c, r.v}, x) },
+		"standing": func(x *nodepb.CopyStanding) verdict.Standing { return verdict.StandingOf(jobConsole{r.c, r.v}, x) },
 		"coded":    rpc.MessageOf,
 		"uncoded":  func(text string) *message.Message { return &message.Message{Text: text} },
 		"explain":  func(key string) string { return config.Explain(key, r.v.l.lang) },

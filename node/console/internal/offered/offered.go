@@ -1,4 +1,4 @@
-// Package offered says which jobs a record, a member or a guard offers in its present state. The node decides the rights.
+// Package offered says which jobs a record, a member or a guard offers in its present state, and what a form proposes. The node decides the rights.
 package offered
 
 import (

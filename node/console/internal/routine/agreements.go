@@ -9,6 +9,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/console/internal/verdict"
 	"dengbei/node/nodepb"
 	"dengbei/node/review"
 	"dengbei/registry"
@@ -88,18 +89,18 @@ func (a agreement) describe(r *Request) (partner, direction string, state Cell) 
 }
 
 // prospect says how a copy under the agreement counts. The reasons hold in both directions.
-func (a agreement) prospect(r *Request, p prospects) Standing {
+func (a agreement) prospect(r *Request, p prospects) verdict.Standing {
 	incoming, x := a.GetOwner() != r.Me.GetCode(), p.at(a.GetHolder(), a.GetClass())
 	if incoming {
 		x = proto.CloneOf(p.at(a.GetOwner(), a.GetClass()))
 	}
 	if x == nil || a.GetByMedia() != nil {
-		return Standing{}
+		return verdict.Standing{}
 	}
 	if incoming && !a.mutual {
 		x.Name = r.Text("standing.kept_for", r.Centre(a.GetOwner()))
 	}
-	return StandingOf(r.Console, x)
+	return verdict.StandingOf(r.Console, x)
 }
 
 func (r *Request) class(name string) string { return cmp.Or(r.word("class", name), r.Text("any")) }

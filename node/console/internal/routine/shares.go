@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/console/internal/offered"
 	"dengbei/node/console/internal/sharefile"
 	"dengbei/node/escrow"
 	"dengbei/node/identity"
@@ -100,27 +101,6 @@ func PresentedShares(c Console, centre string, x *nodepb.SplitStatus) *Section {
 	return s
 }
 
-// proposedHolders returns the accounts of the last split. Officers without a share take the places of those who have left, unless there
-// are more of them than places: then people have to choose.
-func proposedHolders(last []*nodepb.ShareHolder, officers []Choice) []string {
-	var staying, others []string
-	for _, h := range last {
-		if !h.GetClosed() {
-			staying = append(staying, h.GetAccount())
-		}
-	}
-	for _, o := range officers {
-		if !slices.Contains(staying, o.Value) {
-			others = append(others, o.Value)
-		}
-	}
-
-	if len(staying)+len(others) > len(last) {
-		return staying
-	}
-	return append(staying, others...)
-}
-
 // holdersForm asks among whom to split. It proposes the holders and the threshold of the last split.
 func (r *Request) holdersForm() (*Form, *nodepb.SplitAmongRequest, error) {
 	all, err1 := r.Shares.Show(r.Ctx, &nodepb.ShowSharesRequest{WithSuperior: true})
@@ -128,7 +108,7 @@ func (r *Request) holdersForm() (*Form, *nodepb.SplitAmongRequest, error) {
 	if err := cmp.Or(err1, err2); err != nil {
 		return nil, nil, err
 	}
-	proposed := proposedHolders(all.GetCentre().GetHolders(), officers)
+	proposed := offered.ShareHolders(all.GetCentre().GetHolders(), officers)
 	note := r.Text("escrow.superior_means") // beside the first of them
 	for _, o := range all.GetSuperiorOfficers() {
 		_, code, _ := strings.Cut(o.GetAccount(), "@")

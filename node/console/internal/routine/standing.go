@@ -5,50 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/console/internal/verdict"
 	"dengbei/node/nodepb"
 )
-
-// Standing is in words whether a copy counts.
-type Standing struct {
-	Name, Badge string
-	Mood        Mood
-	Why         string
-}
-
-// StandingOf words what the node has decided of a copy. Every page that speaks of a copy uses it.
-func StandingOf(c Console, x *nodepb.CopyStanding) Standing {
-	s := Standing{Name: cmp.Or(x.GetName(), c.Centre(x.GetCentre())), Badge: c.Text("standing.counts"), Mood: good}
-	if x.GetKind() == "set" {
-		s.Name = c.Text("offline.named", x.GetName())
-	}
-	if code := x.GetObstacle(); code != "" {
-		s.Badge, s.Mood = c.Text("standing.not"), bad
-		if slices.Contains([]string{"spare", "ended"}, code) {
-			s.Mood = ""
-		} else if slices.Contains([]string{"no_receipt", "behind", "seeding", "shared", "drive", "old"}, code) {
-			s.Mood = look
-		}
-		key := "obstacle." + x.GetKind() + "." + code
-		if c.Text(key) == key {
-			key = "obstacle." + code
-		}
-		s.Why = c.Text("standing.not_because", s.Name, c.Text(key, c.Centre(x.GetSharesWith())))
-	}
-	var near []string
-	for _, code := range x.GetNear() {
-		near = append(near, c.Text("near."+code, x.GetDistanceKm(), x.GetWantedKm()))
-	}
-	switch because := strings.Join(near, c.Text("standing.and")); {
-	case because == "" && s.Why == "" && x.GetWantedKm() > 0:
-		s.Why = c.Text("standing.remote", s.Name)
-	case because == "":
-	case s.Why == "":
-		s.Badge, s.Mood, s.Why = c.Text("standing.near"), look, c.Text("standing.near_because", s.Name, because)
-	default:
-		s.Why += c.Text("standing.nor_remote", because)
-	}
-	return s
-}
 
 // prospects are how this centre's copies would count at each other centre.
 type prospects struct{ *nodepb.PlanReply }
@@ -79,11 +38,11 @@ func (p prospects) show(r *Request, partners []Choice) {
 		if x == nil {
 			continue
 		}
-		standing := StandingOf(r.Console, x)
+		standing := verdict.StandingOf(r.Console, x)
 		why := text(standing.Why)
 		for _, plan := range p.GetRepositories() {
 			class := plan.GetClass().GetName()
-			other := StandingOf(r.Console, p.at(partner.Value, class)).Why
+			other := verdict.StandingOf(r.Console, p.at(partner.Value, class)).Why
 			if note := r.Text("standing.in_class", r.class(class), other); other != why.Text && !strings.Contains(why.Note, note) {
 				why.Note += note
 			}
