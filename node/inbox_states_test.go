@@ -63,6 +63,17 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.injected = []*nodepb.DueItem{{Kind: "break_in", Subject: "330000", SinceMillis: 1}}
 			o.waits("break_in", staff, "/members/later-decisions")
 		},
+		"lost": func(t *testing.T, o *office) {
+			rec := o.Expired(t, largeText(1, "lost"))[0]
+			o.base.Repos.NoteDamaged(fixture.Owned, spoil(t, rec, dataLoss, o.Node))
+			fixture.Must(t, o.services.Loss.RegisterAll(t.Context()))
+			o.waits("lost", staff, "/copies/lost")
+			o.says(o.page("custodian", "/copies/lost"), rec.GetNumber(), "登记丢失", "不再等待的档案")
+		},
+		"silent_holder": func(_ *testing.T, o *office) {
+			o.injected = []*nodepb.DueItem{{Kind: "silent_holder", Subject: "330102", SinceMillis: 1}}
+			o.waits("silent_holder", staff, "/copies/lost", "上城区")
+		},
 		"countersign guard": func(_ *testing.T, o *office) {
 			o.injected = []*nodepb.DueItem{{Kind: "countersign", Subject: "330102", SinceMillis: 1}, {Kind: "guard", Subject: "330102", SinceMillis: 1}}
 			o.waits("countersign", staff, "上城区")
