@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"testing"
 
 	"dengbei/node/alarm"
@@ -160,7 +161,7 @@ func TestRecoveryUsesReleasedPacksOfAHolder(t *testing.T) {
 	all, _ := holder.onDisk(t, fixture.Owned)
 	for _, name := range all {
 		if strings.HasPrefix(name, "data/") && !slices.Contains(old, name) {
-			fixture.Must(t, os.Remove(holder.pathOf(t, name)))
+			fixture.Must(t, os.Remove(holder.pathOf(t, fixture.Owned, name)))
 		}
 	}
 	report, err := w.Recovery.Recover(w.Caller(t, "operator", identity.Operator), &secret, nil, servicetest.Quiet)
