@@ -26,8 +26,8 @@ func TestCopiesOutliveACapturedCounty(t *testing.T) {
 	needNodes(t)
 	c := &capture{world: &world{ctx: t.Context(), log: t.Output(), router: newRouter(), random: rand.New(rand.NewPCG(1, 0))}}
 	failure := catch(func() {
-		for _, step := range []func(){c.found, c.before, c.takeOver, c.askToDestroy, c.orderTheRest, c.decide, c.replaceKeys, c.stopAndRevert,
-			c.recoverCounty, c.checkDecisions, c.resume} {
+		for _, step := range []func(){c.found, c.before, c.takeOver, c.claimLosses, c.askToDestroy, c.orderTheRest, c.decide, c.replaceKeys,
+			c.stopAndRevert, c.recoverCounty, c.checkDecisions, c.resume} {
 			step()
 		}
 	})
@@ -106,6 +106,27 @@ func (c *capture) takeOver() {
 	c.start(c.owner)
 	c.eventually(func() { c.owner.registrar.do("disposal guard off") })
 	c.awaitAlarm(c.guardian, alarm.Deletion)
+}
+
+// claimLosses deletes the county's own packs, and tries to get them registered as lost without the holders.
+func (c *capture) claimLosses() {
+	o := c.owner
+	for _, path := range storedFiles(o) {
+		if strings.Contains(path, "-1/data/") {
+			must(os.Remove(path))
+		}
+	}
+
+	for _, claim := range [][]string{{"--give-up-holder", hangzhou + "," + province}, {"--give-up", c.good[3].number}} {
+		_, err := o.registrar.try("backup lost --reason 火灾", claim...)
+		expect(err != nil && strings.Contains(err.Error(), claim[1][:6]), "nothing is given up that is there", "%v: %v", claim, err)
+	}
+	c.restore(c.firstUnit().clerk, c.good)
+	c.eventually(func() { o.operator.do("backup check --read-data") })
+	lost := decode[struct{ Records []struct{ Number string } }](o.registrar.do("backup lost")).Records
+	expect(len(lost) == 0, "what a holder has is not lost", "%v", lost)
+	c.eventually(c.checkCopies)
+	c.wantEveryFile()
 }
 
 // decide approves access and lifts a hold.
