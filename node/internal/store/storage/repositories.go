@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -165,7 +166,7 @@ func (k *Repositories) Closed(id string) (why string, err error) {
 		return "", message.New("about.repository", "repository", id).Wrap(err)
 	}
 	if err == nil {
-		return strings.TrimSpace(string(b)), nil
+		return cmp.Or(strings.TrimSpace(string(b)), "the reason was not recorded"), nil
 	}
 
 	history, err := k.ledger.State().LossHistory(id) // which a new machine knows too
