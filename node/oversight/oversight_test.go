@@ -171,6 +171,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterReplacementServer(server, nodepb.UnimplementedReplacementServer{})
 	nodepb.RegisterSurvivorsServer(server, nodepb.UnimplementedSurvivorsServer{})
 	nodepb.RegisterClosuresServer(server, nodepb.UnimplementedClosuresServer{})
+	nodepb.RegisterLossesServer(server, nodepb.UnimplementedLossesServer{})
 	nodepb.RegisterNetworkServer(server, nodepb.UnimplementedNetworkServer{})
 	nodepb.RegisterSubmissionsServer(server, nodepb.UnimplementedSubmissionsServer{})
 	nodepb.RegisterRecordsServer(server, nodepb.UnimplementedRecordsServer{})
