@@ -75,6 +75,10 @@ func TestLossWaitsForASilentHolderAndEndsWithItsReturn(t *testing.T) {
 				t.Fatalf("while a holder is silent: %v; want the loss to wait", err)
 			}
 			w.wantDue(t, "silent_holder 330100")
+			reachable := w.silence(other)
+			_ = w.services.Loss.RegisterAll(t.Context())
+			w.wantDue(t, "silent_holder 330100") // the other one is not asked again meanwhile
+			reachable()
 			if err := w.giveUp(t, &nodepb.GiveUpRequest{Holders: []string{"330200"}}); !errors.Is(err, rpc.ErrState) {
 				t.Errorf("giving up a holder that answers: %v", err)
 			}

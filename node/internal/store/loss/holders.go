@@ -47,9 +47,34 @@ func (r *round) ask(ctx context.Context, holder *registrypb.Member, question fun
 	return err
 }
 
+// awaitSilent fails while a holder that was silent still is, so that the others do not read and sign at every retry.
+func (r *round) awaitSilent(ctx context.Context) error {
+	for _, holder := range r.holders {
+		if !slices.Contains(r.waitedFor, holder.GetCode()) {
+			continue
+		}
+		err := r.ask(ctx, holder, func(ctx context.Context, client nodepb.LossesClient) error {
+			_, err := client.Lack(ctx, &nodepb.LackRequest{Repository: r.id, Head: r.head.GetDigest(), Files: []string{"config"}})
+			return err
+		})
+		if err != nil {
+			return err
+		}
+	}
+
+	if len(r.silent) > 0 {
+		return errSilent(r.silent)
+	}
+	return nil
+}
+
 // collectLacks adds each holder's word that it lacks the lost files of c.
 func (r *round) collectLacks(ctx context.Context, c *registrypb.DeclareLoss) error {
 	if err := r.Ledger.State().AdmitLevel(wrap(c)); err != nil { // an older holder would seem silent
+		return err
+	}
+
+	if err := r.awaitSilent(ctx); err != nil {
 		return err
 	}
 
@@ -80,6 +105,10 @@ func (r *round) unlistedAtHolders(ctx context.Context) (files []manifest.File, _
 	if err := r.Ledger.State().AdmitLevel(wrap(r.command())); err != nil {
 		return nil, err
 	}
+	if err := r.awaitSilent(ctx); err != nil {
+		return nil, err
+	}
+
 	receipts, err := r.Ledger.State().Receipts(r.id)
 	if err != nil {
 		return nil, err

@@ -21,7 +21,8 @@ const maxFiles = 1000
 // round makes at most one command about a repository.
 type round struct {
 	Config
-	id string
+	id        string
+	waitedFor []string // codes of the holders that were silent in the round before
 
 	repository *registrypb.Repository
 	head       *registrypb.Manifest

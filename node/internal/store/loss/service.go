@@ -141,7 +141,7 @@ func (s *Service) Register(ctx context.Context, id string) (err error) {
 
 	var silent []string
 	for range maxRounds {
-		r := &round{Config: s.c, id: id}
+		r := &round{Config: s.c, id: id, waitedFor: s.silentHolders()}
 		more, failure := r.run(ctx)
 		s.noteUnasked(id, r.unasked)
 		if silent, err = r.silent, failure; err != nil || !more {
