@@ -55,6 +55,21 @@ func TestLostRecordHandedInAgain(t *testing.T) {
 		t.Errorf("alarms %q, %v; want the lost record among them", status.GetAlarms(), err)
 	}
 
+	var losses struct {
+		Records []struct {
+			Number string
+			LostAt string `json:"lost_at"`
+		}
+	}
+	must(t, n.CLI(t.Context(), &losses, "backup", "lost", "--config", c.File))
+	if len(losses.Records) != 1 || losses.Records[0].Number != number || losses.Records[0].LostAt == "" {
+		t.Errorf("backup lost lists %+v; want the loss of %s registered", losses, number)
+	}
+	shown, err := n.Centres[0].Registrar.Records.Show(t.Context(), &nodepb.ShowRecordRequest{Number: number, Level: nodepb.ReadLevel_LINEARIZABLE})
+	if err != nil || !shown.GetLost() {
+		t.Errorf("the province shows %v, %v; want the record lost", shown, err)
+	}
+
 	reply, err := c.Registrant.Submit(t.Context(), d.Parcel)
 	if err != nil || reply.GetExisting() || reply.GetReceipt() == nil {
 		t.Fatalf("handed in again: %v, %v; want a receipt for new bytes", reply, err)
