@@ -138,12 +138,7 @@ func badRepositories(t *testing.T, b *badNetwork) {
 				r := b.dengbei(t, "backup", "check", "--config", b.county.File)
 				r.want(t, 1, spoiled...)
 			}
-			healed := strings.Join(b.restored(t, number, dir), "\n")
-			for _, name := range spoiled {
-				if !tt.restart && tt.dir == "data/" && !strings.Contains(healed, name) {
-					t.Errorf("healed are %q; want %s among them", healed, name)
-				}
-			}
+			b.restored(t, number, dir) // what the check has found may be repaired already
 			b.healedAlarm(t, spoiled)
 			b.dengbei(t, "backup", "check", "--config", b.county.File).want(t, 0, "nothing is damaged or missing")
 		})
@@ -153,7 +148,9 @@ func badRepositories(t *testing.T, b *badNetwork) {
 		packs := kind(t, gained, "data/")
 		b.spoil(t, b.city, truncate, packs...)
 		b.spoil(t, b.county, os.Remove, packs...)
-		b.restored(t, number, dir)
+		if healed := b.restored(t, number, dir); !strings.Contains(strings.Join(healed, "\n"), "data/") {
+			t.Errorf("healed are %q; want packs among them", healed)
+		}
 		b.whole(t, b.city, packs) // it has noticed when it was asked
 	})
 	for name, how := range map[string]func(string) error{"cut short": truncate, "gone": os.Remove} {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 )
 
@@ -70,6 +71,8 @@ func TestLostRecordHandedInAgain(t *testing.T) {
 		t.Errorf("the province shows %v, %v; want the record lost", shown, err)
 	}
 
+	t.Run("GivenUp", func(t *testing.T) { giveUpInBrowser(t, n, c, number) })
+
 	reply, err := c.Registrant.Submit(t.Context(), d.Parcel)
 	if err != nil || reply.GetExisting() || reply.GetReceipt() == nil {
 		t.Fatalf("handed in again: %v, %v; want a receipt for new bytes", reply, err)
@@ -84,4 +87,23 @@ func TestLostRecordHandedInAgain(t *testing.T) {
 	if status, err = c.Status(t.Context()); err != nil || slices.ContainsFunc(status.GetAlarms(), func(a string) bool { return strings.Contains(a, number) }) {
 		t.Errorf("alarms %q, %v; want the record no longer among them", status.GetAlarms(), err)
 	}
+}
+
+// lossJobs are the pages that giveUpInBrowser submits.
+var lossJobs = []string{"copies/lost"}
+
+// giveUpInBrowser has two officers give a lost record up.
+func giveUpInBrowser(t *testing.T, n *network.Network, c *network.Centre, number string) {
+	needs(t, "chromium")
+	s := &shift{doors: &doors{Network: n, home: c, people: map[identity.Role]*person{}}, b: openBrowser(t), sites: map[identity.Role]string{},
+		looked: map[string]bool{}, contents: map[string]string{}}
+	s.b.lang = "zh-CN"
+	for _, role := range []identity.Role{identity.Registrar, identity.Custodian} {
+		s.people[role] = s.load(t, c.Config.Path("credentials"), string(role))
+		s.sites[role] = s.b.site(s.people[role])
+	}
+
+	s.as(identity.Custodian, "due").sees("档案已丢失")
+	s.byTwo(identity.Custodian, lossJobs[0], "given_up_records", number, "reason", "原件已不存在")
+	s.as(identity.Custodian, lossJobs[0]).sees(number).sees("已放弃")
 }
