@@ -160,6 +160,8 @@ func (c *liveCentre) mergeInto(successor, province *liveCentre, shares []identit
 	}
 	_, err = closures(c).Offer(c.as("operator"), &nodepb.OfferClosureRequest{Successor: successor.cfg.Centre})
 	fixture.Must(t, err)
+
+	fixture.Must(t, successor.node().ledger.Await(t.Context(), nodepb.ReadLevel_LINEARIZABLE)) // its replica may not have the merger yet
 	for i, account := range []string{"operator", "registrar"} {
 		text, err := shares[i].Encode()
 		fixture.Must(t, err)
