@@ -8767,6 +8767,7 @@ type RecoveryReport struct {
 	MissedAtMillis  int64                  `protobuf:"varint,13,opt,name=missed_at_millis,json=missedAtMillis,proto3" json:"missed_at_millis,omitempty"` // when the network noted that the centre was gone; 0 = never, and the next two are not measured
 	RtoSeconds      float64                `protobuf:"fixed64,14,opt,name=rto_seconds,json=rtoSeconds,proto3" json:"rto_seconds,omitempty"`              // from then to the end of this recovery
 	RpoSeconds      float64                `protobuf:"fixed64,15,opt,name=rpo_seconds,json=rpoSeconds,proto3" json:"rpo_seconds,omitempty"`              // from the registration of the oldest record that is lost to then; 0 = none is
+	Gone            []string               `protobuf:"bytes,16,rep,name=gone,proto3" json:"gone,omitempty"`                                              // what only the lost node had, such as reviews or alarms; empty on the same machine
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -8904,6 +8905,13 @@ func (x *RecoveryReport) GetRpoSeconds() float64 {
 		return x.RpoSeconds
 	}
 	return 0
+}
+
+func (x *RecoveryReport) GetGone() []string {
+	if x != nil {
+		return x.Gone
+	}
+	return nil
 }
 
 type RecoverySource struct {
@@ -12360,7 +12368,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05phase\x18\x01 \x01(\tR\x05phase\x12\x12\n" +
 	"\x04done\x18\x02 \x01(\x04R\x04done\x12\x14\n" +
 	"\x05total\x18\x03 \x01(\x04R\x05total\x127\n" +
-	"\x06report\x18\x04 \x01(\v2\x1f.dengbei.node.v1.RecoveryReportR\x06report\"\x8b\x04\n" +
+	"\x06report\x18\x04 \x01(\v2\x1f.dengbei.node.v1.RecoveryReportR\x06report\"\x9f\x04\n" +
 	"\x0eRecoveryReport\x12\x14\n" +
 	"\x05files\x18\x01 \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +
@@ -12382,7 +12390,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\vrto_seconds\x18\x0e \x01(\x01R\n" +
 	"rtoSeconds\x12\x1f\n" +
 	"\vrpo_seconds\x18\x0f \x01(\x01R\n" +
-	"rpoSeconds\"b\n" +
+	"rpoSeconds\x12\x12\n" +
+	"\x04gone\x18\x10 \x03(\tR\x04gone\"b\n" +
 	"\x0eRecoverySource\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x14\n" +
 	"\x05files\x18\x02 \x01(\x04R\x05files\x12\x1d\n" +

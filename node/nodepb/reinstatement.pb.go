@@ -118,6 +118,7 @@ type ReinstatementReply struct {
 	Proposals     []*RecoveredProposal   `protobuf:"bytes,3,rep,name=proposals,proto3" json:"proposals,omitempty"`                            // that are open; only for the three administrators
 	AuditLogs     []*EarlierAuditLog     `protobuf:"bytes,4,rep,name=audit_logs,json=auditLogs,proto3" json:"audit_logs,omitempty"`
 	Receipts      []*LostEntry           `protobuf:"bytes,5,rep,name=receipts,proto3" json:"receipts,omitempty"` // whose submissions have to be submitted again; at most 5,000
+	Gone          []string               `protobuf:"bytes,6,rep,name=gone,proto3" json:"gone,omitempty"`         // what only the lost node had, such as reviews or alarms; not for a registrant
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -187,10 +188,17 @@ func (x *ReinstatementReply) GetReceipts() []*LostEntry {
 	return nil
 }
 
+func (x *ReinstatementReply) GetGone() []string {
+	if x != nil {
+		return x.Gone
+	}
+	return nil
+}
+
 type RecoveredProposal struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`     // kind:name
-	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // setting, mail, recipient, volume, officer or program
+	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // setting, mail, recipient, volume, officer, policy or program
 	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`
 	Value         string                 `protobuf:"bytes,4,opt,name=value,proto3" json:"value,omitempty"`                                   // YAML; of an officer, the full name and the limits
 	Role          string                 `protobuf:"bytes,5,opt,name=role,proto3" json:"role,omitempty"`                                     // of an officer
@@ -355,14 +363,15 @@ const file_node_nodepb_reinstatement_proto_rawDesc = "" +
 	"\x18ShowReinstatementRequest\"J\n" +
 	"\x16DecideProposalsRequest\x12\x16\n" +
 	"\x06accept\x18\x01 \x03(\tR\x06accept\x12\x18\n" +
-	"\adecline\x18\x02 \x03(\tR\adecline\"\x92\x02\n" +
+	"\adecline\x18\x02 \x03(\tR\adecline\"\xa6\x02\n" +
 	"\x12ReinstatementReply\x12\x1c\n" +
 	"\trecovered\x18\x01 \x01(\bR\trecovered\x12#\n" +
 	"\rprofile_found\x18\x02 \x01(\bR\fprofileFound\x12@\n" +
 	"\tproposals\x18\x03 \x03(\v2\".dengbei.node.v1.RecoveredProposalR\tproposals\x12?\n" +
 	"\n" +
 	"audit_logs\x18\x04 \x03(\v2 .dengbei.node.v1.EarlierAuditLogR\tauditLogs\x126\n" +
-	"\breceipts\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\breceipts\"\xd5\x01\n" +
+	"\breceipts\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\breceipts\x12\x12\n" +
+	"\x04gone\x18\x06 \x03(\tR\x04gone\"\xd5\x01\n" +
 	"\x11RecoveredProposal\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
