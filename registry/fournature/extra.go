@@ -79,6 +79,7 @@ func (in *inspection) marks(i *ItemResult) {
 			i.find("secrecy_mark_path", result, f.Record, f.Path, params)
 		}
 	}
+	in.noteKeptOut(i)
 	in.noteScans(i, "secrecy_scan_unread", false)
 	i.Files = len(in.formats)
 	unread(i, len(in.textless) > 0 || in.p.ScanPages.Total > 0) // of a page that OCR has read, only the head was

@@ -67,6 +67,8 @@ type Package struct {
 	OCR       bool
 	Scans     []HeldScan
 	ScanPages ScanPages
+	// KeptOut are the files that an officer is asked about because of an earlier decision.
+	KeptOut []KeptOutFile
 	// Registered returns the number of the record in force, but for one that the given record amends, that has an archival code (档号) without
 	// blanks; "" if there is none. With it may come an error matching [ErrUnread], which is a finding; any other ends the inspection. Nil: nobody
 	// here has a registry.
