@@ -126,7 +126,7 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return nil // Apply checks all of it
 	case *registrypb.Command_NoteSilence:
 		return s.admitCode(k.NoteSilence.GetCode())
-	case *registrypb.Command_DeclareLoss, *registrypb.Command_GiveUp:
+	case *registrypb.Command_DeclareLoss, *registrypb.Command_GiveUp, *registrypb.Command_ExcludeItems:
 		return nil // Apply checks all of it
 	case *registrypb.Command_PutDoubt:
 		return first(s.admitCode(k.PutDoubt.GetHolder()), admitID("repository", k.PutDoubt.GetRepository()))

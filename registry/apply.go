@@ -179,6 +179,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.declareLoss(k.DeclareLoss)
 	case *registrypb.Command_GiveUp:
 		return t.giveUp(k.GiveUp)
+	case *registrypb.Command_ExcludeItems:
+		return t.excludeItems(k.ExcludeItems)
 	case *registrypb.Command_PutDoubt:
 		return t.putDoubt(k.PutDoubt)
 	case *registrypb.Command_PutAppraisal:

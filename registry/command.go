@@ -157,6 +157,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return max(unknownIn(k.DeclareLoss, k.DeclareLoss.GetManifest()), unknownInEach(k.DeclareLoss.GetLacks()))
 	case *registrypb.Command_GiveUp:
 		return unknownIn(k.GiveUp)
+	case *registrypb.Command_ExcludeItems:
+		return max(unknownIn(k.ExcludeItems), unknownInEach(k.ExcludeItems.GetItems()))
 	case *registrypb.Command_PutDoubt:
 		return unknownIn(k.PutDoubt)
 	case *registrypb.Command_PutAppraisal:

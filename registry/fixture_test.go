@@ -113,6 +113,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_PutUnit{PutUnit: &registrypb.PutUnit{Unit: k}}
 	case *registrypb.DeclareLoss:
 		c.Kind = &registrypb.Command_DeclareLoss{DeclareLoss: k}
+	case *registrypb.ExcludeItems:
+		c.Kind = &registrypb.Command_ExcludeItems{ExcludeItems: k}
 	case *registrypb.GiveUp:
 		c.Kind = &registrypb.Command_GiveUp{GiveUp: k}
 	case *registrypb.ResealRecord:

@@ -90,6 +90,10 @@ const (
 	keyLostRecord    = 0xf1 // seq of a record → nothing, while it is lost
 	keyGivenUpHolder = 0xf2 // owner, holder → the newest GiveUp that names it
 
+	keyExclusion      = 0xf3 // authority, ID → Exclusion
+	keyExcludedDigest = 0xf4 // authority, digest, reason, ID of an exclusion that has it → nothing
+	keyExclusionKey   = 0xf5 // authority, name of a key that its exclusions use → nothing
+
 	keyPurge             = 0xb8 // seq of a record → Purge
 	keyPurgeConfirmation = 0xb9 // seq of a record, code, serial → ConfirmPurge
 

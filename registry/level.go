@@ -76,6 +76,8 @@ func levelOf(c *registrypb.Command) uint32 {
 		return 2
 	case *registrypb.Command_PutStep, *registrypb.Command_PutDoubt:
 		return 3
+	case *registrypb.Command_ExcludeItems:
+		return exclusionLevel
 	case *registrypb.Command_PutItemRoots:
 		return 4
 	case *registrypb.Command_PutRepository:

@@ -104,6 +104,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	add(entry(cmd(started+20, g.guard(shangcheng, registrypb.GuardStep_ON))))
 	add(entry(cmd(started+20, testInvitation("330110", 1, false)), cmd(started+20, testEnrolment("330110", 1))))
 	add(entry(cmd(started+20, g.continuation("330110")), cmd(started+20, testDecisions(shangcheng, 1))))
+	add(entry(cmd(started+20, testExclusion("item", registrypb.Exclusion_CONFIRMED, "code", "page"))))
 	g.loss(started+20, func(c proto.Message) { add(entry(cmd(started+20, c))) })
 	g.breakIn(started+20, func(c proto.Message) { add(entry(cmd(started+20, c))) })
 	for most := 100 * n; n > 0 || len(reached) < outcomes; {

@@ -123,6 +123,7 @@ type Command struct {
 	//	*Command_ConfirmDecisions
 	//	*Command_DeclareLoss
 	//	*Command_GiveUp
+	//	*Command_ExcludeItems
 	//	*Command_PutDrill
 	//	*Command_PutPlan
 	//	*Command_PutLogbookHead
@@ -630,6 +631,15 @@ func (x *Command) GetGiveUp() *GiveUp {
 	return nil
 }
 
+func (x *Command) GetExcludeItems() *ExcludeItems {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ExcludeItems); ok {
+			return x.ExcludeItems
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPutDrill() *Drill {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_PutDrill); ok {
@@ -1060,6 +1070,10 @@ type Command_GiveUp struct {
 	GiveUp *GiveUp `protobuf:"bytes,251,opt,name=give_up,json=giveUp,proto3,oneof"`
 }
 
+type Command_ExcludeItems struct {
+	ExcludeItems *ExcludeItems `protobuf:"bytes,252,opt,name=exclude_items,json=excludeItems,proto3,oneof"`
+}
+
 type Command_PutDrill struct {
 	PutDrill *Drill `protobuf:"bytes,112,opt,name=put_drill,json=putDrill,proto3,oneof"`
 }
@@ -1259,6 +1273,8 @@ func (*Command_ConfirmDecisions) isCommand_Kind() {}
 func (*Command_DeclareLoss) isCommand_Kind() {}
 
 func (*Command_GiveUp) isCommand_Kind() {}
+
+func (*Command_ExcludeItems) isCommand_Kind() {}
 
 func (*Command_PutDrill) isCommand_Kind() {}
 
@@ -7287,9 +7303,9 @@ var File_registry_registrypb_command_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
-	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
+	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xf4*\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xbf+\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -7346,7 +7362,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0eput_guard_step\x18\xf0\x01 \x01(\v2\x1e.dengbei.registry.v1.GuardStepH\x00R\fputGuardStep\x12U\n" +
 	"\x11confirm_decisions\x18\xf1\x01 \x01(\v2%.dengbei.registry.v1.ConfirmDecisionsH\x00R\x10confirmDecisions\x12F\n" +
 	"\fdeclare_loss\x18\xfa\x01 \x01(\v2 .dengbei.registry.v1.DeclareLossH\x00R\vdeclareLoss\x127\n" +
-	"\agive_up\x18\xfb\x01 \x01(\v2\x1b.dengbei.registry.v1.GiveUpH\x00R\x06giveUp\x129\n" +
+	"\agive_up\x18\xfb\x01 \x01(\v2\x1b.dengbei.registry.v1.GiveUpH\x00R\x06giveUp\x12I\n" +
+	"\rexclude_items\x18\xfc\x01 \x01(\v2!.dengbei.registry.v1.ExcludeItemsH\x00R\fexcludeItems\x129\n" +
 	"\tput_drill\x18p \x01(\v2\x1a.dengbei.registry.v1.DrillH\x00R\bputDrill\x126\n" +
 	"\bput_plan\x18q \x01(\v2\x19.dengbei.registry.v1.PlanH\x00R\aputPlan\x12L\n" +
 	"\x10put_logbook_head\x18x \x01(\v2 .dengbei.registry.v1.LogbookHeadH\x00R\x0eputLogbookHead\x12@\n" +
@@ -8068,38 +8085,39 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Deletion)(nil),            // 80: dengbei.registry.v1.Deletion
 	(*GuardStep)(nil),           // 81: dengbei.registry.v1.GuardStep
 	(*GiveUp)(nil),              // 82: dengbei.registry.v1.GiveUp
-	(*Drill)(nil),               // 83: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 84: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 85: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 86: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 87: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 88: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 89: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 90: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 91: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 92: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 93: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 94: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 95: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 96: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 97: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 98: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 99: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 100: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 101: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 102: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 103: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 104: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 105: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 106: dengbei.registry.v1.Browser
-	(*Lack)(nil),                // 107: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 108: dengbei.registry.v1.ItemRoot
-	(*RecordAssignment)(nil),    // 109: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 110: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 111: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 112: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 113: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 114: dengbei.registry.v1.OrderTerms
+	(*ExcludeItems)(nil),        // 83: dengbei.registry.v1.ExcludeItems
+	(*Drill)(nil),               // 84: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 85: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 86: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 87: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 88: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 89: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 90: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 91: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 92: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 93: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 94: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 95: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 96: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 97: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 98: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 99: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 100: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 101: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 102: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 103: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 104: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 105: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 106: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 107: dengbei.registry.v1.Browser
+	(*Lack)(nil),                // 108: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 109: dengbei.registry.v1.ItemRoot
+	(*RecordAssignment)(nil),    // 110: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 111: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 112: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 113: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 114: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 115: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8151,84 +8169,85 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	52,  // 46: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
 	28,  // 47: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
 	82,  // 48: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
-	83,  // 49: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	84,  // 50: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	85,  // 51: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	86,  // 52: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	87,  // 53: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 54: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	68,  // 55: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	88,  // 56: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	89,  // 57: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	90,  // 58: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	91,  // 59: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	92,  // 60: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	93,  // 61: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 62: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	94,  // 63: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	95,  // 64: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	96,  // 65: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	30,  // 66: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	97,  // 67: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	98,  // 68: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	99,  // 69: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	100, // 70: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	101, // 71: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	102, // 72: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	103, // 73: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	104, // 74: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 75: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	105, // 76: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 77: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 78: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 79: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	106, // 80: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 81: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 82: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	38,  // 83: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 84: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 85: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 86: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 87: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 88: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	29,  // 89: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 90: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26,  // 91: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	24,  // 92: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 93: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	107, // 94: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	31,  // 95: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	108, // 96: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 97: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	29,  // 98: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	32,  // 99: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	33,  // 100: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	109, // 101: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	26,  // 102: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	78,  // 103: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	110, // 104: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	38,  // 105: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	43,  // 106: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 107: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	49,  // 108: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	48,  // 109: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	61,  // 110: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	50,  // 111: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	49,  // 112: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	51,  // 113: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	62,  // 114: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 115: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 116: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	111, // 117: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	112, // 118: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 119: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	113, // 120: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	114, // 121: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	122, // [122:122] is the sub-list for method output_type
-	122, // [122:122] is the sub-list for method input_type
-	122, // [122:122] is the sub-list for extension type_name
-	122, // [122:122] is the sub-list for extension extendee
-	0,   // [0:122] is the sub-list for field type_name
+	83,  // 49: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
+	84,  // 50: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	85,  // 51: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	86,  // 52: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	87,  // 53: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	88,  // 54: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 55: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	68,  // 56: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	89,  // 57: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	90,  // 58: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	91,  // 59: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	92,  // 60: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	93,  // 61: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	94,  // 62: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 63: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	95,  // 64: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	96,  // 65: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	97,  // 66: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	30,  // 67: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	98,  // 68: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	99,  // 69: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	100, // 70: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	101, // 71: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	102, // 72: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	103, // 73: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	104, // 74: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	105, // 75: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 76: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	106, // 77: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 78: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 79: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 80: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	107, // 81: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 82: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 83: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	38,  // 84: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 85: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 86: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 87: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 88: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 89: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	29,  // 90: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 91: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26,  // 92: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	24,  // 93: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 94: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	108, // 95: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	31,  // 96: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	109, // 97: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 98: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	29,  // 99: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	32,  // 100: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	33,  // 101: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	110, // 102: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	26,  // 103: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	78,  // 104: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	111, // 105: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	38,  // 106: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	43,  // 107: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 108: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	49,  // 109: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	48,  // 110: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	61,  // 111: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	50,  // 112: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	49,  // 113: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	51,  // 114: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	62,  // 115: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 116: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 117: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	112, // 118: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	113, // 119: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 120: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	114, // 121: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	115, // 122: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	123, // [123:123] is the sub-list for method output_type
+	123, // [123:123] is the sub-list for method input_type
+	123, // [123:123] is the sub-list for extension type_name
+	123, // [123:123] is the sub-list for extension extendee
+	0,   // [0:123] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8242,6 +8261,7 @@ func file_registry_registrypb_command_proto_init() {
 	file_registry_registrypb_credential_proto_init()
 	file_registry_registrypb_division_proto_init()
 	file_registry_registrypb_drill_proto_init()
+	file_registry_registrypb_exclusion_proto_init()
 	file_registry_registrypb_guard_proto_init()
 	file_registry_registrypb_item_proto_init()
 	file_registry_registrypb_logbook_proto_init()
@@ -8302,6 +8322,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_ConfirmDecisions)(nil),
 		(*Command_DeclareLoss)(nil),
 		(*Command_GiveUp)(nil),
+		(*Command_ExcludeItems)(nil),
 		(*Command_PutDrill)(nil),
 		(*Command_PutPlan)(nil),
 		(*Command_PutLogbookHead)(nil),

@@ -66,6 +66,8 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.DeclareLoss.GetAuthority()
 	case *registrypb.Command_GiveUp:
 		code = k.GiveUp.GetAuthority()
+	case *registrypb.Command_ExcludeItems:
+		code = k.ExcludeItems.GetAuthority()
 	case *registrypb.Command_PutDoubt:
 		code = divisions.CentreOf(registry.FirstOwner(k.PutDoubt.GetRepository()))
 	case *registrypb.Command_PutItemRoots:
