@@ -1764,6 +1764,7 @@ type AnswerImportRequest struct {
 	Items         []string               `protobuf:"bytes,2,rep,name=items,proto3" json:"items,omitempty"`   // keys
 	Answer        string                 `protobuf:"bytes,3,opt,name=answer,proto3" json:"answer,omitempty"` // cleared or confirmed
 	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	KeptOut       []*KeptOut             `protobuf:"bytes,5,rep,name=kept_out,json=keptOut,proto3" json:"kept_out,omitempty"` // with cleared: as KeptOut returns it for these items
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1826,6 +1827,170 @@ func (x *AnswerImportRequest) GetReason() string {
 	return ""
 }
 
+func (x *AnswerImportRequest) GetKeptOut() []*KeptOut {
+	if x != nil {
+		return x.KeptOut
+	}
+	return nil
+}
+
+type KeptOutRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Items         []string               `protobuf:"bytes,2,rep,name=items,proto3" json:"items,omitempty"` // keys
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeptOutRequest) Reset() {
+	*x = KeptOutRequest{}
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeptOutRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeptOutRequest) ProtoMessage() {}
+
+func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeptOutRequest.ProtoReflect.Descriptor instead.
+func (*KeptOutRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *KeptOutRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *KeptOutRequest) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+type KeptOutReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	KeptOut       []*KeptOut             `protobuf:"bytes,1,rep,name=kept_out,json=keptOut,proto3" json:"kept_out,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeptOutReply) Reset() {
+	*x = KeptOutReply{}
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeptOutReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeptOutReply) ProtoMessage() {}
+
+func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeptOutReply.ProtoReflect.Descriptor instead.
+func (*KeptOutReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *KeptOutReply) GetKeptOut() []*KeptOut {
+	if x != nil {
+		return x.KeptOut
+	}
+	return nil
+}
+
+// KeptOut is a decision that keeps some items of an import out.
+type KeptOut struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Record        string                 `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`     // number of the record that was purged; empty = an officer has confirmed them as classified
+	Date          string                 `protobuf:"bytes,2,opt,name=date,proto3" json:"date,omitempty"`         // of that decision, in UTC+8
+	Rows          []uint32               `protobuf:"varint,3,rep,packed,name=rows,proto3" json:"rows,omitempty"` // of the items in their catalogues, from 1
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeptOut) Reset() {
+	*x = KeptOut{}
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeptOut) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeptOut) ProtoMessage() {}
+
+func (x *KeptOut) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeptOut.ProtoReflect.Descriptor instead.
+func (*KeptOut) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
+}
+
+func (x *KeptOut) GetRecord() string {
+	if x != nil {
+		return x.Record
+	}
+	return ""
+}
+
+func (x *KeptOut) GetDate() string {
+	if x != nil {
+		return x.Date
+	}
+	return ""
+}
+
+func (x *KeptOut) GetRows() []uint32 {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
 type ImportReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Signed        []byte                 `protobuf:"bytes,1,opt,name=signed,proto3" json:"signed,omitempty"` // JSON with the authority's signature
@@ -1835,7 +2000,7 @@ type ImportReport struct {
 
 func (x *ImportReport) Reset() {
 	*x = ImportReport{}
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1847,7 +2012,7 @@ func (x *ImportReport) String() string {
 func (*ImportReport) ProtoMessage() {}
 
 func (x *ImportReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1860,7 +2025,7 @@ func (x *ImportReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReport.ProtoReflect.Descriptor instead.
 func (*ImportReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ImportReport) GetSigned() []byte {
@@ -2019,14 +2184,25 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x04item\x18\x02 \x01(\tR\x04item\x12\x12\n" +
 	"\x04path\x18\x03 \x01(\tR\x04path\x12\x12\n" +
 	"\x04page\x18\x04 \x01(\rR\x04page\x12\x14\n" +
-	"\x05large\x18\x05 \x01(\bR\x05large\"k\n" +
+	"\x05large\x18\x05 \x01(\bR\x05large\"\xa0\x01\n" +
 	"\x13AnswerImportRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05items\x18\x02 \x03(\tR\x05items\x12\x16\n" +
 	"\x06answer\x18\x03 \x01(\tR\x06answer\x12\x16\n" +
-	"\x06reason\x18\x04 \x01(\tR\x06reason\"&\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x123\n" +
+	"\bkept_out\x18\x05 \x03(\v2\x18.dengbei.node.v1.KeptOutR\akeptOut\"6\n" +
+	"\x0eKeptOutRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
+	"\x05items\x18\x02 \x03(\tR\x05items\"C\n" +
+	"\fKeptOutReply\x123\n" +
+	"\bkept_out\x18\x01 \x03(\v2\x18.dengbei.node.v1.KeptOutR\akeptOut\"I\n" +
+	"\aKeptOut\x12\x16\n" +
+	"\x06record\x18\x01 \x01(\tR\x06record\x12\x12\n" +
+	"\x04date\x18\x02 \x01(\tR\x04date\x12\x12\n" +
+	"\x04rows\x18\x03 \x03(\rR\x04rows\"&\n" +
 	"\fImportReport\x12\x16\n" +
-	"\x06signed\x18\x01 \x01(\fR\x06signed2\x9d\t\n" +
+	"\x06signed\x18\x01 \x01(\fR\x06signed2\xd1\n" +
+	"\n" +
 	"\aImports\x12^\n" +
 	"\x06Browse\x12$.dengbei.node.v1.BrowseImportRequest\x1a\x1d.dengbei.node.v1.ImportFolder\"\x0f\u0083\x1c\b\n" +
 	"\x01\a\x12\x01\x04\x18\x02\x90\x02\x01\x12Y\n" +
@@ -2048,9 +2224,12 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
 	"\x02\x06\a\x18\x03\"\x02id\x12]\n" +
 	"\x04Page\x12\".dengbei.node.v1.ImportPageRequest\x1a\x1e.dengbei.node.v1.FilePageReply\"\x11\u0083\x1c\r\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x12`\n" +
-	"\x06Answer\x12$.dengbei.node.v1.AnswerImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"\x11\u0083\x1c\r\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id\x12Z\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x12]\n" +
+	"\aKeptOut\x12\x1f.dengbei.node.v1.KeptOutRequest\x1a\x1d.dengbei.node.v1.KeptOutReply\"\x12\u0083\x1c\x0e\n" +
+	"\x02\x06\a\x12\x02\x04\x05\x18\x02\"\x02id\x12\xb4\x01\n" +
+	"\x06Answer\x12$.dengbei.node.v1.AnswerImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"e\u0083\x1ca\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2R\n" +
+	"\x02\x06\a\x10\x00\"\bkept_out2@if it lets in an item that was purged or confirmed as classified\x12Z\n" +
 	"\x06Report\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1d.dengbei.node.v1.ImportReport\"\x11\u0083\x1c\r\n" +
 	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id\x12`\n" +
 	"\aDiscard\x12\x1e.dengbei.node.v1.ImportRequest\x1a#.dengbei.node.v1.DiscardImportReply\"\x10\u0083\x1c\f\n" +
@@ -2068,7 +2247,7 @@ func file_node_nodepb_import_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_import_proto_rawDescData
 }
 
-var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_node_nodepb_import_proto_goTypes = []any{
 	(*BrowseImportRequest)(nil),       // 0: dengbei.node.v1.BrowseImportRequest
 	(*ImportFolder)(nil),              // 1: dengbei.node.v1.ImportFolder
@@ -2095,16 +2274,19 @@ var file_node_nodepb_import_proto_goTypes = []any{
 	(*ImportProblem)(nil),             // 22: dengbei.node.v1.ImportProblem
 	(*ImportPageRequest)(nil),         // 23: dengbei.node.v1.ImportPageRequest
 	(*AnswerImportRequest)(nil),       // 24: dengbei.node.v1.AnswerImportRequest
-	(*ImportReport)(nil),              // 25: dengbei.node.v1.ImportReport
-	(*MessagePart)(nil),               // 26: dengbei.node.v1.MessagePart
-	(*FilePageReply)(nil),             // 27: dengbei.node.v1.FilePageReply
+	(*KeptOutRequest)(nil),            // 25: dengbei.node.v1.KeptOutRequest
+	(*KeptOutReply)(nil),              // 26: dengbei.node.v1.KeptOutReply
+	(*KeptOut)(nil),                   // 27: dengbei.node.v1.KeptOut
+	(*ImportReport)(nil),              // 28: dengbei.node.v1.ImportReport
+	(*MessagePart)(nil),               // 29: dengbei.node.v1.MessagePart
+	(*FilePageReply)(nil),             // 30: dengbei.node.v1.FilePageReply
 }
 var file_node_nodepb_import_proto_depIdxs = []int32{
 	3,  // 0: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
 	5,  // 1: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
 	3,  // 2: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
 	6,  // 3: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
-	26, // 4: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
+	29, // 4: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
 	2,  // 5: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
 	15, // 6: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
 	14, // 7: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
@@ -2115,7 +2297,7 @@ var file_node_nodepb_import_proto_depIdxs = []int32{
 	16, // 12: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
 	18, // 13: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
 	19, // 14: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
-	26, // 15: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
+	29, // 15: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
 	17, // 16: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
 	17, // 17: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
 	17, // 18: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
@@ -2123,36 +2305,40 @@ var file_node_nodepb_import_proto_depIdxs = []int32{
 	17, // 20: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
 	17, // 21: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
 	22, // 22: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
-	26, // 23: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
-	0,  // 24: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
-	2,  // 25: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
-	7,  // 26: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
-	10, // 27: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
-	8,  // 28: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
-	20, // 29: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
-	12, // 30: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
-	13, // 31: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
-	23, // 32: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
-	24, // 33: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
-	8,  // 34: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
-	8,  // 35: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
-	1,  // 36: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
-	4,  // 37: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
-	15, // 38: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
-	11, // 39: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
-	15, // 40: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
-	21, // 41: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
-	15, // 42: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
-	15, // 43: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
-	27, // 44: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
-	15, // 45: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
-	25, // 46: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
-	9,  // 47: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
-	36, // [36:48] is the sub-list for method output_type
-	24, // [24:36] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	29, // 23: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
+	27, // 24: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
+	27, // 25: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
+	0,  // 26: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
+	2,  // 27: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
+	7,  // 28: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
+	10, // 29: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
+	8,  // 30: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
+	20, // 31: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
+	12, // 32: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
+	13, // 33: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
+	23, // 34: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
+	25, // 35: dengbei.node.v1.Imports.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
+	24, // 36: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
+	8,  // 37: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
+	8,  // 38: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	1,  // 39: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
+	4,  // 40: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
+	15, // 41: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
+	11, // 42: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
+	15, // 43: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
+	21, // 44: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
+	15, // 45: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
+	15, // 46: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
+	30, // 47: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
+	26, // 48: dengbei.node.v1.Imports.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
+	15, // 49: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
+	28, // 50: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
+	9,  // 51: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	39, // [39:52] is the sub-list for method output_type
+	26, // [26:39] is the sub-list for method input_type
+	26, // [26:26] is the sub-list for extension type_name
+	26, // [26:26] is the sub-list for extension extendee
+	0,  // [0:26] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_import_proto_init() }
@@ -2169,7 +2355,7 @@ func file_node_nodepb_import_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_import_proto_rawDesc), len(file_node_nodepb_import_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -30,6 +30,7 @@ const (
 	Imports_Start_FullMethodName    = "/dengbei.node.v1.Imports/Start"
 	Imports_Limit_FullMethodName    = "/dengbei.node.v1.Imports/Limit"
 	Imports_Page_FullMethodName     = "/dengbei.node.v1.Imports/Page"
+	Imports_KeptOut_FullMethodName  = "/dengbei.node.v1.Imports/KeptOut"
 	Imports_Answer_FullMethodName   = "/dengbei.node.v1.Imports/Answer"
 	Imports_Report_FullMethodName   = "/dengbei.node.v1.Imports/Report"
 	Imports_Discard_FullMethodName  = "/dengbei.node.v1.Imports/Discard"
@@ -59,6 +60,8 @@ type ImportsClient interface {
 	Limit(ctx context.Context, in *LimitImportRequest, opts ...grpc.CallOption) (*ImportStatus, error)
 	// Page draws a page of an item with an open question, from the source.
 	Page(ctx context.Context, in *ImportPageRequest, opts ...grpc.CallOption) (*FilePageReply, error)
+	// KeptOut says which of some items were purged or confirmed as classified. An answer that lets them in has to repeat it.
+	KeptOut(ctx context.Context, in *KeptOutRequest, opts ...grpc.CallOption) (*KeptOutReply, error)
 	// Answer clears the question of an item that is set aside, or confirms that it is classified.
 	Answer(ctx context.Context, in *AnswerImportRequest, opts ...grpc.CallOption) (*ImportStatus, error)
 	// Report reconciles the source with the registry, and signs the result.
@@ -165,6 +168,16 @@ func (c *importsClient) Page(ctx context.Context, in *ImportPageRequest, opts ..
 	return out, nil
 }
 
+func (c *importsClient) KeptOut(ctx context.Context, in *KeptOutRequest, opts ...grpc.CallOption) (*KeptOutReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(KeptOutReply)
+	err := c.cc.Invoke(ctx, Imports_KeptOut_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *importsClient) Answer(ctx context.Context, in *AnswerImportRequest, opts ...grpc.CallOption) (*ImportStatus, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ImportStatus)
@@ -219,6 +232,8 @@ type ImportsServer interface {
 	Limit(context.Context, *LimitImportRequest) (*ImportStatus, error)
 	// Page draws a page of an item with an open question, from the source.
 	Page(context.Context, *ImportPageRequest) (*FilePageReply, error)
+	// KeptOut says which of some items were purged or confirmed as classified. An answer that lets them in has to repeat it.
+	KeptOut(context.Context, *KeptOutRequest) (*KeptOutReply, error)
 	// Answer clears the question of an item that is set aside, or confirms that it is classified.
 	Answer(context.Context, *AnswerImportRequest) (*ImportStatus, error)
 	// Report reconciles the source with the registry, and signs the result.
@@ -261,6 +276,9 @@ func (UnimplementedImportsServer) Limit(context.Context, *LimitImportRequest) (*
 }
 func (UnimplementedImportsServer) Page(context.Context, *ImportPageRequest) (*FilePageReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Page not implemented")
+}
+func (UnimplementedImportsServer) KeptOut(context.Context, *KeptOutRequest) (*KeptOutReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method KeptOut not implemented")
 }
 func (UnimplementedImportsServer) Answer(context.Context, *AnswerImportRequest) (*ImportStatus, error) {
 	return nil, status.Error(codes.Unimplemented, "method Answer not implemented")
@@ -454,6 +472,24 @@ func _Imports_Page_Handler(srv interface{}, ctx context.Context, dec func(interf
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Imports_KeptOut_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(KeptOutRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImportsServer).KeptOut(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Imports_KeptOut_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImportsServer).KeptOut(ctx, req.(*KeptOutRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Imports_Answer_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(AnswerImportRequest)
 	if err := dec(in); err != nil {
@@ -550,6 +586,10 @@ var Imports_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Page",
 			Handler:    _Imports_Page_Handler,
+		},
+		{
+			MethodName: "KeptOut",
+			Handler:    _Imports_KeptOut_Handler,
 		},
 		{
 			MethodName: "Answer",

@@ -32,9 +32,9 @@ import (
 //	KEY FIELD      is added if the field is set and has no place in the main text
 //	KEY !FIELD     is added if the field is not set
 //
-// The formats are person, centre, unit, degrees, size, start (of a long ID), and the name of a family of words: {role:role} looks up
-// "role.custodian". That of a message is one of its fields: {records:number}. The format bare is for values that share a pair of
-// quotation marks in the text.
+// The formats are person, centre, unit, degrees, size, start (of a long ID), count (of a list), and the name of a family of words:
+// {role:role} looks up "role.custodian". That of a message is one of its fields: {records:number}. The format bare is for values that
+// share a pair of quotation marks in the text.
 //
 //go:embed locale/*.json
 var localeFiles embed.FS
@@ -109,6 +109,9 @@ func (w writer) field(m protoreflect.Message, f protoreflect.FieldDescriptor, fo
 		return w.value(f, m.Get(f), format)
 	}
 	list := m.Get(f).List()
+	if format == "count" {
+		return strconv.Itoa(list.Len())
+	}
 	values := make([]string, list.Len())
 	for i := range values {
 		values[i] = w.value(f, list.Get(i), format)
