@@ -59,9 +59,10 @@ lint:
 generate:
 	go tool -modfile=.ci/tools/go.mod buf generate --config .ci/buf.yaml --template .ci/buf.gen.yaml
 
-# reference rewrites the pages on commands, configuration and rights from what the programs print.
+# reference rewrites the pages on commands, configuration and rights from what the programs print, and that on the data directory.
 reference:
 	go run ./.ci/docscheck -write
+	go test ./node/internal/host/datadir -update
 
 # names rewrites the list of exported Go names.
 names:

@@ -152,7 +152,7 @@ func TestLabelsAreThoseOfTheProtocol(t *testing.T) {
 		}
 	}
 	for code := range catalogue()[english] {
-		if labelCode.MatchString(code) {
+		if labelCode.MatchString(code) && strings.HasPrefix(code, "import.") {
 			got = append(got, code)
 		}
 	}

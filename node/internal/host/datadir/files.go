@@ -19,10 +19,10 @@ func WriteFile(path string, data []byte) error {
 }
 
 // CredentialsDir holds the credentials of the node and of its first officers.
-func CredentialsDir(cfg config.Config) string { return cfg.Path("credentials") }
+func CredentialsDir(cfg config.Config) string { return Credentials.Path(cfg) }
 
 // TablesDir holds the index tables of repositories.
-func TablesDir(cfg config.Config) string { return cfg.Path("tables") } // derived from index files; may be removed
+func TablesDir(cfg config.Config) string { return Tables.Path(cfg) }
 
 // RepositoryPasswordPath is the file with the password of one of this centre's repositories.
 func RepositoryPasswordPath(cfg config.Config, id string) string {
@@ -31,5 +31,5 @@ func RepositoryPasswordPath(cfg config.Config, id string) string {
 
 // EscrowedFile lists what is in escrow: repositories, whose passwords are, and recipients of sealing keys. It holds no secret.
 func EscrowedFile(cfg config.Config) durable.JSONFile[[]string] {
-	return durable.JSONFile[[]string]{Path: cfg.Path("keys", "escrowed.json"), MakeDir: true}
+	return durable.JSONFile[[]string]{Path: Escrowed.Path(cfg), MakeDir: true}
 }

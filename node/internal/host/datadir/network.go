@@ -16,13 +16,13 @@ import (
 )
 
 // The file that enrolment leaves: what the node must know of the network before it has a state of its own.
-func NetworkPath(cfg config.Config) string { return cfg.Path("network.pb") }
+func NetworkPath(cfg config.Config) string { return Enrolment.Path(cfg) }
 
 // LoadNetwork reads what enrolment or founding left. [ErrNotEnrolled] if there is none.
 func LoadNetwork(cfg config.Config) (*nodepb.EnrolReply, error) {
 	b, err := os.ReadFile(NetworkPath(cfg))
 	if errors.Is(err, fs.ErrNotExist) {
-		if _, err := os.Stat(cfg.Path("state")); err == nil {
+		if _, err := os.Stat(State.Path(cfg)); err == nil {
 			return nil, fmt.Errorf("%s is missing; if this centre was a member, put it back from a copy, else it is %w", NetworkPath(cfg), ErrNotEnrolled)
 		}
 		return nil, fmt.Errorf("%s: %w", cfg.DataDir, ErrNotEnrolled)

@@ -1,0 +1,443 @@
+package datadir
+
+import "slices"
+
+// Declarations returns all stores. The first whose patterns fit a file has it, so a store stands before one whose directory it lies in.
+//
+// After a change, run: go test ./node/internal/host/datadir -update
+func Declarations() []Declaration {
+	return slices.Concat(scratchStores(), keyStores(), registryStores(), recordStores(), decisionStores(), progressStores(), localStores())
+}
+
+// scratchStores lie inside other stores.
+func scratchStores() []Declaration {
+	return []Declaration{{
+		Store: TemporaryFiles, Name: "temporary files", Kind: Cache,
+		Files:    []string{"**/.tmp-*", "unpacked-*"},
+		Damage:   Damage{Effect: "never read", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: Temporary,
+	}, {
+		Store: Locks, Name: "lock files", Kind: Cache,
+		Files:    []string{"quarantine/lock", "logbooks/*/lock"},
+		Damage:   Damage{Effect: "made again", Fixed: true},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: Probes, Name: "disk probes", Kind: Cache,
+		Files:    []string{"raft/probe", "state/probe"},
+		Damage:   Damage{Effect: "never read; written every two seconds", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}}
+}
+
+func keyStores() []Declaration {
+	return []Declaration{{
+		Store: SigningKeys, Name: "signing keys", Kind: Key,
+		Files: []string{"keys/authority*.key", "keys/receipt.key", "keys/cosigner.key", "keys/signing-*/"},
+		Damage: Damage{
+			Effect: "have the centre [enrolled again and recovered](../operations/recovery.md); for the SM2 key, `dengbei key rotate`",
+			Fixed:  true,
+		},
+		Recovery: Replaced, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: SealingKeys, Name: "sealing keys", Kind: Key,
+		Damage:   Damage{Effect: "move the file aside, start the node, and run `dengbei recover` with the escrow shares", Fixed: true},
+		Recovery: FromShares, Merger: TakenOver, Purge: NoContent,
+	}, {
+		Store: Passwords, Name: "repository passwords", Kind: Key,
+		Damage:   Damage{Effect: "move the file aside, start the node, and run `dengbei recover` with the escrow shares", Fixed: true},
+		Recovery: FromShares, Merger: TakenOver, Purge: NoContent,
+	}, {
+		Store: LogKey, Name: "log key", Kind: Key,
+		Damage:   Damage{Effect: "it comes back from the network"},
+		Recovery: FromNetwork, Merger: Shared, Purge: NoContent,
+	}, {
+		Store: GossipKey, Name: "gossip key", Kind: Key,
+		Damage: Damage{
+			Effect:     "it comes back from the network; at the CA's holder, any key becomes the network's",
+			Unreported: FlippedBit,
+		},
+		Recovery: FromNetwork, Merger: Shared, Purge: NoContent,
+	}, {
+		Store: CA, Name: "CA", Kind: Key,
+		Files:    []string{"ca/", "ca.replaced-*/"},
+		Damage:   Damage{Effect: "move it aside, and [bring the CA back](../operations/recovery.md#move-the-ca)", Fixed: true},
+		Recovery: FromShares, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: NodeCredential, Name: "node credential", Kind: Key,
+		Damage:   Damage{Effect: "have the centre [enrolled again and recovered](../operations/recovery.md)", Fixed: true},
+		Recovery: Replaced, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: Credentials, Name: "officers' credentials", Kind: Key,
+		Damage:   Damage{Effect: "the officer cannot sign in with it", Alias: "account sign-in"},
+		Recovery: Replaced, Merger: Ends, Purge: NoContent, Gone: "logins",
+	}, {
+		Store: Enrolment, Name: "enrolment", Kind: Key,
+		Files:    []string{"network.pb", "founding.pb"},
+		Damage:   Damage{Effect: "have the centre [enrolled again and recovered](../operations/recovery.md)", Fixed: true},
+		Recovery: Replaced, Merger: Ends, Purge: NoContent,
+	}}
+}
+
+// registryStores are in the order in which a purge erases them: a Raft snapshot is a copy of the state.
+func registryStores() []Declaration {
+	return []Declaration{{
+		Store: State, Name: "state", Kind: Registry,
+		Damage: Damage{
+			Effect:  "rebuilt from the Raft snapshot and log, with `healed`. Content that differs from the voters' raises `diverged`",
+			InPlace: true, Unreported: AnyDamage, Alias: "/state/",
+		},
+		Recovery: FromNetwork, Merger: Shared, Purge: Erased,
+	}, {
+		Store: DamagedState, Name: "last damaged state", Kind: Cache,
+		Damage:   Damage{Effect: "never read", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: Removed,
+	}, {
+		Store: NewState, Name: "state being rebuilt", Kind: Cache,
+		Damage:   Damage{Effect: "the rebuild starts again", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: Removed,
+	}, {
+		Store: ImportedState, Name: "snapshot being imported", Kind: Cache,
+		Damage:   Damage{Effect: "the import starts again", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: Removed,
+	}, {
+		Store: Verdict, Name: "[contradicted state](../operations/diverged.md)", Kind: Local,
+		Damage:   Damage{Effect: "the node does not start, and names the remedy"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: RaftSnapshots, Name: "Raft snapshots", Kind: Registry,
+		Damage:   Damage{Effect: "the scrub replaces a damaged one; one that arrives damaged is fetched again", Fixed: true},
+		Recovery: FromNetwork, Merger: Shared, Purge: Erased,
+	}, {
+		Store: Raft, Name: "Raft log", Kind: Registry,
+		Damage: Damage{
+			Effect:  "an entry that the snapshot covers is replaced by it; any other stops the node, which names the file and the remedy",
+			InPlace: true, Unreported: AnyDamage, Alias: "/raft",
+		},
+		Recovery: FromNetwork, Merger: Shared, Purge: Erased,
+	}}
+}
+
+// recordStores are the records and what is derived from them.
+func recordStores() []Declaration {
+	return []Declaration{{
+		Store: Repositories, Name: "own repositories", Kind: Records,
+		Files:    []string{"repositories/*/config", "repositories/*/*/"},
+		Damage:   Damage{Effect: "found on reading and by the scrub; repaired from other centres", Fixed: true},
+		Recovery: FromNetwork, Merger: TakenOver, Purge: ByOrder,
+	}, {
+		Store: Held, Name: "held copies", Kind: Records,
+		Files:    []string{"held/*/config", "held/*/*/"},
+		Damage:   Damage{Effect: "found on reading and by the scrub; repaired from other centres", Fixed: true},
+		Recovery: FromNetwork, Merger: Ends, Purge: ByOrder,
+	}, {
+		Store: RepositoryNotes, Name: "notes in repositories", Kind: Cache,
+		Files:    []string{"repositories/*/README.txt*", "repositories/*/node-repository.json*", "held/*/README.txt*", "held/*/node-repository.json*"},
+		Damage:   Damage{Effect: "written again"},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
+	}, {
+		Store: Documents, Name: "manifests and reports", Kind: Records,
+		Damage:   Damage{Effect: "found on reading and by the scrub; repaired from other centres", Fixed: true},
+		Recovery: FromNetwork, Merger: TakenOver, Purge: ByOrder,
+	}, {
+		Store: ConfigurationDigest, Name: "configuration digest", Kind: Local,
+		Damage:   Damage{Effect: "the audit log notes a changed configuration"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: AuditLogs, Name: "audit logs", Kind: Records,
+		Files:    []string{"logbooks/*/*.jsonl*"},
+		Damage:   Damage{Effect: "the scrub follows each hash chain, and the head is compared with the registry", InPlace: true},
+		Recovery: FromNetwork, Merger: Ends, Purge: Stays,
+	}, {
+		Store: Catalogue, Name: "catalogue", Kind: Cache,
+		Files: []string{"catalogue.db*"},
+		Damage: Damage{
+			Effect:  "set aside and refilled, with `healed`; meanwhile no answer says \"not registered\"",
+			InPlace: true, Unreported: AnyDamage,
+		},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: Erased,
+	}, {
+		Store: ItemIndex, Name: "[item index](search.md#the-index)", Kind: Cache,
+		Damage: Damage{
+			Effect:  "deleted and refilled, with `healed`; meanwhile searches say that they are incomplete",
+			InPlace: true, Unreported: AnyDamage,
+		},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: Awaited,
+	}, {
+		Store: ImportIndex, Name: "index of imported items", Kind: Cache,
+		Damage:   Damage{Effect: "deleted and refilled", InPlace: true, Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: Followed,
+	}, {
+		Store: Sets, Name: "sets of files in manifests", Kind: Cache,
+		Damage:   Damage{Effect: "checked when read, and made again", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
+	}, {
+		Store: Tables, Name: "index tables", Kind: Cache,
+		Files:    []string{"tables/", "disposal/tables/"},
+		Damage:   Damage{Effect: "checked when read, and made again", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
+	}, {
+		Store: Summaries, Name: "summaries of submissions", Kind: Cache,
+		Damage:   Damage{Effect: "checked when read, and made again", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: Erased,
+	}, {
+		Store: Backlog, Name: "records that await their transfer", Kind: Cache,
+		Damage:   Damage{Effect: "checked when read, and made again", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
+	}, {
+		Store: ReportedWaits, Name: "what holders wait for", Kind: Cache,
+		Damage:   Damage{Effect: "the holders are asked again", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: Witnessed, Name: "witnesses' signatures", Kind: Cache,
+		Damage:   Damage{Effect: "the witnesses are asked again", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: Reserve, Name: "reserved space", Kind: Cache,
+		Damage:   Damage{Effect: "harmless", Unreported: Content},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}}
+}
+
+func decisionStores() []Declaration {
+	return []Declaration{{
+		Store: Configuration, Name: "configuration, if set-up has put it here", Kind: Decision,
+		Damage:   Damage{Effect: "the node does not start with one that it cannot read"},
+		Recovery: Proposed, Merger: Ends, Purge: NoContent, Gone: "secrets",
+	}, {
+		Store: Accounts, Name: "accounts and their limits", Kind: Decision,
+		Damage: Damage{
+			Effect: "written again from memory, with `healed`. If the node was off it does not start: move the file aside, and add the officers again",
+		},
+		Recovery: Proposed, Merger: Ends, Purge: NoContent, Gone: "logins",
+	}, {
+		Store: Policy, Name: "auto-approval policy", Kind: Decision,
+		Damage:   Damage{Effect: "it decides nothing, with an alarm", Unreported: Deletion},
+		Recovery: Proposed, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: Appointments, Name: "[appointments at the superior](../guide/superior.md), and reports of lower centres", Kind: Decision,
+		Damage:   Damage{Effect: "nobody is appointed, and an alarm asks to appoint again", Unreported: Deletion},
+		Recovery: Proposed, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: Volumes, Name: "volumes, and where repositories lie", Kind: Decision,
+		Damage:   Damage{Effect: "the node does not start, and names the remedy"},
+		Recovery: Proposed, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: ImportStates, Name: "[imports](../design/import.md) and their approvals", Kind: Decision,
+		Damage:   Damage{Effect: "the import ends, with an alarm", Unreported: Deletion},
+		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: ConversionRun, Name: "last conversion run", Kind: Decision,
+		Damage:   Damage{Effect: "the run ends, with an alarm", Unreported: Deletion},
+		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: ScanSettings, Name: "pause, hours and units of OCR", Kind: Decision,
+		Damage:   Damage{Effect: "OCR is paused, with an alarm; at a start, hours and units come from the profile", Unreported: Deletion},
+		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: PausedLinks, Name: "paused links", Kind: Decision,
+		Damage:   Damage{Effect: "all links are paused, with an alarm", Unreported: Deletion},
+		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: DriveWaits, Name: "[waits for drives](../operations/seeding.md)", Kind: Decision,
+		Damage:   Damage{Effect: "an alarm; the waits come from the profile, and without one the holder fetches", Unreported: Deletion},
+		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: GuardWish, Name: "wish for the deletion guard, until all members can register it", Kind: Decision,
+		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
+		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: Proposals, Name: "open proposals and lost receipts after a recovery", Kind: Decision,
+		Damage:   Damage{Effect: "an alarm; they come from the profile and the audit log again", Unreported: Deletion},
+		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
+	}}
+}
+
+func progressStores() []Declaration {
+	return []Declaration{{
+		Store: ImportPlans, Name: "plans of imports", Kind: Progress,
+		Damage:   Damage{Effect: "the import is planned again from its source", InPlace: true, Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: Stays,
+	}, {
+		Store: Listed, Name: "listing of items", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
+	}, {
+		Store: Rechecked, Name: "comparison of earlier conversions", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: Openings, Name: "search for due openings", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
+	}, {
+		Store: Unused, Name: "search for unused files", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
+	}, {
+		Store: RemovalPlans, Name: "plans of deletions", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
+	}, {
+		Store: Purged, Name: "erasure of purged records", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: Takeovers, Name: "takeover of closed centres", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: Resealed, Name: "refill after resealing", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: GuardProgress, Name: "review of others' deletion orders", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: Syslog, Name: "sending of the audit log", Kind: Progress,
+		Damage:   Damage{Effect: "the whole log is sent to the collector again", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}, {
+		Store: ConversionWork, Name: "files being converted", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: Temporary,
+	}, {
+		Store: DrillWork, Name: "files of a running drill", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: Temporary,
+	}, {
+		Store: Spool, Name: "files on their way into a bucket", Kind: Progress,
+		Damage:   Damage{Effect: "the job starts again", Unreported: AnyDamage},
+		Recovery: MadeAgain, Merger: Ends, Purge: Temporary,
+	}}
+}
+
+func localStores() []Declaration {
+	return []Declaration{{
+		Store: NotificationSecrets, Name: "mail and robot passwords", Kind: Local,
+		Damage:   Damage{Effect: "not checked; enter them again", Unreported: AnyDamage},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "secrets",
+	}, {
+		Store: WebCertificate, Name: "web certificate with its key", Kind: Local,
+		Files:    []string{"web-installed.pem", "web.crt", "web.key"},
+		Damage:   Damage{Effect: "install it again; until then a start fails unless `web_certificate` and `web_key` are removed"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "secrets",
+	}, {
+		Store: Quarantine, Name: "submissions", Kind: Local,
+		Damage: Damage{
+			Effect:  "an alarm names the submission, which its unit submits again. A damaged signature looks like a new key of the unit, and gets a warning in the log",
+			InPlace: true,
+		},
+		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "submissions",
+	}, {
+		Store: Outbox, Name: "events that wait for the registry", Kind: Local,
+		Damage:   Damage{Effect: "the file is put aside, with an alarm", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: Stays, Gone: "events",
+	}, {
+		Store: Reviews, Name: "requests for a second officer's approval", Kind: Local,
+		Damage:   Damage{Effect: "it is ignored, with an alarm", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "reviews",
+	}, {
+		Store: Alarms, Name: "alarms", Kind: Local,
+		Damage:   Damage{Effect: "an alarm names the file; the node's log has the others", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "alarms",
+	}, {
+		Store: Notified, Name: "notifications sent", Kind: Local,
+		Damage:   Damage{Effect: "they may be sent again", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "alarms",
+	}, {
+		Store: Shares, Name: "who holds [shares](../operations/network.md#escrow-the-keys); no share", Kind: Local,
+		Damage:   Damage{Effect: "an alarm asks for a new split", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "shares",
+	}, {
+		Store: Escrowed, Name: "list of escrowed keys", Kind: Local,
+		Damage:   Damage{Effect: "an alarm asks for a new split", Alias: "is not in escrow"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "shares",
+	}, {
+		Store: OrderRequests, Name: "requests to the guardian", Kind: Local,
+		Damage:   Damage{Effect: "an alarm; the owners ask again", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "requests",
+	}, {
+		Store: SurplusCopies, Name: "surplus copies being deleted", Kind: Local,
+		Damage:   Damage{Effect: "an alarm; the list is made again from the registry", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: OrderNotes, Name: "notes of own deletion orders", Kind: Local,
+		Damage:   Damage{Effect: "an alarm; an unfinished order counts as forged, and is undone", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "orders",
+	}, {
+		Store: DamagedFiles, Name: "damaged files that are not repaired", Kind: Local,
+		Damage:   Damage{Effect: "an alarm; the scrub finds them again", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "checks",
+	}, {
+		Store: Scrubbed, Name: "dates of scrubs", Kind: Local,
+		Damage:   Damage{Effect: "a warning in the log; the check starts again", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "checks",
+	}, {
+		Store: Audited, Name: "results of audits", Kind: Local,
+		Damage:   Damage{Effect: "a warning in the log; the check starts again", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "checks",
+	}, {
+		Store: Drilled, Name: "results of drills", Kind: Local,
+		Damage:   Damage{Effect: "a warning in the log; the check starts again", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "checks",
+	}, {
+		Store: DrillRound, Name: "drill of this round", Kind: Local,
+		Damage:   Damage{Effect: "a warning in the log; the check starts again", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "checks",
+	}, {
+		Store: History, Name: "daily figures and rates", Kind: Local,
+		Damage:   Damage{Effect: "a warning in the log; the history starts again", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "checks",
+	}, {
+		Store: Lost, Name: "records found missing here", Kind: Local,
+		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
+		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "checks",
+	}, {
+		Store: RepositoryMarks, Name: "marks of closed and recovering repositories", Kind: Local,
+		Files:    []string{"keys/repository-*.password.closed", "keys/repository-*.password.recovering"},
+		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "checks",
+	}, {
+		Store: Cosigned, Name: "last signed checkpoint", Kind: Local,
+		Damage:   Damage{Effect: "the node does not start"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: Witness, Name: "last checkpoints witnessed for others", Kind: Local,
+		Damage:   Damage{Effect: "the node does not start"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: AnnouncedHead, Name: "announced head of the audit log", Kind: Local,
+		Damage:   Damage{Effect: "the audit log alone shows a rollback"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: Rollback, Name: "restriction after a [rollback](../operations/recovery.md)", Kind: Local,
+		Damage:   Damage{Effect: "the node stays restricted, with an alarm"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: Replacement, Name: "commitment to [another centre's recovery](../design/recovery.md#what-is-on-disk)", Kind: Local,
+		Damage:   Damage{Effect: "the node does not start"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: DeclaredLost, Name: "notice that this server was replaced", Kind: Local,
+		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: PeerAddresses, Name: "where centres that moved answered last", Kind: Local,
+		Damage:   Damage{Effect: "harmless: an address is tested before use", Unreported: AnyDamage},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: Setup, Name: "unfinished set-up", Kind: Local,
+		Files:    []string{"setup.json", "setup-plan.json", "setup-token.json"},
+		Damage:   Damage{Effect: "the node names the file and the remedy"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: OfflineWork, Name: "unfinished offline set", Kind: Local,
+		Damage:   Damage{Effect: "the medium is written again", Unreported: AnyDamage},
+		Recovery: Gone, Merger: Ends, Purge: Temporary, Gone: "server",
+	}, {
+		Store: Running, Name: "mark of a running node", Kind: Local,
+		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}}
+}
