@@ -11,7 +11,6 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/render"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -19,31 +18,6 @@ import (
 
 // scanTurn is how long OCR stays with one item before it looks for a newer one.
 const scanTurn = 5 * time.Minute
-
-// scanSettings is what officers have said about OCR after registration.
-type scanSettings struct {
-	Paused bool     `json:"paused"`
-	Hours  string   `json:"hours"`
-	Units  []string `json:"units"`
-}
-
-const settingsKind, settingsName = "full-text", "settings"
-
-func (s *Service) scanSettings() (v scanSettings, _ error) {
-	err := datadir.LoadProgress(s.cfg.Node, s.cfg.Log, settingsKind, settingsName, &v)
-	return v, err
-}
-
-// stops returns the state in which OCR must not read, or "".
-func (v scanSettings) stops() string {
-	switch {
-	case v.Paused:
-		return "paused"
-	case !(config.Link{Hours: v.Hours}).Fits(time.Now()):
-		return "outside_hours"
-	}
-	return ""
-}
 
 // ReadScans has OCR read pages of one item, and returns 1 if there was one. It stores each page, so it can stop after any.
 func (s *Service) ReadScans(ctx context.Context) (int, error) {
@@ -156,7 +130,7 @@ func (s FullTextServer) change(ctx context.Context, change func(*scanSettings)) 
 	defer s.changing.Unlock()
 	settings, err := s.scanSettings()
 	if change(&settings); err == nil {
-		err = datadir.SaveProgress(s.cfg.Node, settingsKind, settingsName, settings)
+		err = s.settingsFile().Save(settings)
 	}
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/storage"
@@ -31,6 +32,7 @@ type Config struct {
 	Centre       string
 	Node         config.Config
 	Log          *slog.Logger
+	Incidents    *incident.Reporter
 	Keys         *keyring.Keys
 	Peers        *rpc.Peers
 	Ledger       *ledger.Ledger
