@@ -67,7 +67,7 @@ func arrows() map[string][]string {
 		"registry/certificatepdf":    {"registry/certificate"},
 		"registry/form":              {"registry/page", "registry/locale", "chunkstore/digest", "registry/fournature"},  // prints what an inspection has found
 		"registry/reading":           {"registry/typed", "registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
-		"registry/catalogue":         {"chunkstore/digest", "registry", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
+		"registry/catalogue":         {"chunkstore/digest", "registry", "registry/internal/checkeddb", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
 
 		"registry/restored":            {}, // names that a restore writes and the verifier reads
 		"registry/typed":               {}, // values as people type them, so that all readers agree
@@ -79,6 +79,7 @@ func arrows() map[string][]string {
 		"registry/internal/cms":        {},
 		"registry/internal/litter":     {"registry/intake"},
 		"registry/internal/durable":    {},
+		"registry/internal/checkeddb":  {"registry/internal/pagesum"},
 		"registry/internal/pagesum":    {},
 		"registry/internal/unpack":     {},
 		"replication/internal/durable": {},

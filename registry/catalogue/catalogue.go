@@ -16,13 +16,9 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"io/fs"
-	"net/url"
 	"sync"
 
-	"modernc.org/sqlite"
-
-	"dengbei/registry/internal/pagesum"
+	"dengbei/registry/internal/checkeddb"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
@@ -90,15 +86,7 @@ type Catalogue struct {
 	opts    Options
 	anew    chan struct{} // a value: the follower is to begin anew
 	emptied chan struct{} // a value: a damaged file was replaced
-
-	swap   sync.RWMutex  // guards the fields below; shared during an operation
-	file   *pagesum.File // nil if no file could be made in the place of a damaged one
-	write  *sql.DB       // one connection
-	read   *sql.DB
-	closed bool
-
-	writing sync.Mutex // guards commits, held for a write transaction
-	commits int64
+	db      *checkeddb.DB
 
 	mu      sync.Mutex    // guards changed, held for an instant
 	changed chan struct{} // closed and replaced when the watermark has moved
@@ -168,14 +156,19 @@ DROP TABLE IF EXISTS unread_terms; DROP TABLE IF EXISTS derived_terms; DROP TABL
 // by an empty one.
 func Open(path string, opts Options) (*Catalogue, error) {
 	c := &Catalogue{path: path, opts: opts, anew: make(chan struct{}, 1), emptied: make(chan struct{}, 1), changed: make(chan struct{})}
-	damage, err := c.connect()
-	if errors.Is(err, fs.ErrNotExist) && pagesum.Remains(path) {
-		damage = fmt.Errorf("%s is missing", path)
-	}
-	if err != nil {
-		if err := c.create(damage); err != nil {
-			return nil, err
-		}
+	c.db = checkeddb.New(checkeddb.Options{
+		Path:          path,
+		KeepDamaged:   true,
+		SelectCommits: "SELECT value FROM meta WHERE key = 'commits'",
+		UpdateCommits: "UPDATE meta SET value = ? WHERE key = 'commits'",
+		Create:        c.empty,
+		Resume:        checkVersion,
+		Damaged:       opts.Damaged,
+		Emptied:       c.wake,
+		ErrEmptied:    errEmptied,
+	})
+	if err := c.db.Open(); err != nil {
+		return nil, fmt.Errorf("open catalogue: %w", asCorrupt(err))
 	}
 	return c, nil
 }
@@ -187,61 +180,15 @@ func (c *Catalogue) size() uint64 {
 	return c.opts.Size()
 }
 
-// connect opens the file. If damage is why it fails, it returns that too.
-func (c *Catalogue) connect() (damage, err error) {
-	file, err := pagesum.Open(c.path)
-	if err != nil {
-		return nil, err
-	}
-	// WAL, so that readers do not wait for the follower, and no sync per commit: the file can be filled again.
-	u := url.URL{Scheme: "file", Opaque: url.PathEscape(c.path)}
-	dsn := u.String() + "?" + file.Parameters() + "&_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=busy_timeout(10000)"
-	write, errWrite := sqlite.NewConnector(dsn)
-	read, errRead := sqlite.NewConnector(dsn + "&_pragma=query_only(1)")
-	if err := errors.Join(errWrite, errRead); err != nil {
-		file.Close()
-		return nil, err
-	}
-	c.file, c.write, c.read = file, sql.OpenDB(write), sql.OpenDB(read)
-	c.write.SetMaxOpenConns(1)
-	c.read.SetMaxOpenConns(4)
-	if err = file.Damage(); err == nil {
-		err = c.prepare()
-	}
-	if err != nil {
-		noteDamage(file, c.path, err)
-		return file.Damage(), errors.Join(err, c.disconnect())
-	}
-	return nil, nil
-}
-
-func (c *Catalogue) disconnect() error {
-	err := errors.Join(c.read.Close(), c.write.Close())
-	c.file.Close()
-	c.file = nil
-	return err
-}
-
-func (c *Catalogue) prepare() error {
-	var version, tables int
-	if err := c.write.QueryRow("PRAGMA user_version").Scan(&version); err != nil {
+func checkVersion(conn *checkeddb.Conn) error {
+	var version int
+	if err := conn.Writer.QueryRow("PRAGMA user_version").Scan(&version); err != nil {
 		return err
 	}
-	if err := c.write.QueryRow("SELECT count(*) FROM sqlite_master").Scan(&tables); err != nil {
-		return err
+	if version != schemaVersion {
+		return checkeddb.ErrOutdated
 	}
-	c.commits = 0
-	if version == schemaVersion {
-		if err := c.write.QueryRow("SELECT value FROM meta WHERE key = 'commits'").Scan(&c.commits); err != nil {
-			return err
-		}
-	} else if tables > 0 {
-		return fmt.Errorf("catalogue of form %d, this build reads %d", version, schemaVersion)
-	}
-	if c.file.CheckCommits(c.commits); c.file.Damage() != nil || tables > 0 {
-		return c.file.Damage()
-	}
-	return c.commit(context.Background(), c.empty)
+	return nil
 }
 
 // reset empties the catalogue in one transaction.
@@ -258,14 +205,7 @@ func (c *Catalogue) empty(tx *sql.Tx) error {
 }
 
 // Close closes the file.
-func (c *Catalogue) Close() error {
-	c.swap.Lock()
-	defer c.swap.Unlock()
-	if c.closed = true; c.file == nil {
-		return nil
-	}
-	return c.disconnect()
-}
+func (c *Catalogue) Close() error { return c.db.Close() }
 
 // Watermark returns the position up to which the catalogue has read: the records before it are in it.
 func (c *Catalogue) Watermark(ctx context.Context) (uint64, error) {

@@ -251,8 +251,7 @@ func TestCatalogueIsRebuilt(t *testing.T) {
 			if err != nil {
 				return err
 			}
-			_, err = c.write.Exec("PRAGMA user_version = 99")
-			return errors.Join(err, c.Close())
+			return errors.Join(c.exec(t.Context(), "PRAGMA user_version = 99"), c.Close())
 		}},
 	} {
 		t.Run(damage.name, func(t *testing.T) {

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 
+	"dengbei/registry/internal/checkeddb"
 	"dengbei/registry/internal/pagesum"
 )
 
@@ -16,10 +17,10 @@ import (
 func (c *Catalogue) Erase(ctx context.Context, seqs ...uint64) error {
 	err := c.update(ctx, func(tx *sql.Tx) error { return blank(tx, seqs) })
 	if err == nil {
-		err = c.use(c.vacuum)
+		err = c.db.Use(vacuum)
 	}
 	for _, suffix := range pagesum.Suffixes() {
-		if failed := os.Remove(c.path + asideSuffix + suffix); !errors.Is(failed, fs.ErrNotExist) {
+		if failed := os.Remove(c.path + checkeddb.AsideSuffix + suffix); !errors.Is(failed, fs.ErrNotExist) {
 			err = errors.Join(err, failed)
 		}
 	}
@@ -78,15 +79,9 @@ func reindex(tx *sql.Tx, table, condition string) error {
 }
 
 // vacuum writes every page anew, and empties the WAL.
-func (c *Catalogue) vacuum() error {
-	c.writing.Lock()
-	defer c.writing.Unlock()
-	if _, err := c.write.Exec("VACUUM"); err != nil {
+func vacuum(conn *checkeddb.Conn) error {
+	if _, err := conn.Writer.Exec("VACUUM"); err != nil {
 		return err
 	}
-	var busy, frames, copied int
-	if err := c.write.QueryRow("PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, &frames, &copied); err != nil || busy == 0 {
-		return err
-	}
-	return errors.New("a question keeps the WAL in use")
+	return conn.TruncateWAL()
 }

@@ -176,7 +176,6 @@ func (c *Catalogue) Refill() {
 // follows reports whether the last record of the catalogue is the source's.
 func (c *Catalogue) follows(ctx context.Context, src Source, watermark uint64) (bool, error) {
 	return view(ctx, c, func(tx *sql.Tx, p progress) (bool, error) {
-		c.file.CheckPresent()
 		same, err := sameLast(ctx, tx, src, watermark)
 		return same && uint64(p.goal) <= src.Size(), err
 	})

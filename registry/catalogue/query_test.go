@@ -1,6 +1,7 @@
 package catalogue
 
 import (
+	"database/sql"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -13,7 +14,11 @@ func TestListsReadInOrder(t *testing.T) {
 	src := newRecords("一", "二", "三")
 	c := openTest(t, filepath.Join(t.TempDir(), "catalogue.db"), Options{})
 	catchUp(t, c, src, 3)
-	tx, err := c.read.Begin()
+	var tx *sql.Tx
+	err := c.db.Use(func(conn *CheckedConn) (err error) {
+		tx, err = conn.Writer.Begin()
+		return err
+	})
 	if err != nil {
 		t.Fatal(err)
 	}

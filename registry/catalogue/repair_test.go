@@ -136,8 +136,10 @@ func TestDamageGivesNoWrongAnswer(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "catalogue.db")
 	c := openTest(t, path, Options{Listed: w.options().Listed})
 	w.fill(t, c)
-	_, err := c.write.Exec("PRAGMA wal_checkpoint") // the WAL stays, and its pages are in both files
-	must(t, err)
+	must(t, c.db.Use(func(conn *CheckedConn) error {
+		_, err := conn.Writer.Exec("PRAGMA wal_checkpoint") // the WAL stays, and its pages are in both files
+		return err
+	}))
 	killed := copyOf(t, path)
 	must(t, c.Close())
 	reported := 0
@@ -190,7 +192,7 @@ func TestAFlippedDigestIsNotTakenForAnUnknownFile(t *testing.T) {
 	if seqs, unlisted, err := c.Holding(t.Context(), fileOf(1599), "", 1); err != nil || len(seqs) > 0 || unlisted != 40 {
 		t.Errorf("Holding = %v, %d unlisted, %v; want 40 unlisted", seqs, unlisted, err)
 	}
-	if aside, err := os.ReadFile(path + asideSuffix); err != nil || !slices.Equal(aside, b) {
+	if aside, err := os.ReadFile(path + ".damaged"); err != nil || !slices.Equal(aside, b) {
 		t.Errorf("the damaged file was not set aside as it was: %v", err)
 	}
 	must(t, c.Close())

@@ -1,4 +1,4 @@
-// Package pagesum checks every page that SQLite reads from a database in WAL mode, which SQLite does not do by itself. The cost is that of
+// Package pagesum checks every page that SQLite reads from a database, which SQLite does not do by itself. The cost is that of
 // the pages read, whatever the size of the file.
 //
 // A page of the database ends in a checksum, in bytes that SQLite's format reserves for extensions. The checksums of the pages in the WAL
@@ -7,19 +7,26 @@
 //
 // The unallocated space of a page is zeroed on its way from the WAL into the database file.
 //
+// A database may have a rollback journal in place of the WAL. The journal has only SQLite's own checks.
+//
 // It does not detect a page that was replaced by an earlier version of itself.
 package pagesum
 
 import (
+	"database/sql"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
 	"io/fs"
+	"net/url"
 	"os"
 	"slices"
 	"sync"
 	"sync/atomic"
+
+	"modernc.org/sqlite"
+	sqlite3 "modernc.org/sqlite/lib"
 )
 
 const (
@@ -91,11 +98,13 @@ func Open(path string) (*File, error) {
 		return nil, err
 	}
 	var head [fileHeader]byte
-	if _, err := in.ReadAt(head[:], 0); err != nil || string(head[:len(magic)]) != magic {
+	_, err = in.ReadAt(head[:], 0)
+	cleared := string(head[idOffset:][:len(clearedID)]) == clearedID
+	if err != nil || string(head[:len(magic)]) != magic {
 		f.Fail(fmt.Errorf("%s does not begin like a database", path))
-	} else if head[20] == 0 {
+	} else if head[20] == 0 && !cleared { // with the ID, the byte is damaged
 		return nil, fmt.Errorf("%s: %w", path, ErrUnchecked)
-	} else if string(head[idOffset:][:len(clearedID)]) != clearedID {
+	} else if !cleared {
 		_ = clearFile(path, f.info.Size()) // the next Open retries; an error would make the caller discard the database
 	}
 	f.size.Store(f.info.Size())
@@ -108,6 +117,30 @@ func (f *File) Close() { databases.Delete(f.id) }
 
 // Parameters returns the URI parameters with which a connection is checked.
 func (f *File) Parameters() string { return fmt.Sprintf("mode=rw&vfs=%s&%[1]s=%d", vfsName, f.id) }
+
+// Connect returns a pool of checked connections. A pragma is written like "cache_size(-8000)".
+func (f *File) Connect(pragmas ...string) (*sql.DB, error) {
+	u := url.URL{Scheme: "file", Opaque: url.PathEscape(f.path), RawQuery: f.Parameters()}
+	for _, pragma := range pragmas {
+		u.RawQuery += "&_pragma=" + pragma
+	}
+	connector, err := sqlite.NewConnector(u.String())
+	if err != nil {
+		return nil, err
+	}
+	return sql.OpenDB(connector), nil
+}
+
+// Note records err as damage if SQLite itself reports damage with it, or that the file was deleted.
+func (f *File) Note(err error) {
+	e, ok := errors.AsType[*sqlite.Error](err)
+	if !ok {
+		return
+	}
+	if primary := e.Code() & 0xff; primary == sqlite3.SQLITE_CORRUPT || primary == sqlite3.SQLITE_NOTADB || e.Code() == sqlite3.SQLITE_READONLY_DBMOVED {
+		f.Fail(fmt.Errorf("%s: %w", f.path, err))
+	}
+}
 
 // Damage returns the first damage found, or nil. From then on no page is read.
 func (f *File) Damage() error {

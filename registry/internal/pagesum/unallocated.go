@@ -17,6 +17,8 @@ const (
 
 // clearUnallocated zeroes a b-tree page between its cell pointers and its cells, and reports whether anything was there. SQLite leaves
 // copies of moved rows in that space, which secure_delete does not reach. The first page has only the schema, and is left alone.
+//
+// auto_vacuum must stay off: its pointer-map pages can begin with the type of a b-tree page, and would lose entries here.
 func clearUnallocated(page []byte, fileBytes int64) bool {
 	var header int // https://sqlite.org/fileformat2.html, section 1.6
 	switch page[0] {
