@@ -5,12 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
-	"net/url"
-	"os"
-	"path/filepath"
 	"sync"
-
-	"modernc.org/sqlite"
 
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
@@ -28,13 +23,13 @@ import (
 // index finds the imported record of an item. It is derived from the registry, and holds only digests. It is opened when it is first
 // needed, and made again if it is damaged or outdated.
 type index struct {
-	c Config
+	c  Config
+	db *catalogue.CheckedDB
 
-	mu      sync.Mutex // guards the rest, held while it catches up
-	file    *catalogue.CheckedFile
-	db      *sql.DB // nil while it is closed
-	byTag   *sql.Stmt
-	commits int64
+	mu      sync.Mutex             // guards the rest, held while it catches up
+	epoch   int64                  // of the registry, when it last caught up
+	conn    *catalogue.CheckedConn // of the current operation
+	byTag   *sql.Stmt              // on conn, or nil
 	empty   bool
 	current bool              // it has caught up since it was opened
 	unknown map[string]uint64 // by group, the newest record whose items are not known
@@ -61,83 +56,36 @@ func epochOf(state *registry.State) (int64, error) {
 	return network.GetRecoveredAtMillis(), err
 }
 
-// open connects to the file, or replaces one of another epoch.
-func (x *index) open(epoch int64) error {
-	path := x.c.Node.Path(importsDir, indexDir, "index.db")
-	if x.db != nil || x.connect(path, catalogue.OpenChecked) == nil {
-		var stored int64
-		err := x.db.QueryRow("SELECT * FROM progress").Scan(&stored, &x.commits)
-		x.file.CheckCommits(x.commits)
-		x.file.CheckPresent()
-		if err == nil && stored == epoch && x.file.Damage() == nil {
-			return nil
-		}
-	}
-	_ = x.disconnect() // it is deleted
-	if err := errors.Join(os.RemoveAll(filepath.Dir(path)), os.MkdirAll(filepath.Dir(path), 0o700)); err != nil {
-		return err
-	}
-	if err := x.connect(path, catalogue.CreateChecked); err != nil {
-		return err
-	}
-	x.commits = 0
-	return x.commit(func(tx *sql.Tx) error {
-		_, err := tx.Exec(schema, epoch)
-		return err
+func newIndex(c Config) *index {
+	x := &index{c: c}
+	x.db = catalogue.NewCheckedDB(catalogue.CheckedOptions{
+		Path:          c.Node.Path(importsDir, indexDir, "index.db"),
+		OwnDir:        true,
+		WritePragmas:  []string{"cache_size(-8000)", "temp_store(MEMORY)"},
+		SelectCommits: "SELECT commits FROM progress",
+		UpdateCommits: "UPDATE progress SET commits = ?",
+		Create:        x.create,
+		Emptied:       func() { x.current = false }, // within an operation, so x.mu is held
+		ErrEmptied:    errOutdated,
 	})
+	return x
 }
 
-func (x *index) connect(path string, open func(string) (*catalogue.CheckedFile, error)) error {
-	file, err := open(path)
-	if err != nil {
-		return err
-	}
-	// Commits are not synced: what a power failure takes is read again.
-	u := url.URL{Scheme: "file", Opaque: url.PathEscape(path)}
-	connector, err := sqlite.NewConnector(u.String() + "?" + file.Parameters() +
-		"&_pragma=journal_mode(WAL)&_pragma=synchronous(NORMAL)&_pragma=cache_size(-8000)&_pragma=temp_store(MEMORY)")
-	if err != nil {
-		file.Close()
-		return err
-	}
-	x.file, x.db = file, sql.OpenDB(connector)
-	x.db.SetMaxOpenConns(1)
-	return nil
-}
-
-func (x *index) disconnect() error {
-	if x.db == nil {
-		return nil
-	}
-	err := x.db.Close()
-	x.file.Close()
-	x.db, x.byTag, x.current = nil, nil, false
+func (x *index) create(tx *sql.Tx) error {
+	_, err := tx.Exec(schema, x.epoch)
 	return err
 }
 
-func (x *index) close() error {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.disconnect()
-}
+func (x *index) close() error { return x.db.Close() }
 
-func (x *index) commit(write func(*sql.Tx) error) error {
-	tx, err := x.db.Begin()
-	if err != nil {
-		return err
-	}
-	defer tx.Rollback()
-	if err := write(tx); err != nil {
-		return err
-	}
-	if _, err := tx.Exec("UPDATE progress SET commits = ?", x.commits+1); err != nil {
-		return err
-	}
-	x.file.SetCommits(x.commits + 1)
-	if err = tx.Commit(); err == nil {
-		x.commits++
-	}
-	return err
+// connected calls f with x.conn set.
+func (x *index) connected(f func() error) error {
+	return x.db.Use(func(conn *catalogue.CheckedConn) error {
+		if conn != x.conn {
+			x.conn, x.byTag = conn, nil
+		}
+		return f()
+	})
 }
 
 // catchUp enters the records that this replica has got since the last call.
@@ -149,10 +97,30 @@ func (x *index) catchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if err := x.open(epoch); err != nil {
+
+	x.epoch, x.current = epoch, false
+	if err := x.db.Open(); err != nil {
 		return fmt.Errorf("open the index of imported items: %w", err)
 	}
-	x.current, x.empty = false, true
+
+	enterAll := func() error { return x.enterAll(ctx, state) }
+	err = x.connected(enterAll)
+	if errors.Is(err, errOutdated) {
+		err = x.connected(enterAll)
+	}
+	return err
+}
+
+func (x *index) enterAll(ctx context.Context, state *registry.State) error {
+	var stored int64
+	if err := x.conn.Writer.QueryRow("SELECT epoch FROM progress").Scan(&stored); err != nil {
+		return fmt.Errorf("index imported items: %w", err)
+	}
+	if stored != x.epoch {
+		return catalogue.ErrOutdated
+	}
+
+	x.empty = true
 	for _, authority := range state.Kept(x.c.Node.Centre) {
 		if err := x.enter(ctx, authority); err != nil {
 			return fmt.Errorf("index imported items: %w", err)
@@ -164,7 +132,7 @@ func (x *index) catchUp(ctx context.Context) error {
 func (x *index) enter(ctx context.Context, authority string) error {
 	for ctx.Err() == nil {
 		var next uint64
-		if err := x.db.QueryRow("SELECT ifnull(max(seq) + 1, 0) FROM records WHERE authority = ?", authority).Scan(&next); err != nil {
+		if err := x.conn.Writer.QueryRow("SELECT ifnull(max(seq) + 1, 0) FROM records WHERE authority = ?", authority).Scan(&next); err != nil {
 			return err
 		}
 		x.empty = x.empty && next == 0
@@ -176,7 +144,7 @@ func (x *index) enter(ctx context.Context, authority string) error {
 		if err != nil || rec == nil {
 			return err
 		}
-		if err := x.commit(func(tx *sql.Tx) error { return x.put(tx, rec) }); err != nil {
+		if err := x.conn.Commit(func(tx *sql.Tx) error { return x.put(tx, rec) }); err != nil {
 			return err
 		}
 	}
@@ -212,7 +180,7 @@ func (x *index) retryUnknown() error {
 	for _, rec := range records {
 		if hidden, _ := x.c.Keys.OpenRecord(rec); len(ingest.ItemTags(hidden)) == 0 {
 			unknown[string(rec.GetImport().GetGroup())] = rec.GetSeq()
-		} else if err := x.commit(func(tx *sql.Tx) error { return x.put(tx, rec) }); err != nil {
+		} else if err := x.conn.Commit(func(tx *sql.Tx) error { return x.put(tx, rec) }); err != nil {
 			return err
 		}
 	}
@@ -229,12 +197,12 @@ func (x *index) use(f func() error) error {
 	if !x.current {
 		return errOutdated
 	}
-	return f()
+	return x.connected(f)
 }
 
 // each calls visit for the rows of a query.
 func (x *index) each(visit func(*sql.Rows) error, query string, args ...any) error {
-	rows, err := x.db.Query(query, args...)
+	rows, err := x.conn.Writer.Query(query, args...)
 	if err != nil {
 		return err
 	}
@@ -294,7 +262,7 @@ func (x *index) addFingerprints(ctx context.Context) error {
 			return fmt.Errorf("%w: %w: %w", message.New("imports.behind", "record", rec.GetNumber()), err, rpc.ErrState)
 		}
 		err = x.use(func() error {
-			return x.commit(func(tx *sql.Tx) error { return putFingerprints(tx, rec.GetSeq(), prints) })
+			return x.conn.Commit(func(tx *sql.Tx) error { return putFingerprints(tx, rec.GetSeq(), prints) })
 		})
 		if err != nil {
 			return fmt.Errorf("index imported items: %w", err)
@@ -331,7 +299,7 @@ func (x *index) find(key importplan.Key) (e entry, err error) {
 			return nil
 		}
 		if x.byTag == nil {
-			if x.byTag, err = x.db.Prepare("SELECT seq, ordinal, fingerprint FROM items WHERE tag = ? ORDER BY seq DESC LIMIT 1"); err != nil {
+			if x.byTag, err = x.conn.Writer.Prepare("SELECT seq, ordinal, fingerprint FROM items WHERE tag = ? ORDER BY seq DESC LIMIT 1"); err != nil {
 				return err
 			}
 		}

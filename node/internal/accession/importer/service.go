@@ -83,7 +83,7 @@ const importsDir, indexDir = "imports", "index"
 
 // Open returns the service with the imports that the last process left. Nothing runs before its jobs are started.
 func Open(c Config) (*Service, error) {
-	s := &Service{c: c, index: &index{c: c}, toPlan: make(chan struct{}, 1), toRun: make(chan struct{}, 1), tasks: map[string]*task{}}
+	s := &Service{c: c, index: newIndex(c), toPlan: make(chan struct{}, 1), toRun: make(chan struct{}, 1), tasks: map[string]*task{}}
 	entries, err := os.ReadDir(c.Node.Path(importsDir))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("list imports: %w", err)

@@ -17,7 +17,7 @@ func (x *Index) DropText(ctx context.Context, record uint64, ordinals []uint32) 
 		}
 	}
 	if err == nil {
-		err = x.use(x.truncateWAL)
+		err = x.truncateWAL()
 	}
 	if err != nil {
 		return fmt.Errorf("delete the text of items of the record at %d from the index: %w", record, err)

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/registry/catalogue"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
@@ -27,7 +28,7 @@ type Log interface {
 }
 
 // errOtherLog is returned inside an operation if the log is not the one that filled the index, which is then emptied.
-var errOtherLog = errors.New("the log has shrunk or was replaced")
+var errOtherLog = fmt.Errorf("the log has shrunk or was replaced: %w", catalogue.ErrOutdated)
 
 // logBatch is how many entries of each kind are read at once.
 const logBatch = 512

@@ -13,16 +13,11 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
-	"io/fs"
-	"net/url"
-	"os"
 	"path/filepath"
 	"sync"
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
-	"modernc.org/sqlite"
-	sqlite3 "modernc.org/sqlite/lib"
 
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
@@ -50,15 +45,7 @@ type Options struct {
 type Index struct {
 	dir  string
 	opts Options
-
-	swap   sync.RWMutex           // guards the fields below; shared during an operation
-	file   *catalogue.CheckedFile // nil if a damaged file could not be replaced
-	write  *sql.DB
-	read   *sql.DB
-	closed bool
-
-	writing sync.Mutex // guards commits, held for a write transaction
-	commits int64
+	db   *catalogue.CheckedDB
 
 	mu      sync.Mutex // guards changed
 	changed chan struct{}
@@ -108,16 +95,22 @@ var errEmptied = fmt.Errorf("the item index was emptied: %w", registry.ErrRebuil
 // If that fails, as on a full disk, each use of the index tries again and returns the error.
 func Open(dir string, opts Options) *Index {
 	x := &Index{dir: dir, opts: opts, changed: make(chan struct{})}
-	file, err := catalogue.OpenChecked(x.path())
-	if err == nil {
-		if err = x.connect(file, x.resume); err == nil {
-			return x
-		}
-		err = file.Damage()
-	} else if left, _ := os.ReadDir(dir); len(left) == 0 {
-		err = nil
-	}
-	_ = x.create(err)
+	x.db = catalogue.NewCheckedDB(catalogue.CheckedOptions{
+		Path:   x.path(),
+		OwnDir: true, // a damaged index is not kept as evidence: it would keep the text of records that are destroyed later
+
+		WritePragmas: []string{"temp_store(MEMORY)", "secure_delete(1)", "cache_size(-16000)", "journal_size_limit(16777216)"},
+		ReadPragmas:  []string{"temp_store(MEMORY)", "cache_size(-8000)"},
+
+		SelectCommits: "SELECT commits FROM progress",
+		UpdateCommits: "UPDATE progress SET commits = ?",
+		Create:        x.create,
+		Resume:        x.resume,
+		Damaged:       opts.Damaged,
+		Emptied:       x.announce,
+		ErrEmptied:    errEmptied,
+	})
+	_ = x.db.Open()
 	return x
 }
 
@@ -128,181 +121,43 @@ func (x *Index) format(version int) string {
 	return fmt.Sprintf("%d %s %s %x %s", version, unicode.Version, norm.Version, crc32.ChecksumIEEE([]byte(variantTable)), x.opts.Extraction)
 }
 
-// connect opens the connections and calls prepare. It closes file if it fails.
-func (x *Index) connect(file *catalogue.CheckedFile, prepare func() error) error {
-	u := url.URL{Scheme: "file", Opaque: url.PathEscape(x.path())}
-	dsn := u.String() + "?" + file.Parameters() + "&_pragma=journal_mode(WAL)&_pragma=busy_timeout(10000)&_pragma=temp_store(MEMORY)"
-	// Commits are not synced: what a power failure takes is indexed again.
-	write, errWrite := sqlite.NewConnector(dsn + "&_pragma=synchronous(NORMAL)&_pragma=secure_delete(1)&_pragma=cache_size(-16000)" +
-		"&_pragma=journal_size_limit(16777216)")
-	read, errRead := sqlite.NewConnector(dsn + "&_pragma=query_only(1)&_pragma=cache_size(-8000)")
-	if err := errors.Join(errWrite, errRead); err != nil {
-		file.Close()
-		return err
-	}
-	x.file, x.write, x.read = file, sql.OpenDB(write), sql.OpenDB(read)
-	x.write.SetMaxOpenConns(1)
-	x.read.SetMaxOpenConns(4)
-	x.read.SetMaxIdleConns(4)
-	err := file.Damage()
-	if err == nil {
-		err = prepare()
-	}
-	if err != nil {
-		x.noteDamage(file, err)
-		return errors.Join(err, x.disconnect())
-	}
-	return nil
-}
-
-func (x *Index) resume() error {
+func (x *Index) resume(conn *catalogue.CheckedConn) error {
 	var format string
-	if err := x.write.QueryRow("SELECT format, commits FROM progress").Scan(&format, &x.commits); err != nil {
+	if err := conn.Writer.QueryRow("SELECT format FROM progress").Scan(&format); err != nil {
 		return err
 	}
 	missing, known := map[string]string{
 		x.format1(): schema2 + schema3 + schema4, x.format(2): schema3 + schema4, x.format(3): schema4, x.format(schemaVersion): "",
 	}[format]
 	if !known {
-		return fmt.Errorf("item index of format %q, want %q", format, x.format(schemaVersion))
+		return catalogue.ErrOutdated
 	}
-	x.file.CheckCommits(x.commits)
-	if err := x.file.Damage(); err != nil {
+	if _, err := conn.Writer.Exec(addedSchemas); err != nil || missing == "" {
 		return err
 	}
-	if _, err := x.write.Exec(addedSchemas); err != nil || missing == "" {
-		return err
-	}
-	return x.commit(func(tx *sql.Tx) error { return x.upgrade(tx, missing) })
+	return conn.Commit(func(tx *sql.Tx) error { return x.upgrade(tx, missing) })
 }
 
-// create makes an empty index. A damaged one is not kept as evidence: it would keep the text of records that are destroyed later.
-func (x *Index) create(damage error) error {
-	if damage != nil && x.opts.Damaged != nil {
-		x.opts.Damaged(damage)
-	}
-	if err := errors.Join(os.RemoveAll(x.dir), os.MkdirAll(x.dir, 0o700)); err != nil {
-		return fmt.Errorf("create the item index: %w", err)
-	}
-	file, err := catalogue.CreateChecked(x.path())
-	if err == nil {
-		x.commits = 0
-		err = x.connect(file, func() error {
-			return x.commit(func(tx *sql.Tx) error {
-				_, err := tx.Exec(schema+schema2+schema3+schema4+addedSchemas+
-					"INSERT INTO progress (format, commits, watermark) VALUES (?, 0, 0)", x.format(schemaVersion))
-				return err
-			})
-		})
-	}
-	if err != nil {
-		return fmt.Errorf("create the item index %s: %w", x.path(), err)
-	}
-	return nil
-}
-
-func (x *Index) disconnect() error {
-	err := errors.Join(x.read.Close(), x.write.Close())
-	x.file.Close()
-	x.file = nil
+func (x *Index) create(tx *sql.Tx) error {
+	_, err := tx.Exec(schema+schema2+schema3+schema4+addedSchemas+
+		"INSERT INTO progress (format, commits, watermark) VALUES (?, 0, 0)", x.format(schemaVersion))
 	return err
 }
 
 // Close closes the file.
-func (x *Index) Close() error {
-	x.swap.Lock()
-	defer x.swap.Unlock()
-	if x.closed = true; x.file == nil {
-		return nil
-	}
-	return x.disconnect()
-}
+func (x *Index) Close() error { return x.db.Close() }
 
-// noteDamage records an error with which SQLite itself reports damage.
-func (x *Index) noteDamage(file *catalogue.CheckedFile, err error) {
-	if e, ok := errors.AsType[*sqlite.Error](err); ok && (e.Code()&0xff == sqlite3.SQLITE_CORRUPT || e.Code()&0xff == sqlite3.SQLITE_NOTADB) {
-		file.Fail(fmt.Errorf("%s: %w", x.path(), err))
-	}
-}
-
-// use runs f on the open file. If the file turns out damaged or of another log it is replaced, and f's results are void.
-func (x *Index) use(f func() error) error {
-	x.swap.RLock()
-	file, closed, err := x.file, x.closed, error(nil)
-	if file != nil && file.Damage() == nil {
-		err = f()
-		x.noteDamage(file, err)
-		file.CheckPresent()
-	}
-	x.swap.RUnlock()
-	if closed {
-		return fmt.Errorf("item index: %w", fs.ErrClosed)
-	}
-	if file != nil && file.Damage() == nil && !errors.Is(err, errOtherLog) {
-		return err
-	}
-	if err := x.replace(file); err != nil {
-		return err
-	}
-	return errEmptied
-}
-
-// replace puts an empty index in the place of old, unless another caller has. If that fails, the next use tries again.
-func (x *Index) replace(old *catalogue.CheckedFile) error {
-	x.swap.Lock()
-	defer x.swap.Unlock()
-	if x.file != old || x.closed {
-		return nil
-	}
-	var damage error
-	if old != nil {
-		damage = old.Damage()
-		_ = x.disconnect() // the file is given up
-	}
-	if err := x.create(damage); err != nil {
-		return err
-	}
-	x.announce()
-	return nil
-}
-
-// commit runs f in a write transaction. It cannot be cancelled: that would close the connection, and with it the WAL.
-func (x *Index) commit(f func(*sql.Tx) error) error {
-	x.writing.Lock()
-	defer x.writing.Unlock()
-	tx, err := x.write.Begin()
-	if err != nil {
-		return err
-	}
-	defer tx.Rollback() //nolint:errcheck // after a commit there is nothing to roll back
-	if err := f(tx); err != nil {
-		return err
-	}
-	if _, err := tx.Exec("UPDATE progress SET commits = ?", x.commits+1); err != nil {
-		return err
-	}
-	x.file.SetCommits(x.commits + 1)
-	if err := tx.Commit(); err != nil {
-		x.file.SetCommits(x.commits)
-		return err
-	}
-	x.commits++
-	return nil
-}
+// truncateWAL makes all commits durable, and leaves nothing in the WAL of what they deleted.
+func (x *Index) truncateWAL() error { return x.db.Use((*catalogue.CheckedConn).TruncateWAL) }
 
 // update runs f in a write transaction.
 func (x *Index) update(ctx context.Context, f func(*writer) error) error {
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	err := x.use(func() error {
-		return x.commit(func(tx *sql.Tx) error {
-			w := newWriter(tx)
-			if err := f(w); err != nil {
-				return err
-			}
-			return w.finish()
-		})
+	err := x.db.Update(ctx, func(tx *sql.Tx) error {
+		w := newWriter(tx)
+		if err := f(w); err != nil {
+			return err
+		}
+		return w.finish()
 	})
 	if err == nil {
 		x.announce()
@@ -312,18 +167,10 @@ func (x *Index) update(ctx context.Context, f func(*writer) error) error {
 
 // view runs f on one moment of the index, and again on the empty index that replaces a damaged one.
 func view[T any](ctx context.Context, x *Index, f func(*sql.Tx) (T, error)) (out T, err error) {
-	once := func() error {
-		tx, err := x.read.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
-		if err != nil {
-			return err
-		}
-		defer tx.Rollback() //nolint:errcheck // nothing was written
+	err = x.db.View(ctx, func(tx *sql.Tx) (err error) {
 		out, err = f(tx)
 		return err
-	}
-	if err = x.use(once); errors.Is(err, errEmptied) {
-		err = x.use(once)
-	}
+	})
 	if err == nil {
 		return out, nil
 	}

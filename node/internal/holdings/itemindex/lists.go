@@ -116,7 +116,7 @@ func (x *Index) Purge(ctx context.Context) (more bool, err error) {
 		return err
 	})
 	if err == nil && empty { // the record stays marked until the WAL is empty too, so that a crash repeats this
-		if err = x.use(x.truncateWAL); err == nil {
+		if err = x.truncateWAL(); err == nil {
 			err = x.update(ctx, func(w *writer) error { w.exec("DELETE FROM purging WHERE seq = ?", seq); return nil })
 		}
 	}
@@ -132,19 +132,4 @@ func (w *writer) delete(e *entry) error {
 	w.sortKeys(deleteSortKeys, e)
 	w.exec("DELETE FROM item WHERE id = ?", e.key)
 	return w.err
-}
-
-func (x *Index) truncateWAL() error {
-	x.writing.Lock()
-	defer x.writing.Unlock()
-	var busy, frames, copied int
-	if err := x.write.QueryRow("PRAGMA wal_checkpoint(TRUNCATE)").Scan(&busy, &frames, &copied); err != nil {
-		return err
-	}
-	if busy != 0 {
-		return errors.New("a search keeps the WAL in use")
-	}
-	// Cached pages may have copies of deleted rows in their unallocated space, and would bring them into the next WAL.
-	_, err := x.write.Exec("PRAGMA shrink_memory")
-	return err
 }

@@ -1,6 +1,7 @@
 package itemindex
 
 import (
+	"database/sql"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -85,7 +86,7 @@ func TestSortedPages(t *testing.T) {
 	a.log.end(0, tlog.LeafDestruction)
 	a.fill()
 	var rows int
-	if a.must(a.read.QueryRow("SELECT count(*) FROM sorted").Scan(&rows)); rows != 45*2*len(orders) {
+	if a.must(a.db.View(t.Context(), func(tx *sql.Tx) error { return tx.QueryRow("SELECT count(*) FROM sorted").Scan(&rows) })); rows != 45*2*len(orders) {
 		t.Errorf("%d sort keys are left; want those of 45 items", rows)
 	}
 }

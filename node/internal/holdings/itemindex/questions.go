@@ -51,7 +51,7 @@ func (x *Index) Questions(ctx context.Context, confirmed bool, limit int) ([]Que
 func (x *Index) Unregistered(ctx context.Context, limit int) ([]Question, error) {
 	found, err := x.questions(ctx, "NOT registered LIMIT ?", limit)
 	if len(found) > 0 {
-		err = x.use(x.truncateWAL)
+		err = x.truncateWAL()
 	}
 	return found, err
 }

@@ -36,7 +36,11 @@ func TestNothingStaysOfManyDestroyedRecords(t *testing.T) {
 		destroyed[mark(i)] = true
 		content, err := os.ReadFile(a.path())
 		a.must(err)
-		_, err = a.write.Exec("UPDATE item SET stale = 1; UPDATE item SET stale = 0") // later writes bring cached pages into the WAL
+		err = a.update(t.Context(), func(w *writer) error {
+			w.exec("UPDATE item SET stale = 1") // later writes bring cached pages into the WAL
+			w.exec("UPDATE item SET stale = 0")
+			return nil
+		})
 		a.must(err)
 		wal, err := os.ReadFile(a.path() + "-wal")
 		a.must(err)
