@@ -16,17 +16,26 @@ import (
 	"dengbei/registry/item"
 )
 
-// PlanAll makes the plans that are lacking, and those that may count records which a recovery of the network has lost.
+// PlanAll makes the plans that are lacking or damaged, and those that may count records which a recovery of the network has lost.
 func (s *Service) PlanAll(ctx context.Context) error {
 	for _, t := range s.all() {
 		epoch, err := epochOf(s.c.Ledger.State())
-		if p := t.current(); err == nil && p.planned() && p.Outcome.Epoch < epoch {
+		if p := t.current(); err == nil && p.planned() && (p.Outcome.Epoch < epoch || s.planDamaged(p)) {
 			if err := t.replan(func(*state) {}); err != nil {
 				return err
 			}
 		}
 	}
 	return s.each(ctx, progress.unplanned, s.plan)
+}
+
+// planDamaged reports and logs that a plan has met damage since it was opened.
+func (s *Service) planDamaged(p progress) bool {
+	damage := p.plan.Damage()
+	if damage != nil {
+		s.c.Log.Warn("the plan of an import is made again", "import", p.ID, "err", damage)
+	}
+	return damage != nil
 }
 
 // plan makes the plan of an import. An unattended one is tried until it succeeds.

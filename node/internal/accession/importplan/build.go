@@ -29,10 +29,7 @@ func Build(ctx context.Context, file string, source *Source, settings *nodepb.Im
 	defer debug.FreeOSMemory() // the cells of a million rows
 	unfinished := file + ".new"
 	defer os.Remove(unfinished)
-	if err := os.WriteFile(unfinished, nil, 0o600); err != nil {
-		return err
-	}
-	db, err := connect(unfinished, "_pragma=journal_mode(OFF)&_pragma=synchronous(OFF)&_pragma=cache_size(-8000)")
+	db, err := createDatabase(unfinished, "journal_mode(OFF)", "synchronous(OFF)", "cache_size(-8000)")
 	if err != nil {
 		return err
 	}

@@ -55,7 +55,7 @@ type File struct {
 // Plan is an open plan. It is safe for concurrent use.
 type Plan struct {
 	mu sync.Mutex // guards db, held for an operation
-	db *sql.DB
+	db *database
 
 	summaryMu sync.Mutex // guards summary, which is replaced and never changed
 	summary   summary
@@ -67,7 +67,7 @@ func Open(file string) (*Plan, error) {
 		return nil, err
 	}
 	// The journal has what was erased, and is gone after each commit.
-	db, err := connect(file, "_pragma=journal_mode(DELETE)&_pragma=synchronous(EXTRA)&_pragma=busy_timeout(10000)")
+	db, err := openDatabase(file, "journal_mode(DELETE)", "synchronous(EXTRA)", "busy_timeout(10000)")
 	if err != nil {
 		return nil, err
 	}
@@ -77,7 +77,7 @@ func Open(file string) (*Plan, error) {
 		err = proto.Unmarshal(status, p.summary.ImportStatus)
 	}
 	if err != nil {
-		return nil, errors.Join(fmt.Errorf("open the plan %s: %w", file, err), db.Close())
+		return nil, errors.Join(fmt.Errorf("open the plan %s: %w", file, db.explain(err)), db.Close())
 	}
 	return p, nil
 }

@@ -4,13 +4,11 @@ import (
 	"database/sql"
 	"encoding/binary"
 	"errors"
-	"net/url"
 	"slices"
 	"strconv"
 	"strings"
 
 	"google.golang.org/protobuf/proto"
-	"modernc.org/sqlite"
 
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
@@ -55,17 +53,6 @@ const (
 		WHERE item = ? AND item > 0 AND +kind > 0 AND (? OR NOT accepted) RETURNING -kind`
 )
 
-func connect(file, pragmas string) (*sql.DB, error) {
-	u := url.URL{Scheme: "file", Opaque: url.PathEscape(file)}
-	connector, err := sqlite.NewConnector(u.String() + "?mode=rw&_pragma=secure_delete(1)&" + pragmas)
-	if err != nil {
-		return nil, err
-	}
-	db := sql.OpenDB(connector)
-	db.SetMaxOpenConns(1)
-	return db, nil
-}
-
 // writer is a transaction that prepares each statement once.
 type writer struct {
 	tx       *sql.Tx
@@ -99,7 +86,8 @@ func (w *writer) Query(query string, args ...any) (*sql.Rows, error) {
 }
 
 // write commits what do writes, unless it fails.
-func write(db *sql.DB, do func(*writer) error) error {
+func write(db *database, do func(*writer) error) (err error) {
+	defer func() { err = db.explain(err) }()
 	tx, err := db.Begin()
 	if err != nil {
 		return err
