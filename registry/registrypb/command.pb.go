@@ -117,6 +117,7 @@ type Command struct {
 	//	*Command_HoldRecord
 	//	*Command_LiftHold
 	//	*Command_RewriteBackup
+	//	*Command_PutTextBackup
 	//	*Command_ReleaseRecords
 	//	*Command_PutDeletion
 	//	*Command_PutGuardStep
@@ -572,6 +573,15 @@ func (x *Command) GetRewriteBackup() *RewriteBackup {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_RewriteBackup); ok {
 			return x.RewriteBackup
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetPutTextBackup() *PutTextBackup {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_PutTextBackup); ok {
+			return x.PutTextBackup
 		}
 	}
 	return nil
@@ -1046,6 +1056,10 @@ type Command_RewriteBackup struct {
 	RewriteBackup *RewriteBackup `protobuf:"bytes,100,opt,name=rewrite_backup,json=rewriteBackup,proto3,oneof"`
 }
 
+type Command_PutTextBackup struct {
+	PutTextBackup *PutTextBackup `protobuf:"bytes,255,opt,name=put_text_backup,json=putTextBackup,proto3,oneof"`
+}
+
 type Command_ReleaseRecords struct {
 	ReleaseRecords *ReleaseRecords `protobuf:"bytes,101,opt,name=release_records,json=releaseRecords,proto3,oneof"`
 }
@@ -1261,6 +1275,8 @@ func (*Command_HoldRecord) isCommand_Kind() {}
 func (*Command_LiftHold) isCommand_Kind() {}
 
 func (*Command_RewriteBackup) isCommand_Kind() {}
+
+func (*Command_PutTextBackup) isCommand_Kind() {}
 
 func (*Command_ReleaseRecords) isCommand_Kind() {}
 
@@ -7035,6 +7051,67 @@ func (x *Invitation) GetUsedBySerial() uint64 {
 	return 0
 }
 
+// PutTextBackup adds a backup with text that OCR has read in the scans of records. It adds no leaf.
+type PutTextBackup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Manifest      *Manifest              `protobuf:"bytes,2,opt,name=manifest,proto3" json:"manifest,omitempty"`
+	Records       []uint64               `protobuf:"varint,3,rep,packed,name=records,proto3" json:"records,omitempty"` // by position, each once; all of them in the manifest's repository
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PutTextBackup) Reset() {
+	*x = PutTextBackup{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[66]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutTextBackup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutTextBackup) ProtoMessage() {}
+
+func (x *PutTextBackup) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[66]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutTextBackup.ProtoReflect.Descriptor instead.
+func (*PutTextBackup) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{66}
+}
+
+func (x *PutTextBackup) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *PutTextBackup) GetManifest() *Manifest {
+	if x != nil {
+		return x.Manifest
+	}
+	return nil
+}
+
+func (x *PutTextBackup) GetRecords() []uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
 // RewriteBackup adds a backup that has, written anew, what shares its files with records to be destroyed. It releases nothing.
 type RewriteBackup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7048,7 +7125,7 @@ type RewriteBackup struct {
 
 func (x *RewriteBackup) Reset() {
 	*x = RewriteBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[66]
+	mi := &file_registry_registrypb_command_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7060,7 +7137,7 @@ func (x *RewriteBackup) String() string {
 func (*RewriteBackup) ProtoMessage() {}
 
 func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[66]
+	mi := &file_registry_registrypb_command_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7073,7 +7150,7 @@ func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewriteBackup.ProtoReflect.Descriptor instead.
 func (*RewriteBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{66}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *RewriteBackup) GetAuthority() string {
@@ -7125,7 +7202,7 @@ type ReleaseRecords struct {
 
 func (x *ReleaseRecords) Reset() {
 	*x = ReleaseRecords{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[67]
+	mi := &file_registry_registrypb_command_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7137,7 +7214,7 @@ func (x *ReleaseRecords) String() string {
 func (*ReleaseRecords) ProtoMessage() {}
 
 func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[67]
+	mi := &file_registry_registrypb_command_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7150,7 +7227,7 @@ func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRecords.ProtoReflect.Descriptor instead.
 func (*ReleaseRecords) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{67}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *ReleaseRecords) GetAuthority() string {
@@ -7243,7 +7320,7 @@ type AuthorityChain struct {
 
 func (x *AuthorityChain) Reset() {
 	*x = AuthorityChain{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[68]
+	mi := &file_registry_registrypb_command_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7255,7 +7332,7 @@ func (x *AuthorityChain) String() string {
 func (*AuthorityChain) ProtoMessage() {}
 
 func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[68]
+	mi := &file_registry_registrypb_command_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7268,7 +7345,7 @@ func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityChain.ProtoReflect.Descriptor instead.
 func (*AuthorityChain) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{68}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *AuthorityChain) GetAuthority() string {
@@ -7305,7 +7382,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xbf+\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x8e,\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -7356,7 +7433,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vhold_record\x18b \x01(\v2\x1f.dengbei.registry.v1.HoldRecordH\x00R\n" +
 	"holdRecord\x12<\n" +
 	"\tlift_hold\x18c \x01(\v2\x1d.dengbei.registry.v1.LiftHoldH\x00R\bliftHold\x12K\n" +
-	"\x0erewrite_backup\x18d \x01(\v2\".dengbei.registry.v1.RewriteBackupH\x00R\rrewriteBackup\x12N\n" +
+	"\x0erewrite_backup\x18d \x01(\v2\".dengbei.registry.v1.RewriteBackupH\x00R\rrewriteBackup\x12M\n" +
+	"\x0fput_text_backup\x18\xff\x01 \x01(\v2\".dengbei.registry.v1.PutTextBackupH\x00R\rputTextBackup\x12N\n" +
 	"\x0frelease_records\x18e \x01(\v2#.dengbei.registry.v1.ReleaseRecordsH\x00R\x0ereleaseRecords\x12B\n" +
 	"\fput_deletion\x18f \x01(\v2\x1d.dengbei.registry.v1.DeletionH\x00R\vputDeletion\x12G\n" +
 	"\x0eput_guard_step\x18\xf0\x01 \x01(\v2\x1e.dengbei.registry.v1.GuardStepH\x00R\fputGuardStep\x12U\n" +
@@ -7963,7 +8041,11 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"Invitation\x129\n" +
 	"\x06invite\x18\x01 \x01(\v2!.dengbei.registry.v1.InviteMemberR\x06invite\x12$\n" +
-	"\x0eused_by_serial\x18\x02 \x01(\x04R\fusedBySerial\"\xb2\x01\n" +
+	"\x0eused_by_serial\x18\x02 \x01(\x04R\fusedBySerial\"\x82\x01\n" +
+	"\rPutTextBackup\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x129\n" +
+	"\bmanifest\x18\x02 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\x12\x18\n" +
+	"\arecords\x18\x03 \x03(\x04R\arecords\"\xb2\x01\n" +
 	"\rRewriteBackup\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x129\n" +
@@ -8000,7 +8082,7 @@ func file_registry_registrypb_command_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_command_proto_rawDescData
 }
 
-var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 69)
+var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
 var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Entry)(nil),               // 0: dengbei.registry.v1.Entry
 	(*Command)(nil),             // 1: dengbei.registry.v1.Command
@@ -8068,56 +8150,57 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*ConfirmLogKey)(nil),       // 63: dengbei.registry.v1.ConfirmLogKey
 	(*NoteKeys)(nil),            // 64: dengbei.registry.v1.NoteKeys
 	(*Invitation)(nil),          // 65: dengbei.registry.v1.Invitation
-	(*RewriteBackup)(nil),       // 66: dengbei.registry.v1.RewriteBackup
-	(*ReleaseRecords)(nil),      // 67: dengbei.registry.v1.ReleaseRecords
-	(*AuthorityChain)(nil),      // 68: dengbei.registry.v1.AuthorityChain
-	(*PutPasses)(nil),           // 69: dengbei.registry.v1.PutPasses
-	(*PutUnit)(nil),             // 70: dengbei.registry.v1.PutUnit
-	(*ResealRecord)(nil),        // 71: dengbei.registry.v1.ResealRecord
-	(*Declaration)(nil),         // 72: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 73: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 74: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 75: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 76: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 77: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 78: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 79: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 80: dengbei.registry.v1.Deletion
-	(*GuardStep)(nil),           // 81: dengbei.registry.v1.GuardStep
-	(*GiveUp)(nil),              // 82: dengbei.registry.v1.GiveUp
-	(*ExcludeItems)(nil),        // 83: dengbei.registry.v1.ExcludeItems
-	(*Drill)(nil),               // 84: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 85: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 86: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 87: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 88: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 89: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 90: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 91: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 92: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 93: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 94: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 95: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 96: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 97: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 98: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 99: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 100: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 101: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 102: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 103: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 104: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 105: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 106: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 107: dengbei.registry.v1.Browser
-	(*Lack)(nil),                // 108: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 109: dengbei.registry.v1.ItemRoot
-	(*RecordAssignment)(nil),    // 110: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 111: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 112: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 113: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 114: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 115: dengbei.registry.v1.OrderTerms
+	(*PutTextBackup)(nil),       // 66: dengbei.registry.v1.PutTextBackup
+	(*RewriteBackup)(nil),       // 67: dengbei.registry.v1.RewriteBackup
+	(*ReleaseRecords)(nil),      // 68: dengbei.registry.v1.ReleaseRecords
+	(*AuthorityChain)(nil),      // 69: dengbei.registry.v1.AuthorityChain
+	(*PutPasses)(nil),           // 70: dengbei.registry.v1.PutPasses
+	(*PutUnit)(nil),             // 71: dengbei.registry.v1.PutUnit
+	(*ResealRecord)(nil),        // 72: dengbei.registry.v1.ResealRecord
+	(*Declaration)(nil),         // 73: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 74: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 75: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 76: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 77: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 78: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 79: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 80: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 81: dengbei.registry.v1.Deletion
+	(*GuardStep)(nil),           // 82: dengbei.registry.v1.GuardStep
+	(*GiveUp)(nil),              // 83: dengbei.registry.v1.GiveUp
+	(*ExcludeItems)(nil),        // 84: dengbei.registry.v1.ExcludeItems
+	(*Drill)(nil),               // 85: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 86: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 87: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 88: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 89: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 90: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 91: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 92: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 93: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 94: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 95: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 96: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 97: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 98: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 99: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 100: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 101: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 102: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 103: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 104: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 105: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 106: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 107: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 108: dengbei.registry.v1.Browser
+	(*Lack)(nil),                // 109: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 110: dengbei.registry.v1.ItemRoot
+	(*RecordAssignment)(nil),    // 111: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 112: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 113: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 114: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 115: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 116: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8136,7 +8219,7 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	33,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
 	34,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
 	35,  // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
-	69,  // 16: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
+	70,  // 16: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
 	46,  // 17: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
 	8,   // 18: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
 	9,   // 19: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
@@ -8145,109 +8228,111 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	12,  // 22: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
 	53,  // 23: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
 	55,  // 24: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	70,  // 25: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	71,  // 25: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
 	59,  // 26: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
 	60,  // 27: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
-	71,  // 28: dengbei.registry.v1.Command.reseal_record:type_name -> dengbei.registry.v1.ResealRecord
+	72,  // 28: dengbei.registry.v1.Command.reseal_record:type_name -> dengbei.registry.v1.ResealRecord
 	61,  // 29: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
 	63,  // 30: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
 	64,  // 31: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
 	36,  // 32: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
 	47,  // 33: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	72,  // 34: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	73,  // 35: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	74,  // 36: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	75,  // 37: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	76,  // 38: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	77,  // 39: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	78,  // 40: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	79,  // 41: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	66,  // 42: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	67,  // 43: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	80,  // 44: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	81,  // 45: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
-	52,  // 46: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
-	28,  // 47: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
-	82,  // 48: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
-	83,  // 49: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
-	84,  // 50: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	85,  // 51: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	86,  // 52: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	87,  // 53: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	88,  // 54: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 55: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	68,  // 56: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	89,  // 57: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	90,  // 58: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	91,  // 59: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	92,  // 60: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	93,  // 61: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	94,  // 62: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 63: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	95,  // 64: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	96,  // 65: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	97,  // 66: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	30,  // 67: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	98,  // 68: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	99,  // 69: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	100, // 70: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	101, // 71: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	102, // 72: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	103, // 73: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	104, // 74: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	105, // 75: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 76: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	106, // 77: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 78: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 79: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 80: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	107, // 81: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 82: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 83: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	38,  // 84: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 85: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 86: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 87: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 88: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 89: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	29,  // 90: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 91: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26,  // 92: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	24,  // 93: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 94: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	108, // 95: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	31,  // 96: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	109, // 97: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 98: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	29,  // 99: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	32,  // 100: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	33,  // 101: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	110, // 102: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	26,  // 103: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	78,  // 104: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	111, // 105: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	38,  // 106: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	43,  // 107: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 108: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	49,  // 109: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	48,  // 110: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	61,  // 111: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	50,  // 112: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	49,  // 113: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	51,  // 114: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	62,  // 115: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 116: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 117: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	112, // 118: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	113, // 119: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 120: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	114, // 121: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	115, // 122: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	123, // [123:123] is the sub-list for method output_type
-	123, // [123:123] is the sub-list for method input_type
-	123, // [123:123] is the sub-list for extension type_name
-	123, // [123:123] is the sub-list for extension extendee
-	0,   // [0:123] is the sub-list for field type_name
+	73,  // 34: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	74,  // 35: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	75,  // 36: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	76,  // 37: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	77,  // 38: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	78,  // 39: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	79,  // 40: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	80,  // 41: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	67,  // 42: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	66,  // 43: dengbei.registry.v1.Command.put_text_backup:type_name -> dengbei.registry.v1.PutTextBackup
+	68,  // 44: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	81,  // 45: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	82,  // 46: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
+	52,  // 47: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
+	28,  // 48: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
+	83,  // 49: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
+	84,  // 50: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
+	85,  // 51: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	86,  // 52: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	87,  // 53: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	88,  // 54: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	89,  // 55: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 56: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	69,  // 57: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	90,  // 58: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	91,  // 59: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	92,  // 60: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	93,  // 61: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	94,  // 62: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	95,  // 63: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 64: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	96,  // 65: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	97,  // 66: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	98,  // 67: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	30,  // 68: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	99,  // 69: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	100, // 70: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	101, // 71: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	102, // 72: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	103, // 73: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	104, // 74: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	105, // 75: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	106, // 76: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 77: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	107, // 78: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 79: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 80: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 81: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	108, // 82: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 83: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 84: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	38,  // 85: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 86: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 87: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 88: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 89: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 90: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	29,  // 91: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 92: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26,  // 93: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	24,  // 94: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 95: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	109, // 96: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	31,  // 97: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	110, // 98: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 99: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	29,  // 100: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	32,  // 101: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	33,  // 102: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	111, // 103: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	26,  // 104: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	79,  // 105: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	112, // 106: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	38,  // 107: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	43,  // 108: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 109: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	49,  // 110: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	48,  // 111: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	61,  // 112: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	50,  // 113: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	49,  // 114: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	51,  // 115: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	62,  // 116: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 117: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 118: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 119: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	113, // 120: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	114, // 121: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 122: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	115, // 123: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	116, // 124: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	125, // [125:125] is the sub-list for method output_type
+	125, // [125:125] is the sub-list for method input_type
+	125, // [125:125] is the sub-list for extension type_name
+	125, // [125:125] is the sub-list for extension extendee
+	0,   // [0:125] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8316,6 +8401,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_HoldRecord)(nil),
 		(*Command_LiftHold)(nil),
 		(*Command_RewriteBackup)(nil),
+		(*Command_PutTextBackup)(nil),
 		(*Command_ReleaseRecords)(nil),
 		(*Command_PutDeletion)(nil),
 		(*Command_PutGuardStep)(nil),
@@ -8356,7 +8442,7 @@ func file_registry_registrypb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_command_proto_rawDesc), len(file_registry_registrypb_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   69,
+			NumMessages:   70,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
