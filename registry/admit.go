@@ -138,6 +138,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return s.admitHold(k.HoldRecord.GetCentre(), k.HoldRecord.GetSeq(), k.HoldRecord.GetSealed())
 	case *registrypb.Command_LiftHold:
 		return s.admitHold(k.LiftHold.GetCentre(), k.LiftHold.GetSeq(), k.LiftHold.GetSealed())
+	case *registrypb.Command_PutTextBackup:
+		return s.admitTextBackup(k.PutTextBackup)
 	case *registrypb.Command_RewriteBackup:
 		return first(s.admitCode(k.RewriteBackup.GetAuthority()), admitID("repository", k.RewriteBackup.GetManifest().GetRepository()))
 	case *registrypb.Command_ReleaseRecords:

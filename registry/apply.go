@@ -191,6 +191,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.holdRecord(k.HoldRecord)
 	case *registrypb.Command_LiftHold:
 		return t.liftHold(k.LiftHold)
+	case *registrypb.Command_PutTextBackup:
+		return t.putTextBackup(k.PutTextBackup)
 	case *registrypb.Command_RewriteBackup:
 		return t.rewriteBackup(k.RewriteBackup)
 	case *registrypb.Command_ReleaseRecords:

@@ -169,6 +169,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.HoldRecord, k.HoldRecord.GetLifting())
 	case *registrypb.Command_LiftHold:
 		return unknownIn(k.LiftHold)
+	case *registrypb.Command_PutTextBackup:
+		return unknownIn(k.PutTextBackup, k.PutTextBackup.GetManifest())
 	case *registrypb.Command_RewriteBackup:
 		return unknownIn(k.RewriteBackup, k.RewriteBackup.GetManifest())
 	case *registrypb.Command_ReleaseRecords:

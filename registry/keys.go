@@ -108,6 +108,8 @@ const (
 	keyItemRoot   = 0x87 // seq → ItemRoot whose leaf stands there
 	keyItemRootOf = 0x88 // seq of a record → seq of its newest ItemRoot
 
+	keyTextBackup = 0xf6 // seq of a record, digest of a manifest with its recognised text → nothing
+
 	keySeries  = 0xb0 // unit, 0, name → Series
 	keyVersion = 0xb1 // unit, 0, name, 0, version → seq
 

@@ -78,6 +78,8 @@ func levelOf(c *registrypb.Command) uint32 {
 		return 3
 	case *registrypb.Command_ExcludeItems:
 		return exclusionLevel
+	case *registrypb.Command_PutTextBackup:
+		return textLevel
 	case *registrypb.Command_PutItemRoots:
 		return 4
 	case *registrypb.Command_PutRepository:

@@ -1,0 +1,99 @@
+package registry
+
+import (
+	"errors"
+	"fmt"
+
+	"dengbei/registry/registrypb"
+)
+
+// The text that OCR has read in a record's scans is kept in backups of the record's repository. It is no part of the record: the state
+// only knows which backups have some. See docs/formats/recognised-text.md.
+
+// textLevel is the level from which on a backup can hold recognised text. An earlier build would leave it behind in a purge.
+const textLevel = 7
+
+// MaxTextRecords is of how many records one backup holds text, at most.
+const MaxTextRecords = 1024
+
+func (s *State) admitTextBackup(c *registrypb.PutTextBackup) error {
+	if n := len(c.GetRecords()); n > MaxTextRecords {
+		return fmt.Errorf("text of %d records, at most %d: %w", n, MaxTextRecords, ErrTooLarge)
+	}
+	return s.admitCode(c.GetAuthority())
+}
+
+func (t *tx) putTextBackup(c *registrypb.PutTextBackup) Result {
+	m := c.GetManifest()
+	if _, ok := t.member(c.GetAuthority()); !ok {
+		return refuse(RejectNotMember, "recognised text of %q", c.GetAuthority())
+	}
+	if !validManifest(m) || !validID(m.GetRepository()) || m.GetSequence() != 0 || len(c.GetRecords()) == 0 {
+		return refuse(RejectMalformed, "recognised text of %s", c.GetAuthority())
+	}
+	repository, ok := load(t, key(keyRepository, m.GetRepository()), &registrypb.Repository{})
+	if !ok || repository.GetOwner() != c.GetAuthority() {
+		return refuse(RejectUnknownRepository, "recognised text of %s: repository %q", c.GetAuthority(), m.GetRepository())
+	}
+
+	m, refused := t.manifest(repository, m)
+	if refused.Reject != RejectNone {
+		return refused
+	}
+	if m.GetSequence() != 0 { // a retry after a lost reply
+		return Result{Existing: true, Sequence: m.GetSequence()}
+	}
+
+	// No later order would take the text out of another repository, or after the record's own order.
+	for i, seq := range c.GetRecords() {
+		if i > 0 && seq <= c.GetRecords()[i-1] {
+			return refuse(RejectMalformed, "recognised text of %s: position %d twice, or out of order", c.GetAuthority(), seq)
+		}
+		r, ok := t.findRecord(seq)
+		if !ok || r.GetRepository() != repository.GetId() {
+			return refuse(RejectUnknownRecord, "recognised text of position %d in repository %s", seq, repository.GetId())
+		}
+		if Blocked(r) || r.GetDestroyedAtMillis() != 0 {
+			return refuse(RejectDestroyed, "recognised text of record %s, which is blocked or destroyed", r.GetNumber())
+		}
+	}
+
+	for _, seq := range c.GetRecords() {
+		t.set(key(keyTextBackup, seq, m.GetDigest()), []byte{})
+	}
+	return Result{Sequence: t.addManifest(m)}
+}
+
+// TextBackups returns the manifests of the backups with recognised text of the record at a position, each with the snapshot that has
+// taken the place of its own. It leaves out those that a revert has cut off.
+func (r *Reader) TextBackups(record uint64) ([]*registrypb.Manifest, error) {
+	var digests []string
+	prefix := seqKey(keyTextBackup, record)
+	err := r.reading(func() error {
+		return scan(r.db, prefix, nil, func(k, _ []byte) (bool, error) {
+			digests = append(digests, string(k[len(prefix):]))
+			return true, nil
+		})
+	})
+	if err != nil {
+		return nil, fmt.Errorf("recognised text of the record at %d: %w", record, err)
+	}
+
+	var all []*registrypb.Manifest
+	for _, digest := range digests {
+		m, err := r.ManifestByDigest([]byte(digest))
+		if errors.Is(err, ErrNotFound) {
+			continue
+		}
+		place := &registrypb.Record{Repository: m.GetRepository(), Snapshot: m.GetSnapshot()}
+		if err == nil {
+			err = r.reading(func() error { return track(place, func(k []byte) ([]byte, error) { return read(r.db, k) }) })
+		}
+		if err != nil {
+			return nil, fmt.Errorf("recognised text of the record at %d: %w", record, err)
+		}
+		m.Snapshot = place.GetSnapshot()
+		all = append(all, m)
+	}
+	return all, nil
+}
