@@ -48,6 +48,7 @@ func dropOrphans(ctx context.Context, files volumes.Files, set manifest.Set) err
 type Batch struct {
 	Bags   []Bag
 	Files  []File
+	Paths  []string        // what the snapshot says that it has; nil for the paths of the bags and files
 	Bodies []digest.Digest // documents that belong to them
 	Anew   bool            // all of it is stored, whatever the repository has
 }
@@ -203,6 +204,9 @@ func (k *Repositories) store(ctx context.Context, own *Repository, b Batch, at t
 	for _, f := range b.Files {
 		o.Roots = append(o.Roots, archive.Root{Path: f.Path, Content: io.NewSectionReader(f.Content, 0, f.Content.Size())})
 		o.Paths = append(o.Paths, f.Path)
+	}
+	if b.Paths != nil {
+		o.Paths = b.Paths
 	}
 	defer readPacksEarly(ctx, own)()
 	result, err := archive.Backup(ctx, own.Repo, o)

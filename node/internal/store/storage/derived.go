@@ -1,0 +1,84 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
+)
+
+// AppendDerived takes a snapshot of files that were derived from the repository's own records, and registers the command that command
+// makes for its manifest. Such files must lie where the orders about their records reach them, so a repository takes them even if it is
+// full, retired or closed.
+func (w *Rewriter) AppendDerived(ctx context.Context, b Batch, command func(*registrypb.Manifest) *registrypb.Command) error {
+	k, own := w.service.repos, w.own
+	if damaged, err := k.Damaged(own.ID); err != nil {
+		return err
+	} else if damaged {
+		return fmt.Errorf("repository %s has damage that is neither repaired nor registered as a loss: %w", own.ID, rpc.ErrState)
+	}
+	closed, err := k.Closed(own.ID)
+	if err != nil {
+		return err
+	}
+	if b.Anew = closed != ""; b.Anew { // its index names blobs that are nowhere
+		if err := w.dropReturned(ctx); err != nil {
+			return err
+		}
+	}
+
+	return w.withoutDisposalPlan(func() error {
+		snapshot, added, err := k.store(ctx, own, b, time.Now(), false)
+		if err != nil {
+			return err
+		}
+		t, err := k.next(own, snapshot.Hex(), added, nil)
+		if err != nil {
+			return err
+		}
+
+		c := command(t.Manifest)
+		outcome, err := w.service.ledger.ProposeOne(ctx, c)
+		if outcome == nil {
+			k.unanswered.Store(c)
+		}
+		if err == nil {
+			(&Writer{repos: k, own: own}).Registered(t)
+		}
+		return err
+	})
+}
+
+// dropReturned deletes released files that were brought back for a loss. The next manifest would register them again.
+func (w *Rewriter) dropReturned(ctx context.Context) error {
+	s, done, err := w.store()
+	if err != nil {
+		return err
+	}
+	return errors.Join(w.dropReleased(ctx, s), done())
+}
+
+// withoutDisposalPlan calls write, and has a waiting disposal planned anew unless that succeeds. A backup that fails or is cut off may
+// leave packs with content of the records to be destroyed, and the check of an earlier plan sees only snapshots.
+func (w *Rewriter) withoutDisposalPlan(write func() error) error {
+	s, plan := w.service, &Rewritten{}
+	name := Removal{Reason: registrypb.OrderReason_ORDER_REASON_DISPOSAL}.progressName(w.own.ID)
+	if err := datadir.LoadProgress(s.cfg, s.log, "disposal", name, plan); err != nil {
+		return err
+	}
+	if len(plan.Surplus) == 0 {
+		return write()
+	}
+
+	if err := datadir.SaveProgress(s.cfg, "disposal", name, &Rewritten{}); err != nil {
+		return err
+	}
+	if err := write(); err != nil {
+		return err
+	}
+	return datadir.SaveProgress(s.cfg, "disposal", name, plan)
+}
