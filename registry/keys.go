@@ -109,6 +109,7 @@ const (
 	keyItemRootOf = 0x88 // seq of a record → seq of its newest ItemRoot
 
 	keyTextBackup = 0xf6 // seq of a record, digest of a manifest with its recognised text → nothing
+	keyTextAfter  = 0xf7 // digest of such a manifest → sequence of the last one before it that is of another kind
 
 	keySeries  = 0xb0 // unit, 0, name → Series
 	keyVersion = 0xb1 // unit, 0, name, 0, version → seq

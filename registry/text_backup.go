@@ -1,6 +1,8 @@
 package registry
 
 import (
+	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 
@@ -61,7 +63,31 @@ func (t *tx) putTextBackup(c *registrypb.PutTextBackup) Result {
 	for _, seq := range c.GetRecords() {
 		t.set(key(keyTextBackup, seq, m.GetDigest()), []byte{})
 	}
-	return Result{Sequence: t.addManifest(m)}
+	sequence := t.addManifest(m)
+
+	after, ok := t.get(key(keyTextAfter, m.GetParent()))
+	if !ok {
+		after = binary.BigEndian.AppendUint64(nil, sequence-1)
+	}
+	t.set(key(keyTextAfter, m.GetDigest()), bytes.Clone(after))
+	return Result{Sequence: sequence}
+}
+
+// WithoutText returns the sequence of a manifest, less the backups of recognised text that its chain ends with. A copy up to there has all
+// the records that the manifest has. A nil manifest gives 0.
+func (r *Reader) WithoutText(m *registrypb.Manifest) (sequence uint64, err error) {
+	sequence = m.GetSequence()
+	err = r.reading(func() error {
+		after, err := read(r.db, key(keyTextAfter, m.GetDigest()))
+		if err == nil {
+			sequence = decodeCount(after)
+		}
+		return err
+	})
+	if err != nil && !errors.Is(err, ErrNotFound) {
+		return 0, fmt.Errorf("manifest %d of %s: %w", m.GetSequence(), m.GetRepository(), err)
+	}
+	return sequence, nil
 }
 
 // TextBackups returns the manifests of the backups with recognised text of the record at a position, each with the snapshot that has

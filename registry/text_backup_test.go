@@ -36,6 +36,14 @@ func TestTextIsBackedUpOnlyWhereAnOrderReachesIt(t *testing.T) {
 			t.Errorf("record %d has the backups %v in a log of %d; want %d and no new leaf", seq, got, l.s.Size(), want)
 		}
 	}
+
+	l.done(cmd(started, testSubmission("later", 1, 4)), cmd(started, testTextBackup(5, 0)))
+	for i, want := range []uint64{1, 1, 1, 4, 4} {
+		m := must(l.s.Manifest(lossRepository, uint64(i+1)))(t)
+		if got := must(l.s.WithoutText(m))(t); got != want {
+			t.Errorf("manifest %d has its last record in %d; want %d", i+1, got, want)
+		}
+	}
 }
 
 func TestRevertCutsTextBackupsOff(t *testing.T) {
