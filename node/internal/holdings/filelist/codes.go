@@ -17,8 +17,8 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// codeKey is what the catalogue finds an archival code (档号) by, as it finds a file by its digest.
-func codeKey(code string) digest.Digest { return digest.Of([]byte("dengbei/archival-code/v1 " + code)) }
+// CodeKey is what the catalogue finds an archival code (档号) by, as it finds a file by its digest.
+func CodeKey(code string) digest.Digest { return digest.Of([]byte("dengbei/archival-code/v1 " + code)) }
 
 // maxWithCode bounds the records that are looked at for one code: units that number their records from 1 have the same codes.
 const maxWithCode = 1 << 16
@@ -54,7 +54,7 @@ func (f *Lists) Registered(ctx context.Context, sub *intake.Submission) func(rec
 		if time.Now().After(until) {
 			return "", fournature.ErrUnread
 		}
-		seqs, rebuilding, err := finder.Holding(ctx, codeKey(code), maxWithCode)
+		seqs, rebuilding, err := finder.Holding(ctx, CodeKey(code), maxWithCode)
 		if err != nil {
 			return "", err
 		}

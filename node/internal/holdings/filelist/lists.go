@@ -142,7 +142,7 @@ func (f *Lists) list(ctx context.Context, rec *registrypb.Record) (all []digest.
 		return nil, fmt.Errorf("files of record %s: %w", rec.GetNumber(), err)
 	}
 	for _, code := range codes {
-		all = append(all, codeKey(code))
+		all = append(all, CodeKey(code))
 	}
 	return all, nil
 }

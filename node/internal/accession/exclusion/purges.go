@@ -1,0 +1,169 @@
+package exclusion
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"dengbei/node/internal/accession/importplan"
+	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/fournature"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+func purgeEntry(seq uint64) *entry {
+	return &entry{subject: fmt.Sprint("record ", seq), note: &registrypb.Exclusion{Reason: registrypb.Exclusion_PURGED, Record: seq}}
+}
+
+// Covers reports whether all items of a purged record are recognised. If not, only the group of an imported one is known.
+func (v *View) Covers(rec *registrypb.Record) (bool, error) {
+	x, err := v.registered(purgeEntry(rec.GetSeq()))
+	return x.GetComplete(), err
+}
+
+// ExcludeRecord registers the codes and files of a blocked record before its purge makes them unreadable. A purge does not wait
+// for an upgrade: [Service.CatchUp] then registers what is left.
+func (s *Service) ExcludeRecord(ctx context.Context, rec *registrypb.Record) error {
+	v, err := s.View()
+	if err != nil || !s.Available() {
+		return err
+	}
+	if covered, err := v.Covers(rec); covered || err != nil {
+		return err
+	}
+
+	hidden, _ := s.c.Keys.OpenRecord(rec) // without its key it has no tags
+	e, imported := purgeEntry(rec.GetSeq()), SealedTags(hidden)
+	stored, err := s.storedTags(ctx, rec)
+	switch {
+	case err == nil:
+		e.tags, e.note.Complete = slices.Concat(stored, imported), true
+	case storage.NotDestroyed(rec) != nil || errors.Is(filestore.Unreadable(err), rpc.ErrLost):
+		e.tags, e.note.Complete = imported, len(imported) > 0
+		if err := s.addCatalogued(ctx, e); err != nil {
+			return err
+		}
+	default:
+		return err
+	}
+	return s.register(ctx, e)
+}
+
+func (s *Service) storedTags(ctx context.Context, rec *registrypb.Record) ([]Tag, error) {
+	files, err := s.c.Files.FilesOf(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	bag, err := s.c.Repositories.OpenBag(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	codes, err := bag.Codes(ctx, fournature.ArchivalCodes)
+
+	tags := fileTags(files)
+	for _, code := range codes {
+		key, _ := importplan.Identify(&item.Item{Code: code})
+		tags = append(tags, TagOf(key))
+	}
+	return tags, err
+}
+
+// addCatalogued adds the tags that the catalogue has kept of the files and codes of some records.
+func (s *Service) addCatalogued(ctx context.Context, entries ...*entry) error {
+	var seqs []uint64
+	for _, e := range entries {
+		seqs = append(seqs, e.note.GetRecord())
+	}
+	keys, err := s.c.Catalogue.FileKeys(ctx, seqs...)
+
+	for _, e := range entries {
+		for _, k := range keys[e.note.GetRecord()] {
+			e.tags = append(e.tags, Tag(k))
+		}
+	}
+	return err
+}
+
+// Job runs [Service.CatchUp].
+func (s *Service) Job() job.Job {
+	return job.Job{
+		Name: "exclusions", Every: 5 * time.Second, Retry: job.Backoff{First: 5 * time.Second, Max: 5 * time.Minute},
+		Failure: job.Warn("what was purged or confirmed as classified is not all in the registry yet"), Run: job.Plain(s.CatchUp),
+	}
+}
+
+// CatchUp registers what only this node's files know: the items of purges that left no exclusion, and confirmed files of deliveries.
+func (s *Service) CatchUp(ctx context.Context) error {
+	s.catchingUp.Lock()
+	defer s.catchingUp.Unlock()
+	if recovering, err := s.c.Repositories.Recovering(); err != nil || recovering || s.c.Ledger.Replaying() || !s.Available() {
+		return err
+	}
+
+	v, err := s.View()
+	if err != nil {
+		return err
+	}
+	return errors.Join(v.addEarlierPurges(ctx), v.addRefusals(ctx))
+}
+
+func (v *View) addEarlierPurges(ctx context.Context) error {
+	s, state := v.s, v.s.c.Ledger.State()
+	lacking, err := s.purges.Get(state, registry.PurgesRevision, "", v.purgedWithoutExclusion)
+	if err != nil {
+		return err
+	}
+
+	var entries []*entry
+	for _, seq := range lacking {
+		e := purgeEntry(seq)
+		if x, err := v.registered(e); err != nil {
+			return err
+		} else if x != nil {
+			continue
+		}
+
+		rec, err := state.RecordBySeq(seq)
+		if err == nil && rec.GetImport() != nil {
+			e.tags, e.note.Complete, err = s.c.ImportedItems(ctx, rec)
+		}
+		if err != nil {
+			return err
+		}
+		entries = append(entries, e)
+	}
+	if len(entries) == 0 {
+		return nil
+	}
+
+	if err := s.addCatalogued(ctx, entries...); err != nil {
+		return err
+	}
+	return s.register(ctx, entries...)
+}
+
+// purgedWithoutExclusion returns positions of this centre's records. Those of a closed centre are known only to its own files.
+func (v *View) purgedWithoutExclusion() (seqs []uint64, _ error) {
+	purges, err := v.s.c.Ledger.State().Purges()
+	for _, p := range purges {
+		if p.GetPurgedAtMillis() == 0 || p.GetBlock().GetAuthority() != v.s.c.Centre {
+			continue
+		}
+
+		x, err := v.registered(purgeEntry(p.GetBlock().GetSeq()))
+		if err != nil {
+			return nil, err
+		}
+		if x == nil {
+			seqs = append(seqs, p.GetBlock().GetSeq())
+		}
+	}
+	return seqs, err
+}
