@@ -17,13 +17,13 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/importer"
-	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/reconciliation"
@@ -46,11 +46,15 @@ type holdings struct {
 
 func holdingCode(n int) string { return fmt.Sprintf("J001-WS·1990-Y-%04d", n) }
 
-func newHoldings(t *testing.T, items int) *holdings {
+func newHoldings(t *testing.T, items int) *holdings { return newHoldingsAt(t, items, registry.BuildLevel) }
+
+// newHoldingsAt is newHoldings at a centre that the registry has at some level.
+func newHoldingsAt(t *testing.T, items int, level uint32) *holdings {
 	t.Helper()
 	h := &holdings{t: t, folder: filepath.Join(t.TempDir(), "旧馆藏"), rows: map[int]string{}}
-	h.Centre = servicetest.NewCentre(t, func(c *config.Config) { c.Import.Folders = []string{h.folder} })
-	reportLevel(t, h.Centre)
+	cfg := servicetest.FoundNetwork(t, func(c *config.Config) { c.Import.Folders, c.Level = []string{h.folder}, level })
+	cfg.Level = 0
+	h.Centre = servicetest.StartCentre(t, cfg)
 	h.ctx = h.Caller(t, "custodian", identity.Custodian)
 	h.free.Store(1 << 40)
 	for n := 1; n <= items; n++ {
@@ -92,7 +96,7 @@ func (h *holdings) restart() {
 	}
 	s, err := importer.Open(importer.Config{
 		Node: h.Config, Log: h.Log, Incidents: h.Incidents, Keys: h.Keys, Accounts: h.Accounts, Ledger: h.Ledger, Losses: h.Losses,
-		Repositories: h.Repos, Lists: h.Lists, Units: h.Units, Ingest: h.Ingest, Viewer: h.Viewer, Restricted: h.Rollback.Restricted,
+		Repositories: h.Repos, Lists: h.Lists, Units: h.Units, Ingest: h.Ingest, Exclusions: h.Exclusions, Viewer: h.Viewer, Restricted: h.Rollback.Restricted,
 		FreeBytes: func() (int64, error) { return h.free.Load(), nil }, RoomBytes: h.VolumeSet.RoomForOwn,
 		Audit: func(e logbook.Entry) error {
 			if h.failAudit.Load() {
@@ -102,7 +106,7 @@ func (h *holdings) restart() {
 		},
 	})
 	must(h.t, err)
-	h.imports = importer.Server{Service: s}
+	h.imports, h.Imports = importer.Server{Service: s}, s
 }
 
 // forget restarts without the files of the imports, or with an earlier copy of them.
@@ -305,7 +309,7 @@ func TestAnImportSetsFaultyItemsAsideAndTakesThemLater(t *testing.T) {
 	h.row(9, "", "")
 	must(t, errorOf(h.imports.Discard(h.ctx, &nodepb.ImportRequest{Id: h.id})))
 	h.plan("")
-	h.want("planned 3/1/4/0 changed:2 changed:4 classified:8 classified:9 gone:0")
+	h.want("planned 3/0/5/0 changed:2 changed:4 classified:5 classified:8 classified:9 gone:0")
 	if alarms := strings.Join(h.IncidentTexts(), "\n"); !strings.Contains(alarms, "row 9 of") || strings.Contains(alarms, "题名8号") {
 		t.Errorf("the alarms are %q; want one with the row that is classified now", alarms)
 	}
@@ -458,16 +462,12 @@ func TestAnImportMakesLostRecordsWholeAndAsksAfterAPurge(t *testing.T) {
 	h.write(7, "正文7")
 	h.row(7, "题名7号", "无")
 	comeBack(h.imports.Export()) // the index no longer knows what the purged record had
-	if h.want("planned 5/2/0/0"); h.show().GetWhy() == "" {
+	if h.want("planned 5/1/1/0 after_deletion:3"); h.show().GetWhy() == "" {
 		t.Error("nothing says why the approval no longer holds")
 	}
 	h.start()
 	h.run()
-	h.want("done 5/0/2/0 after_deletion:3 after_deletion:8")
-	h.wantNowhere("题名2号")
-	h.answer(importplan.KindAfterDeletion, 8, "cleared")
-	h.planAll()
-	h.run()
 	h.want("done 6/0/1/0 after_deletion:3")
+	h.wantNowhere("题名2号")
 	h.wantOnce(1, 3, 4, 5, 6, 7)
 }

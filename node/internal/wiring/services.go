@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/access/viewer"
 	"dengbei/node/internal/accession/conversion"
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/accession/series"
@@ -145,10 +146,17 @@ func (s *Services) BuildPipeline(p *Parts) {
 	c, l := p.Core, s.Base
 	s.Lists = itemlist.New(c.Config, c.Ledger, l.Repos)
 	s.FileLists = filelist.New(c.Config.Centre, s.Catalogue, c.Ledger, l.Repos, s.Lists, c.Log)
+	s.Exclusions = exclusion.New(exclusion.Config{
+		Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Repositories: l.Repos, Catalogue: s.Catalogue, Files: s.FileLists,
+		Lists: s.Lists, Quarantine: p.Quarantine,
+		ImportedItems: func(ctx context.Context, rec *registrypb.Record) ([]exclusion.Tag, bool, error) {
+			return s.Imports.ImportedItems(ctx, rec)
+		},
+	})
 	s.Pipeline = ingest.NewPipeline(ingest.PipelineConfig{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Documents: c.Docs, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted,
-		OCR: s.Renderer.ReadHeads, Audit: p.Oversight.Note,
+		Exclusions: s.Exclusions, OCR: s.Renderer.ReadHeads, Audit: p.Oversight.Note,
 	})
 	s.asks = call.NewLimiter(verification.AsksAtOnce, verification.AsksPerSec)
 }
@@ -251,7 +259,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Imports, err = importer.Open(importer.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Losses: p.Losses,
 		Repositories: l.Repos, Lists: s.Lists, Units: s.Units, Ingest: s.Ingest, Viewer: s.Viewer, Restricted: p.Rollback.Restricted,
-		FreeBytes: p.FreeBytes, RoomBytes: l.VolumeSet.RoomForOwn, Audit: p.Oversight.Note,
+		Exclusions: s.Exclusions, FreeBytes: p.FreeBytes, RoomBytes: l.VolumeSet.RoomForOwn, Audit: p.Oversight.Note,
 	})
 	if err != nil {
 		return err
@@ -272,7 +280,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Raft: c.Raft, Ledger: c.Ledger, Outbox: l.Outbox,
 		Losses: p.Losses, Repositories: l.Repos, Storage: l.Storage, Catalogue: s.Catalogue, Index: s.ItemIndex, Lists: s.Lists,
 		Files: s.FileLists, Quarantine: p.Quarantine, Reviews: p.Reviews, Alarms: c.Alarms, Logbook: p.Logbook, Records: s.Records,
-		Preservation: s.Preservation,
+		Preservation: s.Preservation, Exclusions: s.Exclusions,
 	})
 	s.Settings = &settings.Server{Config: c.Config, Keys: c.Keys.Deciding, Notify: p.UseNotifications, Restart: p.RestartWith}
 	s.Administration = settings.Administration{File: s.Settings, Ledger: c.Ledger, Info: s.Info, Units: s.Units, Volumes: s.Volumes}

@@ -15,6 +15,7 @@ import (
 	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/access/viewer"
 	"dengbei/node/internal/accession/conversion"
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/admin/dossier"
@@ -119,10 +120,11 @@ type Services struct {
 	CatchUp   replica.CatchUp
 
 	// Set by BuildPipeline.
-	Lists     *itemlist.Lists
-	FileLists *filelist.Lists
-	Pipeline  *ingest.Pipeline
-	asks      *call.Limiter
+	Lists      *itemlist.Lists
+	FileLists  *filelist.Lists
+	Exclusions *exclusion.Service
+	Pipeline   *ingest.Pipeline
+	asks       *call.Limiter
 
 	// Set by BuildServices, in this order.
 	Superior       *superior.Service

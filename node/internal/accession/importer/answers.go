@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -11,14 +12,15 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -34,13 +36,32 @@ const (
 type answer struct {
 	Confirmed   bool            `json:"confirmed,omitempty"`   // it is classified
 	Fingerprint []byte          `json:"fingerprint,omitempty"` // with which the plan's question was cleared
-	After       []string        `json:"after,omitempty"`       // deleted records despite which it is to be imported
+	After       []string        `json:"after,omitempty"`       // cancelled or destroyed records despite which it is to be imported
+	Released    []string        `json:"released,omitempty"`    // by two officers: purged records, and IDs of exclusions that confirm it
+	Cleared     []string        `json:"cleared,omitempty"`     // IDs of exclusions that ask about it, and ownFindings
 	Words       []ingest.Answer `json:"words,omitempty"`       // for its inspection report. One without questions is about the plan's
 }
 
+// ownFindings stands for the exclusion that the inspection's questions about the item have made.
+const ownFindings = "findings"
+
 // takesAgain reports whether the item is to be imported although a record had it, or may have. A block can still be lifted.
 func (a answer) takesAgain(rec *registrypb.Record) bool {
-	return slices.Contains(a.After, rec.GetNumber()) && recordinfo.StandingOf(rec).Decisive().Reason != recordinfo.Blocked
+	if registry.Blocked(rec) {
+		return rec.GetPurgedAtMillis() != 0 && slices.Contains(a.Released, rec.GetNumber())
+	}
+	return slices.Contains(a.After, rec.GetNumber())
+}
+
+// clearsOwn reports whether the answer covers a question that the registry has under the item's own code.
+func (a answer) clearsOwn(x *registrypb.Exclusion, now importplan.Fingerprint) bool {
+	switch {
+	case slices.Contains(a.Cleared, idOf(x)):
+		return true
+	case x.GetReason() == registrypb.Exclusion_ROW_QUESTION:
+		return bytes.Equal(a.Fingerprint, now[:])
+	}
+	return slices.Contains(a.Cleared, ownFindings)
 }
 
 // forgetWords deletes the officers' reasons for items that are registered or classified. They may quote the item.
@@ -65,17 +86,18 @@ func (t *task) forgetWords(settled map[importplan.Key]importplan.State) error {
 	})
 }
 
-// questionParam keeps [ingest.ItemFinding.Question] in the detail of a problem until it is answered.
-const questionParam = "question"
-
-func withQuestion(why *message.Message, question string) *message.Message {
-	if question == "" {
-		return why
+// detailOf returns why an item is set aside for a finding, with what the answer needs.
+func detailOf(f ingest.ItemFinding) *message.Message {
+	if f.Question == "" {
+		return f.Why
 	}
-	part := why.Parts[0]
+
+	part := f.Why.Parts[0]
 	part.Params = maps.Clone(part.Params)
-	part.Params[questionParam] = question
-	return &message.Message{Text: why.Text, Parts: []message.Part{part}}
+	if part.Params[questionParam] = f.Question; !f.Suspects {
+		part.Params[unreadParam] = "true"
+	}
+	return &message.Message{Text: f.Why.Text, Parts: []message.Part{part}}
 }
 
 // question is an item that waits for an answer.
@@ -83,49 +105,83 @@ type question struct {
 	item     *importplan.Item
 	inPlan   bool     // the plan has asked about its row
 	findings []string // that the inspection has asked about
-	deleted  []string // numbers of records
+	earlier  []string // IDs of the exclusions that ask about it
+	deleted  []string // numbers of cancelled or destroyed records
+	keptOut  []keptOut
 }
 
 func errNoQuestion(key string) error {
 	return message.New("imports.no_question", "id", fmt.Sprintf("%.40s", key)).Wrap(rpc.ErrState)
 }
 
-func openQuestion(plan *importplan.Plan, name string) (q question, err error) {
+func (s *Service) openQuestion(plan *importplan.Plan, name string) (q question, err error) {
 	key, err := importplan.ParseKey(name)
 	if err != nil {
 		return q, err
 	}
-	if q.item, err = plan.Item(key); errors.Is(err, importplan.ErrNoItem) || err == nil && q.item.State != importplan.SetAside {
+	if q.item, err = plan.Item(key); errors.Is(err, importplan.ErrNoItem) || err == nil && q.item.State != importplan.SetAside && q.item.State != importplan.Classified {
 		return q, errNoQuestion(name)
 	} else if err != nil {
 		return q, err
 	}
-	err = eachProblem(plan, &nodepb.ListImportProblemsRequest{Item: key.String()}, func(p *nodepb.ImportProblem) {
-		switch parts := p.GetDetailParts(); {
-		case p.GetKind() == importplan.KindAfterDeletion:
-			q.deleted = append(q.deleted, p.GetRecord())
-		case p.GetKind() != importplan.KindQuestion:
-		case len(parts) > 0 && parts[0].GetParams()[questionParam] != "":
-			q.findings = append(q.findings, parts[0].GetParams()[questionParam])
-		default:
-			q.inPlan = true
-		}
-	})
-	if err == nil && !q.asked() && len(q.deleted) == 0 {
+
+	var problems []*nodepb.ImportProblem
+	err = eachProblem(plan, &nodepb.ListImportProblemsRequest{Item: key.String()}, func(p *nodepb.ImportProblem) { problems = append(problems, p) })
+	for _, p := range problems {
+		err = errors.Join(err, s.addProblem(&q, p))
+	}
+	if err == nil && !q.asked() && len(q.deleted)+len(q.keptOut) == 0 {
 		err = errNoQuestion(name)
 	}
 	return q, err
 }
 
-func (q question) asked() bool { return q.inPlan || len(q.findings) > 0 }
+func (s *Service) addProblem(q *question, p *nodepb.ImportProblem) error {
+	switch id := paramOf(p, exclusionParam); {
+	case p.GetKind() == importplan.KindAfterDeletion:
+		return s.addDeleted(q, p)
+	case p.GetKind() == importplan.KindClassified && id != "":
+		q.keptOut = append(q.keptOut, keptOut{release: id, date: paramOf(p, "date"), row: p.GetRow()})
+	case p.GetKind() != importplan.KindQuestion:
+	case id != "":
+		q.earlier = append(q.earlier, id)
+	case paramOf(p, questionParam) != "":
+		q.findings = append(q.findings, paramOf(p, questionParam))
+	default:
+		q.inPlan = true
+	}
+	return nil
+}
 
-// cleared returns the earlier answer about the item with an officer's word that nothing stands in its way.
+func (s *Service) addDeleted(q *question, p *nodepb.ImportProblem) error {
+	rec, err := s.c.Ledger.State().RecordByNumber(p.GetRecord())
+	switch number := p.GetRecord(); {
+	case err != nil:
+		return err
+	case rec.GetPurgedAtMillis() != 0:
+		q.keptOut = append(q.keptOut, keptOut{release: number, record: number, date: exclusion.DateOf(rec.GetPurgedAtMillis()), row: p.GetRow()})
+	case registry.Blocked(rec):
+		return message.New("imports.blocked", "record", number).Wrap(rpc.ErrState)
+	default:
+		q.deleted = append(q.deleted, number)
+	}
+	return nil
+}
+
+func (q question) asked() bool { return q.inPlan || len(q.findings)+len(q.earlier) > 0 }
+
+// cleared returns the earlier answer about the item with the officers' word that nothing stands in its way.
 func (q question) cleared(a answer, word ingest.Answer) answer {
-	if a.After = slices.Concat(a.After, q.deleted); q.inPlan {
+	a.After, a.Cleared = slices.Concat(a.After, q.deleted), slices.Concat(a.Cleared, q.earlier)
+	for _, k := range q.keptOut {
+		a.Released = append(slices.Clip(a.Released), k.release)
+	}
+
+	if q.inPlan {
 		a.Fingerprint, a.Words = q.item.Fingerprint[:], append(slices.Clip(a.Words), word)
 	}
 	if word.Questions = q.findings; len(q.findings) > 0 {
-		a.Words = append(slices.Clip(a.Words), word)
+		a.Words, a.Cleared = append(slices.Clip(a.Words), word), append(a.Cleared, ownFindings)
 	}
 	return a
 }
@@ -134,38 +190,67 @@ func (q question) cleared(a answer, word ingest.Answer) answer {
 func (s Server) Answer(ctx context.Context, req *nodepb.AnswerImportRequest) (*nodepb.ImportStatus, error) {
 	s.answering.Lock()
 	defer s.answering.Unlock()
-	t, plan, err := s.planned(ctx, req.GetId())
+	t, plan, questions, err := s.toAnswer(ctx, req)
 	if err != nil {
 		return nil, err
 	}
-	next, ok := map[string]importplan.State{"cleared": importplan.Waiting, "confirmed": importplan.Classified}[req.GetAnswer()]
-	reason := strings.TrimSpace(req.GetReason())
-	if n := len(req.GetItems()); !ok || n == 0 || n > maxAnswered || reason == "" || utf8.RuneCountInString(reason) > maxReasonLength {
-		return nil, message.New("imports.answer", "n", fmt.Sprint(maxAnswered)).Wrap(rpc.ErrInvalid)
-	}
-	questions := map[importplan.Key]question{}
-	for _, name := range req.GetItems() {
-		q, err := openQuestion(plan, name)
-		if err != nil {
-			return nil, err
-		}
-		questions[q.item.Key] = q
-	}
-	if err := s.answer(ctx, t, plan, questions, next, reason); err != nil {
+
+	if err := s.answer(ctx, t, plan, questions, answerStates()[req.GetAnswer()], strings.TrimSpace(req.GetReason())); err != nil {
 		return nil, err
 	}
 	s.wake()
 	return s.status(t), nil
 }
 
-// answer tells the audit log, the state and the plan, in that order. After a crash the question is still open.
+func answerStates() map[string]importplan.State {
+	return map[string]importplan.State{"cleared": importplan.Waiting, "confirmed": importplan.Classified}
+}
+
+// toAnswer returns the questions of a request, if it may be carried out.
+func (s *Service) toAnswer(ctx context.Context, req *nodepb.AnswerImportRequest) (*task, *importplan.Plan, map[importplan.Key]question, error) {
+	t, plan, err := s.planned(ctx, req.GetId())
+	if err != nil {
+		return nil, nil, nil, err
+	}
+
+	next, ok := answerStates()[req.GetAnswer()]
+	if reason := strings.TrimSpace(req.GetReason()); !ok || reason == "" || utf8.RuneCountInString(reason) > maxReasonLength {
+		return nil, nil, nil, errAnswer
+	}
+	questions, err := s.openQuestions(plan, req.GetItems())
+	if err == nil {
+		err = checkKeptOut(req.GetKeptOut(), questions, next)
+	}
+	return t, plan, questions, err
+}
+
+var errAnswer = message.New("imports.answer", "n", fmt.Sprint(maxAnswered)).Wrap(rpc.ErrInvalid)
+
+func (s *Service) openQuestions(plan *importplan.Plan, names []string) (map[importplan.Key]question, error) {
+	if len(names) == 0 || len(names) > maxAnswered {
+		return nil, errAnswer
+	}
+
+	questions := map[importplan.Key]question{}
+	for _, name := range names {
+		q, err := s.openQuestion(plan, name)
+		if err != nil {
+			return nil, err
+		}
+		questions[q.item.Key] = q
+	}
+	return questions, nil
+}
+
+// answer tells the audit log, the registry, the state and the plan, in that order. After a crash the question is still open.
 func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, questions map[importplan.Key]question, next importplan.State,
 	reason string) error {
 	officer := rpc.CallerOf(ctx).Subject
 	var outcomes []importplan.Outcome
-	forgotten := false // a plan keeps nothing of an item that was registered
+	forgotten := false // a plan keeps nothing of an item that was registered or is classified
 	for key, q := range questions {
-		outcomes, forgotten = append(outcomes, importplan.Outcome{Key: key, State: next}), forgotten || q.item.Record != ""
+		outcomes = append(outcomes, importplan.Outcome{Key: key, State: next})
+		forgotten = forgotten || q.item.Record != "" || q.item.State == importplan.Classified
 		e := logbook.Entry{Action: ActionAnswer, Outcome: logbook.Done, Actor: officer.String(), Object: t.id + " " + key.String(), Reason: "CLEARED"}
 		if next == importplan.Classified {
 			e.Reason = "CONFIRMED"
@@ -174,6 +259,12 @@ func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, qu
 			return err
 		}
 	}
+	if next == importplan.Classified {
+		if err := s.excludeConfirmed(ctx, t, plan, outcomes); err != nil {
+			return err
+		}
+	}
+
 	store := func(st *state) {
 		answers := map[string]answer{}
 		maps.Copy(answers, st.Answers)
@@ -195,13 +286,44 @@ func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, qu
 	return plan.Settle(outcomes)
 }
 
+// excludeConfirmed registers the items of some outcomes, and gives each the problem by which two officers can still let it in.
+func (s *Service) excludeConfirmed(ctx context.Context, t *task, plan *importplan.Plan, outcomes []importplan.Outcome) error {
+	if !s.c.Exclusions.Available() {
+		return nil
+	}
+
+	items := make([]exclusion.Item, len(outcomes))
+	for i, o := range outcomes {
+		items[i] = exclusion.Item{Key: o.Key, Reason: registrypb.Exclusion_CONFIRMED}
+	}
+	if err := s.excludeWithFiles(ctx, t, plan, items); err != nil {
+		return err
+	}
+
+	view, err := s.c.Exclusions.View()
+	if err != nil {
+		return err
+	}
+	for i := range outcomes {
+		all, err := view.OfItem(outcomes[i].Key, "")
+		all = slices.DeleteFunc(all, func(x *registrypb.Exclusion) bool { return x.GetReason() != registrypb.Exclusion_CONFIRMED })
+		if err == nil && len(all) > 0 {
+			outcomes[i], err = s.keptOutcome(outcomes[i].Key, all, nil)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Page implements [nodepb.ImportsServer].
 func (s Server) Page(ctx context.Context, req *nodepb.ImportPageRequest) (*nodepb.FilePageReply, error) {
 	t, plan, err := s.planned(ctx, req.GetId())
 	if err != nil {
 		return nil, err
 	}
-	q, err := openQuestion(plan, req.GetItem())
+	q, err := s.openQuestion(plan, req.GetItem())
 	if err != nil {
 		return nil, err
 	}

@@ -15,6 +15,7 @@ import (
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
+	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )
@@ -28,7 +29,8 @@ type batch struct {
 	files  map[string]*hashedFile
 	faulty []importplan.Outcome // of hashing
 	scans  ingest.Scans
-	rows   map[importplan.Key]ingest.Answer // see [batch.clearedInPlan]
+	rows   map[importplan.Key]ingest.Answer           // see [batch.clearedInPlan]
+	asked  map[importplan.Key][]*nodepb.ImportProblem // earlier questions that are still open
 }
 
 type hashedFile struct {
@@ -88,6 +90,9 @@ func (r *run) submit(ctx context.Context, b *batch, items []*importplan.Item, ou
 			return err
 		}
 		if outcomes, split, err = r.attempt(ctx, b, items); err != nil {
+			return err
+		}
+		if err := r.excludeQuestions(ctx, b, outcomes); err != nil {
 			return err
 		}
 	}
@@ -158,7 +163,7 @@ func (r *run) describe(ctx context.Context, b *batch, items []*importplan.Item) 
 		},
 	}
 	for _, it := range items {
-		x := ingest.ImportItem{Answers: answers[it.Key.String()].Words}
+		x := ingest.ImportItem{Answers: answers[it.Key.String()].Words, Asked: len(b.asked[it.Key]) > 0}
 		if row, ok := b.rows[it.Key]; ok {
 			x.Answers = append(slices.Clip(x.Answers), row)
 		}
@@ -190,6 +195,10 @@ func (b *batch) outcomesOf(items []*importplan.Item, faults []ingest.ItemFault, 
 	}
 	for _, fault := range faults {
 		it := items[fault.Item]
+		if fault.Kind == ingest.FaultAsked {
+			outcomes = append(outcomes, importplan.Outcome{Key: it.Key, State: importplan.SetAside, Problems: b.asked[it.Key]})
+			continue
+		}
 		if b.clearedInPlan(it, fault, answers[it.Key.String()]) {
 			continue
 		}
@@ -201,7 +210,7 @@ func (b *batch) outcomesOf(items []*importplan.Item, faults []ingest.ItemFault, 
 			if fault.Kind == ingest.FaultChanged {
 				f.Why = errChanged
 			}
-			p := importplan.NewProblem(kinds[fault.Kind], f.Path, withQuestion(f.Why, f.Question))
+			p := importplan.NewProblem(kinds[fault.Kind], f.Path, detailOf(f))
 			p.Page, o.Record = uint32(f.Page), f.Record
 			o.Problems = append(o.Problems, p)
 		}

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"sync"
 
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
-	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -37,7 +37,7 @@ type index struct {
 
 // How much the index knows of a record.
 const (
-	knowsGroup        = iota // its sealed values are purged, blocked or cannot be opened
+	knowsGroup        = iota // its sealed values are purged or cannot be opened
 	knowsTags                // enough for a run
 	knowsFingerprints        // from its item list; enough for a plan
 )
@@ -151,10 +151,19 @@ func (x *index) enter(ctx context.Context, authority string) error {
 	return ctx.Err()
 }
 
+// hiddenOf returns the sealed values of a record, also of a blocked one. It returns none if they are purged or cannot be opened.
+func (x *index) hiddenOf(rec *registrypb.Record) keyring.Hidden {
+	if registry.Blocked(rec) {
+		rec, _ = x.c.Ledger.State().BehindBlock(rec.GetSeq())
+	}
+	hidden, _ := x.c.Keys.OpenRecord(rec)
+	return hidden
+}
+
 func (x *index) put(tx *sql.Tx, rec *registrypb.Record) error {
-	hidden, _ := x.c.Keys.OpenRecord(rec) // if not, there are no tags
+	hidden := x.hiddenOf(rec)
 	id, _ := recordinfo.ImportOf(hidden.Fields[keyring.HiddenBatch])
-	tags, knows := ingest.ItemTags(hidden), knowsGroup
+	tags, knows := exclusion.SealedTags(hidden), knowsGroup
 	insert, err := tx.Prepare("INSERT OR IGNORE INTO items (tag, seq, ordinal) VALUES (?, ?, ?)")
 	if err != nil {
 		return err
@@ -170,15 +179,26 @@ func (x *index) put(tx *sql.Tx, rec *registrypb.Record) error {
 	return err
 }
 
-// retryUnknown enters the items of records whose block has ended or whose key has come, and notes the groups of the others.
+// retryUnknown enters the items of records whose key has come. It notes the groups of the others, unless the registry excludes their items.
 func (x *index) retryUnknown() error {
 	records, err := x.records("knows = ?", knowsGroup)
 	if err != nil {
 		return err
 	}
+	exclusions, err := x.c.Exclusions.View()
+	if err != nil {
+		return err
+	}
+
 	unknown := map[string]uint64{}
 	for _, rec := range records {
-		if hidden, _ := x.c.Keys.OpenRecord(rec); len(ingest.ItemTags(hidden)) == 0 {
+		if covered, err := exclusions.Covers(rec); err != nil {
+			return err
+		} else if covered && rec.GetPurgedAtMillis() != 0 {
+			continue
+		}
+
+		if len(exclusion.SealedTags(x.hiddenOf(rec))) == 0 {
 			unknown[string(rec.GetImport().GetGroup())] = rec.GetSeq()
 		} else if err := x.conn.Commit(func(tx *sql.Tx) error { return x.put(tx, rec) }); err != nil {
 			return err
@@ -278,7 +298,7 @@ func putFingerprints(tx *sql.Tx, seq uint64, prints map[importplan.Key]importpla
 	}
 	defer update.Close()
 	for key, fingerprint := range prints {
-		if _, err := update.Exec(key[:], fingerprint[:], int64(ingest.TagOf(key)), seq); err != nil {
+		if _, err := update.Exec(key[:], fingerprint[:], int64(exclusion.TagOf(key)), seq); err != nil {
 			return err
 		}
 	}
@@ -303,12 +323,25 @@ func (x *index) find(key importplan.Key) (e entry, err error) {
 				return err
 			}
 		}
-		return x.byTag.QueryRow(int64(ingest.TagOf(key))).Scan(&e.seq, &e.ordinal, &e.fingerprint)
+		return x.byTag.QueryRow(int64(exclusion.TagOf(key))).Scan(&e.seq, &e.ordinal, &e.fingerprint)
 	})
 	if errors.Is(err, sql.ErrNoRows) {
 		err = nil
 	}
 	return e, err
+}
+
+// tagsOf returns the items of a record. It reads those of all records.
+func (x *index) tagsOf(seq uint64) (tags []exclusion.Tag, err error) {
+	err = x.use(func() error {
+		return x.each(func(rows *sql.Rows) error {
+			var tag int64
+			err := rows.Scan(&tag)
+			tags = append(tags, exclusion.Tag(tag))
+			return err
+		}, "SELECT tag FROM items WHERE seq = ?", seq)
+	})
+	return tags, err
 }
 
 // keysOf returns the items of an import's source whose lists were read.

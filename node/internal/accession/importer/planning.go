@@ -26,7 +26,12 @@ func (s *Service) PlanAll(ctx context.Context) error {
 			}
 		}
 	}
-	return s.each(ctx, progress.unplanned, s.plan)
+
+	var err error
+	if !s.c.Ledger.Replaying() && !s.c.Restricted() {
+		err = s.excludeAll(ctx)
+	}
+	return errors.Join(err, s.each(ctx, progress.unplanned, s.plan))
 }
 
 // planDamaged reports and logs that a plan has met damage since it was opened.
@@ -40,10 +45,10 @@ func (s *Service) planDamaged(p progress) bool {
 
 // plan makes the plan of an import. An unattended one is tried until it succeeds.
 func (s *Service) plan(ctx context.Context, t *task) error {
-	if err := t.closePlan(); err != nil {
+	if err := s.catchUp(ctx); err != nil { // it reads the earlier plan
 		return err
 	}
-	if err := s.catchUp(ctx); err != nil {
+	if err := t.closePlan(); err != nil {
 		return err
 	}
 	if err := s.index.addFingerprints(ctx); err != nil {
@@ -76,7 +81,11 @@ func (s *Service) build(ctx context.Context, t *task) (o outcome, err error) {
 	}
 	defer source.Close()
 	count := func(total *nodepb.ImportCount) { t.note(func(p *progress) { p.counted = total }) }
-	if err := importplan.Build(ctx, t.planPath(), source, settings, s.standingsOf(t), count); err != nil {
+	registered, err := s.standingsOf(t)
+	if err != nil {
+		return o, err
+	}
+	if err := importplan.Build(ctx, t.planPath(), source, settings, registered, count); err != nil {
 		return o, err
 	}
 	plan, err := importplan.Open(t.planPath())
@@ -84,6 +93,9 @@ func (s *Service) build(ctx context.Context, t *task) (o outcome, err error) {
 		return o, err
 	}
 	t.note(func(p *progress) { p.plan = plan })
+	if err := s.excludeOpen(ctx, t); err != nil {
+		return o, err
+	}
 	if err := s.reportClassified(plan); err != nil {
 		return o, err
 	}
@@ -103,7 +115,7 @@ func (s *Service) openSource(ctx context.Context, settings *nodepb.ImportSetting
 func (s *Service) reportClassified(plan *importplan.Plan) error {
 	req, told := &nodepb.ListImportProblemsRequest{Kind: importplan.KindClassified}, map[string]bool{"": true}
 	return eachProblem(plan, req, func(p *nodepb.ImportProblem) {
-		if told[p.GetRecord()] {
+		if told[p.GetRecord()] || paramOf(p, exclusionParam) != "" {
 			return
 		}
 		told[p.GetRecord()] = true

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/holdings/recordinfo"
@@ -21,27 +22,17 @@ import (
 
 // These keep the profile within one command of the registry.
 const (
-	maxExportedAnswers = 500 // of one import. The other questions are asked again
+	maxExportedAnswers = 500 // of one import
 	maxExportedBytes   = 128 << 10
 )
 
-// Export returns the settings, limits, approvals and answers for [Service.Reinstate], the newest imports first. It holds no title, no path
-// of an item and no reason of an officer.
+// Export returns the settings, limits and approvals for [Service.Reinstate], the newest imports first. It holds no title, no path of an
+// item and no reason of an officer.
 func (s *Service) Export() (all []json.RawMessage, _ error) {
 	left := maxExportedBytes
 	for _, t := range slices.Backward(s.all()) {
 		st := t.current().state
-		answers := st.Answers
-		st.PlannedAt, st.Outcome, st.Answers = time.Time{}, outcome{}, map[string]answer{}
-		keys := slices.Sorted(maps.Keys(answers))
-		for _, confirmed := range []bool{true, false} {
-			for _, key := range keys {
-				if a := answers[key]; a.Confirmed == confirmed && len(st.Answers) < maxExportedAnswers {
-					a.Words = nil
-					st.Answers[key] = a
-				}
-			}
-		}
+		st.PlannedAt, st.Outcome, st.Answers = time.Time{}, outcome{}, confirmedOnly(st.Answers)
 		text, err := json.Marshal(st)
 		if err != nil {
 			return nil, err
@@ -51,6 +42,18 @@ func (s *Service) Export() (all []json.RawMessage, _ error) {
 		}
 	}
 	return all, nil
+}
+
+// confirmedOnly returns the answers that travel with an import, for a network whose registry cannot take them yet. No permission
+// returns by itself: officers are asked again.
+func confirmedOnly(answers map[string]answer) map[string]answer {
+	confirmed := map[string]answer{}
+	for _, key := range slices.Sorted(maps.Keys(answers)) {
+		if answers[key].Confirmed && len(confirmed) < maxExportedAnswers {
+			confirmed[key] = answer{Confirmed: true}
+		}
+	}
+	return confirmed
 }
 
 // Reinstate takes over the imports of a lost node. Their plans are made again, and each that has its approved digest runs on.
@@ -63,7 +66,10 @@ func (s *Service) Reinstate(exported []json.RawMessage) error {
 			continue
 		}
 
-		st.Outcome.Reinstated = true
+		st.Outcome.Reinstated, st.Answers = true, confirmedOnly(st.Answers)
+		if st.Approval.Plan != "" && st.Approval.OCR == nil { // the lost machine may have had it
+			st.Approval.OCR = new(true)
+		}
 		if _, err := s.add(st); err != nil {
 			return err
 		}
@@ -77,14 +83,14 @@ func (r *run) itemsOf(lost *registrypb.Record) ([]*importplan.Item, error) {
 	if err != nil {
 		return nil, err
 	}
-	tags, lacking := ingest.ItemTags(hidden), map[ingest.ItemTag]int{}
+	tags, lacking := exclusion.SealedTags(hidden), map[exclusion.Tag]int{}
 	for i, tag := range tags {
 		lacking[tag] = i
 	}
 	items := make([]*importplan.Item, len(tags))
 	for len(lacking) > 0 {
 		some, err := r.plan.Next(func(key importplan.Key) bool {
-			_, wanted := lacking[ingest.TagOf(key)]
+			_, wanted := lacking[exclusion.TagOf(key)]
 			return !wanted || r.taken[key]
 		})
 		if err != nil {
@@ -94,8 +100,8 @@ func (r *run) itemsOf(lost *registrypb.Record) ([]*importplan.Item, error) {
 			break
 		}
 		for _, it := range some {
-			items[lacking[ingest.TagOf(it.Key)]] = it
-			delete(lacking, ingest.TagOf(it.Key))
+			items[lacking[exclusion.TagOf(it.Key)]] = it
+			delete(lacking, exclusion.TagOf(it.Key))
 		}
 	}
 	return slices.DeleteFunc(items, func(it *importplan.Item) bool { return it == nil }), nil

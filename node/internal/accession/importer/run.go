@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
@@ -31,6 +33,9 @@ func (s *Service) RunAll(ctx context.Context) error {
 		s.running.Store(t)
 		defer s.running.Store(nil)
 		r := s.newRun(t)
+		if err := s.mayRun(r.began.Approval); err != nil {
+			return err
+		}
 		if err := r.reconcile(ctx); err != nil {
 			return err
 		}
@@ -51,8 +56,10 @@ type run struct {
 
 	// Of the goroutine that starts the records:
 	sums     digest.Pairs
-	taken    map[importplan.Key]bool // the items in flight
-	inFlight map[*batch]int64        // with their bytes on a disk
+	taken    map[importplan.Key]bool // the items in flight, and the deferred ones
+	deferred map[importplan.Key]deferred
+	files    *exclusion.Screen
+	inFlight map[*batch]int64 // with their bytes on a disk
 	finished chan *batch
 }
 
@@ -60,7 +67,7 @@ func (s *Service) newRun(t *task) *run {
 	now := t.current()
 	return &run{Service: s, t: t, began: now.state, plan: now.plan, pacer: &pacer{t: t, deliveries: s.c.Ingest.Delivering},
 		sums: digest.Pairs{RoomBytes: 16 << 20}, taken: map[importplan.Key]bool{}, inFlight: map[*batch]int64{},
-		finished: make(chan *batch, maxInFlight)}
+		finished: make(chan *batch, maxInFlight), deferred: map[importplan.Key]deferred{}, files: s.c.Exclusions.NewScreen()}
 }
 
 // reconcile tells the plan of the records that were registered when an earlier attempt ended. They are among the first that wait.
@@ -91,7 +98,11 @@ func (r *run) next(ctx context.Context) ([]*importplan.Item, *registrypb.Record,
 		if err := r.index.catchUp(ctx); err != nil {
 			return nil, nil, err
 		}
-		outcomes, lost, err := r.standingsOf(r.t).sift(items)
+		registered, err := r.standingsOf(r.t)
+		if err != nil {
+			return nil, nil, err
+		}
+		outcomes, lost, err := registered.sift(items)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -141,7 +152,7 @@ func (r *run) submitAll(ctx context.Context) error {
 			case b != nil:
 				g.Go(func() error { return r.submitBatch(ctx, b) })
 			case len(r.inFlight) == 0:
-				return nil
+				return r.settleDeferred()
 			default:
 				r.awaitOne(ctx)
 			}
@@ -179,14 +190,17 @@ func (r *run) nextBatch(ctx context.Context) (*batch, error) {
 	if err := r.awaitRoom(ctx, sizeBytes); err != nil {
 		return nil, err
 	}
-	if err := r.c.Ingest.MayImport(); err != nil {
+	if err := cmp.Or(r.c.Ingest.MayImport(), r.mayRun(r.began.Approval)); err != nil {
 		return nil, err
 	}
 	if b.source, err = r.openSource(ctx, r.began.Settings); err != nil {
 		return nil, err
 	}
 	r.t.note(func(p *progress) { p.waits = false })
-	if err := r.hash(ctx, b); err != nil {
+	if err = r.hash(ctx, b); err == nil && lost == nil {
+		err = r.screen(ctx, b)
+	}
+	if err != nil {
 		return nil, errors.Join(err, b.source.Close())
 	}
 	r.inFlight[b] = sizeBytes

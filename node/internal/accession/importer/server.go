@@ -164,7 +164,10 @@ func (s Server) Problems(ctx context.Context, req *nodepb.ListImportProblemsRequ
 
 // Preconditions returns the checks of the methods that need two officers.
 func (s *Service) Preconditions() call.Checks {
-	return call.Checks{nodepb.Imports_Start_FullMethodName: call.CheckOf(s.CheckStart)}
+	return call.Checks{
+		nodepb.Imports_Start_FullMethodName:  call.CheckOf(s.CheckStart),
+		nodepb.Imports_Answer_FullMethodName: call.CheckOf(s.CheckAnswer),
+	}
 }
 
 var errPlanChanged = message.New("imports.plan_changed").Wrap(rpc.ErrState)
@@ -209,7 +212,10 @@ func (s Server) Start(ctx context.Context, req *nodepb.StartImportRequest) (*nod
 		return nil, err
 	}
 	caller := rpc.CallerOf(ctx).Subject
-	word := approval{Plan: req.GetPlan(), Actor: caller.String(), At: time.Now()}
+	word := approval{Plan: req.GetPlan(), Actor: caller.String(), At: time.Now(), OCR: new(s.c.Node.Viewer.Tesseract != "")}
+	if word.MissingKeys, err = s.missingKeys(); err != nil {
+		return nil, err
+	}
 	for _, name := range []string{caller.Account, call.Approver(ctx)} {
 		if a, _ := s.c.Accounts.Get(name); name != "" {
 			word.Names = append(word.Names, cmp.Or(a.FullName, name))
@@ -308,6 +314,10 @@ func (s Server) Discard(ctx context.Context, req *nodepb.ImportRequest) (*nodepb
 	}
 	defer s.wake()
 	return &nodepb.DiscardImportReply{}, t.hold(ctx, func() (err error) {
+		if err := s.mayDiscard(ctx, t); err != nil {
+			return err
+		}
+
 		t.note(func(p *progress) {
 			err = os.RemoveAll(t.file().Path) // after a crash the next start removes the rest
 			p.discarded = err == nil

@@ -24,6 +24,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/durable"
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/holdings/itemlist"
@@ -58,6 +59,7 @@ type Config struct {
 	Lists        *itemlist.Lists
 	Units        *units.Service
 	Ingest       *ingest.Service
+	Exclusions   *exclusion.Service
 	Viewer       Viewer
 
 	Restricted func() bool           // after a rollback
@@ -113,6 +115,9 @@ func (s *Service) load(id string) error {
 			s.c.Log.Warn("the plan of an import is made again", "import", id, "err", err)
 			t.now.plan, t.now.PlannedAt = nil, time.Time{}
 		}
+	}
+	if a := &t.now.Approval; a.Plan != "" && a.OCR == nil { // this machine has run it so far
+		a.OCR = new(s.c.Node.Viewer.Tesseract != "")
 	}
 	t.limiter.SetRate(t.now.Limits.GetBytesPerSecond())
 	s.tasks[id] = t
@@ -198,6 +203,9 @@ func (s *Service) catchUp(ctx context.Context) error {
 		}
 	}
 	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return err
+	}
+	if err := errors.Join(s.c.Exclusions.CatchUp(ctx), s.excludeAll(ctx)); err != nil {
 		return err
 	}
 	return s.index.catchUp(ctx)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/message"
@@ -17,20 +18,23 @@ import (
 // standings says what the registry and officers have said of items, for one plan or one record. It implements [importplan.Registered].
 type standings struct {
 	*Service
-	id        string
-	answers   map[string]answer
-	confirmed []map[string]answer // those of all imports
-	records   map[uint64]*registrypb.Record
+	id         string
+	answers    map[string]answer
+	confirmed  []map[string]answer // those of all imports
+	exclusions *exclusion.View
+	records    map[uint64]*registrypb.Record
 }
 
-func (s *Service) standingsOf(t *task) *standings {
-	v := &standings{Service: s, id: t.id, answers: t.current().Answers, records: map[uint64]*registrypb.Record{}}
+func (s *Service) standingsOf(t *task) (v *standings, err error) {
+	v = &standings{Service: s, id: t.id, answers: t.current().Answers, records: map[uint64]*registrypb.Record{}}
 	for _, other := range s.all() {
 		if answers := other.current().Answers; len(answers) > 0 {
 			v.confirmed = append(v.confirmed, answers)
 		}
 	}
-	return v
+
+	v.exclusions, err = s.c.Exclusions.View()
+	return v, err
 }
 
 func (v *standings) record(seq uint64) (rec *registrypb.Record, err error) {
@@ -48,41 +52,101 @@ type standing struct {
 	listed bool // it has its fingerprint
 }
 
-func (v *standings) of(key importplan.Key) (st standing, err error) {
+func (v *standings) of(key importplan.Key, code string) (st standing, err error) {
 	e, err := v.index.find(key)
 	if err != nil {
 		return st, err
 	}
-	name := key.String()
+
+	var ended *registrypb.Record
 	if e.ordinal > 0 {
 		rec, err := v.record(e.seq)
 		if err != nil {
 			return st, err
 		}
-		switch now := recordinfo.ItemStanding(rec, e.ordinal); {
-		case !now.InForce() && !v.answers[name].takesAgain(rec):
-			return standing{Known: importplan.Known{Standing: importplan.Ended, Record: rec.GetNumber()}}, nil
-		case !now.InForce():
-		case v.c.Losses.Has(rec.GetNumber()):
-			st.lost = rec
+		switch {
+		case !recordinfo.ItemStanding(rec, e.ordinal).InForce():
+			ended = rec
+		case v.c.Losses.Has(rec.GetNumber()): // it was decided on, and only the same submission is taken
+			return standing{Known: importplan.Known{Standing: importplan.Cleared}, lost: rec}, nil
 		default:
 			st.Known = importplan.Known{Standing: importplan.Imported, Record: rec.GetNumber(), At: time.UnixMilli(rec.GetRegisteredAtMillis())}
 			st.listed = copy(st.Fingerprint[:], e.fingerprint) > 0
 			return st, nil
 		}
 	}
-	if slices.ContainsFunc(v.confirmed, func(answers map[string]answer) bool { return answers[name].Confirmed }) {
-		return standing{Known: importplan.Known{Standing: importplan.Confirmed}}, nil
+
+	if st.Known, err = v.keptOut(key, code); err != nil || st.Standing != importplan.New {
+		return st, err
 	}
-	if copy(st.Fingerprint[:], v.answers[name].Fingerprint) > 0 {
+	a := v.answers[key.String()]
+	if ended != nil && !a.takesAgain(ended) {
+		return standing{Known: importplan.Known{Standing: importplan.Ended, Record: ended.GetNumber()}}, nil
+	}
+	if copy(st.Fingerprint[:], a.Fingerprint) > 0 {
 		st.Standing = importplan.Cleared
 	}
 	return st, nil
 }
 
+// keptOut returns the standing of an item that was purged or confirmed as classified, and that of a new item for any other.
+func (v *standings) keptOut(key importplan.Key, code string) (importplan.Known, error) {
+	all, err := v.exclusions.OfItem(key, code)
+	if err != nil {
+		return importplan.Known{}, err
+	}
+	registered := slices.ContainsFunc(all, func(x *registrypb.Exclusion) bool { return x.GetReason() == registrypb.Exclusion_CONFIRMED })
+
+	open, err := v.inForce(key, slices.DeleteFunc(all, exclusion.IsQuestion))
+	if err != nil {
+		return importplan.Known{}, err
+	}
+	if len(open) > 0 {
+		o, err := v.keptOutcome(key, open, nil)
+		known := importplan.Known{Standing: importplan.Ended, Record: o.Record, Problems: o.Problems}
+		if o.State == importplan.Classified {
+			known.Standing = importplan.Confirmed
+		}
+		return known, err
+	}
+
+	// Until all members are upgraded, only the state of an import has the answer.
+	name := key.String()
+	if !registered && slices.ContainsFunc(v.confirmed, func(answers map[string]answer) bool { return answers[name].Confirmed }) {
+		return importplan.Known{Standing: importplan.Confirmed}, nil
+	}
+	return importplan.Known{}, nil
+}
+
+// inForce returns the exclusions that officers have not overruled for an item.
+func (v *standings) inForce(key importplan.Key, all []*registrypb.Exclusion) (open []*registrypb.Exclusion, _ error) {
+	if len(all) == 0 {
+		return nil, nil
+	}
+
+	a := v.answers[key.String()]
+	for _, x := range all {
+		overruled := slices.Contains(a.Released, idOf(x))
+		if exclusion.IsQuestion(x) {
+			overruled = slices.Contains(a.Cleared, idOf(x))
+		} else if x.GetReason() == registrypb.Exclusion_PURGED {
+			rec, err := v.record(x.GetRecord())
+			if err != nil {
+				return nil, err
+			}
+			overruled = a.takesAgain(rec)
+		}
+
+		if !overruled {
+			open = append(open, x)
+		}
+	}
+	return open, nil
+}
+
 // Lookup implements [importplan.Registered]. Codes in the records of units are left to the inspection.
-func (v *standings) Lookup(key importplan.Key, _ string) (importplan.Known, error) {
-	st, err := v.of(key)
+func (v *standings) Lookup(key importplan.Key, code string) (importplan.Known, error) {
+	st, err := v.of(key, code)
 	if st.Standing == importplan.Imported && !st.listed { // another import has just registered it
 		err = errOutdated
 	}
@@ -96,7 +160,7 @@ func (v *standings) All(visit func(importplan.Key, string) error) error {
 		return err
 	}
 	for _, key := range keys {
-		st, err := v.of(key)
+		st, err := v.of(key, "")
 		if err == nil && st.Standing == importplan.Imported {
 			err = visit(key, st.Record)
 		}
@@ -125,13 +189,15 @@ func (v *standings) sift(items []*importplan.Item) (outcomes []importplan.Outcom
 		return nil, nil, err
 	}
 	for _, it := range items {
-		switch st, err := v.of(it.Key); {
+		switch st, err := v.of(it.Key, it.Code); {
 		case err != nil:
 			return nil, nil, err
 		case st.Standing == importplan.Imported:
 			outcomes = append(outcomes, importplan.Outcome{Key: it.Key, State: importplan.Done, Record: st.Record})
 		case st.Standing == importplan.Confirmed:
-			outcomes = append(outcomes, importplan.Outcome{Key: it.Key, State: importplan.Classified})
+			outcomes = append(outcomes, importplan.Outcome{Key: it.Key, State: importplan.Classified, Problems: st.Problems})
+		case st.Standing == importplan.Ended && len(st.Problems) > 0:
+			outcomes = append(outcomes, importplan.Outcome{Key: it.Key, State: importplan.SetAside, Record: st.Record, Problems: st.Problems})
 		case st.Standing == importplan.Ended:
 			why := message.New("imports.ended", "record", st.Record)
 			outcomes = append(outcomes, setAsideFor(it.Key, importplan.KindAfterDeletion, st.Record, why))

@@ -56,6 +56,9 @@ func (s *Service) stateOf(t *task, p progress, v *nodepb.ImportStatus) (state st
 	case !p.approved() && p.Approval.Plan != "":
 		return "planned", message.New("imports.source_differs")
 	case !p.approved():
+		if missing, _ := s.missingKeys(); missing > 0 { // an error stops the run
+			return "planned", errKeysMissing
+		}
 		return "planned", nil
 	case waiting(v) == 0 && !p.Outcome.EndedAt.IsZero():
 		return "done", nil

@@ -39,6 +39,10 @@ type approval struct {
 	Actor string    `json:"actor"`
 	Names []string  `json:"names"`
 	At    time.Time `json:"at"`
+
+	// What the officers have relied on.
+	OCR         *bool `json:"ocr,omitempty"`          // it reads the scans; release 0.4 did not store it
+	MissingKeys int   `json:"missing_keys,omitempty"` // see [exclusion.View]
 }
 
 // outcome is what came of the last planning, and of its run.
@@ -80,6 +84,7 @@ type progress struct {
 	counted   *nodepb.ImportCount
 	holds     int // calls that want the turn, or have it
 	discarded bool
+	excluded  bool // see [Service.excludeAll]
 
 	why        error     // the last attempt has failed
 	waits      bool      // nothing was read since then

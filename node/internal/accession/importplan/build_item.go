@@ -114,6 +114,10 @@ func (b *builder) draft(n int64) (d *draft, err error) {
 func (b *builder) judge(d *draft) error {
 	d.state = SetAside
 	switch standing := d.known.Standing; {
+	case !b.isClassified(d.row) && len(d.known.Problems) > 0:
+		if d.problems = d.known.Problems; standing == Confirmed {
+			d.state, d.fingerprint = Classified, Fingerprint{}
+		}
 	case b.isClassified(d.row) || standing == Confirmed:
 		d.state, d.key, d.fingerprint = Classified, nil, Fingerprint{}
 		d.note(KindClassified, nil)
@@ -182,7 +186,7 @@ func (b *builder) judgeNew(d *draft) error {
 		return nil
 	}
 	d.placed = true
-	switch cleared := d.known.Standing == Cleared && d.known.Fingerprint == d.fingerprint; {
+	switch cleared := d.known.Standing == Cleared && (d.known.Fingerprint == d.fingerprint || d.known.Fingerprint == Fingerprint{}); {
 	case !cleared && d.marked:
 		_, mark := d.sheet.Secrecy(int(d.entry))
 		d.note(KindQuestion, message.New("import_plan.mark", "value", mark))

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/item"
 	"dengbei/registry/typed"
@@ -89,7 +90,7 @@ const (
 	Imported           // it is in an imported record
 	Ended              // it was cancelled, destroyed or purged: after_deletion
 	Confirmed          // an officer has confirmed that it is classified
-	Cleared            // an officer has cleared its question; this holds while the fingerprint is the same
+	Cleared            // an officer has cleared its question; this holds while the fingerprint is the same, or for any if that is zero
 )
 
 // Known is what is known of an item outside the plan. The zero value is a new item.
@@ -98,6 +99,9 @@ type Known struct {
 	Record      string      // registration number, if there is one
 	Fingerprint Fingerprint // with Imported and Cleared
 	At          time.Time   // of its registration, with Imported
+
+	// Problems say why an item is Ended or Confirmed, if more is known. With them a confirmed item keeps its key, so that it can be let in.
+	Problems []*nodepb.ImportProblem
 }
 
 // Registered tells [Build] what is not to be imported.

@@ -200,6 +200,18 @@ func (p *Plan) Records() (numbers []string, _ error) {
 	return numbers, err
 }
 
+// KeysIn returns the items that the plan has seen registered in a record. It reads all items.
+func (p *Plan) KeysIn(record string) (keys []Key, _ error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	found, err := items(p.db, "record = ? AND state = ?", record, int(Done))
+	for _, it := range found {
+		keys = append(keys, it.Key)
+	}
+	return keys, err
+}
+
 // Outcome is what has become of an item.
 type Outcome struct {
 	Key    Key
@@ -240,7 +252,7 @@ func (w *writer) settle(s summary, it *Item, o Outcome) error {
 	if it.State == Classified || o.State == Waiting && (it.batch == 0 || it.Record != "") {
 		return nil
 	}
-	if o.State == Classified {
+	if o.State == Classified && len(o.Problems) == 0 {
 		o.Problems = []*nodepb.ImportProblem{{Kind: KindClassified}}
 	}
 	if o.Record == "" {

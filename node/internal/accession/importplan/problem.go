@@ -128,7 +128,7 @@ func scanProblem(rows *sql.Rows, id *int64) (*nodepb.ImportProblem, error) {
 	if err := proto.Unmarshal(body, p); err != nil {
 		return nil, err
 	}
-	if len(key) == len(Key{}) && p.Kind != KindClassified {
+	if len(key) == len(Key{}) && (p.Kind != KindClassified || p.Detail != "") { // a row with a secrecy level has no detail
 		p.Item = Key(key).String()
 	}
 	if texts := unpack(content); len(texts) >= 2 {

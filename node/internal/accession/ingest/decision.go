@@ -54,6 +54,11 @@ func (d *Pipeline) DecideOn(t Terms, id digest.Digest, verdict string, officer i
 	}
 	d.confirming.Lock() // the report stays as it is
 	defer d.confirming.Unlock()
+	if event == life.Accept {
+		if err := d.mayLetIn(id, officer); err != nil {
+			return err
+		}
+	}
 	before, _ := d.quarantine.Load(id) // an error comes again
 	marked := before.Inspection == string(fournature.Pending) && d.secret(id)
 	incomplete, secret := false, event != life.Accept && d.secret(id)

@@ -25,7 +25,8 @@ type FaultKind int
 
 // The kinds, each graver than the one before.
 const (
-	FaultQuestion   FaultKind = iota + 1 // an officer has to look at it: a secrecy mark, a broken signature, a file that was not searched
+	FaultAsked      FaultKind = iota + 1 // nothing was found, and [ImportItem.Asked] is set
+	FaultQuestion                        // an officer has to look at it: a secrecy mark, a broken signature, a file that was not searched
 	FaultInspection                      // it has failed a check
 	FaultChanged                         // a file has not the size or the digests that were given for it
 	FaultRegistered                      // a record of this centre has its archival code
@@ -36,7 +37,7 @@ const (
 type ItemFault struct {
 	Item     int // in [ImportRecord.Items]
 	Kind     FaultKind
-	Findings []ItemFinding // of that kind; none if it is classified
+	Findings []ItemFinding // of that kind; none if it is classified or only asked about
 }
 
 // ItemFinding is one thing that was found.
@@ -46,6 +47,7 @@ type ItemFinding struct {
 	Why      *message.Message
 	Record   string // with [FaultRegistered], the record's number
 	Question string // with [FaultQuestion], a digest of the finding and of the item's files, which an [Answer] names
+	Suspects bool   // the question is about a secrecy mark or level that was found
 }
 
 // Answer is an officer's word that questions about an item are no obstacle. It may be stored as JSON.
@@ -122,7 +124,7 @@ func (r *ImportRecord) judge(ctx context.Context, obstacles []fournature.Questio
 		case FaultRegistered:
 			f.Record = q.Params["number"]
 		case FaultQuestion:
-			f.Question = questionOf(q, file, places.contents[n])
+			f.Question, f.Suspects = questionOf(q, file, places.contents[n]), q.Suspects()
 			word, answered = r.Items[n].answerTo(f.Question)
 		}
 		answers[q.ID], unanswered[n] = word, unanswered[n] || !answered
@@ -141,6 +143,16 @@ func (r *ImportRecord) judge(ctx context.Context, obstacles []fournature.Questio
 		return ImportResult{Split: true}, nil, nil
 	}
 	return ImportResult{}, answers, nil
+}
+
+// asked returns the faults of the items with an earlier question.
+func (r *ImportRecord) asked() (faults []ItemFault) {
+	for n, it := range r.Items {
+		if it.Asked {
+			faults = append(faults, ItemFault{Item: n, Kind: FaultAsked})
+		}
+	}
+	return faults
 }
 
 // concernsCentre reports a check that stays open whatever the record holds: it needs a person, or a scanner that does not answer.

@@ -42,6 +42,7 @@ type ImportRecord struct {
 type ImportItem struct {
 	Files   []string // paths in the record
 	Answers []Answer // that officers have given about it
+	Asked   bool     // an earlier question is open: it is inspected, which may ask more exactly, and is not accepted
 }
 
 // ImportResult is what became of an [ImportRecord]. Exactly one of Accepted, Faults and Split is set, and only with Accepted is anything
@@ -190,6 +191,9 @@ func (d *Pipeline) decideImport(ctx context.Context, id digest.Digest, sub *inta
 			result.Scans = d.rememberScans(id, &r.Record)
 			return result, err
 		}
+	}
+	if faults := r.asked(); len(faults) > 0 {
+		return ImportResult{Faults: faults, Scans: d.rememberScans(id, &r.Record)}, nil
 	}
 	return ImportResult{}, d.acceptImport(id, sub, r, report)
 }

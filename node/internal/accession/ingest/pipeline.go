@@ -18,6 +18,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/series"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/inspection"
@@ -67,6 +68,7 @@ type Pipeline struct {
 	incidents  *incident.Reporter
 	outbox     *ledger.Outbox
 	files      *filelist.Lists
+	exclusions *exclusion.Service
 	restricted func() bool
 
 	formats  atomic.Pointer[fournature.Formats] // loaded with the first inspection, dropped when there are none for a while
@@ -127,6 +129,7 @@ type PipelineConfig struct {
 	Repositories *storage.Repositories
 	Documents    *filestore.Documents
 	Files        *filelist.Lists
+	Exclusions   *exclusion.Service
 	Quarantine   *intake.Quarantine
 	Restricted   func() bool // reports that the auto-approval policy must not decide; nil: never
 	OCR          OCR         // used if the configuration names Tesseract
@@ -140,7 +143,7 @@ func NewPipeline(c PipelineConfig) *Pipeline {
 		repos: c.Repositories, docs: c.Documents, files: c.Files, quarantine: series.NewQuarantine(c.Quarantine, c.Repositories), restricted: c.Restricted,
 		wake: make(chan struct{}, 1), busy: map[digest.Digest]string{}, retries: map[digest.Digest]*retryState{}, left: map[digest.Digest]string{},
 		changed: make(chan struct{}), InspectionTime: InspectionTime, SpoolDir: c.Node.Path(), backClasses: map[string]time.Time{},
-		Audit: c.Audit, OCRTurn: ocrTurn, inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{},
+		exclusions: c.Exclusions, Audit: c.Audit, OCRTurn: ocrTurn, inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{},
 	}
 	if c.Node.Viewer.Tesseract != "" {
 		d.OCR = c.OCR
@@ -534,7 +537,7 @@ func (d *Pipeline) inspectReceived(ctx context.Context, id digest.Digest, sub *i
 	}
 	err = d.SetState(id, func(s *intake.State) error {
 		s.Phase, s.Report, s.Inspection = intake.Inspected, sum, string(report.Overall)
-		s.OfficerOnly = s.OfficerOnly || report.Doubted()
+		s.OfficerOnly = s.OfficerOnly || report.Doubted() || len(keptOutQuestions(report)) > 0
 		return nil
 	})
 	if err != nil {
@@ -565,6 +568,9 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 		dropArtefacts(p.Readings)
 	}
 	p.OCR, p.Scans, p.ScanPages = d.usesOCR(sub), scans.held, scans.pages
+	if p.KeptOut, err = d.keptOut(ctx, id, sub); err != nil {
+		return nil, err
+	}
 	p.Registered = d.files.Registered(ctx, sub)
 	options.Now, options.Workers, options.Formats = time.Now().UTC(), d.inspectionWorkers(), d.UseFormats()
 	options.CaseYears, options.NameUnread = d.cfg.CaseDeadlineYears, true

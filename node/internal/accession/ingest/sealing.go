@@ -22,6 +22,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/storedbag"
@@ -173,7 +174,7 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 	var tags []byte
 	err = d.survey(ctx, a.ID, a.Sub, ordinal, func(it *item.Item) {
 		if contents.Add(it); imported {
-			tags = appendTag(tags, it)
+			tags = exclusion.AppendTag(tags, it)
 		}
 	})
 	switch {
@@ -182,7 +183,7 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 	case err != nil: // papers then wait for the item list
 		contents = nil
 	case imported:
-		hidden.Fields[sealedTags] = base64.StdEncoding.EncodeToString(tags)
+		hidden.Fields[exclusion.SealedField] = base64.StdEncoding.EncodeToString(tags)
 	}
 	if err := a.sealPackage(rec, contents, hidden); err != nil {
 		return nil, bag, err

@@ -108,6 +108,9 @@ func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registryp
 	} else if recovering {
 		return fmt.Errorf("%w for the recovery of this centre", errWaits)
 	}
+	if err := s.c.Exclusions.ExcludeRecord(ctx, rec); err != nil {
+		return err
+	}
 	all, err := s.repositoriesOf(rec)
 	if err != nil {
 		return err

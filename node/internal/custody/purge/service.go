@@ -13,6 +13,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemindex"
@@ -51,6 +52,7 @@ type Config struct {
 	Alarms       *alarm.Board
 	Logbook      *logbook.Book
 	Records      *records.Service
+	Exclusions   *exclusion.Service
 	Preservation *preservation.Service
 }
 

@@ -1,0 +1,170 @@
+package importer
+
+import (
+	"context"
+	"slices"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/accession/exclusion"
+	"dengbei/node/internal/accession/importplan"
+	"dengbei/node/nodepb"
+	"dengbei/registry/registrypb"
+)
+
+// deferred is an item that has an excluded file. It waits until the end of the run, since later items may show that file to be common.
+type deferred struct {
+	item    *importplan.Item
+	matches []exclusion.Match
+	paths   map[digest.Digest]string // of the matches
+}
+
+func (b *batch) digestsOf(it *importplan.Item) (sums []digest.Digest) {
+	for _, f := range it.Files {
+		if h := b.files[f.Path]; h != nil {
+			sums = append(sums, h.SHA256)
+		}
+	}
+	return sums
+}
+
+// screen compares the hashed items of a batch with the exclusions. It defers those with an excluded file, and notes in the batch which
+// have an earlier question.
+func (r *run) screen(ctx context.Context, b *batch) error {
+	v, err := r.standingsOf(r.t)
+	if err != nil {
+		return err
+	}
+
+	b.asked = map[importplan.Key][]*nodepb.ImportProblem{}
+	found := map[importplan.Key][]exclusion.Match{}
+	for _, it := range b.items {
+		own, err := v.exclusions.OfItem(it.Key, it.Code)
+		if err != nil {
+			return err
+		}
+		if b.asked[it.Key], err = v.earlierQuestions(it, own); err != nil {
+			return err
+		}
+
+		matches, err := r.files.Add(ctx, v.exclusions, it.Key.String(), b.digestsOf(it))
+		if err != nil {
+			return err
+		}
+		if found[it.Key], err = v.unanswered(it, matches, own); err != nil {
+			return err
+		}
+	}
+
+	for key, d := range r.deferred {
+		if len(r.files.Holding(d.matches)) == 0 {
+			delete(r.deferred, key)
+			delete(r.taken, key)
+		}
+	}
+	b.items = slices.DeleteFunc(b.items, func(it *importplan.Item) bool { return r.deferItem(b, it, found[it.Key]) })
+	return nil
+}
+
+// deferItem reports whether an item has to wait for its matches.
+func (r *run) deferItem(b *batch, it *importplan.Item, matches []exclusion.Match) bool {
+	faulty := slices.ContainsFunc(b.faulty, func(o importplan.Outcome) bool { return o.Key == it.Key })
+	if faulty || len(r.files.Holding(matches)) == 0 {
+		return false
+	}
+
+	d := deferred{item: it, matches: matches, paths: map[digest.Digest]string{}}
+	for _, f := range it.Files {
+		d.paths[b.files[f.Path].SHA256] = f.Path
+	}
+	r.deferred[it.Key], r.taken[it.Key] = d, true
+	return true
+}
+
+// earlierQuestions returns a problem for each of an item's own exclusions that nobody has cleared in this import.
+func (v *standings) earlierQuestions(it *importplan.Item, own []*registrypb.Exclusion) (problems []*nodepb.ImportProblem, _ error) {
+	for _, x := range own {
+		if !exclusion.IsQuestion(x) || v.answers[it.Key.String()].clearsOwn(x, it.Fingerprint) {
+			continue
+		}
+
+		p, err := v.problemOf(x, false)
+		if err != nil {
+			return nil, err
+		}
+		p.Path = it.Files[0].Path
+		if n := int(x.GetFile()); n > 0 && n <= len(it.Files) {
+			p.Path, p.Page = it.Files[n-1].Path, x.GetPage()
+		}
+		problems = append(problems, p)
+	}
+	return problems, nil
+}
+
+// unanswered returns the matches without the item's own exclusions, and without those that officers have overruled for it.
+func (v *standings) unanswered(it *importplan.Item, matches []exclusion.Match, own []*registrypb.Exclusion) (left []exclusion.Match, _ error) {
+	for _, m := range matches {
+		open, err := v.inForce(it.Key, m.Exclusions)
+		if err != nil {
+			return nil, err
+		}
+
+		m.Exclusions = slices.DeleteFunc(open, func(x *registrypb.Exclusion) bool {
+			return slices.ContainsFunc(own, func(y *registrypb.Exclusion) bool { return idOf(x) == idOf(y) })
+		})
+		if len(m.Exclusions) > 0 {
+			left = append(left, m)
+		}
+	}
+	return left, nil
+}
+
+// settleDeferred sets aside the items whose excluded files have not turned out to be common.
+func (r *run) settleDeferred() error {
+	var outcomes []importplan.Outcome
+	for key, d := range r.deferred {
+		var all []*registrypb.Exclusion
+		paths := map[string]string{} // by exclusion
+		for _, m := range r.files.Holding(d.matches) {
+			all = append(all, m.Exclusions...)
+			for _, x := range m.Exclusions {
+				paths[idOf(x)] = d.paths[m.File]
+			}
+		}
+
+		o, err := r.keptOutcome(key, all, paths)
+		if err != nil {
+			return err
+		}
+		outcomes = append(outcomes, o)
+	}
+
+	_, err := r.settle(nil, outcomes)
+	return err
+}
+
+// keptOutcome returns what some exclusions make of an item: only those with the gravest reason count, and the others after its answer.
+// paths has the file that each exclusion shares with it, and is nil if they have its code.
+func (s *Service) keptOutcome(key importplan.Key, all []*registrypb.Exclusion, paths map[string]string) (importplan.Outcome, error) {
+	all = exclusion.Distinct(all)
+	o := importplan.Outcome{Key: key, State: importplan.SetAside}
+	if all[0].GetReason() == registrypb.Exclusion_CONFIRMED {
+		o.State = importplan.Classified
+	}
+
+	for _, x := range all {
+		p, err := s.problemOf(x, paths != nil)
+		if err != nil {
+			return o, err
+		}
+
+		named := p.GetRecord() != "" && slices.ContainsFunc(o.Problems, func(q *nodepb.ImportProblem) bool { return q.GetRecord() == p.GetRecord() })
+		if named || len(o.Problems) > 0 && p.GetKind() != o.Problems[0].GetKind() {
+			continue
+		}
+		if exclusion.IsQuestion(x) {
+			p.Path = paths[idOf(x)]
+		}
+		o.Problems, o.Record = append(o.Problems, p), p.GetRecord()
+	}
+	return o, nil
+}
