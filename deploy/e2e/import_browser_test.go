@@ -79,6 +79,7 @@ func TestImportInBrowser(t *testing.T) {
 	x.wantReport(items-spoilt+4, 0)
 	b.until(`/登记后来源有改动\s+1\s.*第 %d 行（登记号 330100-/.test(document.body.innerText)`, rowChangedLater+1)
 
+	x.askToLetIn()
 	x.as(identity.Custodian, x.page).click("#change").until(`document.querySelectorAll("[name=field]")[1].value == "题名"`)
 	x.wantNoTrace(h.code(rowClassified), classifiedTitle)
 	x.inEnglish()
@@ -178,6 +179,14 @@ func (x *importing) answerQuestions() {
 	x.as(identity.Custodian, x.page)
 	x.awaitState("done")
 	x.look("import-done")
+}
+
+// askToLetIn has one officer clear the item that was confirmed as classified. The second is told why it is out, and leaves it so.
+func (x *importing) askToLetIn() {
+	x.as(identity.Custodian, x.page+"/problems?kind=classified").press("#problems td [name=item]").fill("[name=reason]", "已解密")
+	x.look("import-confirmed").click("[value=cleared]").sees("复核")
+	x.as(identity.Registrar, "reviews").sees(fmt.Sprintf("目录第 %d 行的件已于", rowMarkedInTitle+1)).sees("经确认涉密")
+	x.look("import-let-in")
 }
 
 // wantNamed looks for each mistake in the workbook, and on the page of its kind. One without a kind must not be listed.

@@ -39,6 +39,7 @@ func importNode(role identity.Role, state string) *fakeNode {
 	n.replies["Imports/Problems"] = &nodepb.ListImportProblemsReply{
 		Problems: []*nodepb.ImportProblem{{Kind: "question", Item: "k1", Code: "J001-1", Path: "甲/1.tif", Page: 2}}, NextPageToken: "more",
 	}
+	n.replies["Imports/KeptOut"] = &nodepb.KeptOutReply{KeptOut: []*nodepb.KeptOut{{Date: "2026-03-05", Rows: []uint32{2}}}}
 	n.replies["Imports/Page"] = &nodepb.FilePageReply{Page: 2, Pages: 3}
 	n.replies["Imports/List"] = &nodepb.ListImportsReply{Imports: []*nodepb.ImportStatus{n.replies["Imports/Show"].(*nodepb.ImportStatus)}}
 	n.replies["Reviews/List"] = nil
@@ -60,6 +61,7 @@ func TestImportPagesOfferWhatFitsStateAndRole(t *testing.T) {
 		{custodian, "done", "imports/a1", `id="report"|!id="limits"|! data-live>`},
 		{supervisor, "running", "imports/a1", `25%|!<form method="post" action="/imports|!id="workbook"|!id="report"`},
 		{custodian, "done", "imports/a1/problems", `after=more|name="item" value="k1"`},
+		{custodian, "done", "imports/a1/problems?kind=classified", `name="item" value="k1"|另一名经办人复核`},
 		{custodian, "done", "imports/a1/question?item=k1", `page=1|page=3|2 / 3`},
 		{custodian, "done", "imports/new", `name="open" value="/nas/扫描"|目录.xlsx`},
 		{custodian, "done", "imports/new?id=a1", `name="proposed" value="-"|value="题名" selected|没有找到`},
@@ -93,7 +95,8 @@ func TestImportFormsMakeTheirCalls(t *testing.T) {
 		{"a1/limit", "from=22&until=5&rate=0.5", &nodepb.LimitImportRequest{Id: "a1", Limits: &nodepb.ImportLimits{Hours: "22-5", BytesPerSecond: 5e5}}},
 		{"a1/limit", "pause=1", &nodepb.LimitImportRequest{Id: "a1", Limits: &nodepb.ImportLimits{Hours: "20-6", BytesPerSecond: 5e6, Paused: true}}},
 		{"a1/problems", "item=k2&item=k1+k2+&answer=cleared&reason=已解密",
-			&nodepb.AnswerImportRequest{Id: "a1", Items: []string{"k1", "k2"}, Answer: "cleared", Reason: "已解密"}},
+			&nodepb.AnswerImportRequest{Id: "a1", Items: []string{"k1", "k2"}, Answer: "cleared", Reason: "已解密",
+				KeptOut: []*nodepb.KeptOut{{Date: "2026-03-05", Rows: []uint32{2}}}}},
 		{"a1/discard", "sure=on", &nodepb.ImportRequest{Id: "a1"}},
 	} {
 		n := importNode(identity.Custodian, "planned")

@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
@@ -47,7 +49,7 @@ func (v problemsView) text(w io.Writer) {
 		if p.Row > 0 {
 			words[0] = fmt.Sprintf("%s row %d", strings.TrimSpace(filepath.Base(p.Catalogue)+" "+p.Sheet), p.Row)
 		}
-		if p.Item != "" && (p.Kind == "question" || p.Kind == "after_deletion") { // these take an answer
+		if p.Item != "" && (p.Kind == "question" || p.Kind == "after_deletion" || p.Kind == "classified") { // these take an answer
 			words = append(words, "item "+p.Item)
 		}
 		fmt.Fprintf(w, "  %s\n", term.Safe(strings.Join(slices.DeleteFunc(words, func(s string) bool { return s == "" }), " | ")))
@@ -105,13 +107,18 @@ func answerCommand(a *cli.App) *cobra.Command {
 	var cleared, confirmed bool
 	cmd := a.WithClient(cli.AsCustodian, &cobra.Command{
 		Use: "answer ID ITEM...", Short: "answer the secrecy question of items that are set aside", Args: cobra.MinimumNArgs(2),
-		Long: `Answer for items as "dengbei import problems" names them. Look at the page in question first: the console shows it from the source.`,
+		Long: `Answer for items as "dengbei import problems" names them. Look at the page in question first: the console shows it from the source.
+Letting in an item that was purged or confirmed as classified needs a second officer.`,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		if cleared == confirmed {
 			return term.Usage(message.New("usage.import_answer"))
 		}
 		if req.Id, req.Items, req.Answer = args[0], args[1:], "confirmed"; cleared {
-			req.Answer = "cleared"
+			keptOut, err := c.Imports.KeptOut(ctx, &nodepb.KeptOutRequest{Id: req.GetId(), Items: req.GetItems()})
+			if err != nil && status.Code(err) != codes.Unimplemented { // a node of release 0.4 has no such method
+				return err
+			}
+			req.Answer, req.KeptOut = "cleared", keptOut.GetKeptOut()
 		}
 		s, err := c.Imports.Answer(ctx, &req)
 		if err != nil {

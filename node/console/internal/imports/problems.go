@@ -24,7 +24,8 @@ type problemsPage struct {
 
 // Answerable reports whether the person can answer problems of this kind.
 func (p problemsPage) Answerable() bool {
-	return (p.Kind == "question" || p.Kind == "after_deletion") && p.r.May("Imports/Answer")
+	confirmed := p.Kind == "classified" && strings.TrimSpace(p.All()) != "" // a row with a secrecy level has no key
+	return (p.Kind == "question" || p.Kind == "after_deletion" || confirmed) && p.r.May("Imports/Answer")
 }
 
 // Ticked reports whether an item was ticked in the form that was refused.
@@ -68,7 +69,17 @@ func (r *Request) answer() (bool, error) {
 	if len(r.faults) > 0 {
 		return false, nil
 	}
-	_, err := r.Imports.Answer(r.Ctx, &nodepb.AnswerImportRequest{Id: r.ID, Items: items, Answer: r.value("answer"), Reason: r.value("reason")})
+
+	req := &nodepb.AnswerImportRequest{Id: r.ID, Items: items, Answer: r.value("answer"), Reason: r.value("reason")}
+	if req.GetAnswer() == "cleared" {
+		keptOut, err := r.Imports.KeptOut(r.Ctx, &nodepb.KeptOutRequest{Id: r.ID, Items: items})
+		if err != nil {
+			return false, r.blame("item", err)
+		}
+		req.KeptOut = keptOut.GetKeptOut()
+	}
+
+	_, err := r.Imports.Answer(r.Ctx, req)
 	return err == nil, r.blame("reason", err)
 }
 
