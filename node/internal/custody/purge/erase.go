@@ -7,20 +7,14 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"os"
 	"slices"
-	"strings"
 	"time"
 
-	"dengbei/chunkstore/digest"
 	"dengbei/node/consensus"
-	"dengbei/node/durable"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/internal/trust/replica"
 	"dengbei/node/logbook"
-	"dengbei/node/review"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/registrypb"
@@ -34,12 +28,10 @@ type eraser struct {
 	confirmed map[string]bool                     // IDs of the blocks that need no further look in this run
 }
 
+// progress lies in the data directory, not in the registry: a directory that is put back has to be erased again.
 type progress struct {
 	Done []string `json:"done"` // IDs of the blocks whose end this data directory has handled
 }
-
-// The progress lies in the data directory, not in the registry: a directory that is put back has to be erased again.
-const progressKind, progressName = "purged", "records"
 
 func idOf(p *registrypb.Purge) string { return hex.EncodeToString(p.GetBlock().GetId()) }
 
@@ -56,7 +48,7 @@ func (e *eraser) run(ctx context.Context) (next time.Duration, _ error) {
 	if err != nil || len(purges) == 0 {
 		return 0, err
 	}
-	if err := datadir.LoadProgress(e.c.Node, e.c.Log, progressKind, progressName, &e.progress); err != nil {
+	if err := datadir.LoadProgress(e.c.Node, e.c.Log, datadir.Purged, "", &e.progress); err != nil {
 		return 0, err
 	}
 	var fresh []*registrypb.Purge
@@ -96,7 +88,7 @@ func (e *eraser) noteDone(purges ...*registrypb.Purge) error {
 	for _, p := range purges {
 		done = append(done, idOf(p))
 	}
-	err := datadir.SaveProgress(e.c.Node, progressKind, progressName, progress{done})
+	err := datadir.SaveProgress(e.c.Node, datadir.Purged, "", progress{done})
 	if err == nil {
 		e.progress.Done = done
 	}
@@ -117,51 +109,6 @@ func (e *eraser) verify(p *registrypb.Purge) error {
 		return fmt.Errorf("no order purges the record at %d: %w", seq, registry.ErrSignature)
 	}
 	return state.VerifyOrder(orders[i])
-}
-
-// erase rewrites what this node has derived from purged records. The state comes before Raft, whose snapshot is a copy of its files.
-func (e *eraser) erase(ctx context.Context, purges []*registrypb.Purge) error {
-	state := e.c.Ledger.State()
-	applied := state.Applied()
-	var seqs []uint64
-	for _, p := range purges {
-		rec, err := state.RecordBySeq(p.GetBlock().GetSeq())
-		if err == nil && e.c.Ledger.State().Keeps(e.c.Node.Centre, rec) {
-			err = e.eraseOwn(ctx, rec)
-		}
-		if err != nil {
-			return err
-		}
-		seqs = append(seqs, rec.GetSeq())
-	}
-	if err := errors.Join(state.Erase(ctx, seqs), os.RemoveAll(e.c.Node.Path(replica.AsideDir))); err != nil {
-		return err
-	}
-	if err := e.eraseRaft(ctx, applied); err != nil {
-		return err
-	}
-	if err := errors.Join(e.c.Catalogue.Erase(ctx, seqs...), durable.SyncDir(e.c.Node.DataDir)); err != nil {
-		return err
-	}
-	e.c.Log.Info("purged records are erased from this centre's files", "records", len(seqs))
-	return e.noteDone(purges...)
-}
-
-// eraseOwn removes what only the record's own centre has.
-func (e *eraser) eraseOwn(ctx context.Context, rec *registrypb.Record) error {
-	submission, err := digest.FromBytes(digest.SHA256, rec.GetSubmission())
-	if err != nil {
-		return err
-	}
-	for _, a := range e.c.Alarms.Incidents() {
-		if strings.Contains(a.Text, rec.GetNumber()) || strings.Contains(a.Text, submission.Hex()) {
-			e.c.Alarms.Acknowledge(a.ID())
-		}
-	}
-	e.c.Losses.Mark(rec, false)
-	return errors.Join(e.c.Quarantine.Erase(submission), e.c.Quarantine.EraseDescriptions(rec.GetRegistrant()), e.c.Alarms.Save(),
-		e.c.Catalogue.DropLook(ctx, rec.GetSeq()),
-		e.c.Reviews.Remove(func(r review.Review) bool { return strings.Contains(r.Request, rec.GetNumber()) }))
 }
 
 func (e *eraser) eraseRaft(ctx context.Context, applied uint64) error {
@@ -206,7 +153,7 @@ func (e *eraser) restore(ctx context.Context, p *registrypb.Purge) error {
 	return e.noteDone(p)
 }
 
-// confirm registers this member's word that it has erased a record, once the item index has followed too.
+// confirm registers this member's word that it has erased a record, once the awaited stores have followed too.
 func (e *eraser) confirm(ctx context.Context, p *registrypb.Purge) (bool, error) {
 	if p.GetUnblocking() != nil {
 		return true, nil
@@ -220,7 +167,7 @@ func (e *eraser) confirm(ctx context.Context, p *registrypb.Purge) (bool, error)
 	if slices.ContainsFunc(known, func(c *registrypb.ConfirmPurge) bool { return c.GetCode() == code && c.GetSerial() == serial }) || err != nil {
 		return err == nil, err
 	}
-	if holds, err := e.c.Index.Holds(ctx, seq); holds || err != nil {
+	if holds, err := e.stillHeld(ctx, seq); holds || err != nil {
 		return false, err
 	}
 	rec, errRecord := state.RecordBySeq(seq)

@@ -8,6 +8,8 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/host/incident"
+	"dengbei/node/message"
 )
 
 // maxDamaged bounds the list of one repository. Each round of the scrub finds the others again.
@@ -16,8 +18,9 @@ const maxDamaged = 256
 // damage lists the files of this centre's repositories that were found damaged or missing, and have not been replaced. A power failure
 // leaves a repository's previous list or its new one.
 type damage struct {
-	cfg config.Config
-	log *slog.Logger
+	cfg       config.Config
+	log       *slog.Logger
+	incidents *incident.Reporter
 
 	mu    sync.Mutex          // guards files, and is held while a list is read or written
 	files map[string][]string // by repository, once it is read
@@ -27,6 +30,12 @@ type damageFile struct {
 	Files []string `json:"files"`
 }
 
+func (d *damage) file(id string) datadir.WatchedFile[damageFile] {
+	return datadir.WatchedFile[damageFile]{
+		Path: datadir.DamagedFiles.File(d.cfg, id), Incidents: d.incidents, Effect: message.New("store.damage_unknown"),
+	}
+}
+
 // load needs mu.
 func (d *damage) load(id string) ([]string, error) {
 	names, ok := d.files[id]
@@ -34,8 +43,8 @@ func (d *damage) load(id string) ([]string, error) {
 		return names, nil
 	}
 
-	var stored damageFile
-	if err := datadir.LoadProgress(d.cfg, d.log, "scrubbed", id+".damaged", &stored); err != nil {
+	stored, err := d.file(id).Load()
+	if err != nil {
 		return nil, err
 	}
 	d.files[id] = stored.Files
@@ -51,7 +60,7 @@ func (d *damage) change(id string, edit func([]string) []string) {
 	after := edit(slices.Clone(before))
 	if !slices.Equal(before, after) {
 		d.files[id] = after
-		err = datadir.SaveProgress(d.cfg, "scrubbed", id+".damaged", damageFile{after})
+		err = d.file(id).Save(damageFile{after})
 	}
 	if err != nil {
 		d.log.Warn("the list of damaged files may be outdated after a restart", "repository", id, "err", err)

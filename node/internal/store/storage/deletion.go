@@ -423,7 +423,7 @@ func (s *Service) hasWaited(x *registrypb.Release) bool {
 }
 
 func (s *Service) waitEnds(x *registrypb.Release) int64 {
-	return max(x.GetReleasedAtMillis(), x.GetTerms().GetIssuedAtMillis()) + s.cfg.DisposalWait.Milliseconds()
+	return max(x.GetReleasedAtMillis(), x.GetTerms().GetIssuedAtMillis()) + s.cfg.Current().DisposalWait.Milliseconds()
 }
 
 func isDisposal(x *registrypb.Release) bool {

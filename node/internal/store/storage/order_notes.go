@@ -46,15 +46,21 @@ type orderNotes struct {
 func (k *Repositories) orderNote(id string, change func(*orderNote)) (orderNote, error) {
 	k.orders.mu.Lock()
 	defer k.orders.mu.Unlock()
+
+	// Without the note no order counts as issued here, so damage deletes nothing.
+	file := datadir.WatchedFile[orderNote]{
+		Path: datadir.OrderNotes.File(k.cfg, id), Incidents: k.incidents, Effect: message.New("store.orders_unknown"),
+	}
 	note, ok := k.orders.notes[id]
 	if !ok {
-		if err := datadir.LoadProgress(k.cfg, k.log, "orders", id, &note); err != nil {
+		var err error
+		if note, err = file.Load(); err != nil {
 			return note, err
 		}
 	}
 	if change != nil {
 		change(&note)
-		if err := datadir.SaveProgress(k.cfg, "orders", id, note); err != nil {
+		if err := file.Save(note); err != nil {
 			return note, err
 		}
 	}

@@ -113,11 +113,17 @@ func (s *Service) agreedBy(c *registrypb.ReleaseRecords, document []byte) (strin
 	if len(slices.DeleteFunc(slices.Clone(all), func(x *nodepb.DeletionRequest) bool { return x.GetCentre() != r.GetCentre() })) >= maxRequests {
 		return "", message.New("deletion.too_many", "centre", r.GetCentre()).Wrap(rpc.ErrState)
 	}
-	return "", datadir.SaveProgress(s.cfg, "orders", "requests", requestFile{append(all, r)})
+	return "", s.requestsFile().Save(requestFile{append(all, r)})
 }
 
 type requestFile struct {
 	Requests []*nodepb.DeletionRequest `json:"requests"`
+}
+
+func (s *Service) requestsFile() datadir.WatchedFile[requestFile] {
+	return datadir.WatchedFile[requestFile]{
+		Path: datadir.OrderRequests.Path(s.cfg), Incidents: s.incidents, Effect: message.New("store.requests_unknown"),
+	}
 }
 
 // measure describes an order by its document, which is what holders obey.
@@ -181,8 +187,8 @@ func (s *Service) decisionOn(r *nodepb.DeletionRequest) (*registrypb.GuardStep, 
 
 // Requests returns the orders that wait for an officer here, oldest first.
 func (s *Service) Requests() (open []*nodepb.DeletionRequest, _ error) {
-	var file requestFile
-	if err := datadir.LoadProgress(s.cfg, s.log, "orders", "requests", &file); err != nil {
+	file, err := s.requestsFile().Load()
+	if err != nil {
 		return nil, err
 	}
 	for _, r := range file.Requests {

@@ -87,7 +87,7 @@ func NewRepositories(h *Holdings, incidents *incident.Reporter, log *slog.Logger
 		cfg: h.cfg, ledger: h.ledger, docs: h.docs, keys: h.keys, volumes: h.Volumes, log: incidents.Logger(alarm.Damaged),
 		epochs: map[string]uint32{}, passwords: map[string][]byte{}, incidents: incidents,
 	}
-	k.damage = damage{cfg: h.cfg, log: log, files: map[string][]string{}}
+	k.damage = damage{cfg: h.cfg, log: log, incidents: incidents, files: map[string][]string{}}
 	k.Healer = &healer{repos: k, holdings: h, incidents: incidents, log: log}
 	return k
 }

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/assignment"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/store/volumes"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -112,10 +113,15 @@ type leavingCopies struct {
 	Repositories []string `json:"repositories"`
 }
 
+func (s *Service) leavingFile() datadir.WatchedFile[leavingCopies] {
+	return datadir.WatchedFile[leavingCopies]{
+		Path: datadir.SurplusCopies.Path(s.cfg), Incidents: s.incidents, Effect: message.New("store.surplus_unknown"),
+	}
+}
+
 // IsLeaving reports whether files may be left of a surplus copy that this centre has given up, as under object lock.
 func (s *Service) IsLeaving(repository string) (bool, error) {
-	var leaving leavingCopies
-	err := datadir.LoadProgress(s.cfg, s.log, "orders", "surplus-copies", &leaving)
+	leaving, err := s.leavingFile().Load()
 	return slices.Contains(leaving.Repositories, repository), err
 }
 
@@ -126,11 +132,12 @@ func (s *Service) followCopyOrders(ctx context.Context) error {
 		return err
 	}
 
-	var leaving leavingCopies
-	if err := datadir.LoadProgress(s.cfg, s.log, "orders", "surplus-copies", &leaving); err != nil {
+	file := s.leavingFile()
+	leaving, err := file.Load()
+	if err != nil {
 		return err
 	}
-	save := func() error { return datadir.SaveProgress(s.cfg, "orders", "surplus-copies", leaving) }
+	save := func() error { return file.Save(leaving) }
 	orders, err := s.ledger.State().CopyOrders(s.cfg.Centre)
 	if err != nil {
 		return err
