@@ -50,6 +50,7 @@ func newLiveCentre(t *testing.T, code string) *liveCentre {
 	cfg := config.Default()
 	cfg.DataDir, cfg.Centre, cfg.Timing, cfg.ReserveBytes = filepath.Join(t.TempDir(), "data"), code, "lan", 0
 	cfg.Peer, cfg.Gossip, cfg.Web = endpoint(ports[0]), endpoint(ports[1]), endpoint(ports[2])
+	fixture.CheckStores(t, cfg.DataDir)
 	return &liveCentre{t: t, cfg: cfg}
 }
 

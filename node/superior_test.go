@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -191,7 +192,7 @@ func TestAppointments(t *testing.T) {
 	// A recovered county has a new serial and no file. Its appointments are proposed, and the auditor keeps the earlier log.
 	cfg, next := x.services.SuperiorConfig(x.parts()), countyCode+"-9"
 	fromNext := dialAs(t, x.atCity, next, "", identity.Centre)
-	cfg.Serial, cfg.Path = 9, cfg.Path+".next"
+	cfg.Serial, cfg.Path = 9, filepath.Join(t.TempDir(), "superior.json")
 	cfg.Dial = func(string) (grpc.ClientConnInterface, error) { return fromNext.Conn(), nil }
 	recovered, err := superior.Open(cfg)
 	fixture.Must(t, err)

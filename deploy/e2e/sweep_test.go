@@ -4,6 +4,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -28,10 +29,10 @@ import (
 )
 
 var (
-	sweepTrials = flag.Int("sweep.trials", 34, "how many files TestDamageSweep damages, one after the other")
+	sweepTrials = flag.Int("sweep.trials", 0, "how many files TestDamageSweep damages, one after the other; 0 is one of each store")
 	sweepSeed   = flag.Uint64("sweep.seed", 1, "chooses its centres, files, faults and places")
 	sweepLanes  = flag.Int("sweep.networks", 3, "how many networks share its trials")
-	sweepKinds  = flag.String("sweep.kinds", "", "regular expression for the kinds of file that it damages")
+	sweepKinds  = flag.String("sweep.kinds", "", "regular expression for the stores, or kinds of stores, that it damages")
 	sweepWait   = flag.Duration("sweep.wait", 75*time.Second, "how long a node has to repair or name the damage")
 )
 
@@ -55,10 +56,6 @@ func TestDamageSweep(t *testing.T) {
 		t.Skipf("starts three processes for each trial: set %s=1 to run it", network.EnvRun)
 	}
 	wanted := regexp.MustCompile(*sweepKinds)
-	kinds := slices.DeleteFunc(fileKinds(), func(k fileKind) bool { return !wanted.MatchString(k.name) })
-	if len(kinds) == 0 {
-		t.Fatalf("no kind of file matches %s", wanted)
-	}
 	var next atomic.Int64
 	table := &sweepTable{counts: map[string]map[outcome]int{}}
 	var lanes sync.WaitGroup
@@ -66,11 +63,11 @@ func TestDamageSweep(t *testing.T) {
 		lanes.Go(func() {
 			t.Run(fmt.Sprint("network ", lane+1), func(t *testing.T) {
 				f := newSweepFixture(t)
-				f.checkKinds(t)
-				for i := int(next.Add(1)) - 1; i < *sweepTrials; i = int(next.Add(1)) - 1 {
+				kinds := f.stores(t, wanted)
+				for i := int(next.Add(1)) - 1; i < cmp.Or(*sweepTrials, len(kinds)); i = int(next.Add(1)) - 1 {
 					x, began := f.draw(t, kinds, i), time.Now()
 					result, why := x.run(t)
-					table.add(x.kind.name, result)
+					table.add(x.kind.Name, result)
 					text := fmt.Sprintf("trial %d, %s of %s at byte %d, %s: %s after %.1f s", i, x.fault, x.file, x.at, x.Code, result, time.Since(began).Seconds())
 					if why != nil {
 						t.Errorf("%s: %v\n%s", text, why, launch.Tail(x.LogFile(), 12))
@@ -86,22 +83,28 @@ func TestDamageSweep(t *testing.T) {
 	fmt.Printf("TestDamageSweep, seed %d:\n%s", *sweepSeed, table)
 }
 
-// checkKinds fails the test for a file that no trial would ever damage.
-func (f *sweepFixture) checkKinds(t *testing.T) {
-	for c, files := range f.files {
-		for file := range files {
-			if _, ok := kindOf(file); !ok {
-				t.Errorf("%s of %s is of no known kind: add it to fileKinds and to docs/reference/data-directory.md", file, c.Code)
-			}
+// stores returns the wanted stores of which a victim has a file. The network's clean-up finds files that belong to none.
+func (f *sweepFixture) stores(t *testing.T, wanted *regexp.Regexp) []network.Store {
+	used := map[string]bool{}
+	for _, v := range []*victim{f.voter, f.county} {
+		for file := range f.files[v.Centre] {
+			s, _ := network.StoreOf(file)
+			used[s.Name] = wanted.MatchString(s.Name) || wanted.MatchString(s.Kind)
 		}
 	}
+
+	all := slices.DeleteFunc(slices.Clone(network.Stores()), func(s network.Store) bool { return !used[s.Name] })
+	if len(all) == 0 {
+		t.Fatalf("no store with files matches %s", wanted)
+	}
+	return all
 }
 
 // trial is one fault in one file.
 type trial struct {
 	*victim
 	fixture *sweepFixture
-	kind    fileKind
+	kind    network.Store
 	file    string
 	fault   fault
 	random  *rand.Rand
@@ -112,16 +115,16 @@ type trial struct {
 }
 
 // draw returns trial i. The kinds take turns, and so do the centres and the faults for each kind.
-func (f *sweepFixture) draw(t *testing.T, kinds []fileKind, i int) *trial {
+func (f *sweepFixture) draw(t *testing.T, kinds []network.Store, i int) *trial {
 	x := &trial{fixture: f, random: rand.New(rand.NewPCG(*sweepSeed, uint64(i)))}
-	for skip := range kinds { // the outbox may be empty
+	for skip := range kinds { // trials may spare all files of one
 		x.kind = kinds[(i+skip)%len(kinds)]
 		turn := i/len(kinds) + i%len(kinds) + int(*sweepSeed%8)
 		x.fault = allFaults()[turn/2%4]
 		for _, v := range []*victim{f.voter, f.county, f.voter}[turn%2:][:2] { // only the voter has the CA
 			files := slices.DeleteFunc(slices.Sorted(maps.Keys(f.files[v.Centre])), func(file string) bool {
-				k, _ := kindOf(file)
-				return k.name != x.kind.name || v.spares(k, file)
+				k, _ := network.StoreOf(file)
+				return k.Name != x.kind.Name || v.spares(k, file)
 			})
 			if len(files) == 0 {
 				continue
@@ -138,11 +141,11 @@ func (f *sweepFixture) draw(t *testing.T, kinds []fileKind, i int) *trial {
 }
 
 // spares reports whether trials leave a file to others of its kind.
-func (v *victim) spares(k fileKind, file string) bool {
-	switch k.name {
-	case "officer's credential": // a trial needs the other officers
+func (v *victim) spares(k network.Store, file string) bool {
+	switch k.Name {
+	case credentialsStore: // a trial needs the other officers
 		return !strings.Contains(file, "custodian")
-	case "quarantine": // of a registered submission only the state counts: the rest is in its bag
+	case quarantineStore: // of a registered submission only the state counts: the rest is in its bag
 		return !strings.Contains(file, v.waiting.ID) && path.Base(file) != "state.json"
 	}
 	return false
@@ -206,11 +209,11 @@ func (x *trial) observe(t *testing.T) (outcome, error) {
 		}
 		named, healing := x.named(ctx)
 		switch whole := len(open) == 0; {
-		case whole && (x.isRepaired() || healing && (x.kind.inPlace || x.kind.name == "Raft snapshot")):
+		case whole && (x.isRepaired() || healing && (x.kind.InPlace || x.kind.Name == snapshotsStore)):
 			return repaired, nil
 		case named && !healing && (whole || time.Since(quorumSince) > namedFor):
 			return reported, nil
-		case whole && !healing && (slices.Contains(x.kind.tolerated, x.fault) || x.fault != deleted && sameMeaning(x.sound, x.damaged)) && x.compared(ctx):
+		case whole && !healing && (slices.Contains(tolerated(x.kind), x.fault) || x.fault != deleted && sameMeaning(x.sound, x.damaged)) && x.compared(ctx):
 			return noEffect, nil
 		}
 	}
@@ -224,7 +227,7 @@ const namedFor = 2 * time.Second
 // compared reports whether the node has read its whole state, where that is the damaged kind.
 func (x *trial) compared(ctx context.Context) bool {
 	j, _ := x.Job(ctx, "compare-state")
-	return x.kind.name != "state" || j.GetLastSuccessMillis() > 0
+	return x.kind.Name != stateStore || j.GetLastSuccessMillis() > 0
 }
 
 // ended judges a node that does not run: its last words must name the file.
@@ -244,19 +247,19 @@ func (x *trial) named(ctx context.Context) (named, healing bool) {
 			named, healing = true, healing || strings.Contains(line, `"alarm":"healed"`)
 		}
 	}
-	return named || x.kind.name == "officer's credential" && x.refusals != nil && x.names(x.refusals.Error()), healing
+	return named || x.kind.Name == credentialsStore && x.refusals != nil && x.names(x.refusals.Error()), healing
 }
 
 func (x *trial) names(text string) bool {
 	text = strings.ReplaceAll(text, x.Config.DataDir+"/", "/")
 	dir, name := path.Split(x.file)
 	switch parts := strings.Split(x.file, "/"); {
-	case x.kind.name == "quarantine":
+	case x.kind.Name == quarantineStore:
 		return strings.Contains(text, parts[1]) // the submission
-	case x.kind.name == "audit logs" || x.kind.name == "Raft snapshot":
+	case x.kind.Name == auditLogsStore || x.kind.Name == snapshotsStore:
 		return strings.Contains(text, path.Clean(dir))
 	}
-	return strings.Contains(text, name) || x.kind.alias != "" && strings.Contains(text, x.kind.alias)
+	return strings.Contains(text, name) || x.kind.Alias != "" && strings.Contains(text, x.kind.Alias)
 }
 
 func (x *trial) warnings() string {
@@ -270,11 +273,11 @@ func (x *trial) warnings() string {
 func (x *trial) isRepaired() bool {
 	now, err := os.ReadFile(x.Config.Path(x.file))
 	switch {
-	case x.kind.fixed:
+	case x.kind.Fixed:
 		return err == nil && bytes.Equal(now, x.sound)
-	case x.kind.name == "audit logs":
+	case x.kind.Name == auditLogsStore:
 		return bytes.HasPrefix(now, x.sound)
-	case x.kind.inPlace:
+	case x.kind.InPlace:
 		return false
 	case x.fault == deleted:
 		return err == nil
@@ -286,7 +289,7 @@ func (x *trial) isRepaired() bool {
 func (x *trial) nothingLost(ctx context.Context) error {
 	for c, files := range x.fixture.files {
 		for file, want := range files {
-			if k, _ := kindOf(file); k.name != "own repository" && k.name != "held copy" || c == x.Centre && file == x.file {
+			if k, _ := network.StoreOf(file); k.Name != repositoriesStore && k.Name != heldStore || c == x.Centre && file == x.file {
 				continue
 			}
 			if got, err := os.ReadFile(c.Config.Path(file)); err != nil || string(got) != want {
@@ -294,7 +297,7 @@ func (x *trial) nothingLost(ctx context.Context) error {
 			}
 		}
 	}
-	if x.kind.name == "quarantine" || x.refusals == nil { // its only copy was damaged, which was reported; or it was restored
+	if x.kind.Name == quarantineStore || x.refusals == nil { // its only copy was damaged, which was reported; or it was restored
 		return nil
 	}
 	payload := string(x.waiting.Files["正文.txt"])
@@ -330,18 +333,18 @@ func (s *sweepTable) add(kind string, result outcome) {
 func (s *sweepTable) String() string {
 	columns := []outcome{repaired, reported, noEffect, unnoticed, wrong, panicked, lostData}
 	var b strings.Builder
-	b.WriteString("| kind of file |")
+	b.WriteString("| store |")
 	for _, c := range columns {
 		fmt.Fprintf(&b, " %s |", c)
 	}
 	b.WriteString("\n|---|" + strings.Repeat("--:|", len(columns)) + "\n")
-	for _, k := range append(fileKinds(), fileKind{name: "all"}) {
-		if s.counts[k.name] == nil {
+	for _, k := range slices.Concat(network.Stores(), []network.Store{{Name: "all"}}) {
+		if s.counts[k.Name] == nil {
 			continue
 		}
-		fmt.Fprintf(&b, "| %s |", k.name)
+		fmt.Fprintf(&b, "| %s |", k.Name)
 		for _, c := range columns {
-			fmt.Fprintf(&b, " %d |", s.counts[k.name][c])
+			fmt.Fprintf(&b, " %d |", s.counts[k.Name][c])
 		}
 		b.WriteString("\n")
 	}

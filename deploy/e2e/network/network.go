@@ -287,6 +287,11 @@ func (n *Network) close(t testing.TB) {
 	if err := n.Stop(); err != nil {
 		t.Error(err)
 	}
+	for _, c := range n.Centres {
+		if err := CheckStores(c.Config.DataDir); err != nil {
+			t.Error(err)
+		}
+	}
 	if t.Failed() {
 		for _, c := range n.Centres {
 			t.Logf("the log of %s ends with:\n%s", c.Code, launch.Tail(c.log, 15))

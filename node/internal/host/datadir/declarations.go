@@ -254,9 +254,9 @@ func decisionStores() []Declaration {
 
 func progressStores() []Declaration {
 	return []Declaration{{
-		Store: ImportPlans, Name: "plans of imports", Kind: Progress,
+		Store: ImportPlans, Name: "plans of imports, which forget an item when it is registered", Kind: Progress,
 		Damage:   Damage{Effect: "the import is planned again from its source", InPlace: true, Unreported: AnyDamage},
-		Recovery: MadeAgain, Merger: Ends, Purge: Stays,
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
 	}, {
 		Store: Listed, Name: "listing of items", Kind: Progress,
 		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
@@ -359,7 +359,7 @@ func localStores() []Declaration {
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "requests",
 	}, {
 		Store: SurplusCopies, Name: "surplus copies being deleted", Kind: Local,
-		Damage:   Damage{Effect: "an alarm; the list is made again from the registry", Unreported: Deletion},
+		Damage:   Damage{Effect: "an alarm; what is left of such a copy stays", Unreported: Deletion},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {
 		Store: OrderNotes, Name: "notes of own deletion orders", Kind: Local,
@@ -411,7 +411,8 @@ func localStores() []Declaration {
 		Damage:   Damage{Effect: "the audit log alone shows a rollback"},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {
-		Store: Rollback, Name: "restriction after a [rollback](../operations/recovery.md)", Kind: Local,
+		Store: Rollback, Name: "restriction after a [rollback](../operations/recovery.md), and those that were released", Kind: Local,
+		Files:    []string{"rollback.json", "rollback-*.json"},
 		Damage:   Damage{Effect: "the node stays restricted, with an alarm"},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {
