@@ -352,6 +352,7 @@ func waitingStates() map[string]func(*testing.T, *office) {
 				"proposals": []settings.Entry{
 					{Kind: settings.Setting, Name: "public_url", Value: "https://da.example"}, {Kind: settings.Setting, Name: "units_view_own", Value: "true"},
 					{Kind: settings.Setting, Name: "carriers", Value: "{folders: [/media]}"},
+					{Kind: "policy", Name: "auto-approval", Value: "{name: 日常, registrant: '*', results: [PASS], valid_until: '2999-01-01 00:00:00'}"},
 				},
 			}))
 			o.rewireServices(t)
@@ -362,6 +363,7 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.rows("unit") // so that the next page has its counts at once
 			o.says(o.page("unit", "/submissions"), "due/recovered")
 			o.says(o.page("operator", "/due/recovered"), "公众查验地址", "<td>是", "/media", "!public_url", "!units_view_own", "!folders")
+			o.says(o.page("operator", "/due/recovered"), "自动受理策略", "全部登记单位", "!PASS", "未办结的复核")
 		},
 
 		// These take another node, a device, or days. The tests of their services show that they make such reminders.

@@ -363,7 +363,7 @@ func (n *Node) registeredMember() *registrypb.Member {
 }
 
 func (n *Node) startRaft(onClose func(func() error)) error {
-	if err := n.services.OpenLinks(n.cfg, n.fsm.State); err != nil {
+	if err := n.services.OpenLinks(n.cfg, n.fsm.State, n.incidents); err != nil {
 		return err
 	}
 	if err := n.services.Declared.Resume(n.cfg, n.serverID); err != nil {

@@ -33,6 +33,10 @@ func (c Config) withKeysOf(next *Config) Config {
 		c.Coverage, c.Inspection.Units, c.StandingStatement = next.Coverage, next.Inspection.Units, next.StandingStatement
 		c.Longitude, c.Latitude, c.HazardZone = next.Longitude, next.Latitude, next.HazardZone
 		c.Import = next.Import
+
+		// These tighten at once, and loosen at the next start.
+		c.DisposalWait, c.KeepConverted = max(c.DisposalWait, next.DisposalWait), max(c.KeepConverted, next.KeepConverted)
+		c.CertificateCopies = max(c.CertificateCopies, next.CertificateCopies)
 	}
 	return c
 }

@@ -18,6 +18,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/people/settings"
+	"dengbei/node/internal/trust/approval"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -33,6 +34,7 @@ type cityNode struct {
 	keys     *keyring.Keys
 	accounts *account.Store
 	settings *settings.Server
+	config   reinstate.Config
 }
 
 // enrolCity enrols the city with some more lines in its configuration, in the place of the node with the ID replaces, if any.
@@ -61,11 +63,13 @@ func enrolCity(t *testing.T, c *servicetest.Centre, replaces, lines string) *cit
 	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_InviteMember{InviteMember: invitation}})
 	n.id = c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_EnrolMember{EnrolMember: enrolment}}).GetMember()
 
-	n.Service, err = reinstate.Open(reinstate.Config{
+	n.config = reinstate.Config{
 		Node: cfg, ServerID: n.id, Log: c.Log, Keys: n.keys, Accounts: n.accounts, Ledger: c.Ledger, Repositories: c.Repos,
 		Volumes: c.Volumes, Pipeline: c.Pipeline, Ingest: c.Ingest, Conversion: c.Conversion, Imports: c.Imports, Settings: n.settings,
-		Restricted: c.Rollback.Restricted, Audit: c.Oversight.Note,
-	})
+		Restricted: c.Rollback.Restricted, Audit: c.Oversight.Note, Incidents: c.Incidents, Decisions: c.CarriedDecisions(),
+		SignPolicy: func(a approval.Policy) error { return approval.Put(cfg, signing, a) },
+	}
+	n.Service, err = reinstate.Open(n.config)
 	must(t, err)
 	return n
 }

@@ -38,6 +38,8 @@ import (
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/syslog"
 	"dengbei/node/internal/host/weburl"
 	"dengbei/node/internal/network/checkpoint"
@@ -57,7 +59,6 @@ import (
 	"dengbei/node/internal/store/loss"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/replica"
-	"dengbei/node/links"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -99,12 +100,12 @@ func (s *Services) OpenStores(p *Parts, onClose func(func() error)) (err error) 
 	if s.Links != nil {
 		return nil
 	}
-	return s.OpenLinks(c.Config, c.FSM.State)
+	return s.OpenLinks(c.Config, c.FSM.State, c.Incidents)
 }
 
 // OpenLinks is the part of [Services.OpenStores] that Raft needs before it starts.
-func (s *Services) OpenLinks(cfg config.Config, state func() *registry.State) (err error) {
-	s.Links, err = links.Open(cfg.Path("paused-links.json"), cfg.Links)
+func (s *Services) OpenLinks(cfg config.Config, state func() *registry.State, incidents *incident.Reporter) (err error) {
+	s.Links, err = offsite.OpenLinks(cfg, state(), incidents)
 	s.CatchUp = replica.CatchUp{Dir: cfg.Path("raft"), Links: s.Links, State: state}
 	return err
 }
@@ -156,7 +157,7 @@ func (s *Services) BuildPipeline(p *Parts) {
 	s.Pipeline = ingest.NewPipeline(ingest.PipelineConfig{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Documents: c.Docs, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted,
-		Exclusions: s.Exclusions, OCR: s.Renderer.ReadHeads, Audit: p.Oversight.Note,
+		Exclusions: s.Exclusions, Waits: s.inspectionWaits, OCR: s.Renderer.ReadHeads, Audit: p.Oversight.Note,
 	})
 	s.asks = call.NewLimiter(verification.AsksAtOnce, verification.AsksPerSec)
 }
@@ -258,8 +259,9 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	}
 	s.Imports, err = importer.Open(importer.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Losses: p.Losses,
-		Repositories: l.Repos, Lists: s.Lists, Units: s.Units, Ingest: s.Ingest, Viewer: s.Viewer, Restricted: p.Rollback.Restricted,
+		Repositories: l.Repos, Lists: s.Lists, Units: s.Units, Ingest: s.Ingest, Viewer: s.Viewer,
 		Exclusions: s.Exclusions, FreeBytes: p.FreeBytes, RoomBytes: l.VolumeSet.RoomForOwn, Audit: p.Oversight.Note,
+		Restricted: func() bool { return p.Rollback.Restricted() || s.inspectionWaits() != nil },
 	})
 	if err != nil {
 		return err
@@ -289,6 +291,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, ServerID: c.ServerID, Log: c.Log, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos,
 		Volumes: s.Volumes, Pipeline: s.Pipeline, Ingest: s.Ingest, Conversion: s.Conversion, Imports: s.Imports, Settings: s.Settings,
 		Restricted: p.Rollback.Restricted, Audit: p.Oversight.Note, ReadCopy: p.ReadLogbookCopy, ReportedNames: s.Superior.FormerNames,
+		Incidents: c.Incidents, SignPolicy: s.Cluster.SignApproval, Decisions: s.CarriedDecisions(),
 	})
 	if err != nil {
 		return err
@@ -342,6 +345,23 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	}
 	s.Features.Probes = s.featureProbes(p)
 	return err
+}
+
+// CarriedDecisions returns the stores of decisions that travel in the profile as they are.
+func (s *Services) CarriedDecisions() map[datadir.Store]reinstate.Decision {
+	return map[datadir.Store]reinstate.Decision{
+		datadir.ScanSettings: search.ScanDecision{Service: s.Search},
+		datadir.PausedLinks:  offsite.PauseDecision{Links: s.Links},
+		datadir.DriveWaits:   offsite.WaitDecision{Service: s.Offsite},
+		datadir.GuardWish:    guard.Wish{Service: s.Guard},
+	}
+}
+
+func (s *Services) inspectionWaits() error {
+	if s.Reinstate == nil { // it is built after the pipeline
+		return nil
+	}
+	return s.Reinstate.InspectionWaits()
 }
 
 // SearchConfig returns the configuration of the item search.

@@ -10,6 +10,7 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -47,6 +48,7 @@ type recoveredView struct {
 	Proposals    []proposalView   `json:"proposals"`
 	AuditLogs    []earlierLogView `json:"audit_logs"`
 	Receipts     []lostEntryView  `json:"receipts"`
+	Gone         []string         `json:"gone"` // what only the lost node had
 }
 
 type proposalView struct {
@@ -67,12 +69,10 @@ type earlierLogView struct {
 
 const afterRecovery = `receipts of the last seconds, or of a time without a quorum, may be missing from this list
 settings take effect at the next start; officers need "dengbei account add --replace" and "dengbei account reset",
-  in a small archive "dengbei account lost ACCOUNT both"
-cannot return: passwords, second factors, sessions, tokens, suspended and closed accounts, webhook URLs, the mail login, bucket keys,
-  files that settings name, the auto-approval policy, open reviews, alarms, paused links, files and reasons of unregistered submissions`
+  in a small archive "dengbei account lost ACCOUNT both"`
 
 func printRecovered(a *cli.App, r *nodepb.ReinstatementReply) error {
-	v := recoveredView{r.GetRecovered(), r.GetProfileFound(), []proposalView{}, []earlierLogView{}, lostEntryViews(r.GetReceipts())}
+	v := recoveredView{r.GetRecovered(), r.GetProfileFound(), []proposalView{}, []earlierLogView{}, lostEntryViews(r.GetReceipts()), term.OrEmpty(r.GetGone())}
 	for _, p := range r.GetProposals() {
 		v.Proposals = append(v.Proposals, proposalView{p.GetId(), p.GetValue(), p.GetRole(), p.GetManual(), p.GetMissingFile(), p.GetFurtherRoles()})
 	}
@@ -106,5 +106,8 @@ func printRecovered(a *cli.App, r *nodepb.ReinstatementReply) error {
 			fmt.Fprintf(w, "  %s  %s  %s\n", e.At, term.Safe(e.Actor), term.Safe(e.Object))
 		}
 		fmt.Fprintln(w, afterRecovery)
+		for _, gone := range v.Gone {
+			fmt.Fprintln(w, "cannot return:", term.Safe(message.Code("gone."+gone).Label("en")))
+		}
 	})
 }

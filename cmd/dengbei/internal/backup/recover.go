@@ -14,6 +14,7 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/record"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -118,6 +119,7 @@ type RecoveryView struct {
 	Split           uint64              `json:"escrow_split"`      // to which the shares belong; 0 = none
 	Splits          uint64              `json:"escrow_splits"`     // how many there are
 	Achieved        *achievedView       `json:"achieved"`          // null if the centre was never missed
+	Gone            []string            `json:"gone,omitempty"`    // what only the lost node had
 	Confirm         []string            `json:"confirm,omitempty"` // decisions that officers have to confirm
 }
 
@@ -141,7 +143,7 @@ func (v *achievedView) text(w io.Writer) {
 		fmt.Fprintf(w, "RPO\t%s: so long before that the oldest lost record was registered\n", length(v.RPO))
 	}
 	fmt.Fprintln(w, "not known\twhat had a receipt and no number yet lay on the lost disk alone: ask the units to hand that in again")
-	fmt.Fprintln(w, "next\t`dengbei node recovered` lists the known receipts, the settings and officers to confirm, and what cannot return")
+	fmt.Fprintln(w, "next\t`dengbei node recovered` lists the known receipts, and the settings and officers to confirm")
 }
 
 type sourceView struct {
@@ -154,7 +156,7 @@ func recoveryOf(r *nodepb.RecoveryReport) RecoveryView {
 	v := RecoveryView{
 		Records: r.GetRecords(), Files: r.GetFiles(), Bytes: r.GetSizeBytes(), RepositoryFiles: r.GetRepositoryFiles(), RepositoryBytes: r.GetRepositoryBytes(),
 		Mismatches: term.OrEmpty(r.GetMismatches()), Seconds: r.GetSeconds(), Sources: []sourceView{}, Damaged: record.HealedOf(r.GetDamaged()), Lost: term.OrEmpty(r.GetLost()),
-		Split: r.GetSplit(), Splits: r.GetSplits(),
+		Split: r.GetSplit(), Splits: r.GetSplits(), Gone: r.GetGone(),
 	}
 	for _, s := range r.GetSources() {
 		v.Sources = append(v.Sources, sourceView{s.GetServerId(), s.GetFiles(), s.GetSizeBytes()})
@@ -191,6 +193,9 @@ func (v RecoveryView) text(w io.Writer) {
 	}
 	if len(v.Lost) == 0 {
 		fmt.Fprintln(w, "nothing is known to be lost")
+	}
+	for _, gone := range v.Gone {
+		fmt.Fprintf(w, "gone\t%s\n", term.Safe(message.Code("gone."+gone).Label("en")))
 	}
 	v.Achieved.text(w)
 	for _, text := range v.Confirm {

@@ -8,6 +8,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"dengbei/node/config"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 )
@@ -24,7 +25,7 @@ func (r *Request) proposalName(p *nodepb.RecoveredProposal) string {
 	switch p.GetKind() {
 	case "setting":
 		return cmp.Or(r.settingLabel(p.GetName()), p.GetName())
-	case "mail":
+	case "mail", "policy":
 		return r.word("proposal", p.GetKind())
 	}
 	return r.word("proposal", p.GetKind()) + " " + p.GetName()
@@ -49,7 +50,7 @@ func (r *Request) settingValue(key string, n *yaml.Node) string {
 	if n.ShortTag() == "!!bool" {
 		return r.whether(strings.EqualFold(n.Value, "true"))
 	}
-	return cmp.Or(r.list(parts), n.Value)
+	return cmp.Or(r.list(parts), r.optional("setting."+key+"."+n.Value), n.Value)
 }
 
 func (r *Request) proposalValue(p *nodepb.RecoveredProposal) string {
@@ -57,7 +58,7 @@ func (r *Request) proposalValue(p *nodepb.RecoveredProposal) string {
 	if p.GetKind() == "officer" || yaml.Unmarshal([]byte(p.GetValue()), &value) != nil {
 		return strings.TrimSpace(RoleNames(r.Console, p.GetRole(), p.GetFurtherRoles()) + " " + p.GetValue())
 	}
-	if p.GetKind() == "setting" {
+	if p.GetKind() == "setting" || p.GetKind() == "policy" {
 		return r.settingValue(p.GetName(), &value)
 	}
 	return r.settingValue("", &value) // of a volume or a recipient, the values say enough
@@ -104,7 +105,10 @@ func recovered(r *Request) error {
 		s.row(text(r.Centre(l.GetServerId())), text(fmt.Sprintf("%d / %d", l.GetEntries(), l.GetRegistered())))
 	}
 	s = r.section("recovered.gone")
-	if s.Text = []string{r.Text("recovered.gone_list")}; !v.GetProfileFound() {
+	for _, gone := range v.GetGone() {
+		s.Text = append(s.Text, message.Code("gone."+gone).Label(r.Lang))
+	}
+	if !v.GetProfileFound() {
 		s.Text = append(s.Text, r.Text("recovered.no_profile"))
 	}
 	return nil

@@ -32,8 +32,6 @@ import (
 // the present rules. A difference is registered as an event, so the mark survives a recovery. The progress file only saves work: without it
 // all is repeated.
 
-const recheckName = "recheck"
-
 // comparisonRules is the version of [render.Compare] and the readers. Raise it when they find differences that they used to miss.
 const comparisonRules = "2"
 
@@ -86,7 +84,7 @@ func (s *Service) recheckView() *nodepb.ConversionRecheck {
 
 // saveRecheck is called by the job alone, which may therefore read s.recheck without the lock.
 func (s *Service) saveRecheck(r recheck) error {
-	if err := datadir.SaveProgress(s.c.Node, progressKind, recheckName, r); err != nil {
+	if err := datadir.SaveProgress(s.c.Node, datadir.Rechecked, "", r); err != nil {
 		return err
 	}
 	s.mu.Lock()

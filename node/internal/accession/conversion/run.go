@@ -10,7 +10,6 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/internal/host/datadir"
 	"dengbei/node/logbook"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
@@ -93,7 +92,7 @@ func (s *Service) update(change func(*run) error) error {
 	if err := change(&next); err != nil {
 		return err
 	}
-	if err := datadir.SaveProgress(s.c.Node, progressKind, progressName, next); err != nil {
+	if err := s.runFile().Save(next); err != nil {
 		return err
 	}
 	s.run, s.lastError = next, ""

@@ -10,7 +10,6 @@ package conversion
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -30,6 +29,7 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
+	"dengbei/node/message"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"
 )
@@ -69,8 +69,6 @@ type Service struct {
 	interrupt context.CancelFunc // of the item being converted; may be nil
 }
 
-const progressKind, progressName = "conversion", "run"
-
 // Open returns the service with the run that the last process left. Nothing runs before its jobs are started.
 func Open(c Config) (*Service, error) {
 	settings := c.Node.Conversion
@@ -85,11 +83,17 @@ func Open(c Config) (*Service, error) {
 	if s.policy, err = newPolicy(settings.Formats, scheme.LongTerm); err != nil {
 		return nil, fmt.Errorf("%w: conversion.formats: %w", config.ErrInvalid, err)
 	}
-	if s.workDir, err = filepath.Abs(c.Node.Path(progressKind, "work")); err != nil {
+	if s.workDir, err = filepath.Abs(datadir.ConversionWork.Path(c.Node)); err != nil {
 		return nil, err
 	}
-	return s, errors.Join(datadir.LoadProgress(c.Node, c.Log, progressKind, progressName, &s.run),
-		datadir.LoadProgress(c.Node, c.Log, progressKind, recheckName, &s.recheck))
+	if s.run, err = s.runFile().Load(); err != nil {
+		return nil, err
+	}
+	return s, datadir.LoadProgress(c.Node, c.Log, datadir.Rechecked, "", &s.recheck)
+}
+
+func (s *Service) runFile() datadir.WatchedFile[run] {
+	return datadir.WatchedFile[run]{Path: datadir.ConversionRun.Path(s.c.Node), Incidents: s.c.Incidents, Effect: message.New("store.run_ended")}
 }
 
 // Jobs returns the background jobs of the service.

@@ -70,6 +70,7 @@ type Pipeline struct {
 	files      *filelist.Lists
 	exclusions *exclusion.Service
 	restricted func() bool
+	waits      func() error
 
 	formats  atomic.Pointer[fournature.Formats] // loaded with the first inspection, dropped when there are none for a while
 	lastUsed atomic.Int64                       // when, in milliseconds
@@ -131,8 +132,9 @@ type PipelineConfig struct {
 	Files        *filelist.Lists
 	Exclusions   *exclusion.Service
 	Quarantine   *intake.Quarantine
-	Restricted   func() bool // reports that the auto-approval policy must not decide; nil: never
-	OCR          OCR         // used if the configuration names Tesseract
+	Restricted   func() bool  // reports that the auto-approval policy must not decide; nil: never
+	Waits        func() error // says why nothing may be inspected for now; nil: never
+	OCR          OCR          // used if the configuration names Tesseract
 	Audit        func(logbook.Entry) error
 }
 
@@ -143,7 +145,8 @@ func NewPipeline(c PipelineConfig) *Pipeline {
 		repos: c.Repositories, docs: c.Documents, files: c.Files, quarantine: series.NewQuarantine(c.Quarantine, c.Repositories), restricted: c.Restricted,
 		wake: make(chan struct{}, 1), busy: map[digest.Digest]string{}, retries: map[digest.Digest]*retryState{}, left: map[digest.Digest]string{},
 		changed: make(chan struct{}), InspectionTime: InspectionTime, SpoolDir: c.Node.Path(), backClasses: map[string]time.Time{},
-		exclusions: c.Exclusions, Audit: c.Audit, OCRTurn: ocrTurn, inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{},
+		exclusions: c.Exclusions, waits: c.Waits, Audit: c.Audit, OCRTurn: ocrTurn,
+		inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{},
 	}
 	if c.Node.Viewer.Tesseract != "" {
 		d.OCR = c.OCR
@@ -508,6 +511,9 @@ func (d *Pipeline) inspectReceived(ctx context.Context, id digest.Digest, sub *i
 	}
 	if !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
+	}
+	if d.postpone(id) {
+		return nil, nil
 	}
 	if returned, err := d.checkForm(id, sub); err != nil || returned {
 		return nil, err

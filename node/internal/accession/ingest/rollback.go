@@ -2,8 +2,10 @@ package ingest
 
 import (
 	"errors"
+	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 )
@@ -42,4 +44,20 @@ func (d *Pipeline) AdoptRegistered() error {
 		}
 	}
 	return nil
+}
+
+// postpone reports whether an inspection has to wait. The submission then says why, and does not count as stuck.
+func (d *Pipeline) postpone(id digest.Digest) bool {
+	if d.waits == nil {
+		return false
+	}
+	why := d.waits()
+	if why == nil {
+		return false
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.retries[id] = &retryState{why: message.Of(why), until: time.Now().Add(standBack)}
+	return true
 }

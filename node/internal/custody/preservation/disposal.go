@@ -193,7 +193,7 @@ func (s DisposalsServer) Appraise(ctx context.Context, req *nodepb.AppraiseReque
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, err
 	}
-	a := &registrypb.Appraisal{Id: make([]byte, tlog.SeedSize), Authority: s.cfg.Centre, WaitMillis: s.cfg.DisposalWait.Milliseconds()}
+	a := &registrypb.Appraisal{Id: make([]byte, tlog.SeedSize), Authority: s.cfg.Centre, WaitMillis: s.cfg.Current().DisposalWait.Milliseconds()}
 	rand.Read(a.Id)
 	if a.Items, err = s.appraisedItems(ctx, report); err != nil {
 		return nil, err

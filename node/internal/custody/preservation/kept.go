@@ -161,7 +161,7 @@ func (s *Service) storedOf(ctx context.Context, rec *registrypb.Record) (stored 
 	if err != nil {
 		return stored, err
 	}
-	stored.Copies, stored.Wanted = len(copies), max(holders, s.cfg.CertificateCopies, 1)
+	stored.Copies, stored.Wanted = len(copies), max(holders, s.cfg.Current().CertificateCopies, 1)
 	look, ok, err := s.catalogue.LastLook(ctx, rec.GetSeq())
 	if err != nil {
 		return stored, err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"dengbei/node/internal/host/datadir"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -21,6 +22,7 @@ func (r *Session) measure(now time.Time) error {
 		return err
 	}
 	r.Report.MissedAtMillis, r.Report.RtoSeconds = missed, max(0, now.Sub(time.UnixMilli(missed)).Seconds())
+	r.Report.Gone = datadir.GoneAfterRecovery()
 	if r.oldestLost != 0 {
 		r.Report.RpoSeconds = float64(max(1, missed-r.oldestLost)) / 1000 // none only if nothing is lost
 	}

@@ -1,8 +1,6 @@
 package reinstate
 
 import (
-	"slices"
-
 	"dengbei/node/config"
 	"dengbei/node/internal/host/programs"
 	"dengbei/node/internal/people/settings"
@@ -22,34 +20,35 @@ func missingProgram(p proposal) *message.Message {
 
 // Alarms says where this machine does less than the lost one, until that is made up for or two officers have declined it.
 func (s *Service) Alarms() (found []error) {
-	st := s.current()
-	if !st.ProfileFound {
+	if !s.current().ProfileFound {
 		return nil
 	}
 
 	configured, _ := s.configured() // at worst a proposal counts as open
-	open := s.open(configured)
-	for _, p := range open {
+	for _, p := range s.open(configured) {
 		if p.Kind == program {
 			found = append(found, missingProgram(p))
 		}
 	}
 
-	switch running := s.c.Node.Current().Inspection; {
-	case checksMore(setting[config.Inspection](open, "inspection"), running):
-		found = append(found, message.New("proposal.inspection_open"))
-	case checksMore(setting[config.Inspection](configured, "inspection"), running):
-		found = append(found, message.New("proposal.inspection_restart"))
+	if why := s.inspectionReduced(); why != nil {
+		found = append(found, why)
 	}
 	return found
 }
 
-// checksMore reports whether a asks for something where b has the default.
-func checksMore(a, b config.Inspection) bool {
-	hasRules := func(u config.UnitScheme) bool { return u.MetadataScheme != "" || u.CodeRule != "" }
-	return a.Scheme != "" && b.Scheme == "" ||
-		a.MetadataScheme != "" && b.MetadataScheme == "" ||
-		a.Clamd != "" && b.Clamd == "" ||
-		a.OCREveryPage && !b.OCREveryPage ||
-		slices.ContainsFunc(a.Units, hasRules) && !slices.ContainsFunc(b.Units, hasRules)
+// inspectionReduced says why the lost node's inspection settings are not in force after its recovery, unless they are or were declined.
+func (s *Service) inspectionReduced() error {
+	if !s.current().ProfileFound {
+		return nil
+	}
+
+	configured, _ := s.configured() // at worst a proposal counts as open
+	switch {
+	case s.inspectsLess(s.open(configured)):
+		return message.New("proposal.inspection_open")
+	case s.inspectsLess(configured):
+		return message.New("proposal.inspection_restart")
+	}
+	return nil
 }

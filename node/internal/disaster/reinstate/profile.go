@@ -13,6 +13,7 @@ import (
 
 	"dengbei/node/access"
 	"dengbei/node/account"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -24,6 +25,8 @@ type profile struct {
 	Run       json.RawMessage   `json:"conversion,omitempty"`
 	Imports   []json.RawMessage `json:"imports,omitempty"`
 	People    []person          `json:"people,omitempty"`
+
+	Decisions map[datadir.Store]json.RawMessage `json:"decisions,omitempty"`
 }
 
 // officers returns the accounts that were active.
@@ -42,7 +45,8 @@ func signedText(text []byte) []byte { return append([]byte("dengbei/profile/v1\n
 // is not proposed after it. Without a quorum it leaves that to the job.
 func (s *Service) Changed(method string) {
 	service, _, _ := strings.Cut(access.Short(method), "/")
-	if !slices.Contains([]string{"Accounts", "Staffing", "Settings", "Statements", "Volumes", "Backups", "Reinstatement", "Imports"}, service) {
+	services := []string{"Accounts", "Staffing", "Settings", "Statements", "Volumes", "Backups", "Reinstatement", "Imports", "FullText", "Transport"}
+	if !slices.Contains(services, service) && method != nodepb.Network_AutoApprove_FullMethodName {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second)
@@ -101,13 +105,15 @@ func (s *Service) publish(ctx context.Context) error {
 		return err
 	}
 	s.last.People = s.people()
+	var unexported error
+	s.last.Decisions, unexported = s.exportDecisions(s.last.Decisions)
 	text, err := json.Marshal(s.last)
 	if err == nil && !bytes.Equal(text, s.published) {
 		if s.published, err = text, s.register(ctx, text); err != nil {
 			s.published = nil
 		}
 	}
-	return errors.Join(unread, err)
+	return errors.Join(unread, unexported, err)
 }
 
 // register also seals to this centre's recovered keys: until the next split, only those are in escrow.
@@ -162,11 +168,11 @@ func (s *Service) importProfile(lost *registrypb.Member) error {
 	if s.current().ProfileFound {
 		return nil
 	}
-	p, _, unread := s.newest(false)
-	if own, _, err := s.newest(true); err == nil && s.current().RecoveredAt.IsZero() { // only the state file was lost
-		p = own
-	} else if unread != nil {
+	p, unread := s.formerProfile()
+	if unread != nil {
 		s.c.Log.Warn("the settings and officers of the lost node are not known", "err", unread)
+	} else if err := s.restrict(p); err != nil {
+		return err
 	}
 	if err := s.c.Conversion.ImportRun(p.Run); err != nil {
 		return err

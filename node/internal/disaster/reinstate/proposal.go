@@ -25,10 +25,11 @@ const action = "reinstate"
 
 const (
 	officer settings.Kind = "officer"
+	policy  settings.Kind = "policy"
 	program settings.Kind = "program" // cannot be accepted: it is open until the program is there, or is declined
 )
 
-// proposal is an entry of the configuration file, a program, or an officer with the full name as its value.
+// proposal is an entry of the configuration file, a program, the auto-approval policy, or an officer with the full name as its value.
 type proposal struct {
 	settings.Entry
 	Role   identity.Role   `json:"role,omitempty"`
@@ -56,7 +57,7 @@ func (s *Service) FormerAuthority() string {
 }
 
 // setting returns the value of a key of the configuration, or the zero value if there is none.
-func setting[T string | float64 | config.Inspection](all []proposal, key string) (value T) {
+func setting[T string | int | float64 | *bool | time.Duration | config.Inspection](all []proposal, key string) (value T) {
 	p, _ := find(all, string(settings.Setting)+":"+key)
 	_ = yaml.Unmarshal([]byte(p.Value), &value) // it comes from a file that was loaded
 	return value
@@ -80,7 +81,7 @@ func (s *Service) officers() (all []proposal) {
 	return all
 }
 
-// configured returns the programs in use and the entries of the configuration file, without volumes that are unused, drained or given up.
+// configured returns the programs in use, the policy and the entries of the configuration file, without volumes that are unused, drained or given up.
 func (s *Service) configured() (all []proposal, _ error) {
 	entries, err := s.c.Settings.Entries()
 	for _, e := range entries {
@@ -88,7 +89,7 @@ func (s *Service) configured() (all []proposal, _ error) {
 			all = append(all, proposal{Entry: e})
 		}
 	}
-	return append(all, s.programs...), err
+	return slices.Concat(all, s.programs, s.signedPolicy()), err
 }
 
 // lacking returns the proposals that would change something.
@@ -100,6 +101,9 @@ func (s *Service) lacking(all, configured []proposal) []proposal {
 				return p.Limits.None() && s.hasOtherAccount(p)
 			}
 			return !a.Active() || !slices.Equal(a.Roles(), p.account().Roles()) || !a.Limits.None() || p.Limits.None()
+		}
+		if p.Kind == policy && !time.Now().Before(p.policy().ValidUntil) {
+			return true
 		}
 		present, here := find(configured, p.id())
 		return here && !p.Replaces(present.Entry)
@@ -164,7 +168,7 @@ func (s *Service) decide(ctx context.Context, req *nodepb.DecideProposalsRequest
 	var entries []settings.Entry
 	for _, p := range accepted {
 		stays := func(e settings.Entry) bool { return e.Kind == p.Kind && e.Name == p.Name && !p.Replaces(e) }
-		if p.Kind != officer && !slices.ContainsFunc(present, stays) {
+		if p.Kind != officer && p.Kind != policy && !slices.ContainsFunc(present, stays) {
 			entries = append(entries, p.Entry)
 		}
 	}
@@ -177,6 +181,10 @@ func (s *Service) decide(ctx context.Context, req *nodepb.DecideProposalsRequest
 		switch p.Kind {
 		case officer:
 			err = s.c.Accounts.Reinstate(p.account(), time.Now())
+		case policy:
+			if len(s.signedPolicy()) == 0 { // one that a registrar has signed meanwhile stays
+				err = s.c.SignPolicy(p.policy())
+			}
 		case settings.Volume:
 			_, err = volumes.Server{Service: s.c.Volumes}.Add(ctx, &nodepb.AddVolumeRequest{Name: p.Name})
 		}

@@ -9,6 +9,7 @@ import (
 	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -32,6 +33,9 @@ func (s *Service) view(ctx context.Context) (*nodepb.ReinstatementReply, error) 
 	}
 	if caller.Has(identity.Registrant) {
 		return v, nil
+	}
+	if v.GetRecovered() {
+		v.Gone = datadir.GoneAfterRecovery()
 	}
 	for _, l := range st.Logs {
 		v.AuditLogs = append(v.AuditLogs, &nodepb.EarlierAuditLog{ServerId: l.ServerID, Entries: l.Entries, Registered: l.Registered})

@@ -1,6 +1,6 @@
-// Package reinstate brings back what a lost centre had beside its records. Submission history, the last conversion run, imports, the audit
-// log with its people's names, and the location return by themselves. Other settings and officers return as proposals, from a sealed profile
-// that every centre keeps in the registry.
+// Package reinstate brings back what a lost centre had beside its records, from a sealed profile that every centre keeps in the registry.
+// Submission history, the last conversion run, imports, the audit log with its people's names, the location and what officers have
+// restricted return by themselves. Other settings, officers and the auto-approval policy return as proposals.
 package reinstate
 
 import (
@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dengbei/node/account"
@@ -16,13 +17,16 @@ import (
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/people/settings"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/volumes"
+	"dengbei/node/internal/trust/approval"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -33,6 +37,7 @@ type Config struct {
 	Node         config.Config
 	ServerID     string
 	Log          *slog.Logger
+	Incidents    *incident.Reporter
 	Keys         *keyring.Keys
 	Accounts     *account.Store
 	Ledger       *ledger.Ledger
@@ -43,8 +48,10 @@ type Config struct {
 	Conversion   *conversion.Service
 	Imports      *importer.Service
 	Settings     *settings.Server
+	Decisions    map[datadir.Store]Decision
 
 	Restricted func() bool // after a rollback
+	SignPolicy func(approval.Policy) error
 	Audit      func(logbook.Entry) error
 	ReadCopy   func(ctx context.Context, holder, serverID string, after, last uint64, f func(lines []byte) error) error
 
@@ -56,8 +63,11 @@ type Service struct {
 	c        Config
 	programs []proposal // in use since the start
 
-	restoring sync.Mutex // held while history and audit logs come back
-	deciding  sync.Mutex // held while proposals are carried out
+	firstEnrolment atomic.Bool // this node is known to replace none
+
+	restoring   sync.Mutex // held while history and audit logs come back
+	restricting sync.Mutex // held while restrictions come back
+	deciding    sync.Mutex // held while proposals are carried out
 
 	publishing chan struct{} // has an element while the profile is compared and registered; guards the next three
 	published  []byte
@@ -77,15 +87,24 @@ type state struct {
 	ProfileFound bool            `json:"profile_found,omitempty"`
 	Proposals    []proposal      `json:"proposals,omitempty"`
 	Logs         []earlierLog    `json:"logs,omitempty"`
-	Receipts     []logbook.Entry `json:"receipts,omitempty"` // that were lost
+	Receipts     []logbook.Entry `json:"receipts,omitempty"`   // that were lost
+	Restricted   []datadir.Store `json:"restricted,omitempty"` // whose restrictions are back
 }
-
-const progressKind, progressName = "recovered", "state"
 
 // Open returns the service. Nothing runs before its jobs are started.
 func Open(c Config) (*Service, error) {
 	s := &Service{c: c, programs: programsOf(c.Node), publishing: make(chan struct{}, 1), rosters: map[uint64]roster{}}
-	return s, datadir.LoadProgress(c.Node, c.Log, progressKind, progressName, &s.state)
+
+	var err error
+	if s.state, err = s.stateFile().Load(); err != nil {
+		return nil, err
+	}
+	s.holdSettings(s.state.Proposals)
+	return s, s.repairDecisions()
+}
+
+func (s *Service) stateFile() datadir.WatchedFile[state] {
+	return datadir.WatchedFile[state]{Path: datadir.Proposals.Path(s.c.Node), Incidents: s.c.Incidents, Effect: message.New("store.from_profile")}
 }
 
 // Jobs returns the background jobs of the service.
@@ -93,6 +112,10 @@ func (s *Service) Jobs() []job.Job {
 	return []job.Job{{
 		Name: "recovery-profile", Delay: 5 * time.Second, Every: 5 * time.Second, Run: job.Plain(s.publish),
 		Retry: job.Backoff{First: 5 * time.Second, Max: time.Minute}, Failure: job.Log(slog.LevelInfo, "the profile for a recovery is not current"),
+	}, {
+		Name: "recovery-restrictions", Every: time.Second, When: s.awaitsHistory,
+		Run:   job.Plain(func(context.Context) error { return s.restrictEarly() }),
+		Retry: job.Backoff{First: time.Second, Max: time.Minute}, Failure: job.Warn("restrictions of the lost node do not hold yet"),
 	}, {
 		Name: "recovery-history", Run: s.resume,
 		Retry: job.Backoff{First: time.Second, Max: time.Minute}, Failure: job.Log(slog.LevelInfo, "the history of earlier nodes is not checked yet"),
@@ -110,7 +133,7 @@ func (s *Service) update(change func(*state)) error {
 	defer s.mu.Unlock()
 	next := s.state
 	change(&next)
-	err := datadir.SaveProgress(s.c.Node, progressKind, progressName, next)
+	err := s.stateFile().Save(next)
 	if err == nil {
 		s.state = next
 	}

@@ -49,7 +49,7 @@ func (s *Service) KeptAsOriginal(rec *registrypb.Record) error {
 	if errors.Is(err, registry.ErrNotFound) {
 		return nil
 	}
-	if until := time.UnixMilli(e.GetAtMillis()).Add(s.c.Node.KeepConverted); err == nil && until.After(time.Now()) {
+	if until := time.UnixMilli(e.GetAtMillis()).Add(s.c.Node.Current().KeepConverted); err == nil && until.After(time.Now()) {
 		err = fmt.Errorf("record %s was converted, and stays as the original until %s (keep_converted): %w", rec.GetNumber(),
 			registry.FormatTime(until.UnixMilli()), rpc.ErrState)
 	}

@@ -59,7 +59,8 @@ func Open(c Config) (*Service, error) {
 		raft: c.Raft, ledger: c.Ledger, cosigner: c.Cosigner,
 	}
 	s.Signer = &Signer{
-		centre: c.Node.Centre, ledger: c.Ledger, repos: c.Repositories, keys: c.Keys, alarm: c.Incidents.For(alarm.Forged), copies: c.Node.CertificateCopies,
+		centre: c.Node.Centre, ledger: c.Ledger, repos: c.Repositories, keys: c.Keys, alarm: c.Incidents.For(alarm.Forged),
+		copies: func() int { return c.Node.Current().CertificateCopies },
 	}
 	var err error
 	if s.Stamper, err = s.newStamper(); err != nil {

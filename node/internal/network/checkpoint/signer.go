@@ -25,7 +25,7 @@ type Signer struct {
 	repos  *storage.Repositories
 	keys   *keyring.Keys
 	alarm  func(what *message.Message, err error)
-	copies int // other centres that hold a record before its certificate is made
+	copies func() int // other centres that hold a record before its certificate is made
 
 	next  uint64 // the first position that was not looked at
 	again uint64 // one more than the first that was left because too few centres hold it; 0: none was
@@ -106,11 +106,11 @@ func (s *Signer) Some(ctx context.Context) (int, error) {
 
 // held reports whether enough other centres hold a record.
 func (s *Signer) held(state *registry.State, r *registrypb.Record) (bool, error) {
-	if s.copies == 0 {
+	if s.copies() == 0 {
 		return true, nil
 	}
 	copies, err := state.OffsiteCopies(r)
-	return len(copies) >= s.copies, err
+	return len(copies) >= s.copies(), err
 }
 
 // Decided returns nil if the authority has decided on just what a record's leaf commits to. Registering takes the node's

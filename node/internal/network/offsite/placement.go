@@ -76,7 +76,7 @@ func (s *Service) plans(cures bool) ([]planned, error) {
 			}
 			p.Sets = setsOf(all, r.GetId())
 		}
-		lacks := []*nodepb.PlanShortfall{lackOfMedia(p.RepositoryPlan, time.Now()), lackOfCertificates(p.RepositoryPlan, s.cfg.CertificateCopies)}
+		lacks := []*nodepb.PlanShortfall{lackOfMedia(p.RepositoryPlan, time.Now()), lackOfCertificates(p.RepositoryPlan, s.cfg.Current().CertificateCopies)}
 		for _, short := range lacks {
 			if short != nil {
 				p.Shortfalls = append(p.Shortfalls, short)

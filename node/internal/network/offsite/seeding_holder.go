@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/beijing"
-	"dengbei/node/internal/host/datadir"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -57,7 +56,7 @@ func (s *Service) keepWait(owner string, change func(*wait)) error {
 	if next[owner] = w; w.UntilMillis == 0 {
 		delete(next, owner)
 	}
-	if err := datadir.SaveProgress(s.cfg, "seeding", "awaited", next); err != nil {
+	if err := s.waitsFile().Save(next); err != nil {
 		return err
 	}
 	s.waits.of = next

@@ -84,7 +84,8 @@ func New(c Config) (*Service, error) {
 	if err := datadir.LoadProgress(c.Node, c.Log, "history", "days", &s.history.days); err != nil {
 		return nil, err
 	}
-	if err := datadir.LoadProgress(c.Node, c.Log, "seeding", "awaited", &s.waits.of); err != nil {
+	var err error
+	if s.waits.of, err = s.waitsFile().Load(); err != nil {
 		return nil, err
 	}
 	s.heard.progress = map[string]*nodepb.ProgressReply{}

@@ -14,6 +14,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"dengbei/node/internal/host/call"
 	"dengbei/node/rpc"
 )
 
@@ -139,6 +140,14 @@ func (s *Server) MissingFile(e Entry) string {
 
 // Put writes entries into the file, all or none. Notifications take effect at once, settings at the next start.
 func (s *Server) Put(ctx context.Context, entries []Entry) error {
+	if err := call.RequireOwnCentre(ctx, s.Config.Centre); err != nil {
+		return err
+	}
+	return s.PutOwn(entries)
+}
+
+// PutOwn is [Server.Put] for what the node does by itself, so there is no caller to check.
+func (s *Server) PutOwn(entries []Entry) error {
 	if len(entries) == 0 {
 		return nil
 	}
@@ -146,7 +155,7 @@ func (s *Server) Put(ctx context.Context, entries []Entry) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.edit(ctx, seen.revision, func(f *file) error {
+	_, err = s.rewrite(seen.revision, func(f *file) error {
 		for _, e := range entries {
 			var doc yaml.Node
 			if yaml.Unmarshal([]byte(cmp.Or(e.Value, "null")), &doc) != nil || len(doc.Content) != 1 {

@@ -45,14 +45,9 @@ func New(c Config) *Service { return &Service{c: c} }
 
 // notes is the job's file. Without it officers are told again.
 type notes struct {
-	Wanted bool              `json:"wanted,omitempty"` // the guard is to be turned on as soon as all members can read that
+	Wanted bool              `json:"wanted,omitempty"` // only release 0.4 kept the wish for the guard here
 	Told   map[string]int64  `json:"told,omitempty"`   // by repository: when the newest order that was looked at was registered
 	Read   map[string]uint64 `json:"read,omitempty"`   // by repository: the last manifest that was looked at
-}
-
-// Want has a new centre turn its guard on when it runs.
-func Want(cfg config.Config) error {
-	return datadir.SaveProgress(cfg, "orders", "guard", notes{Wanted: true})
 }
 
 // Job turns a wanted guard on, and watches what guarded centres do to their copies here.
@@ -66,20 +61,21 @@ func (s *Service) Job() job.Job {
 
 func (s *Service) watch(ctx context.Context) error {
 	var n notes
-	if err := datadir.LoadProgress(s.c.Node, s.c.Log, "orders", "guard", &n); err != nil {
+	if err := datadir.LoadProgress(s.c.Node, s.c.Log, datadir.GuardProgress, "", &n); err != nil {
 		return err
 	}
+	if n.Wanted {
+		if err := Want(s.c.Node); err != nil {
+			return err
+		}
+	}
+
 	changed, err := s.tell(&n)
-	_, notYet := s.c.Ledger.State().Member(s.c.Node.Centre)
-	on := &registrypb.GuardStep{Kind: registrypb.GuardStep_ON, Centre: s.c.Node.Centre, Officer: "setup"}
-	if n.Wanted && notYet == nil && s.c.Ledger.State().AdmitLevel(command(on)) == nil {
-		failed := s.take(ctx, on)
-		n.Wanted, changed, err = failed != nil, true, errors.Join(err, failed)
+	if changed || n.Wanted {
+		n.Wanted = false
+		err = errors.Join(err, datadir.SaveProgress(s.c.Node, datadir.GuardProgress, "", n))
 	}
-	if !changed {
-		return err
-	}
-	return errors.Join(err, datadir.SaveProgress(s.c.Node, "orders", "guard", n))
+	return errors.Join(err, s.grantWish(ctx))
 }
 
 // tell raises an alarm once for each unusual order, and for each manifest that drops files.
