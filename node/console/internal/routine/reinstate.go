@@ -94,7 +94,7 @@ func recovered(r *Request) error {
 	for _, e := range v.GetReceipts() {
 		s.row(text(moment(e.GetAtMillis())), text(r.Name(e.GetActor())), text(intake.ReceiptNumber(e.GetObject())))
 	}
-	if len(v.GetAuditLogs()) == 0 { // a registrant
+	if len(v.GetAuditLogs())+len(v.GetGone()) == 0 { // a registrant
 		if len(s.Rows) > 0 && r.May("Submissions/Submit") {
 			s.Actions = []Link{{Text: r.Text("menu.hand-in"), Href: "hand-in"}}
 		}
