@@ -13,6 +13,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/host/stall"
@@ -25,7 +26,7 @@ import (
 
 // markRunning leaves a file that only an orderly stop removes, and raises an alarm if the last run has left it.
 func (n *Node) markRunning(onClose func(func() error)) error {
-	path := n.cfg.Path("running")
+	path := datadir.Running.Path(n.cfg)
 	switch _, err := os.Stat(path); {
 	case err == nil:
 		n.incidents.Raise(alarm.Interrupted, message.New("node.unclean_stop"), message.New("node.killed"))
@@ -188,7 +189,7 @@ func (n *Node) notificationsJob() job.Job {
 }
 
 func (n *Node) useNotifications(c config.Notifications) {
-	n.notifier.Store(notify.Open(c, n.cfg.Path("notified.json"), n.log))
+	n.notifier.Store(notify.Open(c, datadir.Notified.Path(n.cfg), n.log))
 }
 
 func (n *Node) facts(ctx context.Context) notify.Facts {

@@ -38,7 +38,7 @@ import (
 
 // openLogbook opens the logbook, in which everything stands that happens from now on.
 func (n *Node) openLogbook(onClose func(func() error)) (err error) {
-	if n.logbook, err = logbook.Open(n.cfg.Path("logbooks", n.serverID), n.serverID); err != nil {
+	if n.logbook, err = logbook.Open(datadir.AuditLogs.Path(n.cfg, n.serverID), n.serverID); err != nil {
 		return err
 	}
 	onClose(n.logbook.Close) // before the first write: a start that finds the disk full is repeated
@@ -53,9 +53,9 @@ func (n *Node) openLogbook(onClose func(func() error)) (err error) {
 		},
 	})
 	n.voucher = vouch.New(vouch.Config{
-		Dir: n.cfg.Path("logbooks"), Book: n.logbook, Registered: n.registeredLogbook, Register: n.registerLogbook, Kept: (&keptLogbooks{n: n}).Ends,
+		Dir: datadir.AuditLogs.Path(n.cfg), Book: n.logbook, Registered: n.registeredLogbook, Register: n.registerLogbook, Kept: (&keptLogbooks{n: n}).Ends,
 		Changed: func() <-chan struct{} { return n.ledger.State().Changed() }, Fetch: n.fetchLogbook,
-		Room:       func() error { return volumes.KeepFree(n.cfg.Path("logbooks"), n.cfg.ReserveBytes/2) },
+		Room:       func() error { return volumes.KeepFree(datadir.AuditLogs.Path(n.cfg), n.cfg.ReserveBytes/2) },
 		Alarm:      func(what string, err error) { n.incidents.Raise(alarm.Logbook, message.In(what, err), err) },
 		RolledBack: n.detectRollback, Logger: n.log,
 	})
@@ -73,7 +73,7 @@ func (n *Node) noteConfiguration() error {
 	if err != nil {
 		return fmt.Errorf("configuration: %w", err)
 	}
-	now, path := sha256.Sum256(b), n.cfg.Path("logbooks", "configuration")
+	now, path := sha256.Sum256(b), datadir.ConfigurationDigest.Path(n.cfg)
 	before, err := os.ReadFile(path)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("configuration of the last start: %w", err)
@@ -266,7 +266,7 @@ func (s logbooksService) List(ctx context.Context, req *nodepb.ListLogbooksReque
 
 // listLogbooks describes the wanted logbooks that are here, with those of the members that hold a copy.
 func (n *Node) listLogbooks(wanted func(serverID string) bool, members []string, about string) (*nodepb.ListLogbooksReply, error) {
-	entries, err := os.ReadDir(n.cfg.Path("logbooks"))
+	entries, err := os.ReadDir(datadir.AuditLogs.Path(n.cfg))
 	if err != nil {
 		return nil, fmt.Errorf("logbooks: %w", err)
 	}
@@ -276,7 +276,7 @@ func (n *Node) listLogbooks(wanted func(serverID string) bool, members []string,
 			continue
 		}
 		l := &nodepb.Logbook{ServerId: e.Name()}
-		end, err := logbook.Last(n.cfg.Path("logbooks", e.Name()))
+		end, err := logbook.Last(datadir.AuditLogs.Path(n.cfg, e.Name()))
 		if err != nil {
 			return nil, err
 		}
@@ -329,7 +329,7 @@ func (s logbooksService) Read(req *nodepb.ReadLogbookRequest, stream grpc.Server
 }
 
 func (n *Node) sendLogbook(id string, req *nodepb.ReadLogbookRequest, stream grpc.ServerStreamingServer[nodepb.ReadLogbookReply]) error {
-	dir, after, last := n.cfg.Path("logbooks", id), req.GetAfter(), uint64(math.MaxUint64)
+	dir, after, last := datadir.AuditLogs.Path(n.cfg, id), req.GetAfter(), uint64(math.MaxUint64)
 	if _, err := os.Stat(dir); errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("logbook of %s: %w", id, rpc.ErrNotFound)
 	}

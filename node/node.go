@@ -142,13 +142,13 @@ type Node struct {
 // newNode returns a node with nothing opened yet.
 func newNode(cfg config.Config, log *slog.Logger) *Node {
 	cfg = cfg.Reloadable()
-	n := &Node{cfg: cfg, log: log, reserve: reserve.New(cfg.Path("reserve")), restart: make(chan struct{})}
+	n := &Node{cfg: cfg, log: log, reserve: reserve.New(datadir.Reserve.Path(cfg)), restart: make(chan struct{})}
 	n.base.VolumeSet, n.services.Base = volumes.New(cfg), &n.base
 	n.sound, n.damaged = context.WithCancelCause(context.Background())
 	n.dial = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Bulk(serverID) }
 	n.dialPeer = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Conn(serverID) }
 	n.freeBytes = func() (int64, error) {
-		free, err := space.Free(n.cfg.Path("quarantine"))
+		free, err := space.Free(datadir.Quarantine.Path(n.cfg))
 		if err != nil {
 			return 0, err
 		}
@@ -296,18 +296,18 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	}
 	n.cred, n.trust = identity.NewCurrent(cred), identity.NewTrust(n.network.GetNetwork(), cred.CA)
 	n.trust.Follow(cred.CA, cred.Former)
-	if n.docs, err = filestore.OpenDocuments(n.cfg.Path("documents")); err != nil {
+	if n.docs, err = filestore.OpenDocuments(datadir.Documents.Path(n.cfg)); err != nil {
 		return err
 	}
 	state := func() *registry.State { return n.fsm.State() } // which is opened later
-	if n.losses, err = ledger.OpenLosses(n.cfg.Path("lost"), n.cfg.Centre, state, n.incidents, n.services.RecordIsBack); err != nil {
+	if n.losses, err = ledger.OpenLosses(datadir.Lost.Path(n.cfg), n.cfg.Centre, state, n.incidents, n.services.RecordIsBack); err != nil {
 		return err
 	}
-	if n.quarantine, err = intake.OpenQuarantine(n.cfg.Path("quarantine")); err != nil {
+	if n.quarantine, err = intake.OpenQuarantine(datadir.Quarantine.Path(n.cfg)); err != nil {
 		return err
 	}
 	onClose(n.quarantine.Close)
-	n.alarms.Load(n.cfg.Path("alarms.json"), time.Now())
+	n.alarms.Load(datadir.Alarms.Path(n.cfg), time.Now())
 	onClose(n.alarms.Save)
 	n.useNotifications(n.cfg.Notifications)
 	n.metrics = metrics.New()
@@ -321,7 +321,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	if err := n.services.Verdict.Load(n.cfg); err != nil {
 		return err
 	}
-	n.fsm, err = registry.NewFSM(n.cfg.Path("state"), registry.Options{
+	n.fsm, err = registry.NewFSM(datadir.State.Path(n.cfg), registry.Options{
 		CacheBytes:     n.cfg.StateCacheBytes,
 		Level:          n.cfg.Level,
 		DisposalWait:   n.cfg.DisposalWait,
@@ -375,7 +375,7 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 	}
 	dialer := &identity.Dialer{Proxy: n.cfg.ProxyURL()}
 	r, err := consensus.Start(consensus.Config{
-		Dir: n.cfg.Path("raft"), StateDir: n.cfg.Path("state"), ServerID: n.serverID, FSM: n.fsm, Listener: n.mux.Listener(identity.ProtoRaft),
+		Dir: datadir.Raft.Path(n.cfg), StateDir: datadir.State.Path(n.cfg), ServerID: n.serverID, FSM: n.fsm, Listener: n.mux.Listener(identity.ProtoRaft),
 		Dial: func(ctx context.Context, serverID string) (net.Conn, error) {
 			if err := n.services.Declared.MayDial(serverID); err != nil {
 				return nil, err
@@ -429,7 +429,7 @@ func (n *Node) accept(entry []byte) error {
 }
 
 func snapshotPath(cfg config.Config, meta consensus.SnapshotMeta) string {
-	return cfg.Path("raft", "snapshots", meta.ID, "state.bin")
+	return datadir.RaftSnapshots.Path(cfg, meta.ID, "state.bin")
 }
 
 // snapshotApplied reads the state's own applied index from a snapshot: Raft's index also counts entries that the state

@@ -27,11 +27,11 @@ import (
 
 // openAccounts reads who this centre's officers are, and what they have prepared.
 func (n *Node) openAccounts() (err error) {
-	if n.accounts, err = account.Open(n.cfg.Path("accounts.json"), account.Policy(n.cfg.Accounts)); err != nil {
+	if n.accounts, err = account.Open(datadir.Accounts.Path(n.cfg), account.Policy(n.cfg.Accounts)); err != nil {
 		return err
 	}
 	n.accounts.WriteWith(n.reserve.Use)
-	if n.reviews, err = review.Open(n.cfg.Path("reviews"), n.cfg.CancellationValid); err != nil {
+	if n.reviews, err = review.Open(datadir.Reviews.Path(n.cfg), n.cfg.CancellationValid); err != nil {
 		return err
 	}
 	for _, file := range n.reviews.Damaged() {
@@ -47,7 +47,7 @@ func (n *Node) firstAccounts() error {
 	}
 	if _, unknown := n.fsm.State().LogbookHead(n.serverID); unknown == nil && len(n.accounts.List()) == 0 { // the node has run before
 		n.incidents.Raise(alarm.KeyFile, message.New("account.all_missing"),
-			message.New("account.restore_file", "path", n.cfg.Path("accounts.json")))
+			message.New("account.restore_file", "path", datadir.Accounts.Path(n.cfg)))
 	}
 	for _, role := range account.First() {
 		if a, _ := n.accounts.Get(string(role)); a.PasswordSince.IsZero() && !a.Closed {

@@ -108,7 +108,7 @@ func ImportSnapshot(ctx context.Context, cfg config.Config, dir, digest string) 
 		return nil, fmt.Errorf("%s is of network %s with the log %s, this centre belongs to %s with %s: %w", dir, d.Network, d.Origin,
 			network.GetNetwork(), network.GetOrigin(), ErrSnapshot)
 	}
-	if _, err := os.Stat(cfg.Path("state")); !errors.Is(err, fs.ErrNotExist) {
+	if _, err := os.Stat(datadir.State.Path(cfg)); !errors.Is(err, fs.ErrNotExist) {
 		return nil, errors.Join(fmt.Errorf("%s has a registry: keep raft and state of it aside first, if it is to be replaced: %w", cfg.DataDir, rpc.ErrState), err)
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(snapshot.ImportDir(cfg))) }()

@@ -9,6 +9,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/registry"
 )
 
@@ -29,7 +30,7 @@ func openStopped(cfg config.Config) (s *stopped, err error) {
 			err = errors.Join(err, s.close())
 		}
 	}()
-	if s.history, err = consensus.OpenOffline(cfg.Path("raft")); err != nil {
+	if s.history, err = consensus.OpenOffline(datadir.Raft.Path(cfg)); err != nil {
 		if errors.Is(err, fs.ErrNotExist) {
 			err = fmt.Errorf("%s has no registry: %w", cfg.DataDir, err)
 		}
@@ -77,7 +78,7 @@ const previewEntries = 256
 
 // preview applies entries to a copy of the state, and returns it with the terms of the entries. The copy is gone after close.
 func (s *stopped) preview(entries tail) (_ *registry.State, terms []uint64, err error) {
-	dir := s.cfg.Path("state", fmt.Sprintf("snapshot-preview-%d", len(s.closers))) // what a crash leaves of that name, the next start removes
+	dir := datadir.State.Path(s.cfg, fmt.Sprintf("snapshot-preview-%d", len(s.closers))) // what a crash leaves of that name, the next start removes
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, nil, err
 	}

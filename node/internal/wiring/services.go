@@ -87,11 +87,11 @@ func (s *Services) OpenStores(p *Parts, onClose func(func() error)) (err error) 
 	opts.Damaged = func(err error) {
 		c.Incidents.Raise(alarm.Healed, message.New("catalogue.rebuilt"), err)
 	}
-	if s.Catalogue, err = catalogue.Open(c.Config.Path("catalogue.db"), opts); err != nil {
+	if s.Catalogue, err = catalogue.Open(datadir.Catalogue.Path(c.Config), opts); err != nil {
 		return err
 	}
 	onClose(s.Catalogue.Close)
-	s.ItemIndex = itemindex.Open(c.Config.Path("items"), search.IndexOptions(c.Config, c.Ledger, func(err error) {
+	s.ItemIndex = itemindex.Open(datadir.ItemIndex.Path(c.Config), search.IndexOptions(c.Config, c.Ledger, func(err error) {
 		c.Incidents.Raise(alarm.Healed, message.New("catalogue.item_index_rebuilt"), err)
 	}))
 	onClose(s.ItemIndex.Close)
@@ -106,7 +106,7 @@ func (s *Services) OpenStores(p *Parts, onClose func(func() error)) (err error) 
 // OpenLinks is the part of [Services.OpenStores] that Raft needs before it starts.
 func (s *Services) OpenLinks(cfg config.Config, state func() *registry.State, incidents *incident.Reporter) (err error) {
 	s.Links, err = offsite.OpenLinks(cfg, state(), incidents)
-	s.CatchUp = replica.CatchUp{Dir: cfg.Path("raft"), Links: s.Links, State: state}
+	s.CatchUp = replica.CatchUp{Dir: datadir.Raft.Path(cfg), Links: s.Links, State: state}
 	return err
 }
 
@@ -312,7 +312,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Preservation: s.Preservation,
 	})
 	s.Decisions = &decisions.Server{
-		Member: p.Network.GetMember(), Keys: c.Keys, Ledger: c.Ledger, AuditDir: c.Config.Path("logbooks", c.ServerID), Approval: s.Retrieval.Approval,
+		Member: p.Network.GetMember(), Keys: c.Keys, Ledger: c.Ledger, AuditDir: datadir.AuditLogs.Path(c.Config, c.ServerID), Approval: s.Retrieval.Approval,
 	}
 	s.Resealing = reseal.New(reseal.Config{Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Refill: s.Catalogue.Refill})
 	s.SingleSignOn = sso.New(c.Config, p.Accounts, c.Log)
@@ -384,7 +384,7 @@ func (s *Services) SearchConfig(p *Parts) search.Config {
 func (s *Services) SuperiorConfig(p *Parts) superior.Config {
 	c := p.Core
 	return superior.Config{
-		Centre: c.Config.Centre, Serial: p.Network.GetMember().GetSerial(), Path: c.Config.Path("superior.json"), Log: c.Log,
+		Centre: c.Config.Centre, Serial: p.Network.GetMember().GetSerial(), Path: datadir.Appointments.Path(c.Config), Log: c.Log,
 		Incidents: c.Incidents, Alarms: c.Alarms, Accounts: p.Accounts, Reviews: p.Reviews, Ledger: c.Ledger, Dial: p.DialPeer,
 		Shares:      func() (map[string]string, bool) { return s.Recovery.AtSuperior() },
 		FormerNames: func() []*nodepb.FormerName { return s.Reinstate.OwnFormerNames() },

@@ -177,7 +177,7 @@ func (p plan) discard(next plan) error {
 	if err := replacement.Discard(c); err != nil {
 		return err
 	}
-	for _, path := range []string{c.Path("ca"), c.Path("keys"), datadir.CredentialsDir(c), cluster.GossipKeyPath(c), cluster.FoundingPath(c)} {
+	for _, path := range []string{datadir.CA.Path(c), c.Path("keys"), datadir.CredentialsDir(c), cluster.GossipKeyPath(c), cluster.FoundingPath(c)} {
 		if err := os.RemoveAll(path); err != nil {
 			return err
 		}

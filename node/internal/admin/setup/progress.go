@@ -9,6 +9,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/internal/host/datadir"
 )
 
 // progress is an unfinished set-up. Its file is removed when the recovery sheet is confirmed.
@@ -75,7 +76,7 @@ func (p *progress) officer(name string) *officer {
 }
 
 func progressFile(cfg config.Config) durable.JSONFile[progress] {
-	return durable.JSONFile[progress]{Path: cfg.Path("setup.json"), Indent: " ", Checksum: true}
+	return durable.JSONFile[progress]{Path: datadir.Setup.Path(cfg), Indent: " ", Checksum: true}
 }
 
 // loadProgress returns nil if no set-up is under way.

@@ -16,9 +16,6 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// The progress file saves reading every item list after each start.
-const progressKind, progressName = "openings", "transfers"
-
 func (s *Service) isQuiet(x *registrypb.Transfer) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -33,10 +30,10 @@ func (s *Service) Job() job.Job {
 	}
 }
 
-// findDue stops at the first transfer with a due item.
+// findDue stops at the first transfer with a due item. Its progress file saves reading every item list after each start.
 func (s *Service) findDue(ctx context.Context) error {
 	quiet := map[string]int64{}
-	if err := datadir.LoadProgress(s.c.Node, s.c.Log, progressKind, progressName, &quiet); err != nil {
+	if err := datadir.LoadProgress(s.c.Node, s.c.Log, datadir.Openings, "", &quiet); err != nil {
 		return err
 	}
 	all, err := s.holdings()
@@ -61,7 +58,7 @@ func (s *Service) findDue(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.quiet = quiet; !maps.Equal(saved, quiet) {
-		err = errors.Join(err, datadir.SaveProgress(s.c.Node, progressKind, progressName, quiet))
+		err = errors.Join(err, datadir.SaveProgress(s.c.Node, datadir.Openings, "", quiet))
 	}
 	return err
 }

@@ -143,7 +143,7 @@ func (s *Service) releaseUnused(ctx context.Context, r *registrypb.Repository) e
 		return err
 	}
 	var last unusedSearch
-	if err := datadir.LoadProgress(s.cfg, s.log, "unused", r.GetId(), &last); err != nil {
+	if err := datadir.LoadProgress(s.cfg, s.log, datadir.Unused, r.GetId(), &last); err != nil {
 		return err
 	}
 	now := unusedSearch{At: s.ledger.Now(), Sequence: head.GetSequence(), Closed: why != ""}
@@ -156,7 +156,7 @@ func (s *Service) releaseUnused(ctx context.Context, r *registrypb.Repository) e
 	} else if err != nil {
 		return err
 	}
-	return datadir.SaveProgress(s.cfg, "unused", r.GetId(), now)
+	return datadir.SaveProgress(s.cfg, datadir.Unused, r.GetId(), now)
 }
 
 // remove takes records, or without any the unused files, out of one repository. The error matches [registry.ErrDisposalWaits] while a

@@ -11,11 +11,8 @@ import (
 	"dengbei/registry"
 )
 
-const (
-	backlogKind = "backlog"
-	// saveEvery is how many records of a unit a start reads again at most.
-	saveEvery = 256
-)
+// saveEvery is how many records of a unit a start reads again at most.
+const saveEvery = 256
 
 // savedBacklog is a [unitBacklog] on disk. It is derived, and counts only while its basis holds.
 type savedBacklog struct {
@@ -45,7 +42,7 @@ func backlogName(unit string) string { return digest.Of([]byte(unit)).Hex() }
 // loadBacklog returns an empty backlog unless a valid one is saved.
 func (s *Service) loadBacklog(unit string) *unitBacklog {
 	var saved savedBacklog
-	errLoad := datadir.LoadProgress(s.c.Node, slog.New(slog.DiscardHandler), backlogKind, backlogName(unit), &saved)
+	errLoad := datadir.LoadProgress(s.c.Node, slog.New(slog.DiscardHandler), datadir.Backlog, backlogName(unit), &saved)
 	if basis, err := s.basisAt(saved.Basis.LogSize); errLoad != nil || err != nil || basis != saved.Basis {
 		return &unitBacklog{}
 	}
@@ -66,7 +63,7 @@ func (s *Service) saveBacklog(unit string, b *unitBacklog) {
 	for _, t := range b.waiting {
 		saved.Waiting = append(saved.Waiting, [3]int64{int64(t.seq), t.registered, t.deadline})
 	}
-	if err == nil && datadir.SaveProgress(s.c.Node, backlogKind, backlogName(unit), saved) == nil {
+	if err == nil && datadir.SaveProgress(s.c.Node, datadir.Backlog, backlogName(unit), saved) == nil {
 		b.unsaved = 0
 	}
 }

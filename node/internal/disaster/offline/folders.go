@@ -10,6 +10,7 @@ import (
 
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/nodepb"
 	"dengbei/replication/carrier"
 )
@@ -89,7 +90,7 @@ func (s Server) Folders(ctx context.Context, _ *nodepb.ShowOfflineSetsRequest) (
 const workPrefix = ".dengbei-unfinished-"
 
 // scratch holds the registry export until it is encrypted.
-func (s *Service) scratch(name string) string { return s.c.Node.Path("offline-scratch", name) }
+func (s *Service) scratch(name string) string { return datadir.OfflineWork.Path(s.c.Node, name) }
 
 func (s *Service) workDir(folder string) string {
 	return filepath.Join(folder, workPrefix+s.c.Node.Centre)

@@ -68,7 +68,7 @@ func (s *Service) DrillDue(ctx context.Context, now time.Time) error {
 	s.drilling.Lock()
 	defer s.drilling.Unlock()
 	var r drillRound // read even when no drill is due, so that damage is found
-	if err := datadir.LoadProgress(s.cfg, s.log, "drills", "round", &r); err != nil {
+	if err := datadir.LoadProgress(s.cfg, s.log, datadir.DrillRound, "", &r); err != nil {
 		return err
 	}
 	began, seed, err := s.offsite.RoundSeed(now, s.cfg.DrillEvery)
@@ -89,7 +89,7 @@ func (s *Service) DrillDue(ctx context.Context, now time.Time) error {
 	if r.Registered {
 		return nil
 	}
-	keep := func(drill.Trial) error { return datadir.SaveProgress(s.cfg, "drills", "round", r) }
+	keep := func(drill.Trial) error { return datadir.SaveProgress(s.cfg, datadir.DrillRound, "", r) }
 	if err := s.tryCopies(ctx, &r.Report, keep); err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (s *Service) DrillDue(ctx context.Context, now time.Time) error {
 	if r.Registered = s.reportDrill(ctx, &r.Report); !r.Registered {
 		return nil
 	}
-	return datadir.SaveProgress(s.cfg, "drills", "round", r)
+	return datadir.SaveProgress(s.cfg, datadir.DrillRound, "", r)
 }
 
 // reportDrill registers the report of a drill that was due. It returns false if that is to be tried again; a report that will never be taken must not
@@ -195,7 +195,7 @@ func (s *Service) tryCopy(ctx context.Context, r *drill.Report, x *registrypb.Re
 		records = func(yield func(*registrypb.Record, error) bool) { yield(rec, nil) }
 	}
 	known := map[string]offsite.Drilled{}
-	if err := datadir.LoadProgress(s.cfg, s.log, "drilled", x.GetRepository(), &known); err != nil {
+	if err := datadir.LoadProgress(s.cfg, s.log, datadir.Drilled, x.GetRepository(), &known); err != nil {
 		return t, err
 	}
 	d := known[x.GetHolder()]
@@ -212,7 +212,7 @@ func (s *Service) tryCopy(ctx context.Context, r *drill.Report, x *registrypb.Re
 		d.Problem = strings.TrimSpace("record " + t.Record + ": " + t.Detail)
 	}
 	known[x.GetHolder()] = d
-	return t, datadir.SaveProgress(s.cfg, "drilled", x.GetRepository(), known)
+	return t, datadir.SaveProgress(s.cfg, datadir.Drilled, x.GetRepository(), known)
 }
 
 // DrillWith fills in what came of getting records back from a holder. A routine drill that passes is only counted.
@@ -365,7 +365,7 @@ func (s *Service) getBackFrom(
 			err = fmt.Errorf("%w: %w", errUntried, err)
 		}
 	}()
-	scratch := s.cfg.Path("drill")
+	scratch := datadir.DrillWork.Path(s.cfg)
 	if err := os.RemoveAll(scratch); err != nil { // of a drill that was cut off
 		return nil, err
 	}
@@ -463,7 +463,7 @@ func (s *Service) thereAt(ctx context.Context, x *registrypb.Receipt) (*thereFil
 	if err != nil {
 		return nil, err
 	}
-	store, err := chunkstore.Create(s.cfg.Path("drill", id))
+	store, err := chunkstore.Create(datadir.DrillWork.Path(s.cfg, id))
 	if err != nil {
 		return nil, err
 	}
@@ -489,7 +489,7 @@ func (s *Service) openThere(ctx context.Context, there *thereFiles) (*repository
 	if err != nil {
 		return nil, err
 	}
-	return repository.Open(ctx, there, strings.TrimSpace(string(password)), repository.Options{CacheDir: s.cfg.Path("drill", "tables")})
+	return repository.Open(ctx, there, strings.TrimSpace(string(password)), repository.Options{CacheDir: datadir.DrillWork.Path(s.cfg, "tables")})
 }
 
 // lacks reports whether a fetch failed because the holder has answered that it does not have something in good order.

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -146,7 +147,7 @@ type handoutStore struct {
 }
 
 func (s *Service) handoutFile() durable.JSONFile[handouts] {
-	return durable.JSONFile[handouts]{Path: s.cfg.Path("shares.json"), Indent: " ", Checksum: true}
+	return durable.JSONFile[handouts]{Path: datadir.Shares.Path(s.cfg), Indent: " ", Checksum: true}
 }
 
 // LoadShares reads who holds shares, and moves those that release 0.3 has stored into memory. A damaged file raises an alarm.

@@ -24,15 +24,13 @@ type takeover struct {
 	Faults  uint64 `json:"faults"`
 }
 
-const takeoverDir = "takeovers"
-
 // describeTakeover adds how far this node is with a closure that it has accepted. A later enrolment gets the records by its recovery.
 func (s *Service) describeTakeover(x *nodepb.CentreClosure) error {
 	if s.ledger.State().Closure(x.GetCode()).GetAcceptedBy() != registry.MemberID(s.network.GetMember()) {
 		return nil
 	}
 	var t takeover
-	err := datadir.LoadProgress(s.cfg, s.log, takeoverDir, x.GetCode(), &t)
+	err := datadir.LoadProgress(s.cfg, s.log, datadir.Takeovers, x.GetCode(), &t)
 	if x.State = "fetching"; t.Done {
 		x.State, x.Records, x.Faults = "checked", t.Records, t.Faults
 	} else if failure := s.takeoverErr.Load(); failure != nil && *failure != nil {
@@ -95,7 +93,7 @@ func (s *Service) takeOver(ctx context.Context, code string) error {
 		return err
 	}
 	faults := len(r.Report.GetLost()) + len(r.Report.GetMismatches())
-	return datadir.SaveProgress(s.cfg, takeoverDir, code, takeover{Done: true, Records: r.Report.GetRecords(), Faults: uint64(faults)})
+	return datadir.SaveProgress(s.cfg, datadir.Takeovers, code, takeover{Done: true, Records: r.Report.GetRecords(), Faults: uint64(faults)})
 }
 
 // covers reports whether the session brings back an authority's records.

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/logbook"
 	"dengbei/node/vouch"
@@ -29,7 +30,7 @@ type earlierLog struct {
 // copyIdle is how long a holder may send nothing.
 const copyIdle = 15 * time.Second
 
-func (s *Service) logDir(serverID string) string { return s.c.Node.Path("logbooks", serverID) }
+func (s *Service) logDir(serverID string) string { return datadir.AuditLogs.Path(s.c.Node, serverID) }
 
 func (s *Service) restoreLogs(ctx context.Context, earlier []*registrypb.Member) error {
 	members, err := s.c.Ledger.State().Members()

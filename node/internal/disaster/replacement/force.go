@@ -9,6 +9,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -25,7 +26,7 @@ type forcedEntries struct {
 // write makes a server the only voter of the continued log. It may be repeated after a crash. It returns [errChanged] for a log that has
 // grown since the entries were checked.
 func (f *forcedEntries) write(cfg config.Config, serverID string) (err error) {
-	log, err := consensus.OpenOffline(cfg.Path("raft"))
+	log, err := consensus.OpenOffline(datadir.Raft.Path(cfg))
 	if err != nil {
 		return err
 	}
@@ -55,7 +56,7 @@ func (f *forcedEntries) write(cfg config.Config, serverID string) (err error) {
 
 // continueHere prepares the entries with which this centre, which has the CA, continues the log, and restarts the node to write them.
 func (s *Service) continueHere(ctx context.Context, d declaration) (err error) {
-	dir := s.c.Node.Path("state", "snapshot-preview-recovery") // what a crash leaves of that name, the next start removes
+	dir := datadir.State.Path(s.c.Node, "snapshot-preview-recovery") // what a crash leaves of that name, the next start removes
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	copied, err := s.copyRegistry(dir)
 	if err != nil {
@@ -71,7 +72,7 @@ func (s *Service) continueHere(ctx context.Context, d declaration) (err error) {
 		return err
 	}
 	if ca == nil {
-		return message.New("ca.damaged", "path", s.c.Node.Path("ca"))
+		return message.New("ca.damaged", "path", datadir.CA.Path(s.c.Node))
 	}
 	own, err := copied.state.MemberByServerID(s.c.ServerID)
 	if err != nil {

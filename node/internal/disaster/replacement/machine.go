@@ -50,7 +50,7 @@ func Discard(cfg config.Config) error {
 
 	// The scratch directory goes last: it says that the log is an attempt's own.
 	if _, err := os.Stat(datadir.NetworkPath(cfg)); errors.Is(err, fs.ErrNotExist) {
-		if err := errors.Join(os.RemoveAll(cfg.Path("raft")), durable.SyncDir(cfg.DataDir)); err != nil {
+		if err := errors.Join(os.RemoveAll(datadir.Raft.Path(cfg)), durable.SyncDir(cfg.DataDir)); err != nil {
 			return err
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -53,7 +54,7 @@ type Store struct {
 
 // Load reads the file. A damaged one is an error, since the node could otherwise follow two recoveries.
 func (s *Store) Load(cfg config.Config, state func() *registry.State) error {
-	s.file = durable.JSONFile[stored]{Path: cfg.Path("replacement.json"), Indent: " ", Checksum: true}
+	s.file = durable.JSONFile[stored]{Path: datadir.Replacement.Path(cfg), Indent: " ", Checksum: true}
 	s.state = state
 
 	_, err := s.file.Load(&s.now)

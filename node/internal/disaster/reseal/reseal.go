@@ -248,9 +248,9 @@ func (s *Service) refill(resealed int) error {
 		return nil
 	}
 	var before filled
-	if err := datadir.LoadProgress(s.c.Node, s.c.Log, "orders", "resealed", &before); err != nil || before.Resealed == resealed {
+	if err := datadir.LoadProgress(s.c.Node, s.c.Log, datadir.Resealed, "", &before); err != nil || before.Resealed == resealed {
 		return err
 	}
 	s.c.Refill()
-	return datadir.SaveProgress(s.c.Node, "orders", "resealed", filled{resealed})
+	return datadir.SaveProgress(s.c.Node, datadir.Resealed, "", filled{resealed})
 }

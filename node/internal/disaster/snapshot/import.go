@@ -10,6 +10,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )
@@ -18,7 +19,7 @@ import (
 func BeginImport(cfg config.Config) error {
 	_, err := os.Stat(ImportDir(cfg))
 	if err == nil {
-		err = os.RemoveAll(cfg.Path("raft"))
+		err = os.RemoveAll(datadir.Raft.Path(cfg))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -32,11 +33,11 @@ func BeginImport(cfg config.Config) error {
 }
 
 // ImportDir is where a node's own disk holds a snapshot's registry while it is imported.
-func ImportDir(cfg config.Config) string { return cfg.Path("importing") }
+func ImportDir(cfg config.Config) string { return datadir.ImportedState.Path(cfg) }
 
 // Seed makes the registry in ImportDir the first snapshot of a node's Raft.
 func Seed(cfg config.Config, d *Description, state *registry.State) error {
-	return consensus.Seed(cfg.Path("raft"), d.point(), func(w io.Writer) error {
+	return consensus.Seed(datadir.Raft.Path(cfg), d.point(), func(w io.Writer) error {
 		files := filepath.Join(ImportDir(cfg), "checkpoint")
 		applied, err := state.Checkpoint(files)
 		if err != nil {

@@ -10,8 +10,6 @@ import (
 )
 
 const (
-	progressKind, progressName = "listed", "records"
-
 	saveEvery  = 512  // entries of the log
 	maxPending = 4096 // records in a progress file; with more, saving waits until their lists are registered
 )
@@ -29,7 +27,7 @@ type progress struct {
 func (q *queue) resume(state *registry.State) {
 	var p progress
 	// Without it all records are looked at, which only takes longer.
-	if datadir.LoadProgress(q.cfg, slog.New(slog.DiscardHandler), progressKind, progressName, &p) != nil || p.Size == 0 || p.Size > state.Size() {
+	if datadir.LoadProgress(q.cfg, slog.New(slog.DiscardHandler), datadir.Listed, "", &p) != nil || p.Size == 0 || p.Size > state.Size() {
 		return
 	}
 	if root, err := state.Root(p.Size); err == nil && root == p.Root {
@@ -47,6 +45,6 @@ func (q *queue) save(state *registry.State) {
 	p.Pending, q.savedAt = slices.AppendSeq(slices.Clone(q.arrived), maps.Keys(q.unmade)), p.Size
 	var err error
 	if p.Root, err = state.Root(p.Size); err == nil && state.Sync() == nil {
-		_ = datadir.SaveProgress(q.cfg, progressKind, progressName, p) // the earlier progress is still true
+		_ = datadir.SaveProgress(q.cfg, datadir.Listed, "", p) // the earlier progress is still true
 	}
 }

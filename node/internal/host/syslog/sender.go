@@ -18,6 +18,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
@@ -62,7 +63,7 @@ type outage struct {
 
 // New returns the sender of a configuration.
 func New(cfg config.Config, book *logbook.Book) *Sender {
-	s := &Sender{cfg: cfg.Logbook.Syslog, book: book, file: durable.JSONFile[position]{Path: cfg.Path("syslog.json"), Checksum: true}}
+	s := &Sender{cfg: cfg.Logbook.Syslog, book: book, file: durable.JSONFile[position]{Path: datadir.Syslog.Path(cfg), Checksum: true}}
 	var p position
 	if found, err := s.file.Load(&p); found && err == nil && p.Server == s.cfg.Server && p.Entries <= book.End().Entries {
 		s.sent = p.Entries

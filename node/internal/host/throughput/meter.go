@@ -46,7 +46,7 @@ func Open(cfg config.Config, log *slog.Logger, name string, period time.Duration
 	if period == 0 {
 		return m // the check is off
 	}
-	if err := datadir.LoadProgress(cfg, log, "history", m.file, &m.window); err != nil {
+	if err := datadir.LoadProgress(cfg, log, datadir.History, m.file, &m.window); err != nil {
 		log.Warn("the rate of a check is measured again", "file", m.file, "err", err)
 	}
 	m.stored = !m.window.Since.IsZero()
@@ -103,7 +103,7 @@ func (m *Meter) Idle() {
 
 func (m *Meter) save(now time.Time) {
 	m.saved = now
-	if err := datadir.SaveProgress(m.cfg, "history", m.file, m.window); err != nil {
+	if err := datadir.SaveProgress(m.cfg, datadir.History, m.file, m.window); err != nil {
 		m.log.Warn("the rate of a check is not saved", "file", m.file, "err", err)
 		return
 	}

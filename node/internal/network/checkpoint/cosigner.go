@@ -15,6 +15,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/durable"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/tlog"
@@ -56,7 +57,7 @@ func OpenCosigner(path string, key func(string) *tlog.Cosigner, state func() *re
 }
 
 // PromisePath is where a centre keeps its promise.
-func PromisePath(cfg config.Config) string { return cfg.Path("cosigned.json") }
+func PromisePath(cfg config.Config) string { return datadir.Cosigned.Path(cfg) }
 
 // ReadPromise returns an empty promise if none was made. A damaged one is an error, never an empty one.
 func ReadPromise(path string) (p Promise, err error) {

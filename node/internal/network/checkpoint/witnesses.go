@@ -30,11 +30,11 @@ const witnessEvery = 10 * time.Second
 func (s *Service) openWitnesses() (err error) {
 	if len(s.cfg.WitnessFor) > 0 {
 		name := func(key ed25519.PublicKey) string { return tlog.CosignerName(s.network.GetOrigin(), s.cfg.Centre, key) }
-		if s.Witness, err = witness.Open(s.cfg.Path("witness.json"), name, s.cfg.WitnessFor); err != nil {
+		if s.Witness, err = witness.Open(datadir.Witness.Path(s.cfg), name, s.cfg.WitnessFor); err != nil {
 			return fmt.Errorf("%w: witness_for: %w", config.ErrInvalid, err)
 		}
 	}
-	w := &Witnesses{path: s.cfg.Path("witnessed"), state: s.ledger.State, alarm: s.incidents.For(alarm.Diverged), log: s.log}
+	w := &Witnesses{path: datadir.Witnessed.Path(s.cfg), state: s.ledger.State, alarm: s.incidents.For(alarm.Diverged), log: s.log}
 	for _, c := range s.cfg.Witnesses {
 		a, err := witness.NewAsker(c.VKey, c.URL, s.cfg.ProxyURL())
 		if err != nil {

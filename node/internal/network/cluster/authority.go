@@ -27,7 +27,7 @@ import (
 // holder, for ten seconds at most.
 func (s *Service) CA(ctx context.Context) (*identity.CA, error) {
 	ca, err := s.heldCA(ctx)
-	if err == nil && isRecovered(s.cfg.Path("ca"), ca) {
+	if err == nil && isRecovered(datadir.CA.Path(s.cfg), ca) {
 		return nil, errRecoveredCA
 	}
 	return ca, err
@@ -82,11 +82,11 @@ func (s *Service) SurplusCA() []error {
 	if !errors.Is(err, fs.ErrNotExist) || !s.ca.Present() || holder == "" || holder == s.serverID {
 		return nil
 	}
-	return []error{message.New("ca.surplus", "centre", holder, "path", s.cfg.Path("ca"))}
+	return []error{message.New("ca.surplus", "centre", holder, "path", datadir.CA.Path(s.cfg))}
 }
 
 // TakingPath is there from when somebody has brought the CA until the network knows. What counts of it is its time.
-func TakingPath(cfg config.Config) string { return cfg.Path("ca", "taken") }
+func TakingPath(cfg config.Config) string { return datadir.CA.Path(cfg, "taken") }
 
 // TakeCA puts the network's CA, from a copy of its directory, on the centre whose data directory cfg names, which must be a
 // voter. From its next start on the network takes it for the CA's holder, whatever has become of the one before.
@@ -129,12 +129,12 @@ func BringCA(cfg config.Config, dir, network string, certificate []byte) (*ident
 		return nil, fmt.Errorf("%s holds another CA than that of network %s, or one that was replaced since: %w", dir, network, rpc.ErrInvalid)
 	}
 	if isRecovered(dir, ca) { // a copy does not lift the duty to replace it
-		if err := datadir.WriteFile(recoveredPath(cfg.Path("ca")), []byte(fingerprint(ca.Cert))); err != nil {
+		if err := datadir.WriteFile(recoveredPath(datadir.CA.Path(cfg)), []byte(fingerprint(ca.Cert))); err != nil {
 			return nil, err
 		}
 	}
-	if err = ca.Save(cfg.Path("ca")); err == nil && next != nil {
-		err = next.SaveNext(cfg.Path("ca"))
+	if err = ca.Save(datadir.CA.Path(cfg)); err == nil && next != nil {
+		err = next.SaveNext(datadir.CA.Path(cfg))
 	}
 	if err != nil {
 		return nil, err

@@ -77,7 +77,7 @@ func (s *Service) EscrowSuccessor(ctx context.Context, x Split) (string, error) 
 	if _, err := s.Rotate(ctx, ""); err != nil {
 		return "", err
 	}
-	next, err := identity.LoadNextCA(s.cfg.Path("ca"))
+	next, err := identity.LoadNextCA(datadir.CA.Path(s.cfg))
 	if err != nil {
 		return "", err
 	}
@@ -112,7 +112,7 @@ func (s *Service) MayTakeCA() error {
 // TakeOver is [RecoverCA] on a running node. It can be repeated, and after a crash the next start completes it.
 func (s *Service) TakeOver(ctx context.Context, secret identity.Secret) error {
 	if _, err := s.ca.Current(); errors.Is(err, rpc.ErrElsewhere) { // a replaced CA, from when this centre was the holder
-		if err := os.Rename(s.cfg.Path("ca"), s.cfg.Path(fmt.Sprint("ca.replaced-", time.Now().Unix()))); err != nil {
+		if err := os.Rename(datadir.CA.Path(s.cfg), s.cfg.Path(fmt.Sprint("ca.replaced-", time.Now().Unix()))); err != nil {
 			return err
 		}
 		s.ca.set(nil)
@@ -120,7 +120,7 @@ func (s *Service) TakeOver(ctx context.Context, secret identity.Secret) error {
 	if err := RecoverCA(s.cfg, s.ledger.State(), secret); err != nil {
 		return err
 	}
-	ca, err := identity.LoadCA(s.cfg.Path("ca"))
+	ca, err := identity.LoadCA(datadir.CA.Path(s.cfg))
 	if err != nil {
 		return err
 	}
@@ -133,7 +133,7 @@ func RecoverCA(cfg config.Config, state *registry.State, secret identity.Secret)
 	if _, err := voterCredential(cfg); err != nil {
 		return err
 	}
-	if err := OpenCAInto(cfg.Path("ca"), state, secret); err != nil {
+	if err := OpenCAInto(datadir.CA.Path(cfg), state, secret); err != nil {
 		return err
 	}
 	return datadir.WriteFile(TakingPath(cfg), nil)
@@ -178,7 +178,7 @@ func (s *Service) CAAlarms() ([]error, error) {
 	if err != nil {
 		return nil, err
 	}
-	if isRecovered(s.cfg.Path("ca"), ca) {
+	if isRecovered(datadir.CA.Path(s.cfg), ca) {
 		return []error{errRecoveredCA}, nil
 	}
 	bundles, err := s.ledger.State().CAEscrows()

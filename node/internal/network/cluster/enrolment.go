@@ -59,7 +59,7 @@ func Found(cfg config.Config, o FoundOptions) (*Founded, error) {
 	if err := FreshDataDir(cfg); err != nil {
 		return nil, err
 	}
-	ca, err := identity.LoadOrCreateCA(cfg.Path("ca"), o.Name)
+	ca, err := identity.LoadOrCreateCA(datadir.CA.Path(cfg), o.Name)
 	if err != nil {
 		return nil, fmt.Errorf("found network %s: %w", o.Name, err)
 	}

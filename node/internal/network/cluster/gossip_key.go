@@ -23,7 +23,7 @@ import (
 const gossipKeyBytes = 32
 
 // GossipKeyPath is the file with the network's gossip key.
-func GossipKeyPath(cfg config.Config) string { return cfg.Path("keys", "gossip.key") }
+func GossipKeyPath(cfg config.Config) string { return datadir.GossipKey.Path(cfg) }
 
 // LoadGossipKey reads the gossip key on this disk.
 func LoadGossipKey(cfg config.Config) ([]byte, error) {

@@ -12,6 +12,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )
@@ -28,11 +29,11 @@ type LocalCA struct {
 
 // OpenLocalCA reads the CA in a data directory. It is no error if there is none.
 func OpenLocalCA(cfg config.Config, state func() *registry.State) (*LocalCA, error) {
-	ca, err := identity.LoadCA(cfg.Path("ca"))
+	ca, err := identity.LoadCA(datadir.CA.Path(cfg))
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, err
 	}
-	l := &LocalCA{dir: cfg.Path("ca"), state: state}
+	l := &LocalCA{dir: datadir.CA.Path(cfg), state: state}
 	l.set(ca)
 	return l, nil
 }

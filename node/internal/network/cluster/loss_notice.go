@@ -42,7 +42,7 @@ func (s *Service) VerifyNotice(notice *registrypb.LossNotice, successors []byte)
 }
 
 // lostPath is there once this server has learnt that the network went on without it.
-func lostPath(cfg config.Config) string { return cfg.Path("declared-lost") }
+func lostPath(cfg config.Config) string { return datadir.DeclaredLost.Path(cfg) }
 
 var errDeclaredLost = message.New("loss.this_server")
 

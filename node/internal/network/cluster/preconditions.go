@@ -11,6 +11,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/trust/approval"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -142,7 +143,7 @@ func (s *Service) CheckCARotation(ctx context.Context, req *nodepb.RotateCAReque
 	if _, err := s.heldCA(ctx); err != nil {
 		return err
 	}
-	next, err := identity.LoadNextCA(s.cfg.Path("ca"))
+	next, err := identity.LoadNextCA(datadir.CA.Path(s.cfg))
 	if err != nil {
 		return fmt.Errorf("the CA has no successor, make one first: %w: %w", rpc.ErrInvalid, err)
 	}

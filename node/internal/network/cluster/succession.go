@@ -100,11 +100,11 @@ func (s *Service) Rotate(ctx context.Context, successor string) (*nodepb.RotateR
 		return nil, err
 	}
 	if successor == "" { // one that was made earlier may have been stolen with the CA
-		if err := identity.DropNextCA(s.cfg.Path("ca")); err != nil {
+		if err := identity.DropNextCA(datadir.CA.Path(s.cfg)); err != nil {
 			return nil, err
 		}
 	}
-	next, err := ca.Successor(s.cfg.Path("ca"))
+	next, err := ca.Successor(datadir.CA.Path(s.cfg))
 	if err != nil {
 		return nil, err
 	}

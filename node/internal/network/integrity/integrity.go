@@ -100,9 +100,9 @@ func (k *Checker) Check(ctx context.Context) error {
 	found, err := k.Escrowed(ctx)
 	switch repaired, unrepaired := k.c.Accounts.Repair(); {
 	case unrepaired != nil:
-		found.Faults = append(found.Faults, message.New("file.unrepaired", "path", k.c.Node.Path("accounts.json")).Wrap(unrepaired))
+		found.Faults = append(found.Faults, message.New("file.unrepaired", "path", datadir.Accounts.Path(k.c.Node)).Wrap(unrepaired))
 	case repaired:
-		k.report(k.c.Node.Path("accounts.json"))
+		k.report(datadir.Accounts.Path(k.c.Node))
 	}
 	var unreadable []string
 	faults := slices.Clone(found.Faults)
@@ -152,7 +152,7 @@ func (k *Checker) load() (faults []error) {
 		faults = append(faults, fmt.Errorf("%w; %w: %w", message.New("credential.damaged", "path", datadir.CredentialsDir(cfg)), putBack, err))
 	}
 	if err := k.checkCA(); err != nil {
-		faults = append(faults, fmt.Errorf("%w; %w: %w", message.New("ca.damaged", "path", cfg.Path("ca")), message.New("ca.restore"), err))
+		faults = append(faults, fmt.Errorf("%w; %w: %w", message.New("ca.damaged", "path", datadir.CA.Path(cfg)), message.New("ca.restore"), err))
 	}
 	if keys, err := k.c.Keys.Deciding(); err == nil {
 		if _, err := approval.Load(cfg, keys...); err != nil {
@@ -187,7 +187,7 @@ func (k *Checker) checkNetwork() error {
 
 // checkCA compares the CA on this disk, if there is any of it, with the registry.
 func (k *Checker) checkCA() error {
-	dir := k.c.Node.Path("ca")
+	dir := datadir.CA.Path(k.c.Node)
 	if _, gone := os.Stat(dir); errors.Is(gone, fs.ErrNotExist) { // a CA that was removed as a whole has moved to another centre
 		return nil
 	}

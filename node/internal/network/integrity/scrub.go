@@ -35,7 +35,7 @@ func (k *Checker) ScrubJob() job.Job {
 
 func (k *Checker) scrubIfDue(ctx context.Context) error {
 	var p scrubProgress
-	if err := datadir.LoadProgress(k.c.Node, k.c.Log, "scrubbed", scrubName, &p); err != nil || !job.Due(p.Next, time.Now(), k.c.Node.ScrubEvery) {
+	if err := datadir.LoadProgress(k.c.Node, k.c.Log, datadir.Scrubbed, scrubName, &p); err != nil || !job.Due(p.Next, time.Now(), k.c.Node.ScrubEvery) {
 		return err
 	}
 	if !p.Next.IsZero() { // as for a repository, the first round comes after one period
@@ -43,7 +43,7 @@ func (k *Checker) scrubIfDue(ctx context.Context) error {
 			return err
 		}
 	}
-	return datadir.SaveProgress(k.c.Node, "scrubbed", scrubName, scrubProgress{time.Now().Add(k.c.Node.ScrubEvery)})
+	return datadir.SaveProgress(k.c.Node, datadir.Scrubbed, scrubName, scrubProgress{time.Now().Add(k.c.Node.ScrubEvery)})
 }
 
 func (k *Checker) scrubSnapshot() error {
@@ -59,12 +59,12 @@ func (k *Checker) scrubSnapshot() error {
 }
 
 func (k *Checker) scrubAuditLogs(ctx context.Context) error {
-	entries, err := os.ReadDir(k.c.Node.Path("logbooks"))
+	entries, err := os.ReadDir(datadir.AuditLogs.Path(k.c.Node))
 	for _, e := range entries {
 		if !e.IsDir() {
 			continue
 		}
-		switch found := logbook.CheckFiles(ctx, k.c.Node.Path("logbooks", e.Name()), e.Name()); {
+		switch found := logbook.CheckFiles(ctx, datadir.AuditLogs.Path(k.c.Node, e.Name()), e.Name()); {
 		case errors.Is(found, logbook.ErrMalformed):
 			k.c.Incidents.Raise(alarm.Logbook, message.New("audit_log.damaged"), found)
 		default:

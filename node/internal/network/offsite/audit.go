@@ -117,7 +117,7 @@ func (s *Service) RoundSeed(now time.Time, every time.Duration) (began time.Time
 
 func (s *Service) auditRepository(ctx context.Context, r *registrypb.Repository, round time.Time, seed []byte) error {
 	known := map[string]audited{}
-	if err := datadir.LoadProgress(s.cfg, s.log, "audited", r.GetId(), &known); err != nil {
+	if err := datadir.LoadProgress(s.cfg, s.log, datadir.Audited, r.GetId(), &known); err != nil {
 		return err
 	}
 	copies, err := s.CopiesOf(r)
@@ -178,7 +178,7 @@ func (s *Service) auditRepository(ctx context.Context, r *registrypb.Repository,
 			s.outbox.Pass(life.Audited, about, note)
 		}
 	}
-	if err := datadir.SaveProgress(s.cfg, "audited", r.GetId(), known); err != nil {
+	if err := datadir.SaveProgress(s.cfg, datadir.Audited, r.GetId(), known); err != nil {
 		return err
 	}
 	s.doubt(ctx, r, copies, known)
@@ -320,7 +320,7 @@ func (s *Service) holdersOf(r *registrypb.Repository) (all []*nodepb.Holder, _ e
 		return nil, err
 	}
 	audits, drills := map[string]audited{}, map[string]Drilled{}
-	if err := errors.Join(datadir.LoadProgress(s.cfg, s.log, "audited", r.GetId(), &audits), datadir.LoadProgress(s.cfg, s.log, "drilled", r.GetId(), &drills)); err != nil {
+	if err := errors.Join(datadir.LoadProgress(s.cfg, s.log, datadir.Audited, r.GetId(), &audits), datadir.LoadProgress(s.cfg, s.log, datadir.Drilled, r.GetId(), &drills)); err != nil {
 		return nil, err
 	}
 	head, err := s.ledger.State().Head(r.GetId())

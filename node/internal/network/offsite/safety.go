@@ -124,7 +124,7 @@ func (s *Service) noteDay(ctx context.Context) error {
 	if err != nil || len(safety.GetDays()) == 0 {
 		return err
 	}
-	return datadir.SaveProgress(s.cfg, "history", "days", safety.GetDays())
+	return datadir.SaveProgress(s.cfg, datadir.History, "days", safety.GetDays())
 }
 
 // RecoveryProgress returns how far the last recovery since the node's start is; nil if there was none.

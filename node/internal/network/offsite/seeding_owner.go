@@ -42,7 +42,7 @@ func (s *Service) noteSeeding(holder string, x *nodepb.Seeding) error {
 		return nil
 	}
 	s.heard.seedings = next
-	return datadir.SaveProgress(s.cfg, "seeding", "reported", next)
+	return datadir.SaveProgress(s.cfg, datadir.ReportedWaits, "", next)
 }
 
 // pendingSeedings returns the waits of this centre's holders, by holder.

@@ -81,7 +81,7 @@ func New(c Config) (*Service, error) {
 		catalogue: c.Catalogue, storage: c.Storage, cluster: c.Cluster,
 		audits: throughput.Open(c.Node, c.Log, "audit", c.Node.AuditEvery),
 	}
-	if err := datadir.LoadProgress(c.Node, c.Log, "history", "days", &s.history.days); err != nil {
+	if err := datadir.LoadProgress(c.Node, c.Log, datadir.History, "days", &s.history.days); err != nil {
 		return nil, err
 	}
 	var err error
@@ -89,7 +89,7 @@ func New(c Config) (*Service, error) {
 		return nil, err
 	}
 	s.heard.progress = map[string]*nodepb.ProgressReply{}
-	return s, datadir.LoadProgress(c.Node, c.Log, "seeding", "reported", &s.heard.seedings)
+	return s, datadir.LoadProgress(c.Node, c.Log, datadir.ReportedWaits, "", &s.heard.seedings)
 }
 
 // Jobs returns the background jobs of the service.

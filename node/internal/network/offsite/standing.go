@@ -43,7 +43,7 @@ func (s *Service) findings(p planned) (f findings, err error) {
 		return f, err
 	}
 	var scrub storage.ScrubProgress // not through ScrubState, which writes
-	if err := datadir.LoadProgress(s.cfg, s.log, "scrubbed", r.GetId(), &scrub); err != nil {
+	if err := datadir.LoadProgress(s.cfg, s.log, datadir.Scrubbed, r.GetId(), &scrub); err != nil {
 		return f, err
 	}
 	f.readAt = call.MillisOf(scrub.Whole)

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/durable"
 	"dengbei/node/gossip"
 	"dengbei/node/identity"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -74,7 +75,7 @@ func New(c Config) *Service {
 }
 
 func (s *Service) learnedFile() durable.JSONFile[[]config.PeerAddress] {
-	return durable.JSONFile[[]config.PeerAddress]{Path: s.c.Node.Path("peer-addresses.json")}
+	return durable.JSONFile[[]config.PeerAddress]{Path: datadir.PeerAddresses.Path(s.c.Node)}
 }
 
 // SetPeerAddresses replaces the addresses that the operator has given.

@@ -67,18 +67,18 @@ func (w *Rewriter) dropReturned(ctx context.Context) error {
 func (w *Rewriter) withoutDisposalPlan(write func() error) error {
 	s, plan := w.service, &Rewritten{}
 	name := Removal{Reason: registrypb.OrderReason_ORDER_REASON_DISPOSAL}.progressName(w.own.ID)
-	if err := datadir.LoadProgress(s.cfg, s.log, "disposal", name, plan); err != nil {
+	if err := datadir.LoadProgress(s.cfg, s.log, datadir.RemovalPlans, name, plan); err != nil {
 		return err
 	}
 	if len(plan.Surplus) == 0 {
 		return write()
 	}
 
-	if err := datadir.SaveProgress(s.cfg, "disposal", name, &Rewritten{}); err != nil {
+	if err := datadir.SaveProgress(s.cfg, datadir.RemovalPlans, name, &Rewritten{}); err != nil {
 		return err
 	}
 	if err := write(); err != nil {
 		return err
 	}
-	return datadir.SaveProgress(s.cfg, "disposal", name, plan)
+	return datadir.SaveProgress(s.cfg, datadir.RemovalPlans, name, plan)
 }

@@ -131,7 +131,7 @@ func (r *Rewritten) plan() (*removal.Plan, error) {
 // BehindPlan is [Service.Behind] for the files of the last plan that was made for a reason.
 func (s *Service) BehindPlan(repository *registrypb.Repository, r Removal) ([]string, error) {
 	x := &Rewritten{}
-	if err := datadir.LoadProgress(s.cfg, s.log, "disposal", r.progressName(repository.GetId()), x); err != nil {
+	if err := datadir.LoadProgress(s.cfg, s.log, datadir.RemovalPlans, r.progressName(repository.GetId()), x); err != nil {
 		return nil, err
 	}
 	return s.Behind(repository, x.Sequence)
@@ -272,7 +272,7 @@ func (k *Repositories) losses(id string, set manifest.Set) (lost map[chunkstore.
 // current returns the plan for a repository if it still holds, or makes and registers it anew; nil if the repository has nothing of the records.
 func (w *Rewriter) current(ctx context.Context, s removal.Store, r Removal) (*Rewritten, error) {
 	x, paths, name := &Rewritten{}, r.Paths, r.progressName(w.own.ID)
-	if err := datadir.LoadProgress(w.service.cfg, w.service.log, "disposal", name, x); err != nil {
+	if err := datadir.LoadProgress(w.service.cfg, w.service.log, datadir.RemovalPlans, name, x); err != nil {
 		return nil, err
 	}
 
@@ -332,7 +332,7 @@ func (w *Rewriter) current(ctx context.Context, s removal.Store, r Removal) (*Re
 	if x.Sequence, err = w.register(ctx, r, snapshots); err != nil {
 		return nil, err
 	}
-	return x, datadir.SaveProgress(w.service.cfg, "disposal", name, x)
+	return x, datadir.SaveProgress(w.service.cfg, datadir.RemovalPlans, name, x)
 }
 
 // register has the files registered that a repository gained, and returns the number of the newest manifest.

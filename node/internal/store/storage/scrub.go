@@ -264,7 +264,7 @@ func (s *Service) lookAt(ctx context.Context, file suspect) error {
 
 // ScrubState returns how far a repository was read. What was written into one that is new here was read back then.
 func (s *Service) ScrubState(repository string) (progress ScrubProgress, err error) {
-	if err = datadir.LoadProgress(s.cfg, s.log, "scrubbed", repository, &progress); err == nil && progress.Next.IsZero() {
+	if err = datadir.LoadProgress(s.cfg, s.log, datadir.Scrubbed, repository, &progress); err == nil && progress.Next.IsZero() {
 		progress.Next = time.Now().Add(s.cfg.ScrubEvery)
 		err = s.KeepScrubbed(repository, progress)
 	}
@@ -273,7 +273,7 @@ func (s *Service) ScrubState(repository string) (progress ScrubProgress, err err
 
 // KeepScrubbed durably stores how far a repository was read.
 func (s *Service) KeepScrubbed(repository string, progress ScrubProgress) error {
-	return datadir.SaveProgress(s.cfg, "scrubbed", repository, progress)
+	return datadir.SaveProgress(s.cfg, datadir.Scrubbed, repository, progress)
 }
 
 // RepairHeld moves damaged files of a held copy aside, and has them fetched again with those that are missing.

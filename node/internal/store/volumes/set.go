@@ -15,6 +15,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/config"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/rpc"
 )
 
@@ -80,7 +81,7 @@ func (s *Set) Load(ctx context.Context, network string, buckets OpenBucket, log 
 func (s *Set) newVolume(c config.Volume, id string) *volume {
 	v := &volume{Volume: c, id: id, ctx: s.ctx}
 	if v.isBucket() {
-		v.backend, v.broken = s.buckets(s.ctx, c, s.cfg.Path("spool", c.Name), s.history.last(c.Name).UsedBytes)
+		v.backend, v.broken = s.buckets(s.ctx, c, datadir.Spool.Path(s.cfg, c.Name), s.history.last(c.Name).UsedBytes)
 	} else {
 		root := filepath.Clean(c.Path)
 		v.backend = directory{root, mountedDisk{root: root}}

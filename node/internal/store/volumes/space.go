@@ -137,14 +137,14 @@ type history struct {
 }
 
 func (h *history) load(cfg config.Config, log *slog.Logger) error {
-	return datadir.LoadProgress(cfg, log, "history", "volumes", &h.samples)
+	return datadir.LoadProgress(cfg, log, datadir.History, "volumes", &h.samples)
 }
 
 func (h *history) save(cfg config.Config) error {
 	h.mu.Lock()
 	samples := maps.Clone(h.samples)
 	h.mu.Unlock()
-	return datadir.SaveProgress(cfg, "history", "volumes", samples)
+	return datadir.SaveProgress(cfg, datadir.History, "volumes", samples)
 }
 
 func (h *history) add(name string, x sample) {

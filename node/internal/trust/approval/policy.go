@@ -55,7 +55,7 @@ func (a Policy) Covers(s *intake.Submission, result string, now time.Time) bool 
 }
 
 // Path is the file with the policy in force.
-func Path(cfg config.Config) string { return cfg.Path("policies", "auto-approval.json") }
+func Path(cfg config.Config) string { return datadir.Policy.Path(cfg) }
 
 // Put signs a policy and puts it in force.
 func Put(cfg config.Config, by *keyring.SigningKeys, a Policy) error {

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/durable"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/registry"
 )
 
@@ -31,7 +32,7 @@ const replayEntries = 256
 // be committed. Raft applies the rest. The old state is moved aside only once the new one is whole and the log behind it has been read;
 // on an error before that it stays where it is. After a crash between the two renames there is no state, and Raft restores it.
 func Rebuild(cfg config.Config, applied uint64, opts registry.Options) (err error) {
-	history, err := consensus.OpenOffline(cfg.Path("raft")) // its lock keeps a second process out
+	history, err := consensus.OpenOffline(datadir.Raft.Path(cfg)) // its lock keeps a second process out
 	if err != nil {
 		return err
 	}
@@ -50,10 +51,10 @@ func Rebuild(cfg config.Config, applied uint64, opts registry.Options) (err erro
 	if err := os.RemoveAll(cfg.Path(AsideDir)); err != nil {
 		return err
 	}
-	if err := os.Rename(cfg.Path("state"), cfg.Path(AsideDir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Rename(datadir.State.Path(cfg), cfg.Path(AsideDir)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	if err := os.Rename(building, cfg.Path("state")); err != nil {
+	if err := os.Rename(building, datadir.State.Path(cfg)); err != nil {
 		return err
 	}
 	return durable.SyncDir(cfg.DataDir)
@@ -65,14 +66,14 @@ func replay(cfg config.Config, history *consensus.Offline, fsm *registry.FSM, ap
 		return err
 	}
 	if end.Last == 0 || end.Last < applied {
-		return fmt.Errorf("the Raft log in %s ends at entry %d, before the state does", cfg.Path("raft"), end.Last)
+		return fmt.Errorf("the Raft log in %s ends at entry %d, before the state does", datadir.Raft.Path(cfg), end.Last)
 	}
 	snapshot, err := history.Snapshot()
 	if err != nil {
 		return err
 	}
 	if snapshot.Index > 0 {
-		f, err := os.Open(cfg.Path("raft", "snapshots", snapshot.ID, "state.bin"))
+		f, err := os.Open(datadir.RaftSnapshots.Path(cfg, snapshot.ID, "state.bin"))
 		if err != nil {
 			return err
 		}

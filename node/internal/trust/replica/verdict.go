@@ -8,6 +8,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/durable"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/message"
 )
 
@@ -26,7 +27,7 @@ type finding struct {
 
 // Load reads the verdict of earlier runs.
 func (v *Verdict) Load(cfg config.Config) error {
-	v.file = durable.JSONFile[finding]{Path: cfg.Path("raft", "verdict.json"), Newline: true, Checksum: true}
+	v.file = durable.JSONFile[finding]{Path: datadir.Verdict.Path(cfg), Newline: true, Checksum: true}
 	var f finding
 	if _, err := v.file.Load(&f); err != nil {
 		return fmt.Errorf("%s: %w; it may have said that this centre's registry is wrong: %s", v.file.Path, err, Remedy)

@@ -10,6 +10,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
@@ -55,9 +56,9 @@ func (l *Layer) BuildRepositories(c *Core, r replication.Config) error {
 	l.VolumeSet = l.Holdings.Volumes
 	l.Repos = storage.NewRepositories(l.Holdings, c.Incidents, c.Log)
 	seal := func(h keyring.Hidden) ([]byte, error) { return c.Keys.SealHidden(c.Ledger.State(), h) }
-	l.Outbox = ledger.NewOutbox(c.Config.Path("events"), c.Config.Centre, c.Ledger, seal, c.Incidents.Logger(alarm.Failure))
+	l.Outbox = ledger.NewOutbox(datadir.Outbox.Path(c.Config), c.Config.Centre, c.Ledger, seal, c.Incidents.Logger(alarm.Failure))
 	r.Ledger, r.Documents, r.Peers, r.OpenStore = l.Holdings, c.Docs, l.Holdings, l.Holdings.OpenStore
-	r.CacheDir, r.Logger = c.Config.Path("sets"), c.Log
+	r.CacheDir, r.Logger = datadir.Sets.Path(c.Config), c.Log
 	l.Replicator, err = replication.New(r)
 	return err
 }
