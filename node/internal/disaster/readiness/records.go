@@ -27,6 +27,9 @@ func (a *assessment) readHeads() error {
 		if err != nil {
 			return err
 		}
+		if head.Sequence, err = a.state.WithoutText(head); err != nil { // no record comes back with recognised text
+			return err
+		}
 		lost, err := a.Repositories.KeyLost(r.GetId())
 		if err != nil {
 			return err

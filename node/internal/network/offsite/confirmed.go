@@ -21,9 +21,13 @@ func (s *Service) Confirmed(facts *assignment.Facts, r *registrypb.Repository) (
 	if err != nil || situation.Sequence == 0 {
 		return Confirmed{}, err
 	}
+	needed, err := s.neededSequence(r.GetId())
+	if err != nil {
+		return Confirmed{}, err
+	}
 	c := Confirmed{Copies: 1, Wanted: max(facts.Class(r).GetCopies(), 1)}
 	for _, holder := range situation.Candidates {
-		if !holder.Doubted && holder.Sequence >= situation.Sequence {
+		if !holder.Doubted && holder.Sequence >= needed {
 			c.Copies++
 		}
 	}

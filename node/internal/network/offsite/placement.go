@@ -76,7 +76,7 @@ func (s *Service) plans(cures bool) ([]planned, error) {
 			}
 			p.Sets = setsOf(all, r.GetId())
 		}
-		lacks := []*nodepb.PlanShortfall{lackOfMedia(p.RepositoryPlan, time.Now()), lackOfCertificates(p.RepositoryPlan, s.cfg.Current().CertificateCopies)}
+		lacks := []*nodepb.PlanShortfall{lackOfMedia(p.forRecords(), time.Now()), lackOfCertificates(p.RepositoryPlan, s.cfg.Current().CertificateCopies)}
 		for _, short := range lacks {
 			if short != nil {
 				p.Shortfalls = append(p.Shortfalls, short)
@@ -107,7 +107,9 @@ func (s *Service) plan(facts *assignment.Facts, r *registrypb.Repository) (p pla
 		p.situation.ByMedia = append(p.situation.ByMedia, c.MediaHolder)
 	}
 	p.RepositoryPlan = planOf(p.situation, facts.Class(r))
-	return p, nil
+	p.needed, err = s.neededSequence(r.GetId())
+	p.needed = min(p.needed, p.GetSequence()) // a backup may have come meanwhile
+	return p, err
 }
 
 func planOf(s placement.Situation, class *registrypb.ProtectionClass) *nodepb.RepositoryPlan {

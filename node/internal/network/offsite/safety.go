@@ -27,7 +27,7 @@ func (s *Service) Safety(ctx context.Context) (*nodepb.SafetyReply, error) {
 		if err != nil {
 			return nil, err
 		}
-		if reply.Repositories = append(reply.Repositories, p.assess(f, p.GetSequence())); i == 0 || f.provenAt() < reply.GetProvenAtMillis() {
+		if reply.Repositories = append(reply.Repositories, p.assess(f, p.needed)); i == 0 || f.provenAt() < reply.GetProvenAtMillis() {
 			reply.ProvenAtMillis = f.provenAt()
 		}
 	}

@@ -173,8 +173,8 @@ func (s *Service) arrivalUnder(a *registrypb.Agreement, repository string) (*reg
 func (s *Service) CountsUntil(a *registrypb.Agreement, x *registrypb.Receipt, set *carrier.Inventory) (time.Time, *message.Message, error) {
 	read, days := time.UnixMilli(x.GetVerifiedAtMillis()).Add(s.cfg.Carriers.MagneticEvery), int(a.GetByMedia().GetEveryDays())
 	first := set.Only(func(e *carrier.Entry) bool { return e.To.Manifest > x.GetManifestSequence() }).Entries()[0] // a replacement is no fresher
-	head, err := s.ledger.State().Head(x.GetRepository())
-	if due := first.Written.AddDate(0, 0, days); head.GetSequence() > x.GetManifestSequence() && due.Before(read) {
+	needed, err := s.neededSequence(x.GetRepository())
+	if due := first.Written.AddDate(0, 0, days); needed > x.GetManifestSequence() && due.Before(read) {
 		return due, message.New("shipment.outdated", "n", fmt.Sprint(days)), nil
 	}
 	return read, message.New("shipment.unread"), err

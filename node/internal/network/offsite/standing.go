@@ -22,6 +22,7 @@ type planned struct {
 	*nodepb.RepositoryPlan
 	situation placement.Situation
 	media     []mediaCopy
+	needed    uint64 // see [Service.neededSequence]
 }
 
 // findings are what this centre knows of a repository's copies beyond the registry.
@@ -244,7 +245,7 @@ func setStandings(all *carrier.Inventory, plans []planned, now time.Time) []*nod
 			if i := slices.IndexFunc(has, func(s *nodepb.CarrierSet) bool { return s.GetSet() == name }); i >= 0 {
 				set = has[i]
 			}
-			x.Obstacle = cmp.Or(x.GetObstacle(), setObstacle(p.RepositoryPlan, set, now))
+			x.Obstacle = cmp.Or(x.GetObstacle(), setObstacle(p.forRecords(), set, now))
 		}
 	}
 	return slices.SortedFunc(maps.Values(sets), func(a, b *nodepb.CopyStanding) int { return cmp.Compare(a.GetName(), b.GetName()) })
