@@ -36,6 +36,7 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/records"
+	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/datadir"
@@ -91,7 +92,8 @@ func (s *Services) OpenStores(p *Parts, onClose func(func() error)) (err error) 
 		return err
 	}
 	onClose(s.Catalogue.Close)
-	s.ItemIndex = itemindex.Open(datadir.ItemIndex.Path(c.Config), search.IndexOptions(c.Config, c.Ledger, func(err error) {
+	s.ScanText = scantext.NewStore(datadir.RecognisedText.Path(c.Config))
+	s.ItemIndex = itemindex.Open(datadir.ItemIndex.Path(c.Config), search.IndexOptions(c.Config, c.Ledger, s.ScanText, func(err error) {
 		c.Incidents.Raise(alarm.Healed, message.New("catalogue.item_index_rebuilt"), err)
 	}))
 	onClose(s.ItemIndex.Close)
@@ -282,7 +284,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Raft: c.Raft, Ledger: c.Ledger, Outbox: l.Outbox,
 		Losses: p.Losses, Repositories: l.Repos, Storage: l.Storage, Catalogue: s.Catalogue, Index: s.ItemIndex, Lists: s.Lists,
 		Files: s.FileLists, Quarantine: p.Quarantine, Reviews: p.Reviews, Alarms: c.Alarms, Logbook: p.Logbook, Records: s.Records,
-		Preservation: s.Preservation, Exclusions: s.Exclusions,
+		Preservation: s.Preservation, Exclusions: s.Exclusions, ScanText: s.ScanText,
 	})
 	s.Settings = &settings.Server{Config: c.Config, Keys: c.Keys.Deciding, Notify: p.UseNotifications, Restart: p.RestartWith}
 	s.Administration = settings.Administration{File: s.Settings, Ledger: c.Ledger, Info: s.Info, Units: s.Units, Volumes: s.Volumes}
@@ -370,6 +372,7 @@ func (s *Services) SearchConfig(p *Parts) search.Config {
 	cfg := search.Config{
 		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Repositories: l.Repos, Lists: s.Lists,
 		Node: c.Config, Incidents: c.Incidents, Outbox: l.Outbox, Index: s.ItemIndex, Text: s.Renderer.Extract,
+		Pages: s.ScanText, Backups: scantext.NewBackups(c.Config.Centre, c.Ledger, l.Repos, l.Storage),
 		Busy: func() bool {
 			return l.Repos.Urgent.Busy() || s.Pipeline.Busy()
 		},

@@ -38,6 +38,7 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/records"
+	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/syslog"
@@ -115,6 +116,7 @@ type Services struct {
 	Cosigner  *checkpoint.Cosigner
 	Catalogue *catalogue.Catalogue
 	ItemIndex *itemindex.Index
+	ScanText  *scantext.Store
 	Renderer  *render.Renderer
 	Links     *links.Links
 	CatchUp   replica.CatchUp

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -35,7 +36,7 @@ type Destruction struct {
 	open  OpenPlaces // by the plans so far
 }
 
-// removal names the paths at which the content of the records and their item lists lie in snapshots.
+// removal names the paths at which the content of the records, their item lists and their recognised text lie in snapshots.
 func (d *Destruction) removal() storage.Removal {
 	out := storage.Removal{Reason: d.Reason}
 	if d.Reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL {
@@ -43,9 +44,11 @@ func (d *Destruction) removal() storage.Removal {
 	}
 	for _, r := range d.Records {
 		out.Paths = append(out.Paths, bagPath(r), itemlist.PathOf(r))
+		out.Paths = append(out.Paths, scantext.RecordPaths(d.Service.ledger.State(), r)...)
 	}
 	for _, c := range d.cuts {
 		out.Paths, out.Notes = append(out.Paths, c.paths...), append(out.Notes, c.note)
+		out.Paths = append(out.Paths, scantext.FilePaths(d.Service.ledger.State(), c.record, c.digests)...)
 	}
 	return out
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/removal"
+	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -165,6 +166,8 @@ type itemCut struct {
 	record *registrypb.Record
 	paths  []string // in snapshots
 	note   removal.Note
+
+	digests []string // of the files whose recognised text goes
 }
 
 // cutItems finds out which files go with the items, and checks once more that they may.
@@ -215,6 +218,12 @@ func (items keptItems) cut(rec *registrypb.Record, ordinals []uint32, appraisalI
 	for _, path := range slices.Sorted(maps.Keys(sums)) {
 		c.paths = append(c.paths, bag+path)
 	}
+
+	var unneeded scantext.Unneeded
+	for i := range items {
+		unneeded.Add(items[i].Item, items[i].destroyed || among(ordinals)(&items[i]))
+	}
+	c.digests = unneeded.Files()
 	return c
 }
 

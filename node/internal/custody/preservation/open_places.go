@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
@@ -97,6 +98,7 @@ func (s *Service) NotePlan(open *OpenPlaces, repository string, plan *storage.Re
 	expected := at.rec.GetRepository() == repository && at.rec.GetDestroyedAtMillis() == 0
 	found := slices.ContainsFunc(plan.Moves, func(m [2]string) bool { return m[0] == at.rec.GetSnapshot() })
 	untraced := at.bag && slices.Contains(plan.Untraced, bagPath(at.rec)) || at.list && slices.Contains(plan.Untraced, itemlist.PathOf(at.rec))
+	untraced = untraced || at.bag && leavesAny(plan, scantext.RecordPaths(s.ledger.State(), at.rec))
 	unheard, err := s.mayTurnUp(at.rec, repository)
 	if err != nil {
 		return err
@@ -105,6 +107,11 @@ func (s *Service) NotePlan(open *OpenPlaces, repository string, plan *storage.Re
 		open.AddUntraced(repository)
 	}
 	return s.noteVolumes(open, repository, seq)
+}
+
+// leavesAny reports whether a plan, which may be nil, may leave content of one of some paths.
+func leavesAny(plan *storage.Rewritten, paths []string) bool {
+	return plan != nil && slices.ContainsFunc(plan.Untraced, func(p string) bool { return slices.Contains(paths, p) })
 }
 
 // mayTurnUp reports whether a holder that was given up may bring back an earlier copy of a record, which no plan can have seen.
@@ -148,7 +155,7 @@ func (d *Destruction) notePlan(repository string, plan *storage.Rewritten) error
 			continue
 		}
 		missed := plan == nil && len(cut.paths) > 0 && at.rec.GetRepository() == repository
-		if missed || plan != nil && slices.ContainsFunc(plan.Untraced, func(p string) bool { return slices.Contains(cut.paths, p) }) {
+		if missed || leavesAny(plan, cut.paths) || leavesAny(plan, scantext.FilePaths(d.Service.ledger.State(), cut.record, cut.digests)) {
 			d.open.AddUntraced(repository)
 		}
 		if err := d.Service.noteVolumes(&d.open, repository, cut.record.GetSeq()); err != nil {

@@ -14,6 +14,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
@@ -116,6 +117,7 @@ func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registryp
 		return err
 	}
 	removal := storage.Removal{Reason: reason, Paths: []string{"/" + strings.Trim(rec.GetContent().GetPath(), "/"), itemlist.PathOf(rec)}}
+	removal.Paths = append(removal.Paths, scantext.RecordPaths(s.c.Ledger.State(), rec)...) // a blocked record gets no more
 	var damaged []string
 	var open preservation.OpenPlaces
 	for _, r := range all {

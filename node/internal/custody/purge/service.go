@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/records"
+	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -45,6 +46,7 @@ type Config struct {
 	Storage      *storage.Service
 	Catalogue    *catalogue.Catalogue
 	Index        *itemindex.Index
+	ScanText     *scantext.Store
 	Lists        *itemlist.Lists
 	Files        *filelist.Lists
 	Quarantine   *intake.Quarantine

@@ -49,15 +49,16 @@ func (e *eraser) eraseSteps() map[datadir.Store]eraseStep {
 	withAnother := func(context.Context, erasure) error { return nil }
 
 	return map[datadir.Store]eraseStep{
-		datadir.State:         func(ctx context.Context, x erasure) error { return e.c.Ledger.State().Erase(ctx, x.seqs) },
-		datadir.Raft:          func(ctx context.Context, x erasure) error { return e.eraseRaft(ctx, x.applied) },
-		datadir.RaftSnapshots: withAnother, // Raft
-		datadir.Catalogue:     e.eraseCatalogue,
-		datadir.Quarantine:    eachOwn(e.eraseSubmission),
-		datadir.Summaries:     withAnother, // the quarantine
-		datadir.Reviews:       eachOwn(e.eraseReviews),
-		datadir.Alarms:        eachOwn(e.eraseAlarms),
-		datadir.Lost:          eachOwn(e.eraseLostMark),
+		datadir.State:          func(ctx context.Context, x erasure) error { return e.c.Ledger.State().Erase(ctx, x.seqs) },
+		datadir.Raft:           func(ctx context.Context, x erasure) error { return e.eraseRaft(ctx, x.applied) },
+		datadir.RaftSnapshots:  withAnother, // Raft
+		datadir.Catalogue:      e.eraseCatalogue,
+		datadir.RecognisedText: eachOwn(e.eraseText),
+		datadir.Quarantine:     eachOwn(e.eraseSubmission),
+		datadir.Summaries:      withAnother, // the quarantine
+		datadir.Reviews:        eachOwn(e.eraseReviews),
+		datadir.Alarms:         eachOwn(e.eraseAlarms),
+		datadir.Lost:           eachOwn(e.eraseLostMark),
 	}
 }
 
@@ -152,6 +153,8 @@ func (e *eraser) eraseCatalogue(ctx context.Context, x erasure) error {
 func (e *eraser) eraseSubmission(rec ownRecord) error {
 	return errors.Join(e.c.Quarantine.Erase(rec.submission), e.c.Quarantine.EraseDescriptions(rec.GetRegistrant()))
 }
+
+func (e *eraser) eraseText(rec ownRecord) error { return e.c.ScanText.RemoveRecord(rec.GetNumber()) }
 
 func (e *eraser) eraseReviews(rec ownRecord) error {
 	return e.c.Reviews.Remove(func(r review.Review) bool { return strings.Contains(r.Request, rec.GetNumber()) })

@@ -37,6 +37,9 @@ type Options struct {
 	// Extraction names how text is extracted from files. An index that was filled in another way is filled again.
 	Extraction string
 
+	// Pages takes the recognised text out of an index of release 0.4. Until it has, that index is neither used nor deleted.
+	Pages PageStore
+
 	// Damaged is told of damage before the file is replaced. It may be nil, and must not call the index.
 	Damaged func(error)
 }
@@ -86,7 +89,7 @@ INSERT INTO text_terms (text_terms, rank) VALUES ('secure-delete', 1), ('pgsz', 
 `
 
 // addedSchemas are those that an index of any version may lack.
-const addedSchemas = assignmentSchema + scanSchema + questionSchema
+const addedSchemas = assignmentSchema + scanSchema + unsavedSchema + questionSchema
 
 // errEmptied is returned by an operation during which the index was emptied. It may be repeated.
 var errEmptied = fmt.Errorf("the item index was emptied: %w", registry.ErrRebuilding)
@@ -106,6 +109,7 @@ func Open(dir string, opts Options) *Index {
 		UpdateCommits: "UPDATE progress SET commits = ?",
 		Create:        x.create,
 		Resume:        x.resume,
+		Salvage:       x.copyFormerPages,
 		Damaged:       opts.Damaged,
 		Emptied:       x.announce,
 		ErrEmptied:    errEmptied,
@@ -132,7 +136,10 @@ func (x *Index) resume(conn *catalogue.CheckedConn) error {
 	if !known {
 		return catalogue.ErrOutdated
 	}
-	if _, err := conn.Writer.Exec(addedSchemas); err != nil || missing == "" {
+	if _, err := conn.Writer.Exec(addedSchemas); err != nil {
+		return err
+	}
+	if err := x.moveFormerPages(conn); err != nil || missing == "" {
 		return err
 	}
 	return conn.Commit(func(tx *sql.Tx) error { return x.upgrade(tx, missing) })

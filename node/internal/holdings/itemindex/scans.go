@@ -3,15 +3,14 @@ package itemindex
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"math"
+	"slices"
 	"time"
-
-	"dengbei/node/internal/render"
 )
 
 // scanSchema is added to an index of any schema. scanned has the items with scanned pages, and is the queue of OCR; those that wait in it
-// stay pending, but are [never] due there. scan has what OCR has read, so that no page is read twice.
+// stay pending, but are [never] due there. read_file has the files of which an item has recognised text, so that another item
+// with the same file is not read again.
 const scanSchema = `
 CREATE TABLE IF NOT EXISTS scanned (
 	id INTEGER PRIMARY KEY, unit TEXT, pages INTEGER, waiting INTEGER, unread INTEGER, file INTEGER, due INTEGER, failures INTEGER
@@ -28,14 +27,11 @@ END;
 CREATE TRIGGER IF NOT EXISTS scanned_deleted AFTER DELETE ON scanned BEGIN
 	UPDATE scanned_unit SET pages = pages - old.pages, waiting = waiting - old.waiting WHERE unit = old.unit;
 END;
-CREATE TABLE IF NOT EXISTS scan (id INTEGER, sha256 TEXT, place INTEGER, json BLOB, PRIMARY KEY (id, sha256, place));
-CREATE INDEX IF NOT EXISTS scan_file ON scan (sha256, id);
+CREATE TABLE IF NOT EXISTS read_file (id INTEGER, sha256 TEXT, PRIMARY KEY (id, sha256)) WITHOUT ROWID;
+CREATE INDEX IF NOT EXISTS read_file_digest ON read_file (sha256, id);
 `
 
 const never = math.MaxInt64
-
-// firstWithFile is the oldest item with pages of the file whose digest is the first parameter.
-const firstWithFile = "(SELECT max(id) FROM scan WHERE sha256 = ?1)"
 
 // ofUnits keeps the rows of scanned_unit to the units in the first parameter, or to all.
 const ofUnits = "(?1 IN ('null', '[]') OR unit IN (SELECT value FROM json_each(?1)))"
@@ -58,22 +54,24 @@ func (x *Index) ScannedPages(ctx context.Context, units []string) (pages, waitin
 	return counts[0], counts[1], err
 }
 
-// Scans returns what OCR has read of a file with a digest: for this item, or else for another that has the same file.
-func (x *Index) Scans(ctx context.Context, e *Extraction, sha256 string) ([]render.Scan, error) {
-	return view(ctx, x, func(tx *sql.Tx) ([]render.Scan, error) {
-		return collect(ctx, tx, func(s *render.Scan) []any { return []any{inJSON[render.Scan]{s}} },
-			"SELECT json FROM scan WHERE sha256 = ?1 AND id IN (?2, "+firstWithFile+") GROUP BY place", sha256, e.key())
+// RecordsWithPages returns the oldest few records that have recognised text of a file, but for one record.
+func (x *Index) RecordsWithPages(ctx context.Context, sha256 string, except uint64) (records []uint64, _ error) {
+	const few = 4
+	keys, err := view(ctx, x, func(tx *sql.Tx) ([]key, error) {
+		return column[key](ctx, tx, "SELECT id FROM read_file WHERE sha256 = ? ORDER BY id DESC LIMIT ?", sha256, few)
 	})
+	for _, k := range keys {
+		if k.seq() != except {
+			records = append(records, k.seq())
+		}
+	}
+	return slices.Compact(records), err
 }
 
-// KeepScan stores a page of the item's file e.File, unless the item has left the index.
-func (x *Index) KeepScan(ctx context.Context, e *Extraction, s render.Scan) error {
-	stored, err := json.Marshal(s)
-	if err != nil {
-		return err
-	}
+// NoteScan counts a page of the item's file e.File as read, unless the item has left the index.
+func (x *Index) NoteScan(ctx context.Context, e *Extraction) error {
 	return x.update(ctx, func(w *writer) error {
-		w.exec("INSERT OR IGNORE INTO scan SELECT id, ?, ?, ? FROM scanned WHERE id = ?", e.Files[e.File].SHA256, s.Index, stored, e.key())
+		w.exec("INSERT OR IGNORE INTO read_file SELECT id, ? FROM scanned WHERE id = ?", e.Files[e.File].SHA256, e.key())
 		w.exec("UPDATE scanned SET waiting = max(waiting - 1, 1), file = ? WHERE id = ?", e.File, e.key())
 		return nil // the last page counts when the text is stored
 	})
@@ -84,8 +82,11 @@ func (w *writer) putScanned(e *entry, d Extraction) {
 	w.exec("DELETE FROM scanned WHERE id = ?", e.key)
 	w.exec("INSERT INTO scanned VALUES (?, ?, ?, ?, ?, 0, ?, ?)",
 		e.key, e.unit, d.Scanned, d.Waiting, d.Unread, max(d.RetryAt.UnixMilli(), 0), d.Failures)
-	for _, f := range d.Files { // the item that it has them from may be destroyed first
-		w.exec("INSERT OR IGNORE INTO scan SELECT ?2, sha256, place, json FROM scan WHERE sha256 = ?1 AND id = "+firstWithFile, f.SHA256, e.key)
+	for _, file := range d.Read {
+		w.exec("INSERT OR IGNORE INTO read_file VALUES (?, ?)", e.key, file)
+	}
+	if d.Waiting == 0 && len(d.Read) > 0 { // a mark on a later page would withhold the earlier ones too
+		w.exec("INSERT OR REPLACE INTO unsaved VALUES (?, 0)", e.key)
 	}
 	if d.Waiting > 0 {
 		w.count(e, -1)
@@ -97,5 +98,6 @@ func (w *writer) putScanned(e *entry, d Extraction) {
 
 func (w *writer) dropScans(first, last key) {
 	w.exec("DELETE FROM scanned WHERE id BETWEEN ? AND ?", first, last)
-	w.exec("DELETE FROM scan WHERE id BETWEEN ? AND ?", first, last)
+	w.exec("DELETE FROM read_file WHERE id BETWEEN ? AND ?", first, last)
+	w.exec("DELETE FROM unsaved WHERE id BETWEEN ? AND ?", first, last)
 }

@@ -33,6 +33,8 @@ type Extraction struct {
 	// Its scanned pages; those that wait for OCR; and those that were not read in full, whether they wait or not.
 	Scanned, Waiting, Unread int
 	File                     int // at which OCR goes on
+
+	Read []string // digests of its files that have recognised text
 }
 
 func (e *Extraction) key() key { return keyOf(e.Record, e.Ordinal) }

@@ -2,6 +2,7 @@ package search
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -21,36 +22,44 @@ func (s *Service) dropTextJob() job.Job {
 	return job.Job{
 		Name: "item-text-disposal", Every: time.Minute, Pause: 5 * time.Second, Retry: job.Backoff{First: time.Second, Max: time.Minute},
 		Changed: func() <-chan struct{} { return s.cfg.Ledger.State().Changed() },
-		Run:     job.Plain(s.DropDestroyedText), Failure: job.Warn("the text of destroyed items is still in the index"),
+		Run:     job.Plain(s.DropDestroyedText), Failure: job.Warn("the text of destroyed items is still in the data directory"),
 	}
 }
 
-// DropDestroyedText deletes from the index the text of the items that new orders have destroyed.
+// DropDestroyedText deletes from the index and the data directory the text of the items that new orders have destroyed.
 func (s *Service) DropDestroyedText(ctx context.Context) error {
 	state := s.cfg.Ledger.State()
 	repositories, err := state.Repositories(s.cfg.Centre)
 	if err != nil {
 		return err
 	}
+	var failed []error
 	for _, r := range repositories {
 		orders, err := state.ReleasesAfter(r.GetId(), s.lastOrders[r.GetId()])
 		if err != nil {
 			return err
 		}
-		for _, order := range orders {
-			for _, seq := range order.GetItemRecords() {
-				rec, err := state.RecordBySeq(seq)
-				if err == nil {
-					err = s.cfg.Index.DropText(ctx, seq, registry.DestroyedItems(rec))
-				}
-				if err != nil {
-					return err
-				}
+		before := len(failed)
+		for _, order := range orders { // one that fails does not hold up the later ones
+			if err := errors.Join(s.removePages(ctx, order), s.dropItems(ctx, order), s.dropEnded(ctx, order)); err != nil {
+				failed = append(failed, err)
 			}
-			if err := s.dropEnded(ctx, order); err != nil {
-				return err
+			if len(failed) == before {
+				s.lastOrders[r.GetId()] = order.GetManifestSequence()
 			}
-			s.lastOrders[r.GetId()] = order.GetManifestSequence()
+		}
+	}
+	return errors.Join(failed...)
+}
+
+func (s *Service) dropItems(ctx context.Context, order *registrypb.Release) error {
+	for _, seq := range order.GetItemRecords() {
+		rec, err := s.cfg.Ledger.State().RecordBySeq(seq)
+		if err == nil {
+			err = s.cfg.Index.DropText(ctx, seq, registry.DestroyedItems(rec))
+		}
+		if err != nil {
+			return err
 		}
 	}
 	return nil

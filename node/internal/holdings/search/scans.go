@@ -23,13 +23,18 @@ const scanTurn = 5 * time.Minute
 func (s *Service) ReadScans(ctx context.Context) (int, error) {
 	settings, err := s.scanSettings()
 	if err != nil || settings.stops() != "" {
+		s.reading.Store(false)
 		return 0, err
 	}
 	next, err := s.cfg.Index.NextScanned(ctx, settings.Units, time.Now())
+	s.reading.Store(len(next) > 0)
 	if err != nil || len(next) == 0 || s.scansYield.to(s.cfg.Busy()) {
 		return 0, err
 	}
 	if recovering, err := s.cfg.Repositories.Recovering(); err != nil || recovering {
+		return 0, err
+	}
+	if behind, err := s.isCounting(ctx); err != nil || behind { // an item that is not indexed yet may have the same file, with its text
 		return 0, err
 	}
 	e, files, began := &next[0], recordFiles{Service: s}, time.Now()
@@ -54,6 +59,13 @@ func (s *Service) ReadScans(ctx context.Context) (int, error) {
 	return 1, errors.Join(err, s.cfg.Index.PutText(ctx, next))
 }
 
+// isCounting reports whether items wait to be indexed, whose scanned pages are not known yet.
+func (s *Service) isCounting(ctx context.Context) (bool, error) {
+	uncounted, errPending := s.cfg.Index.Pending(ctx, time.Now(), 1)
+	unlisted, errLists := s.cfg.Index.Waiting(ctx, time.Now(), 1)
+	return len(uncounted)+len(unlisted) > 0, errors.Join(errPending, errLists)
+}
+
 // recognise reads an item's pages from where it was stopped, as long as more says so. What is wrong with a file is no error.
 func (r *recordFiles) recognise(ctx context.Context, e *itemindex.Extraction, more func() bool) (stopped bool, err error) {
 	if err := r.open(ctx, e.Record); err != nil {
@@ -61,7 +73,7 @@ func (r *recordFiles) recognise(ctx context.Context, e *itemindex.Extraction, mo
 	}
 	for ; e.File < len(e.Files) && err == nil && !stopped; e.File++ {
 		f, last := e.Files[e.File], time.Now()
-		known, unknown := r.cfg.Index.Scans(ctx, e, f.SHA256)
+		known, unknown := r.findPages(ctx, e, f.SHA256, r.cfg.Pages.Pages(r.opened.GetNumber(), f.SHA256))
 		if unknown != nil {
 			return false, unknown
 		}
@@ -69,7 +81,10 @@ func (r *recordFiles) recognise(ctx context.Context, e *itemindex.Extraction, mo
 			r.scanPages.Add(1)
 			r.scanMillis.Add(time.Since(last).Milliseconds())
 			if err = r.ask(ctx, e, e.File, scan); err == nil {
-				err = r.cfg.Index.KeepScan(ctx, e, scan)
+				err = r.cfg.Pages.Keep(r.opened.GetNumber(), f.SHA256, scan, r.stillKept(e))
+			}
+			if err == nil {
+				err = r.cfg.Index.NoteScan(ctx, e)
 			}
 			last, stopped = time.Now(), err == nil && !more()
 			return err == nil && !stopped
@@ -98,12 +113,11 @@ func (s FullTextServer) Show(ctx context.Context, req *nodepb.ShowFullTextReques
 	settings, errSettings := s.scanSettings()
 	pages, waiting, errChosen := s.cfg.Index.ScannedPages(ctx, settings.Units)
 	_, all, errAll := s.cfg.Index.ScannedPages(ctx, nil)
-	uncounted, errPending := s.cfg.Index.Pending(ctx, time.Now(), 1)
-	unlisted, errLists := s.cfg.Index.Waiting(ctx, time.Now(), 1)
+	counting, errCounting := s.isCounting(ctx)
 	withheld, err := s.listWithheld(ctx, req.GetItem())
 	v := &nodepb.FullTextStatus{
 		State: settings.stops(), Limits: &nodepb.FullTextLimits{Hours: settings.Hours, Units: settings.Units}, Pages: pages,
-		WaitingPages: waiting, OtherPages: all - min(all, waiting), Counting: len(uncounted)+len(unlisted) > 0, Withheld: withheld,
+		WaitingPages: waiting, OtherPages: all - min(all, waiting), Counting: counting, Withheld: withheld,
 	}
 	if n := s.scanPages.Load(); n > 0 {
 		v.SecondsPerPage = float64(s.scanMillis.Load()) / 1000 / float64(n)
@@ -119,7 +133,7 @@ func (s FullTextServer) Show(ctx context.Context, req *nodepb.ShowFullTextReques
 	default:
 		v.State = "reading"
 	}
-	return v, errors.Join(errSettings, errChosen, errAll, errPending, errLists, err)
+	return v, errors.Join(errSettings, errChosen, errAll, errCounting, err)
 }
 
 func (s FullTextServer) change(ctx context.Context, change func(*scanSettings)) (*nodepb.FullTextStatus, error) {

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/render"
@@ -40,6 +41,8 @@ type Config struct {
 	Repositories *storage.Repositories
 	Lists        *itemlist.Lists
 	Index        *itemindex.Index
+	Pages        *scantext.Store
+	Backups      *scantext.Backups
 
 	// Text and Recognise are [render.Renderer.Extract] and [render.Renderer.Recognise]. Without OCR the second is nil.
 	Text      func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan) (render.Extract, error)
@@ -63,6 +66,7 @@ type Service struct {
 	listsYield, textYield, scansYield yielding
 	lastAwaited                       atomic.Int64 // when a search last waited for the index, in Unix milliseconds
 	scanPages, scanMillis             atomic.Int64 // what OCR has read since the start, and in what time
+	reading                           atomic.Bool  // OCR has more to read
 
 	events   ledger.SignedEvents[markEvent]
 	settling sync.Mutex // held while the index's questions are brought up to date
@@ -76,9 +80,9 @@ func New(c Config) *Service {
 }
 
 // IndexOptions lets an index follow a centre's registry.
-func IndexOptions(cfg config.Config, l *ledger.Ledger, damaged func(error)) itemindex.Options {
+func IndexOptions(cfg config.Config, l *ledger.Ledger, pages *scantext.Store, damaged func(error)) itemindex.Options {
 	return itemindex.Options{
-		Centre: cfg.Centre, Extraction: fmt.Sprint("OCR ", cfg.Viewer.Tesseract != ""), Damaged: damaged,
+		Centre: cfg.Centre, Extraction: fmt.Sprint("OCR ", cfg.Viewer.Tesseract != ""), Pages: pages, Damaged: damaged,
 		Log:       func() itemindex.Log { return l.State() },
 		TakenOver: func() []string { return l.State().Kept(cfg.Centre)[1:] },
 		UnitName:  func(unit string) string { return unitName(l, unit) },
@@ -111,6 +115,7 @@ func (s *Service) Jobs() []job.Job {
 			Name: "item-questions", Every: 5 * time.Second, Retry: retry,
 			Run: job.Batches(s.RegisterQuestions), Failure: job.Warn("withheld items wait for the registry"),
 		},
+		s.backupJob(),
 		s.dropTextJob(),
 	}
 }

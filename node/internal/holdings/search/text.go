@@ -163,19 +163,24 @@ func isFinal(err error) bool {
 // extract returns the text of one of an item's files, with what OCR has read of it so far.
 func (r *recordFiles) extract(ctx context.Context, e *itemindex.Extraction, file int) (text render.Extract, errRead, err error) {
 	f := e.Files[file]
-	var errIndex error
+	var errFind, errAsk error
 	errRead, err = r.read(f, func(content io.ReaderAt) (err error) {
-		if text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, nil); text.Waiting == 0 || r.cfg.Recognise == nil {
-			return err
+		known := r.cfg.Pages.Pages(r.opened.GetNumber(), f.SHA256)
+		text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, known)
+
+		// Without OCR, a page with a hidden layer of text counts as a scan only in a file that has known pages.
+		if here := len(known); text.Waiting > 0 || here == 0 && r.cfg.Recognise == nil {
+			if known, errFind = r.findPages(ctx, e, f.SHA256, known); len(known) > here {
+				text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, known)
+			}
 		}
-		var known []render.Scan
-		if known, errIndex = r.cfg.Index.Scans(ctx, e, f.SHA256); len(known) > 0 {
-			errIndex = r.ask(ctx, e, file, known...)
-			text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, known)
+
+		if len(known) > 0 {
+			e.Read, errAsk = append(e.Read, f.SHA256), r.ask(ctx, e, file, known...)
 		}
 		return err
 	})
-	return text, errors.Join(errRead, errIndex), err
+	return text, errors.Join(errRead, errFind, errAsk), err
 }
 
 // read gives a file to an extractor. It tells a failure to read the file from one of the extractor, which would take the former for damage.

@@ -148,6 +148,13 @@ func recordStores() []Declaration {
 		Damage:   Damage{Effect: "the scrub follows each hash chain, and the head is compared with the registry", InPlace: true},
 		Recovery: FromNetwork, Merger: Ends, Purge: Stays,
 	}, {
+		Store: RecognisedText, Name: "[recognised text](../formats/recognised-text.md)", Kind: Costly,
+		Damage: Damage{
+			Effect:  "a damaged page is fetched from the record's repository when it is needed, or else read again",
+			InPlace: true, Unreported: AnyDamage,
+		},
+		Recovery: FromNetwork, Merger: TakenOver, Purge: Erased,
+	}, {
 		Store: Catalogue, Name: "catalogue", Kind: Cache,
 		Files: []string{"catalogue.db*"},
 		Damage: Damage{

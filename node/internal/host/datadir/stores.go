@@ -30,6 +30,7 @@ const (
 	Documents           Store = "documents/"
 	ConfigurationDigest Store = "logbooks/configuration"
 	AuditLogs           Store = "logbooks/"
+	RecognisedText      Store = "text/"
 	Catalogue           Store = "catalogue.db"
 	ItemIndex           Store = "items/"
 	ImportIndex         Store = "imports/index/"

@@ -243,7 +243,7 @@ func (x *extractor) page(doc document, page int) (body string, err error) {
 		x.partial = x.partial || !pdf.legible(page)
 	}
 	graphics, err := graphicsOf(doc, page)
-	if err != nil || !graphics.scanned(text) || graphics.transcribed(text, x.cfg.Tesseract != "") {
+	if err != nil || !graphics.scanned(text) || graphics.transcribed(text, x.cfg.Tesseract != "" || len(x.scans.Known) > 0) {
 		return text, err
 	}
 	read, err := x.scan(doc, page)
