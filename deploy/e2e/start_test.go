@@ -191,8 +191,10 @@ func (w *walk) startAt(code, name string, ports []int) *started {
 }
 
 func (w *walk) newStarted(code, name string, ports []int) *started {
+	dir := filepath.Join(w.t.TempDir(), code)
+	w.t.Cleanup(func() { must(w.t, network.CheckStores(dir)) })
 	return &started{
-		code: code, name: name, dir: filepath.Join(w.t.TempDir(), code), site: fmt.Sprint("https://127.0.0.1:", ports[0]), ports: ports, kill: func() {},
+		code: code, name: name, dir: dir, site: fmt.Sprint("https://127.0.0.1:", ports[0]), ports: ports, kill: func() {},
 		sessions: map[identity.Role]string{}, shares: map[identity.Role]string{}, factors: map[identity.Role][2]string{},
 		caShares: map[identity.Role]string{}, people: len(account.First()),
 	}
