@@ -45,11 +45,14 @@ func jobKeys(t *testing.T) (keys []string) {
 		"connection":  "untested connected unresolved refused no_answer wrong_peer",
 		"lost":        "password phone both",
 		"staffing":    "small separate",
-		"proposal":    "setting mail recipient volume officer program",
-		"program":     "Tesseract LibreOffice Ghostscript veraPDF xorriso ClamAV",
-		"setting":     "import inspection inspection.scheme inspection.metadata_scheme inspection.clamd inspection.ocr_every_page inspection.units",
-		"field":       "longitude latitude",
-		"severity":    "notice warning critical", "quiet": "22-7 18-8", "tls": "starttls implicit none", "vote": "proposed on off", "verdict": "destroy 10 30 permanent",
+		"proposal":    "setting mail recipient volume officer policy program",
+
+		"setting.auto-approval": "name registrant registrant.* results results.PASS results.MANUAL results.WARN except_batch valid_until",
+
+		"program":  "Tesseract LibreOffice Ghostscript veraPDF xorriso ClamAV",
+		"setting":  "import inspection inspection.scheme inspection.metadata_scheme inspection.clamd inspection.ocr_every_page inspection.units",
+		"field":    "longitude latitude",
+		"severity": "notice warning critical", "quiet": "22-7 18-8", "tls": "starttls implicit none", "vote": "proposed on off", "verdict": "destroy 10 30 permanent",
 		"disposal": "prepared approved stopped done", "purge": "blocked approved ordered open done unblocked", "purge.link": "files conversion amendment series submission",
 	} {
 		for code := range strings.FieldsSeq(codes) {
