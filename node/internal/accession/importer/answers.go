@@ -92,12 +92,11 @@ func detailOf(f ingest.ItemFinding) *message.Message {
 		return f.Why
 	}
 
-	part := f.Why.Parts[0]
-	part.Params = maps.Clone(part.Params)
-	if part.Params[questionParam] = f.Question; !f.Suspects {
-		part.Params[unreadParam] = "true"
+	why := withParam(f.Why, questionParam, f.Question)
+	if !f.Suspects {
+		return withParam(why, unreadParam, "true")
 	}
-	return &message.Message{Text: f.Why.Text, Parts: []message.Part{part}}
+	return why
 }
 
 // question is an item that waits for an answer.

@@ -32,31 +32,38 @@ func paramOf(p *nodepb.ImportProblem, name string) string {
 	return ""
 }
 
+// withParam returns a message of one part with a further parameter, which its text does not show.
+func withParam(why *message.Message, name, value string) *message.Message {
+	part := why.Parts[0]
+	part.Params = maps.Clone(part.Params)
+	part.Params[name] = value
+	return &message.Message{Text: why.Text, Parts: []message.Part{part}}
+}
+
 func idOf(x *registrypb.Exclusion) string { return hex.EncodeToString(x.GetId()) }
 
 // problemOf says why an exclusion keeps an item out. byFile is set if it has one of the item's files, and not its code.
 func (s *Service) problemOf(x *registrypb.Exclusion, byFile bool) (*nodepb.ImportProblem, error) {
 	number, date, err := s.c.Exclusions.Decision(x)
-	id := idOf(x)
 
 	var kind string
 	var why *message.Message
 	switch purged := x.GetReason() == registrypb.Exclusion_PURGED; {
 	case exclusion.IsQuestion(x) && byFile:
-		kind, why = importplan.KindQuestion, message.New("imports.asked_file", "date", date, exclusionParam, id)
+		kind, why = importplan.KindQuestion, message.New("imports.asked_file", "date", date)
 	case exclusion.IsQuestion(x):
-		kind, why = importplan.KindQuestion, message.New("imports.asked", "date", date, exclusionParam, id)
+		kind, why = importplan.KindQuestion, message.New("imports.asked", "date", date)
 	case purged && byFile:
 		kind, why = importplan.KindAfterDeletion, message.New("imports.purged_file", "record", number, "date", date)
 	case purged:
 		kind, why = importplan.KindAfterDeletion, message.New("imports.purged", "record", number, "date", date)
 	case byFile:
-		kind, why = importplan.KindClassified, message.New("imports.confirmed_file", "date", date, exclusionParam, id)
+		kind, why = importplan.KindClassified, message.New("imports.confirmed_file", "date", date)
 	default:
-		kind, why = importplan.KindClassified, message.New("imports.confirmed", "date", date, exclusionParam, id)
+		kind, why = importplan.KindClassified, message.New("imports.confirmed", "date", date)
 	}
 
-	p := importplan.NewProblem(kind, "", why)
+	p := importplan.NewProblem(kind, "", withParam(why, exclusionParam, idOf(x)))
 	p.Record = number
 	return p, err
 }

@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -190,7 +189,7 @@ func (r *run) nextBatch(ctx context.Context) (*batch, error) {
 	if err := r.awaitRoom(ctx, sizeBytes); err != nil {
 		return nil, err
 	}
-	if err := cmp.Or(r.c.Ingest.MayImport(), r.mayRun(r.began.Approval)); err != nil {
+	if err := errors.Join(r.c.Ingest.MayImport(), r.mayRun(r.began.Approval)); err != nil {
 		return nil, err
 	}
 	if b.source, err = r.openSource(ctx, r.began.Settings); err != nil {
