@@ -39,7 +39,7 @@ func (h *holdings) register(items []*Item, number string) (list []*item.Item) {
 			it.Files = append(it.Files, item.File{Path: name, SizeBytes: sizes[name]})
 		}
 		key, fingerprint := Identify(it)
-		h.known[key], list = Known{Imported, number, fingerprint, time.Now().Add(time.Minute)}, append(list, it)
+		h.known[key], list = Known{Standing: Imported, Record: number, Fingerprint: fingerprint, At: time.Now().Add(time.Minute)}, append(list, it)
 		return nil
 	}}
 	found, err := delivery.Read(h.Context(), tree, options)
