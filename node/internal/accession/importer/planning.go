@@ -60,7 +60,13 @@ func (s *Service) plan(ctx context.Context, t *task) error {
 	switch {
 	case err == nil:
 		defer s.wake()
-		return t.updateFor(ctx, func(st *state) { st.PlannedAt, st.Outcome = began, result })
+		return t.updateFor(ctx, func(st *state) {
+			// An import whose plan was only lost has still ended, and its report is still signed.
+			if t.now.plan.Digest() == st.Approval.Plan {
+				result.ending = st.Outcome.ending
+			}
+			st.PlannedAt, st.Outcome = began, result
+		})
 	case t.current().unattended(), errors.Is(err, errOutdated):
 		return err
 	}

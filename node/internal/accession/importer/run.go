@@ -41,7 +41,13 @@ func (s *Service) RunAll(ctx context.Context) error {
 		if err := r.submitAll(ctx); err != nil || waiting(r.plan.Summary()) > 0 {
 			return err
 		}
-		return t.updateFor(ctx, func(st *state) { st.Outcome.EndedAt, st.Outcome.Reported = time.Now(), false })
+
+		totals := totalsOf(r.plan.Summary())
+		return t.updateFor(ctx, func(st *state) {
+			if st.Outcome.Totals != totals { // the run of a plan that was made again may only find what was known
+				st.Outcome.ending = ending{EndedAt: time.Now(), Totals: totals}
+			}
+		})
 	})
 }
 

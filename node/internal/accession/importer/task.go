@@ -50,10 +50,25 @@ type outcome struct {
 	Failure  *message.Message `json:"failure,omitempty"`
 	Epoch    int64            `json:"epoch,omitempty"` // see [epochOf]
 	ReadRate float64          `json:"read_rate,omitempty"`
-	EndedAt  time.Time        `json:"ended_at,omitzero"`
-	Reported bool             `json:"reported,omitempty"` // since it ended
+	ending
 
 	Reinstated bool `json:"reinstated,omitempty"` // from a lost node, and not planned here yet
+}
+
+// ending is the end of an import's last run.
+type ending struct {
+	EndedAt  time.Time `json:"ended_at,omitzero"`
+	Totals   string    `json:"totals,omitempty"`   // see [totalsOf]
+	Reported bool      `json:"reported,omitempty"` // since it ended
+}
+
+// totalsOf returns how many items of a plan are registered, and how many have each kind of problem.
+func totalsOf(s *nodepb.ImportStatus) string {
+	totals := fmt.Sprint(s.GetSums().GetRegistered().GetItems())
+	for _, p := range s.GetProblems() {
+		totals += fmt.Sprintf(" %s:%d", p.GetKind(), p.GetCount())
+	}
+	return totals
 }
 
 // An ID begins with a digest of the source as it was first named. So the records of a source are known after its import was discarded.
