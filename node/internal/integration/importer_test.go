@@ -46,7 +46,9 @@ type holdings struct {
 
 func holdingCode(n int) string { return fmt.Sprintf("J001-WS·1990-Y-%04d", n) }
 
-func newHoldings(t *testing.T, items int) *holdings { return newHoldingsAt(t, items, registry.BuildLevel) }
+func newHoldings(t *testing.T, items int) *holdings {
+	return newHoldingsAt(t, items, registry.BuildLevel)
+}
 
 // newHoldingsAt is newHoldings at a centre that the registry has at some level.
 func newHoldingsAt(t *testing.T, items int, level uint32) *holdings {
