@@ -483,7 +483,7 @@ func TestFindingsAreBounded(t *testing.T) {
 // TestEveryCodeHasATextInBothLanguages takes the codes from the sources, so a new one cannot be forgotten.
 func TestEveryCodeHasATextInBothLanguages(t *testing.T) {
 	want := []string{"member", "attachment", "page", "line", "part", "sheet", "cell", "element",
-		"finding.secrecy_mark_scan", "finding.secrecy_scan_unread", "finding.secrecy_more",
+		"finding.secrecy_mark_scan", "finding.secrecy_scan_unread", "finding.secrecy_more", "finding." + codePurged, "finding." + codeConfirmed,
 		"variant.row", "variant.sheet", "variant.sheet_row", "variant.code_short", "variant.certificate_expired", "variant.not_in_form",
 		"left." + textUnread, "finding." + textUnread, "finding." + statementCode, "page.looked", "page.looked_files", "page.looked_records"}
 	for _, i := range Items() {
