@@ -52,7 +52,7 @@ func arrows() map[string][]string {
 		"registry/appraisal":         {"registry/page", "registry/item", "registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
 		"registry/annual":            {"registry/typed"},                                                                                 // a form that people fill in, whatever a registry is
 		"registry/intake":            {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
-		"registry/delivery":          {"registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack", "registry/internal/email", "registry/internal/secrecy"},
+		"registry/delivery":          {"registry/item", "registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack", "registry/internal/email", "registry/internal/secrecy"},
 		"registry/plainxml":          {},
 		"registry/transfer":          {}, // names that whoever packs and whoever reads share
 		"registry/fournature":        {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure", "registry/internal/litter", "registry/internal/unpack", "registry/internal/secrecy"},

@@ -150,6 +150,9 @@ func (h *Holdings) firstMark(rows [][]string) string {
 	return found.Marks[0].Text
 }
 
+// SetVolumes says whether the entries describe volumes, whatever the sheet is called.
+func (h *Holdings) SetVolumes(volumes bool) { h.Volumes, h.row.sheet.volumes = volumes, volumes }
+
 // Volume returns the code of the volume that entry n lies in, from its own column or from the entry's code.
 func (h *Holdings) Volume(n int) string { return volumeCode(&h.Entries[n]) }
 

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dengbei/registry/internal/table"
+	"dengbei/registry/item"
 )
 
 // columnImported is the key in [Options.Columns] whose value is the path of a catalogue that [WriteImported] has made. That file is then the
@@ -56,6 +57,11 @@ func WriteImported(path string, items []Item) (content []byte, columns map[strin
 	return b.Bytes(), map[string]string{columnImported: path}
 }
 
+// isWithoutFiles reports an entry that an import has registered although it is not digitised.
+func (r *row) isWithoutFiles() bool {
+	return r.catalogue.imported && r.Value(item.DigitisationElement) == item.NotDigitised
+}
+
 // readImported takes a file of [WriteImported] as the catalogue.
 func (r *reading) readImported(found *catalogues, file int) error {
 	c := &catalogue{file: file, path: r.files[file].Path, imported: true}
@@ -87,7 +93,10 @@ func (r *reading) readImported(found *catalogues, file int) error {
 		sheet.Entries[n] = table.Entry{Headings: sheet.Headings[0], Row: n + 1, Cells: cells[:last]}
 		entry := &row{Entry: &sheet.Entries[n], catalogue: c, sheet: sheet}
 		for name := range strings.SplitSeq(cells[last], "|") {
-			if i, ok := r.find(fromList.Replace(name)); ok && i != file && !found.listed[i] {
+			if name == "" && cells[last] == "" && entry.isWithoutFiles() {
+				break
+			}
+			if i, ok := r.find(fromList.Replace(name)); ok && i != file && (!found.listed[i] || entry.Value(item.SharedPagesElement) != "") {
 				entry.files, found.listed[i] = append(entry.files, i), true
 			} else if len(entry.missing) < MaxFaults {
 				entry.missing = append(entry.missing, name)

@@ -249,7 +249,7 @@ func (m *matcher) byKey(folder string, rows []*row, key func(*row) string, isCod
 		if !isCode {
 			name = name[max(len(folder), len(m.base)):]
 		}
-		r, _ := bestRow(wordsOf(withoutExtension(name)), exact, loose, isCode, m.identifiers)
+		r, _, _ := bestKey(wordsOf(withoutExtension(name)), exact, loose, isCode, m.identifiers)
 		if r != nil && (!m.own[i] || isOwnContent(name, key(r))) {
 			m.take(r, i)
 			found = true
@@ -266,8 +266,8 @@ func isOwnContent(name, key string) bool {
 // leastInnerWords is how many words a key must have to count in the middle of a name, as in "001_Z109-WS·2024·Y-0001".
 const leastInnerWords = 4
 
-// bestRow prefers the longest key, then the outermost, since files in the folder of an item are its pages. end is the word behind that key.
-func bestRow[Row comparable](w words, exact, loose *keyTree[Row], isCode, identifiers bool) (best Row, end int) {
+// bestKey prefers the longest key, then the outermost, since files in the folder of an item are its pages. It has the words from begin to end.
+func bestKey[Row comparable](w words, exact, loose *keyTree[Row], isCode, identifiers bool) (best Row, begin, end int) {
 	most := 0
 	for start := range w.exact {
 		r, length := exact.longest(w.exact[start:], isCode)
@@ -275,10 +275,10 @@ func bestRow[Row comparable](w words, exact, loose *keyTree[Row], isCode, identi
 			r, length = other, n
 		}
 		if length > most && (w.begins[start] || length >= leastInnerWords || identifiers && length > 1 && w.exact[start][0] > '9') {
-			best, most, end = r, length, start+length
+			best, most, begin, end = r, length, start, start+length
 		}
 	}
-	return best, end
+	return best, begin, end
 }
 
 // Keys leads from the path of a file to a row, one file at a time, as the codes of a catalogue do. Rows are numbered from 1.
@@ -310,13 +310,19 @@ func (k *Keys) Find(path string) (row int32, numbered bool) {
 	if len(k.loose.next) == 0 {
 		return 0, false
 	}
+	w := k.wordsOf(path)
+	row, _, end := bestKey(w, k.exact, k.loose, true, false)
+	return row, row != 0 && end < len(w.loose) && w.loose[end] > "0" && w.loose[end][0] <= '9'
+}
+
+// wordsOf returns those of a path, in which only the places where a key may stand begin a name.
+func (k *Keys) wordsOf(path string) words {
 	w, outer := wordsOf(withoutExtension(path)), true
 	for i := 0; k.composed && i < len(w.begins); i++ { // or the key 3/1 would have the first page of 5/3
 		isNumber := w.begins[i] && w.loose[i][0] <= '9'
 		w.begins[i], outer = w.begins[i] && (outer || !isNumber), outer && !isNumber
 	}
-	row, end := bestRow(w, k.exact, k.loose, true, false)
-	return row, row != 0 && end < len(w.loose) && w.loose[end] > "0" && w.loose[end][0] <= '9'
+	return w
 }
 
 // withoutExtension keeps what follows a dot if that is a number, as in Z109.2024.0001.

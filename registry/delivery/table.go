@@ -385,7 +385,7 @@ func (l *listing) content(r *row, it *Item) {
 		l.warn("cell_page", it.Path, "row", strconv.Itoa(r.Row+1), "page", strconv.Itoa(r.missingPage))
 	}
 	switch code := value(it.Metadata, elementCode); {
-	case len(r.missing) > 0:
+	case len(r.missing) > 0, r.isWithoutFiles():
 	case len(r.files) == 0 && code != "":
 		l.cell("cell_content", r, elementCode, "value", code)
 	case len(r.files) == 0 && r.Index(elementCode) >= 0:
