@@ -155,6 +155,9 @@ type ImportSettings struct {
 	AcceptPageDifferences bool                   `protobuf:"varint,8,opt,name=accept_page_differences,json=acceptPageDifferences,proto3" json:"accept_page_differences,omitempty"` // register items whose pages differ from their row, and only list them
 	MaxRecordItems        uint32                 `protobuf:"varint,9,opt,name=max_record_items,json=maxRecordItems,proto3" json:"max_record_items,omitempty"`                      // 0 = the default
 	MaxRecordBytes        int64                  `protobuf:"varint,10,opt,name=max_record_bytes,json=maxRecordBytes,proto3" json:"max_record_bytes,omitempty"`                     // 0 = the default. A larger item is a record by itself
+	VolumeTables          []string               `protobuf:"bytes,11,rep,name=volume_tables,json=volumeTables,proto3" json:"volume_tables,omitempty"`                              // paths or names of the catalogues or sheets with volumes (案卷); "-" = none; empty = as proposed
+	Numbers               string                 `protobuf:"bytes,12,opt,name=numbers,proto3" json:"numbers,omitempty"`                                                            // what 003 in Z1-7/003.jpg counts: pages or items; empty = as the files of each format show
+	WithoutFiles          bool                   `protobuf:"varint,13,opt,name=without_files,json=withoutFiles,proto3" json:"without_files,omitempty"`                             // register the rows that have no files, marked 未数字化
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -257,6 +260,27 @@ func (x *ImportSettings) GetMaxRecordBytes() int64 {
 		return x.MaxRecordBytes
 	}
 	return 0
+}
+
+func (x *ImportSettings) GetVolumeTables() []string {
+	if x != nil {
+		return x.VolumeTables
+	}
+	return nil
+}
+
+func (x *ImportSettings) GetNumbers() string {
+	if x != nil {
+		return x.Numbers
+	}
+	return ""
+}
+
+func (x *ImportSettings) GetWithoutFiles() bool {
+	if x != nil {
+		return x.WithoutFiles
+	}
+	return false
 }
 
 type ImportColumn struct {
@@ -377,9 +401,10 @@ type ImportSheet struct {
 	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`                                // empty in a text file
 	HeadingRow    uint32                 `protobuf:"varint,3,opt,name=heading_row,json=headingRow,proto3" json:"heading_row,omitempty"` // from 1
 	Rows          uint64                 `protobuf:"varint,4,opt,name=rows,proto3" json:"rows,omitempty"`
-	Columns       []*ImportColumn        `protobuf:"bytes,5,rep,name=columns,proto3" json:"columns,omitempty"` // all, as they are read
-	Samples       []*ImportSample        `protobuf:"bytes,6,rep,name=samples,proto3" json:"samples,omitempty"` // never a row with a secrecy level
-	Unread        []*MessagePart         `protobuf:"bytes,7,rep,name=unread,proto3" json:"unread,omitempty"`   // why it cannot be imported with this mapping
+	Columns       []*ImportColumn        `protobuf:"bytes,5,rep,name=columns,proto3" json:"columns,omitempty"`  // all, as they are read
+	Samples       []*ImportSample        `protobuf:"bytes,6,rep,name=samples,proto3" json:"samples,omitempty"`  // never a row with a secrecy level
+	Unread        []*MessagePart         `protobuf:"bytes,7,rep,name=unread,proto3" json:"unread,omitempty"`    // why it cannot be imported with this mapping
+	Volumes       bool                   `protobuf:"varint,8,opt,name=volumes,proto3" json:"volumes,omitempty"` // its rows are read as volumes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -461,6 +486,13 @@ func (x *ImportSheet) GetUnread() []*MessagePart {
 		return x.Unread
 	}
 	return nil
+}
+
+func (x *ImportSheet) GetVolumes() bool {
+	if x != nil {
+		return x.Volumes
+	}
+	return false
 }
 
 type ImportSample struct {
@@ -956,6 +988,7 @@ type ImportStatus struct {
 	Measured        bool                  `protobuf:"varint,19,opt,name=measured,proto3" json:"measured,omitempty"`                             // seconds_left is from this run's speed, and no estimate
 	Why             string                `protobuf:"bytes,20,opt,name=why,proto3" json:"why,omitempty"`                                        // it has failed or waits
 	WhyParts        []*MessagePart        `protobuf:"bytes,21,rep,name=why_parts,json=whyParts,proto3" json:"why_parts,omitempty"`
+	Rule            *ImportRule           `protobuf:"bytes,22,opt,name=rule,proto3" json:"rule,omitempty"` // absent in a plan of release 0.4
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1137,6 +1170,82 @@ func (x *ImportStatus) GetWhyParts() []*MessagePart {
 	return nil
 }
 
+func (x *ImportStatus) GetRule() *ImportRule {
+	if x != nil {
+		return x.Rule
+	}
+	return nil
+}
+
+// ImportRule says how a plan has found the files of all rows. The formats are image, tiff, pdf, document and text.
+type ImportRule struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Match         string                 `protobuf:"bytes,1,opt,name=match,proto3" json:"match,omitempty"`                                   // code, path or pattern
+	PageFormats   []string               `protobuf:"bytes,2,rep,name=page_formats,json=pageFormats,proto3" json:"page_formats,omitempty"`    // whose numbered files below a volume are its pages
+	ItemFormats   []string               `protobuf:"bytes,3,rep,name=item_formats,json=itemFormats,proto3" json:"item_formats,omitempty"`    // whose numbered files below a volume are its items
+	VolumeTables  []string               `protobuf:"bytes,4,rep,name=volume_tables,json=volumeTables,proto3" json:"volume_tables,omitempty"` // names of the catalogues or sheets that were read as volumes
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportRule) Reset() {
+	*x = ImportRule{}
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportRule) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportRule) ProtoMessage() {}
+
+func (x *ImportRule) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportRule.ProtoReflect.Descriptor instead.
+func (*ImportRule) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *ImportRule) GetMatch() string {
+	if x != nil {
+		return x.Match
+	}
+	return ""
+}
+
+func (x *ImportRule) GetPageFormats() []string {
+	if x != nil {
+		return x.PageFormats
+	}
+	return nil
+}
+
+func (x *ImportRule) GetItemFormats() []string {
+	if x != nil {
+		return x.ItemFormats
+	}
+	return nil
+}
+
+func (x *ImportRule) GetVolumeTables() []string {
+	if x != nil {
+		return x.VolumeTables
+	}
+	return nil
+}
+
 // ImportSums divides the source: total is the sum of the next four.
 type ImportSums struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1151,7 +1260,7 @@ type ImportSums struct {
 
 func (x *ImportSums) Reset() {
 	*x = ImportSums{}
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1163,7 +1272,7 @@ func (x *ImportSums) String() string {
 func (*ImportSums) ProtoMessage() {}
 
 func (x *ImportSums) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1176,7 +1285,7 @@ func (x *ImportSums) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSums.ProtoReflect.Descriptor instead.
 func (*ImportSums) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ImportSums) GetTotal() *ImportCount {
@@ -1226,7 +1335,7 @@ type ImportCount struct {
 
 func (x *ImportCount) Reset() {
 	*x = ImportCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1238,7 +1347,7 @@ func (x *ImportCount) String() string {
 func (*ImportCount) ProtoMessage() {}
 
 func (x *ImportCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1251,7 +1360,7 @@ func (x *ImportCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportCount.ProtoReflect.Descriptor instead.
 func (*ImportCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ImportCount) GetRows() uint64 {
@@ -1297,7 +1406,7 @@ type ImportGroup struct {
 
 func (x *ImportGroup) Reset() {
 	*x = ImportGroup{}
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1309,7 +1418,7 @@ func (x *ImportGroup) String() string {
 func (*ImportGroup) ProtoMessage() {}
 
 func (x *ImportGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1322,7 +1431,7 @@ func (x *ImportGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportGroup.ProtoReflect.Descriptor instead.
 func (*ImportGroup) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ImportGroup) GetFonds() string {
@@ -1377,7 +1486,7 @@ type ImportProblemCount struct {
 
 func (x *ImportProblemCount) Reset() {
 	*x = ImportProblemCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1389,7 +1498,7 @@ func (x *ImportProblemCount) String() string {
 func (*ImportProblemCount) ProtoMessage() {}
 
 func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1402,7 +1511,7 @@ func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblemCount.ProtoReflect.Descriptor instead.
 func (*ImportProblemCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ImportProblemCount) GetKind() string {
@@ -1432,7 +1541,7 @@ type ListImportProblemsRequest struct {
 
 func (x *ListImportProblemsRequest) Reset() {
 	*x = ListImportProblemsRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1444,7 +1553,7 @@ func (x *ListImportProblemsRequest) String() string {
 func (*ListImportProblemsRequest) ProtoMessage() {}
 
 func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1457,7 +1566,7 @@ func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsRequest.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListImportProblemsRequest) GetId() string {
@@ -1505,7 +1614,7 @@ type ListImportProblemsReply struct {
 
 func (x *ListImportProblemsReply) Reset() {
 	*x = ListImportProblemsReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1517,7 +1626,7 @@ func (x *ListImportProblemsReply) String() string {
 func (*ListImportProblemsReply) ProtoMessage() {}
 
 func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1530,7 +1639,7 @@ func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsReply.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ListImportProblemsReply) GetProblems() []*ImportProblem {
@@ -1551,7 +1660,7 @@ func (x *ListImportProblemsReply) GetNextPageToken() string {
 type ImportProblem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// classified, question, after_deletion, no_files, no_row, repeated_code, shared_file, page_count, bad_value, bad_file, link, unreadable,
-	// inspection, already_registered, changed or gone
+	// inspection, already_registered, changed, gone or volume
 	Kind          string         `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Item          string         `protobuf:"bytes,2,opt,name=item,proto3" json:"item,omitempty"` // key, hex; empty if it is about no item
 	Catalogue     string         `protobuf:"bytes,3,opt,name=catalogue,proto3" json:"catalogue,omitempty"`
@@ -1570,7 +1679,7 @@ type ImportProblem struct {
 
 func (x *ImportProblem) Reset() {
 	*x = ImportProblem{}
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1582,7 +1691,7 @@ func (x *ImportProblem) String() string {
 func (*ImportProblem) ProtoMessage() {}
 
 func (x *ImportProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1595,7 +1704,7 @@ func (x *ImportProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblem.ProtoReflect.Descriptor instead.
 func (*ImportProblem) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ImportProblem) GetKind() string {
@@ -1695,7 +1804,7 @@ type ImportPageRequest struct {
 
 func (x *ImportPageRequest) Reset() {
 	*x = ImportPageRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1707,7 +1816,7 @@ func (x *ImportPageRequest) String() string {
 func (*ImportPageRequest) ProtoMessage() {}
 
 func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1720,7 +1829,7 @@ func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportPageRequest.ProtoReflect.Descriptor instead.
 func (*ImportPageRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ImportPageRequest) GetId() string {
@@ -1771,7 +1880,7 @@ type AnswerImportRequest struct {
 
 func (x *AnswerImportRequest) Reset() {
 	*x = AnswerImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1783,7 +1892,7 @@ func (x *AnswerImportRequest) String() string {
 func (*AnswerImportRequest) ProtoMessage() {}
 
 func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1796,7 +1905,7 @@ func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerImportRequest.ProtoReflect.Descriptor instead.
 func (*AnswerImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *AnswerImportRequest) GetId() string {
@@ -1844,7 +1953,7 @@ type KeptOutRequest struct {
 
 func (x *KeptOutRequest) Reset() {
 	*x = KeptOutRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1856,7 +1965,7 @@ func (x *KeptOutRequest) String() string {
 func (*KeptOutRequest) ProtoMessage() {}
 
 func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1869,7 +1978,7 @@ func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutRequest.ProtoReflect.Descriptor instead.
 func (*KeptOutRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *KeptOutRequest) GetId() string {
@@ -1895,7 +2004,7 @@ type KeptOutReply struct {
 
 func (x *KeptOutReply) Reset() {
 	*x = KeptOutReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1907,7 +2016,7 @@ func (x *KeptOutReply) String() string {
 func (*KeptOutReply) ProtoMessage() {}
 
 func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1920,7 +2029,7 @@ func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutReply.ProtoReflect.Descriptor instead.
 func (*KeptOutReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *KeptOutReply) GetKeptOut() []*KeptOut {
@@ -1942,7 +2051,7 @@ type KeptOut struct {
 
 func (x *KeptOut) Reset() {
 	*x = KeptOut{}
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1954,7 +2063,7 @@ func (x *KeptOut) String() string {
 func (*KeptOut) ProtoMessage() {}
 
 func (x *KeptOut) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1967,7 +2076,7 @@ func (x *KeptOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOut.ProtoReflect.Descriptor instead.
 func (*KeptOut) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *KeptOut) GetRecord() string {
@@ -2000,7 +2109,7 @@ type ImportReport struct {
 
 func (x *ImportReport) Reset() {
 	*x = ImportReport{}
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2012,7 +2121,7 @@ func (x *ImportReport) String() string {
 func (*ImportReport) ProtoMessage() {}
 
 func (x *ImportReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2025,7 +2134,7 @@ func (x *ImportReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReport.ProtoReflect.Descriptor instead.
 func (*ImportReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ImportReport) GetSigned() []byte {
@@ -2047,7 +2156,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x06parent\x18\x02 \x01(\tR\x06parent\x12\x18\n" +
 	"\afolders\x18\x03 \x03(\tR\afolders\x12\x16\n" +
 	"\x06tables\x18\x04 \x03(\tR\x06tables\x12\x1c\n" +
-	"\ttruncated\x18\x05 \x01(\bR\ttruncated\"\xe7\x02\n" +
+	"\ttruncated\x18\x05 \x01(\bR\ttruncated\"\xcb\x03\n" +
 	"\x0eImportSettings\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06folder\x18\x02 \x01(\tR\x06folder\x12\x1e\n" +
@@ -2061,14 +2170,17 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x17accept_page_differences\x18\b \x01(\bR\x15acceptPageDifferences\x12(\n" +
 	"\x10max_record_items\x18\t \x01(\rR\x0emaxRecordItems\x12(\n" +
 	"\x10max_record_bytes\x18\n" +
-	" \x01(\x03R\x0emaxRecordBytes\">\n" +
+	" \x01(\x03R\x0emaxRecordBytes\x12#\n" +
+	"\rvolume_tables\x18\v \x03(\tR\fvolumeTables\x12\x18\n" +
+	"\anumbers\x18\f \x01(\tR\anumbers\x12#\n" +
+	"\rwithout_files\x18\r \x01(\bR\fwithoutFiles\">\n" +
 	"\fImportColumn\x12\x18\n" +
 	"\aheading\x18\x01 \x01(\tR\aheading\x12\x14\n" +
 	"\x05field\x18\x02 \x01(\tR\x05field\"s\n" +
 	"\rImportPreview\x124\n" +
 	"\x06sheets\x18\x01 \x03(\v2\x1c.dengbei.node.v1.ImportSheetR\x06sheets\x12\x16\n" +
 	"\x06fields\x18\x02 \x03(\tR\x06fields\x12\x14\n" +
-	"\x05match\x18\x03 \x01(\tR\x05match\"\x9c\x02\n" +
+	"\x05match\x18\x03 \x01(\tR\x05match\"\xb6\x02\n" +
 	"\vImportSheet\x12\x1c\n" +
 	"\tcatalogue\x18\x01 \x01(\tR\tcatalogue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1f\n" +
@@ -2077,7 +2189,8 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x04rows\x18\x04 \x01(\x04R\x04rows\x127\n" +
 	"\acolumns\x18\x05 \x03(\v2\x1d.dengbei.node.v1.ImportColumnR\acolumns\x127\n" +
 	"\asamples\x18\x06 \x03(\v2\x1d.dengbei.node.v1.ImportSampleR\asamples\x124\n" +
-	"\x06unread\x18\a \x03(\v2\x1c.dengbei.node.v1.MessagePartR\x06unread\"L\n" +
+	"\x06unread\x18\a \x03(\v2\x1c.dengbei.node.v1.MessagePartR\x06unread\x12\x18\n" +
+	"\avolumes\x18\b \x01(\bR\avolumes\"L\n" +
 	"\fImportSample\x12\x10\n" +
 	"\x03row\x18\x01 \x01(\rR\x03row\x12\x14\n" +
 	"\x05cells\x18\x02 \x03(\tR\x05cells\x12\x14\n" +
@@ -2104,7 +2217,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\fImportLimits\x12\x14\n" +
 	"\x05hours\x18\x01 \x01(\tR\x05hours\x12(\n" +
 	"\x10bytes_per_second\x18\x02 \x01(\x03R\x0ebytesPerSecond\x12\x16\n" +
-	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xbb\x06\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xec\x06\n" +
 	"\fImportStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12;\n" +
@@ -2129,7 +2242,14 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\fseconds_left\x18\x12 \x01(\x03R\vsecondsLeft\x12\x1a\n" +
 	"\bmeasured\x18\x13 \x01(\bR\bmeasured\x12\x10\n" +
 	"\x03why\x18\x14 \x01(\tR\x03why\x129\n" +
-	"\twhy_parts\x18\x15 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\bwhyParts\"\xa9\x02\n" +
+	"\twhy_parts\x18\x15 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\bwhyParts\x12/\n" +
+	"\x04rule\x18\x16 \x01(\v2\x1b.dengbei.node.v1.ImportRuleR\x04rule\"\x8d\x01\n" +
+	"\n" +
+	"ImportRule\x12\x14\n" +
+	"\x05match\x18\x01 \x01(\tR\x05match\x12!\n" +
+	"\fpage_formats\x18\x02 \x03(\tR\vpageFormats\x12!\n" +
+	"\fitem_formats\x18\x03 \x03(\tR\vitemFormats\x12#\n" +
+	"\rvolume_tables\x18\x04 \x03(\tR\fvolumeTables\"\xa9\x02\n" +
 	"\n" +
 	"ImportSums\x122\n" +
 	"\x05total\x18\x01 \x01(\v2\x1c.dengbei.node.v1.ImportCountR\x05total\x12<\n" +
@@ -2247,7 +2367,7 @@ func file_node_nodepb_import_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_import_proto_rawDescData
 }
 
-var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
+var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
 var file_node_nodepb_import_proto_goTypes = []any{
 	(*BrowseImportRequest)(nil),       // 0: dengbei.node.v1.BrowseImportRequest
 	(*ImportFolder)(nil),              // 1: dengbei.node.v1.ImportFolder
@@ -2265,80 +2385,82 @@ var file_node_nodepb_import_proto_goTypes = []any{
 	(*LimitImportRequest)(nil),        // 13: dengbei.node.v1.LimitImportRequest
 	(*ImportLimits)(nil),              // 14: dengbei.node.v1.ImportLimits
 	(*ImportStatus)(nil),              // 15: dengbei.node.v1.ImportStatus
-	(*ImportSums)(nil),                // 16: dengbei.node.v1.ImportSums
-	(*ImportCount)(nil),               // 17: dengbei.node.v1.ImportCount
-	(*ImportGroup)(nil),               // 18: dengbei.node.v1.ImportGroup
-	(*ImportProblemCount)(nil),        // 19: dengbei.node.v1.ImportProblemCount
-	(*ListImportProblemsRequest)(nil), // 20: dengbei.node.v1.ListImportProblemsRequest
-	(*ListImportProblemsReply)(nil),   // 21: dengbei.node.v1.ListImportProblemsReply
-	(*ImportProblem)(nil),             // 22: dengbei.node.v1.ImportProblem
-	(*ImportPageRequest)(nil),         // 23: dengbei.node.v1.ImportPageRequest
-	(*AnswerImportRequest)(nil),       // 24: dengbei.node.v1.AnswerImportRequest
-	(*KeptOutRequest)(nil),            // 25: dengbei.node.v1.KeptOutRequest
-	(*KeptOutReply)(nil),              // 26: dengbei.node.v1.KeptOutReply
-	(*KeptOut)(nil),                   // 27: dengbei.node.v1.KeptOut
-	(*ImportReport)(nil),              // 28: dengbei.node.v1.ImportReport
-	(*MessagePart)(nil),               // 29: dengbei.node.v1.MessagePart
-	(*FilePageReply)(nil),             // 30: dengbei.node.v1.FilePageReply
+	(*ImportRule)(nil),                // 16: dengbei.node.v1.ImportRule
+	(*ImportSums)(nil),                // 17: dengbei.node.v1.ImportSums
+	(*ImportCount)(nil),               // 18: dengbei.node.v1.ImportCount
+	(*ImportGroup)(nil),               // 19: dengbei.node.v1.ImportGroup
+	(*ImportProblemCount)(nil),        // 20: dengbei.node.v1.ImportProblemCount
+	(*ListImportProblemsRequest)(nil), // 21: dengbei.node.v1.ListImportProblemsRequest
+	(*ListImportProblemsReply)(nil),   // 22: dengbei.node.v1.ListImportProblemsReply
+	(*ImportProblem)(nil),             // 23: dengbei.node.v1.ImportProblem
+	(*ImportPageRequest)(nil),         // 24: dengbei.node.v1.ImportPageRequest
+	(*AnswerImportRequest)(nil),       // 25: dengbei.node.v1.AnswerImportRequest
+	(*KeptOutRequest)(nil),            // 26: dengbei.node.v1.KeptOutRequest
+	(*KeptOutReply)(nil),              // 27: dengbei.node.v1.KeptOutReply
+	(*KeptOut)(nil),                   // 28: dengbei.node.v1.KeptOut
+	(*ImportReport)(nil),              // 29: dengbei.node.v1.ImportReport
+	(*MessagePart)(nil),               // 30: dengbei.node.v1.MessagePart
+	(*FilePageReply)(nil),             // 31: dengbei.node.v1.FilePageReply
 }
 var file_node_nodepb_import_proto_depIdxs = []int32{
 	3,  // 0: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
 	5,  // 1: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
 	3,  // 2: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
 	6,  // 3: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
-	29, // 4: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
+	30, // 4: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
 	2,  // 5: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
 	15, // 6: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
 	14, // 7: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	16, // 8: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
+	17, // 8: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
 	14, // 9: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
 	2,  // 10: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
 	14, // 11: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
-	16, // 12: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
-	18, // 13: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
-	19, // 14: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
-	29, // 15: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
-	17, // 16: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
-	17, // 17: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
-	17, // 18: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
-	17, // 19: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
-	17, // 20: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
-	17, // 21: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
-	22, // 22: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
-	29, // 23: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
-	27, // 24: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
-	27, // 25: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
-	0,  // 26: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
-	2,  // 27: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
-	7,  // 28: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
-	10, // 29: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
-	8,  // 30: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
-	20, // 31: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
-	12, // 32: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
-	13, // 33: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
-	23, // 34: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
-	25, // 35: dengbei.node.v1.Imports.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
-	24, // 36: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
-	8,  // 37: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
-	8,  // 38: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
-	1,  // 39: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
-	4,  // 40: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
-	15, // 41: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
-	11, // 42: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
-	15, // 43: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
-	21, // 44: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
-	15, // 45: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
-	15, // 46: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
-	30, // 47: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
-	26, // 48: dengbei.node.v1.Imports.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
-	15, // 49: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
-	28, // 50: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
-	9,  // 51: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
-	39, // [39:52] is the sub-list for method output_type
-	26, // [26:39] is the sub-list for method input_type
-	26, // [26:26] is the sub-list for extension type_name
-	26, // [26:26] is the sub-list for extension extendee
-	0,  // [0:26] is the sub-list for field type_name
+	17, // 12: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
+	19, // 13: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
+	20, // 14: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
+	30, // 15: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
+	16, // 16: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
+	18, // 17: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
+	18, // 18: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
+	18, // 19: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
+	18, // 20: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
+	18, // 21: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
+	18, // 22: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
+	23, // 23: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
+	30, // 24: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
+	28, // 25: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
+	28, // 26: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
+	0,  // 27: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
+	2,  // 28: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
+	7,  // 29: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
+	10, // 30: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
+	8,  // 31: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
+	21, // 32: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
+	12, // 33: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
+	13, // 34: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
+	24, // 35: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
+	26, // 36: dengbei.node.v1.Imports.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
+	25, // 37: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
+	8,  // 38: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
+	8,  // 39: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	1,  // 40: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
+	4,  // 41: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
+	15, // 42: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
+	11, // 43: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
+	15, // 44: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
+	22, // 45: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
+	15, // 46: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
+	15, // 47: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
+	31, // 48: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
+	27, // 49: dengbei.node.v1.Imports.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
+	15, // 50: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
+	29, // 51: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
+	9,  // 52: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	40, // [40:53] is the sub-list for method output_type
+	27, // [27:40] is the sub-list for method input_type
+	27, // [27:27] is the sub-list for extension type_name
+	27, // [27:27] is the sub-list for extension extendee
+	0,  // [0:27] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_import_proto_init() }
@@ -2355,7 +2477,7 @@ func file_node_nodepb_import_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_import_proto_rawDesc), len(file_node_nodepb_import_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
