@@ -45,6 +45,9 @@ func (r *run) hash(ctx context.Context, b *batch) error {
 	buf := make([]byte, 1<<20)
 	for _, it := range b.items {
 		for _, planned := range it.Files {
+			if b.files[planned.Path] != nil { // items share it
+				continue
+			}
 			f, err := r.pacer.open(ctx, b.source, planned)
 			if r.sums.Begin(); err == nil {
 				_, err = io.CopyBuffer(&r.sums, f, buf)
@@ -96,10 +99,16 @@ func (r *run) submit(ctx context.Context, b *batch, items []*importplan.Item, ou
 			return err
 		}
 	}
-	if err := r.submit(ctx, b, items[:len(items)/2], nil); err != nil {
+
+	bundles := importplan.Bundles(items)
+	if len(bundles) == 1 { // they cannot be tried apart
+		_, err := r.settle(items, []importplan.Outcome{setAside(items[0].Key, importplan.KindInspection, "", message.New("imports.refused"))})
 		return err
 	}
-	return r.submit(ctx, b, items[len(items)/2:], nil)
+	if err := r.submit(ctx, b, slices.Concat(bundles[:len(bundles)/2]...), nil); err != nil {
+		return err
+	}
+	return r.submit(ctx, b, slices.Concat(bundles[len(bundles)/2:]...), nil)
 }
 
 // attempt submits items as one record. split says that it has failed, and nobody knows for which of several items.

@@ -124,6 +124,7 @@ func (r *run) settle(items []*importplan.Item, outcomes []importplan.Outcome) (r
 	if len(outcomes) == 0 {
 		return items, nil
 	}
+	outcomes = importplan.WithSharing(items, outcomes)
 	settled, logged := map[importplan.Key]importplan.State{}, map[string]bool{}
 	for _, o := range outcomes {
 		if settled[o.Key] = o.State; o.State == importplan.Done && !logged[o.Record] {
@@ -216,9 +217,12 @@ func (r *run) nextBatch(ctx context.Context) (*batch, error) {
 }
 
 func diskBytes(items []*importplan.Item) (sizeBytes int64) {
+	counted := map[string]bool{}
 	for _, it := range items {
 		for _, f := range it.Files {
-			sizeBytes += f.SizeBytes + intake.BlockBytes
+			if !counted[f.Path] {
+				sizeBytes, counted[f.Path] = sizeBytes+f.SizeBytes+intake.BlockBytes, true
+			}
 		}
 	}
 	return sizeBytes

@@ -46,7 +46,7 @@ func (r *run) screen(ctx context.Context, b *batch) error {
 			return err
 		}
 
-		matches, err := r.files.Add(ctx, v.exclusions, it.Key.String(), b.digestsOf(it))
+		matches, err := r.files.Add(ctx, v.exclusions, sharerOf(it), b.digestsOf(it))
 		if err != nil {
 			return err
 		}
@@ -61,23 +61,43 @@ func (r *run) screen(ctx context.Context, b *batch) error {
 			delete(r.taken, key)
 		}
 	}
-	b.items = slices.DeleteFunc(b.items, func(it *importplan.Item) bool { return r.deferItem(b, it, found[it.Key]) })
+
+	// Items that share a file do not wait: they could come back only together.
+	for _, it := range b.items {
+		if d, held := r.held(b, it, found[it.Key]); held && it.Shares() {
+			o, err := r.outcomeOf(d)
+			if err != nil {
+				return err
+			}
+			b.faulty = append(b.faulty, o)
+		} else if held {
+			r.deferred[it.Key], r.taken[it.Key] = d, true
+		}
+	}
+	b.items = slices.DeleteFunc(b.items, func(it *importplan.Item) bool { return r.deferred[it.Key].item != nil })
 	return nil
 }
 
-// deferItem reports whether an item has to wait for its matches.
-func (r *run) deferItem(b *batch, it *importplan.Item, matches []exclusion.Match) bool {
+// sharerOf names an item for the count of those that have a file. The items of one volume's document count as one.
+func sharerOf(it *importplan.Item) string {
+	if it.Shares() {
+		return "shared"
+	}
+	return it.Key.String()
+}
+
+// held reports whether an item's matches keep it out so far.
+func (r *run) held(b *batch, it *importplan.Item, matches []exclusion.Match) (deferred, bool) {
 	faulty := slices.ContainsFunc(b.faulty, func(o importplan.Outcome) bool { return o.Key == it.Key })
 	if faulty || len(r.files.Holding(matches)) == 0 {
-		return false
+		return deferred{}, false
 	}
 
 	d := deferred{item: it, matches: matches, paths: map[digest.Digest]string{}}
 	for _, f := range it.Files {
 		d.paths[b.files[f.Path].SHA256] = f.Path
 	}
-	r.deferred[it.Key], r.taken[it.Key] = d, true
-	return true
+	return d, true
 }
 
 // earlierQuestions returns a problem for each of an item's own exclusions that nobody has cleared in this import.
@@ -91,9 +111,10 @@ func (v *standings) earlierQuestions(it *importplan.Item, own []*registrypb.Excl
 		if err != nil {
 			return nil, err
 		}
-		p.Path = it.Files[0].Path
 		if n := int(x.GetFile()); n > 0 && n <= len(it.Files) {
 			p.Path, p.Page = it.Files[n-1].Path, x.GetPage()
+		} else if len(it.Files) > 0 {
+			p.Path = it.Files[0].Path
 		}
 		problems = append(problems, p)
 	}
@@ -121,17 +142,8 @@ func (v *standings) unanswered(it *importplan.Item, matches []exclusion.Match, o
 // settleDeferred sets aside the items whose excluded files have not turned out to be common.
 func (r *run) settleDeferred() error {
 	var outcomes []importplan.Outcome
-	for key, d := range r.deferred {
-		var all []*registrypb.Exclusion
-		paths := map[string]string{} // by exclusion
-		for _, m := range r.files.Holding(d.matches) {
-			all = append(all, m.Exclusions...)
-			for _, x := range m.Exclusions {
-				paths[idOf(x)] = d.paths[m.File]
-			}
-		}
-
-		o, err := r.keptOutcome(key, all, paths)
+	for _, d := range r.deferred {
+		o, err := r.outcomeOf(d)
 		if err != nil {
 			return err
 		}
@@ -140,6 +152,18 @@ func (r *run) settleDeferred() error {
 
 	_, err := r.settle(nil, outcomes)
 	return err
+}
+
+func (r *run) outcomeOf(d deferred) (importplan.Outcome, error) {
+	var all []*registrypb.Exclusion
+	paths := map[string]string{} // by exclusion
+	for _, m := range r.files.Holding(d.matches) {
+		all = append(all, m.Exclusions...)
+		for _, x := range m.Exclusions {
+			paths[idOf(x)] = d.paths[m.File]
+		}
+	}
+	return r.keptOutcome(d.item.Key, all, paths)
 }
 
 // keptOutcome returns what some exclusions make of an item: only those with the gravest reason count, and the others after its answer.

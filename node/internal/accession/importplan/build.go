@@ -145,6 +145,7 @@ func (b *builder) withhold() error {
 				return err
 			}
 			r.isNew, r.withheld = known.Standing == New, known.Standing != New && known.Standing != Cleared
+			r.keptOut = known.Standing == Ended || known.Standing == Confirmed
 		}
 		if err := b.step(); err != nil {
 			return err
@@ -156,7 +157,7 @@ func (b *builder) withhold() error {
 // addFiles walks the source, and gives each file to its row.
 func (b *builder) addFiles() error {
 	walk := func(visit func(*entry) error) error { return b.source.walk(b.ctx, b.settings.GetCatalogues(), visit) }
-	if err := b.survey(walk); err != nil {
+	if err := b.survey(b.ctx, walk); err != nil {
 		return err
 	}
 	if err := walk(b.addFile); err != nil {
@@ -173,27 +174,46 @@ func (b *builder) addFiles() error {
 }
 
 func (b *builder) addFile(e *entry) error {
-	n, size, kind := b.find(e.path), strconv.FormatInt(e.sizeBytes, 10), formatOf(e.path)
-	r, count := &b.rows[n], &nodepb.ImportCount{Files: 1, SizeBytes: e.sizeBytes}
+	found, count := b.find(e.path), &nodepb.ImportCount{Files: 1, SizeBytes: e.sizeBytes}
 	if e.isFolder {
 		count.Files = 0
 	}
-	b.held.add(hashOf(e.kind, e.path, size))
+	b.held.add(hashOf(e.kind, e.path, strconv.FormatInt(e.sizeBytes, 10)))
 	add(b.summary.Sums.Total, count, 1)
 	if err := b.step(); err != nil {
 		return err
 	}
-	if n == 0 {
+
+	if len(found.rows) == 0 {
+		if e.kind == "" && found.why != nil {
+			e.detail = found.why
+		}
 		add(b.summary.Sums.SetAside, count, 1)
 		return b.addProblem(b.summary, 0, NewProblem(cmp.Or(e.kind, KindNoRow), e.path, e.detail), false)
 	}
-	r.files, r.sizeBytes, r.modNanos = r.files+int32(count.Files), r.sizeBytes+e.sizeBytes, max(r.modNanos, e.modNanos)
+
+	for i, n := range found.rows {
+		r := &b.rows[n]
+		r.files, r.sizeBytes, r.shares = r.files+int32(count.Files), r.sizeBytes+e.sizeBytes, r.shares || len(found.rows) > 1
+		if i > 0 {
+			r.borrowedFiles, r.borrowedBytes = r.borrowedFiles+int32(count.Files), r.borrowedBytes+e.sizeBytes
+		}
+		if err := b.addToRow(n, e); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (b *builder) addToRow(n int32, e *entry) error {
+	r, size, kind := &b.rows[n], strconv.FormatInt(e.sizeBytes, 10), formatOf(e.path)
+	r.modNanos = max(r.modNanos, e.modNanos)
 	r.formats[kind]++
 	r.identity.addFile(e.path, e.sizeBytes)
 	if e.kind == "" && e.sizeBytes == 0 && kind < document {
 		e.kind, e.detail = KindBadFile, message.New("import_plan.empty_file")
 	}
-	if r.blocked = r.blocked || e.kind != ""; r.withheld || b.isClassified(r) {
+	if r.blocked = r.blocked || e.kind != ""; r.withheld || b.isClassified(r) || b.volumes[r.inVolume].unfit != nil {
 		return nil
 	}
 	r.stored = true
@@ -254,7 +274,7 @@ func (b *builder) finish() error {
 		return fmt.Errorf("settings: %w", err)
 	}
 	digest := sha256.Sum256(slices.Concat(b.digest, b.held[:], settings))
-	b.summary.Plan = hex.EncodeToString(digest[:])
+	b.summary.Plan, b.summary.Rule = hex.EncodeToString(digest[:]), b.rule()
 	if err := b.division.save(b.writer, b.summary); err != nil {
 		return err
 	}

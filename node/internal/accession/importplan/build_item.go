@@ -8,6 +8,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 )
 
 // volumePrefix stands before the name of each element that an item has from the row of its volume.
@@ -30,6 +31,11 @@ type draft struct {
 	placed   bool // it has a record in the plan
 	problems []*nodepb.ImportProblem
 	accepted []*nodepb.ImportProblem
+
+	// Of items that share files:
+	together int    // in the first: how many they are
+	beside   *draft // in the others: the first
+	in       *batch
 }
 
 func (d *draft) note(kind string, detail *message.Message) {
@@ -54,23 +60,49 @@ func (b *builder) isPartOfItems(r *row) bool { return r.hasItems && r.files == 0
 
 func (b *builder) addItem(n int64) error {
 	r := &b.rows[n]
-	if b.isPartOfItems(r) {
+	if b.isPartOfItems(r) || r.added {
 		return nil
 	}
-	d, err := b.draft(n)
+	if r.shares {
+		return b.addSharing(&b.volumes[r.inVolume])
+	}
+
+	d, err := b.judged(n)
 	if err != nil {
 		return err
 	}
-	if err := b.judge(d); err != nil {
-		return err
+	return b.addJudged(d)
+}
+
+func (b *builder) judged(n int64) (*draft, error) {
+	d, err := b.draft(n)
+	if err != nil {
+		return nil, err
 	}
-	count := &nodepb.ImportCount{Rows: 1, Items: 1, Files: uint64(r.files), SizeBytes: r.sizeBytes}
-	if volume := &b.rows[r.volume]; r.volume != 0 && b.isPartOfItems(volume) && !volume.counted {
+	return d, b.judge(d)
+}
+
+func (b *builder) addJudged(d *draft) error {
+	count := &nodepb.ImportCount{Rows: 1, Items: 1, Files: uint64(d.files - d.borrowedFiles), SizeBytes: d.sizeBytes - d.borrowedBytes}
+	if volume := &b.rows[d.volume]; d.volume != 0 && b.isPartOfItems(volume) && !volume.counted {
 		count.Rows, volume.counted = 2, true
 	}
 	b.summary.Sums.Total.Items++
 	add(b.summary.of(d.state), count, 1)
 	return b.store(d, count)
+}
+
+// unfit returns why a row's volume keeps it out, or nil.
+func (b *builder) unfit(r *row) *message.Message {
+	if r.lacksVolume {
+		return message.New("import_plan.volume_no_row")
+	}
+	return b.volumes[r.inVolume].unfit
+}
+
+// isWithoutFiles reports a row that is to be registered as not digitised. One that names a file has lost it.
+func (b *builder) isWithoutFiles(r *row) bool {
+	return b.settings.GetWithoutFiles() && r.files == 0 && !r.blocked && r.rival == 0 && r.value(fieldFileName) == "" && b.unfit(r) == nil
 }
 
 // draft reads a row, and looks it up.
@@ -93,11 +125,15 @@ func (b *builder) draft(n int64) (d *draft, err error) {
 		}
 		d.fields = it.Fields()
 	}
-	d.metadata = it.Metadata
+	if d.metadata = it.Metadata; r.shares {
+		d.metadata = append(d.metadata, b.sharedPages(r, int32(n)))
+	} else if b.isWithoutFiles(r) {
+		d.metadata = append(d.metadata, intake.Element{Name: item.DigitisationElement, Value: item.NotDigitised})
+	}
 	for _, e := range d.metadata {
 		r.identity.addElement(e.Name, e.Value)
 	}
-	if d.fingerprint = Fingerprint(r.identity.all); d.fields.Code == "" && r.files == 0 {
+	if d.fingerprint = Fingerprint(r.identity.all); d.fields.Code == "" && r.files == 0 && !b.isWithoutFiles(r) {
 		return d, nil
 	}
 	key := r.identity.key(d.fields.Code)
@@ -127,7 +163,9 @@ func (b *builder) judge(d *draft) error {
 		return b.judgeNew(d)
 	case d.repeated && int64(d.rival) < d.id:
 		b.noteRival(d)
-	case d.files == 0:
+	case b.unfit(d.row) != nil:
+		d.note(KindChanged, b.unfit(d.row))
+	case d.files == 0 && d.fingerprint != d.known.Fingerprint:
 		d.state = Missing
 		d.note(KindGone, nil)
 	case d.fingerprint != d.known.Fingerprint:
@@ -157,6 +195,11 @@ func (b *builder) judgeNew(d *draft) error {
 	for i := range d.faults {
 		d.note(KindBadValue, faultMessage(&d.faults[i]))
 	}
+	if why := b.unfit(d.row); why != nil {
+		d.note(KindVolume, why)
+		return nil
+	}
+
 	var missing []string
 	if b.hasNames(d.row) {
 		missing = b.names.missing(d.row)
@@ -168,6 +211,7 @@ func (b *builder) judgeNew(d *draft) error {
 	switch {
 	case d.rival != 0:
 		b.noteRival(d)
+	case b.isWithoutFiles(d.row):
 	case d.files == 0 && !d.blocked:
 		if d.state = Missing; len(missing) == 0 {
 			d.note(KindNoFiles, b.whyNoFiles(d.row))
@@ -206,6 +250,8 @@ func (b *builder) whyNoFiles(r *row) *message.Message {
 	key := r.code()
 	if b.match == matchPattern {
 		key = b.fill(r)
+	} else if b.match == matchPath {
+		key = r.value(fieldFileName)
 	}
 	if key == "" {
 		return message.New("import_plan.no_key", "value", b.keyField())
@@ -217,6 +263,10 @@ func (b *builder) checkPages(d *draft) error {
 	var differs *message.Message
 	if stated, ok := d.number(fieldPages); d.missingPage > 0 {
 		differs = message.New("import_plan.page_missing", "n", strconv.Itoa(int(d.missingPage)))
+	} else if v := &b.volumes[d.inVolume]; v.pagesFit || d.shares { // the check of its volume has counted them
+		if d.miscounted {
+			differs = message.New("import_plan.pages_in_volume")
+		}
 	} else if ok && !d.hasItems && stated < 1<<30 {
 		pages, err := countPages(b.ctx, b.source, d.formats, int32(stated), func() ([]File, error) {
 			var it Item
@@ -263,13 +313,14 @@ func (b *builder) store(d *draft, count *nodepb.ImportCount) (err error) {
 		record = ""
 	}
 	if d.placed {
-		in := b.division.place(&d.fields, record, count, len(content)+int(d.pathBytes))
-		id, in.waits = in.id, in.waits || d.state == Waiting
-	} else if key := groupKeyOf(&d.fields); d.state != Classified {
+		d.in = b.division.place(d, record, count, len(content)+int(d.pathBytes))
+		id, d.in.waits = d.in.id, d.in.waits || d.state == Waiting
+	}
+	if key := groupKeyOf(&d.fields); (!d.placed || d.shares) && d.state != Classified { // items that share a file may be of several groups
 		if err := b.exec("INSERT INTO unplaced VALUES (?, ?, ?, ?)", d.id, key.fonds, key.year, key.retention); err != nil {
 			return err
 		}
 	}
 	newer := d.state == Done && d.modNanos > d.known.At.UnixNano()
-	return b.exec(insertItem, d.id, d.key, d.fingerprint[:], int(d.state), id, d.sheet.id, d.line(), int64(count.Rows), d.files, d.sizeBytes, record, newer)
+	return b.exec(insertItem, d.id, d.key, d.fingerprint[:], int(d.state), id, d.sheet.id, d.line(), int64(count.Rows), int64(count.Files), count.SizeBytes, record, newer)
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 	"testing"
 
@@ -48,8 +49,41 @@ func TestMatching(t *testing.T) {
 			name:      "volumes that were scanned page by page",
 			catalogue: "档号,题名,页号\nZ1-7-1,甲,1\nZ1-7-2,乙,3\nZ1-7-3,丙,5-6\n",
 			files:     []string{"Z1-7/001.jpg", "Z1-7/002.jpg", "Z1-7/004.jpg", "Z1-7/005.jpg", "Z1-7/006.jpg", "Z1-7/007.jpg"},
-			items:     []string{"甲: Z1-7/001.jpg Z1-7/002.jpg", "丙: Z1-7/005.jpg Z1-7/006.jpg"},
-			problems:  []string{"no_row 0 Z1-7/007.jpg", "page_count 3"},
+			problems:  []string{"volume 2", "volume 3", "volume 4"},
+		},
+		{
+			name:      "an inserted leaf, a cover, and two items on one page",
+			catalogue: "档号,题名,张号\nZ1-7-1,甲,第1页\nZ1-7-2,乙,3\nZ1-7-3,丙,3-4\n",
+			files:     []string{"Z1-7/001.jpg", "Z1-7/002.jpg", "Z1-7/002-1.jpg", "Z1-7/003.jpg", "Z1-7/004.jpg", "Z1-7/FM001.jpg"},
+			items:     []string{"甲: Z1-7/001.jpg Z1-7/002-1.jpg Z1-7/002.jpg", "乙: Z1-7/003.jpg", "丙: Z1-7/003.jpg Z1-7/004.jpg"},
+			problems:  []string{"no_row 0 Z1-7/FM001.jpg"},
+		},
+		{
+			name:      "a classified row without a page number, and a range that became a date",
+			catalogue: "档号,题名,页号,密级\nZ1-7-1,甲,1,\nZ1-7-2,乙,,机密\nZ1-8-1,丙,1,\nZ1-8-2,丁,2024-02-03,\n",
+			files:     []string{"Z1-7/001.jpg", "Z1-7/002.jpg", "Z1-7/003.jpg", "Z1-8/001.jpg", "Z1-8/002.jpg", "Z1-8/003.jpg"},
+			problems:  []string{"classified 3", "volume 2", "volume 4", "volume 5"},
+		},
+		{
+			name:      "items that share a document wait for each other",
+			catalogue: "档号,题名,页号\nZ1-7-1,甲,1\nZ1-7-2,乙（机密）,2\nZ1-8-1,丙,1\nZ1-8-2,丁,2\n",
+			files:     []string{"Z1-7.pdf", "Z1-8.pdf"},
+			items:     []string{"丙: Z1-8.pdf", "丁: Z1-8.pdf"},
+			problems:  []string{"question 3", "shared_file 2"},
+		},
+		{
+			name:      "a lost file, and that of another year",
+			catalogue: "题名,原文路径\n甲,D:\\scan\\1998\\0002.pdf\n乙,D:\\scan\\东村\\0003.pdf\n丙,D:\\scan\\东村\\0004.pdf\n",
+			files:     []string{"1999/0002.pdf", "西村/0003.pdf", "东村/0004.pdf"},
+			items:     []string{"丙: 东村/0004.pdf"},
+			problems:  []string{"no_files 2", "no_files 3", "no_row 0 1999/0002.pdf", "no_row 0 西村/0003.pdf"},
+		},
+		{
+			name:      "folders of another fonds or term, and names that only begin with a code",
+			catalogue: "全宗号,档号,题名,保管期限\nJ001,WS-1,甲,永久\n",
+			files:     []string{"J001/WS-1.pdf", "J001/WS-1A.pdf", "J001/WS-1（作废）.pdf", "J001/短期/WS-1.pdf", "J002/WS-1.pdf"},
+			items:     []string{"甲: J001/WS-1.pdf"},
+			problems:  []string{"no_row 0 J001/WS-1A.pdf", "no_row 0 J001/WS-1（作废）.pdf", "no_row 0 J001/短期/WS-1.pdf", "no_row 0 J002/WS-1.pdf"},
 		},
 		{
 			name:      "names in GBK",
@@ -68,7 +102,7 @@ func TestMatching(t *testing.T) {
 }
 
 func TestClassifiedRowsLeaveNothing(t *testing.T) {
-	h := newHoldings(t, "档号,题名,密级,文件名\nB1-1,隐一,,\nB1-1,隐二,,\nB1-1,隐三,秘密★10年,\nB1-2,隐四,,hide4.jpg;z-hide5.jpg\nB1-3,隐五,绝密,z-hide5.jpg\nB1-4,明,公开,\n",
+	h := newHoldings(t, "档号,题名,密级,文件名\nB1-1,隐一,,\nB1-1,隐二,,\nB1-1,隐三,秘密★10年,\nB1-2,隐四,,hide4.jpg;z-hide5.jpg\nB1-3,隐五,绝密,z-hide5.jpg\nB1-4,明,公开,B1-4\n",
 		"B1-1/hide1.jpg", "hide4.jpg", "z-hide5.jpg", "B1-3/hide6.jpg", "B1-4/1.jpg")
 	h.settings.Columns = []*nodepb.ImportColumn{{Heading: "密级", Field: "备注"}}
 	p := h.plan()
@@ -100,6 +134,38 @@ func TestVolumesBesideItems(t *testing.T) {
 		t.Errorf("%d rows; want 8", rows)
 	}
 	h.wantErased("隐卷")
+}
+
+func TestStaffSayWhichTableHasTheVolumes(t *testing.T) {
+	h := newHoldings(t, "档号,题名\nZ1-7-1,甲\n", "Z1-7/Z1-7-1.pdf")
+	h.write("AJ.csv", "DH,AJTM,MJ\nZ1-7,隐卷,机密\n")
+	h.settings.Catalogues = append(h.settings.Catalogues, h.path("AJ.csv"))
+	p := h.plan()
+	if h.want(p, nil, []string{"classified 2", "question 2"}); fmt.Sprint(p.Summary().GetRule().GetVolumeTables()) != "[AJ.csv]" {
+		t.Errorf("the rule is %v; want AJ.csv as volumes", p.Summary().GetRule())
+	}
+
+	h.settings.VolumeTables = []string{"目录.csv"}
+	if got := h.plan().Summary().GetRule().GetVolumeTables(); fmt.Sprint(got) != "[目录.csv]" {
+		t.Errorf("the tables of volumes are %v; want the named one", got)
+	}
+}
+
+func TestRowsWithoutFilesComeInOnRequest(t *testing.T) {
+	h := newHoldings(t, "档号,题名,文件名\nA1-1,甲,\nA1-2,乙,\nA1-3,丙,lost.pdf\n,丁,\n", "A1-1.pdf")
+	h.want(h.plan(), []string{"甲: A1-1.pdf"}, []string{"no_files 3", "no_files 4", "no_files 5"})
+
+	h.settings.WithoutFiles = true
+	p := h.plan()
+	h.want(p, []string{"甲: A1-1.pdf", "乙:", "丁:"}, []string{"no_files 4"})
+	if got := fmt.Sprint(h.records(p)[0][1].Metadata); !strings.Contains(got, "未数字化") {
+		t.Errorf("the entry is %s; want it marked", got)
+	}
+
+	h.register(slices.Concat(h.records(p)...), "R1")
+	if s := h.plan().Summary(); s.Sums.Registered.Items != 3 {
+		t.Errorf("after the registration: %v; want three registered", s)
+	}
 }
 
 func TestDivision(t *testing.T) {
@@ -186,6 +252,8 @@ func TestWrongSettings(t *testing.T) {
 		"an absent column":    func(s *nodepb.ImportSettings) { s.Pattern = "{件号}" },
 		"an unknown field":    func(s *nodepb.ImportSettings) { s.Columns = []*nodepb.ImportColumn{{Heading: "题名", Field: "名"}} },
 		"an unknown heading":  func(s *nodepb.ImportSettings) { s.Columns = []*nodepb.ImportColumn{{Heading: "名", Field: "题名"}} },
+		"an absent table":     func(s *nodepb.ImportSettings) { s.VolumeTables = []string{"AJ.dbf"} },
+		"unknown numbers":     func(s *nodepb.ImportSettings) { s.Numbers = "sheets" },
 		"too large records":   func(s *nodepb.ImportSettings) { s.MaxRecordItems = maxRecordItems + 1 },
 	} {
 		h := newHoldings(t, "档号,题名\nA1-1,甲\n", "A1-1.jpg")

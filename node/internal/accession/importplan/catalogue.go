@@ -29,6 +29,8 @@ type sheet struct {
 	catalogue string            // as the settings name it
 	dir       string            // of the catalogue in the source, as a name is compared; "" if it lies elsewhere
 	sum       [sha256.Size]byte // of the catalogue
+
+	hasVolumeRows bool // some of its items have a row in a table of volumes
 }
 
 // place names a sheet in a message.
@@ -52,6 +54,8 @@ type catalogues struct {
 	sheets   []*sheet
 	match    string // as set, or else as proposed
 	digest   []byte // of their bytes
+
+	referred map[string][]*sheet // see [catalogues.isReferredTo]
 }
 
 func readCatalogues(ctx context.Context, source *Source, settings *nodepb.ImportSettings) (*catalogues, error) {
@@ -85,8 +89,11 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 			dir, _ = delivery.NameKey(path.Dir(rel))
 		}
 		for _, h := range sheets {
-			c.sheets = append(c.sheets, &sheet{h, len(c.sheets) + 1, file, dir, sum})
+			c.sheets = append(c.sheets, &sheet{Holdings: h, id: len(c.sheets) + 1, catalogue: file, dir: dir, sum: sum})
 		}
+	}
+	if err := c.findVolumeTables(); err != nil {
+		return nil, err
 	}
 	c.digest, c.match = hash.Sum(nil), cmp.Or(settings.GetMatch(), c.propose())
 	return c, nil
@@ -121,15 +128,28 @@ func (c *catalogues) propose() string {
 	has := func(field string) bool {
 		return slices.ContainsFunc(c.sheets, func(s *sheet) bool { return s.Taken && s.Headings.Index(field) >= 0 })
 	}
-	switch {
+	switch hasCodes := has(fieldCode) || has(fieldVolumeCode); {
 	case c.settings.GetPattern() != "":
 		return matchPattern
-	case has(fieldFileName):
+	case has(fieldFileName) && (c.mostNameFiles() || !hasCodes):
 		return matchPath
-	case has(fieldCode), has(fieldVolumeCode):
+	case hasCodes:
 		return matchCode
 	}
 	return matchPattern
+}
+
+// mostNameFiles reports whether at least half of the items name their files.
+func (c *catalogues) mostNameFiles() bool {
+	items, naming := 0, 0
+	for _, s := range c.sheets {
+		for n := 0; s.Taken && !s.Volumes && n < len(s.Entries); n++ {
+			if items++; s.Entries[n].Value(fieldFileName) != "" {
+				naming++
+			}
+		}
+	}
+	return 2*naming >= items
 }
 
 // unread returns why the rows of a sheet cannot be imported with the settings, or nil.
@@ -155,7 +175,7 @@ func (c *catalogues) unread(s *sheet) *message.Message {
 				return message.New("import_plan.no_column", "value", field[1])
 			}
 		}
-	case lacks(fieldCode) && lacks(fieldVolumeCode) && (c.match == matchCode || lacks(fieldFileName)):
+	case c.match == matchPath && lacks(fieldFileName), c.match == matchCode && lacks(fieldCode) && lacks(fieldVolumeCode):
 		return message.New("import_plan.no_column", "value", c.keyField())
 	}
 	return nil
@@ -212,27 +232,35 @@ type row struct {
 	sheet *sheet
 	entry int32
 
-	volume int32 // the row that describes its volume
-	rival  int32 // a row with the same code or files
+	volume   int32 // the row that describes its volume
+	rival    int32 // a row with the same code or files
+	inVolume int32 // in [matcher.volumes]
 
-	repeated   bool // the rival has the same code
-	classified bool // it has a secrecy level, or its rival has
-	marked     bool // an officer has to be asked
-	hasItems   bool // it is the volume of another row
-	counted    bool // it is such a volume without files, and an item has counted it
+	repeated    bool // the rival has the same code
+	classified  bool // it has a secrecy level, or its rival has
+	marked      bool // an officer has to be asked
+	hasItems    bool // it is the volume of another row
+	counted     bool // it is such a volume without files, and an item has counted it
+	lacksVolume bool // the table of volumes has no row for the one that it names
+	keptOut     bool // it was purged, destroyed or confirmed as classified
+	shares      bool // other rows have some of its files too
+	miscounted  bool // its 页数 differs from its pages in its volume, which the settings accept
+	added       bool // the plan has it
 
 	blocked  bool // one of its files has a problem
 	withheld bool // its paths are not stored
 	stored   bool // some of them are
 	isNew    bool // nothing is known of its code
 
-	missingPage int32
-	files       int32
-	pathBytes   int32
-	formats     formats
-	sizeBytes   int64
-	modNanos    int64 // of its newest file
-	identity    identity
+	missingPage   int32
+	files         int32
+	pathBytes     int32
+	formats       formats
+	sizeBytes     int64
+	borrowedFiles int32 // of its files, those that count for another row
+	borrowedBytes int64
+	modNanos      int64 // of its newest file
+	identity      identity
 }
 
 func (r *row) value(field string) string { return r.sheet.Entries[r.entry].Value(field) }

@@ -39,8 +39,10 @@ func Describe(ctx context.Context, items []*Item) (*Description, error) {
 	for n, it := range items {
 		listed[n].Metadata = it.Metadata
 		for _, f := range it.Files {
+			if _, shared := sizes[f.Path]; !shared {
+				d.Record.Files = append(d.Record.Files, intake.File{Path: f.Path, SizeBytes: f.SizeBytes})
+			}
 			listed[n].Files, sizes[f.Path] = append(listed[n].Files, f.Path), f.SizeBytes
-			d.Record.Files = append(d.Record.Files, intake.File{Path: f.Path, SizeBytes: f.SizeBytes})
 		}
 	}
 	d.CataloguePath = "存量导入目录.csv"

@@ -72,11 +72,14 @@ func (d *division) group(f *delivery.Fields) *group {
 	return g
 }
 
-// place returns the record of an item: the registered one with a number, or else one that has room.
-func (d *division) place(f *delivery.Fields, record string, count *nodepb.ImportCount, catalogueBytes int) *batch {
-	g := d.group(f)
-	b := g.registered[record]
-	if b == nil && record == "" && g.open != nil && g.open.count.Items < d.most.Items && g.open.count.Files+count.Files <= d.most.Files &&
+// place returns the record of an item: the registered one with a number, that of the items which share its files, or else one that has room.
+func (d *division) place(it *draft, record string, count *nodepb.ImportCount, catalogueBytes int) *batch {
+	g := d.group(&it.fields)
+	b, items := g.registered[record], uint64(max(it.together, 1))
+	if it.beside != nil {
+		b = it.beside.in
+	}
+	if b == nil && record == "" && g.open != nil && g.open.count.Items+items <= d.most.Items && g.open.count.Files+count.Files <= d.most.Files &&
 		g.open.count.SizeBytes+count.SizeBytes <= d.most.SizeBytes && g.open.catalogueBytes+catalogueBytes <= maxCatalogueBytes {
 		b = g.open
 	}

@@ -29,7 +29,7 @@ func GroupOf(it *item.Item) (fonds string, year int, retention string) {
 
 // Groups adds up the first groups, also their items that are in no record of the plan. Classified rows are in none. It reads every item.
 func (p *Plan) Groups() (groups []Group, _ error) {
-	const query = `SELECT ifnull(b.fonds, u.fonds) f, ifnull(b.year, u.year) y, ifnull(b.retention, u.retention) r, state,
+	const query = `SELECT ifnull(u.fonds, b.fonds) f, ifnull(u.year, b.year) y, ifnull(u.retention, b.retention) r, state,
 		sum(row_count), count(*), sum(file_count), sum(bytes) FROM item i LEFT JOIN batch b ON b.id = batch LEFT JOIN unplaced u ON u.item = i.id
 		WHERE state != ? AND f IS NOT NULL GROUP BY f, y, r, state ORDER BY f, y, r`
 	p.mu.Lock()

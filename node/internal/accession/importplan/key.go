@@ -60,13 +60,19 @@ func (s *sum) add(h sum) {
 }
 
 // identity collects the key and the fingerprint of an item.
-type identity struct{ paths, all sum }
+type identity struct {
+	paths, all sum
+	byRow      bool // its paths do not tell it from others, since it shares its files or has none
+	row        sum  // of its elements
+}
 
 // addElement leaves out what changes with other rows: the running number, and the description of the volume.
 func (id *identity) addElement(name, value string) {
 	if name != fieldSequence && !strings.HasPrefix(name, volumePrefix) {
 		id.all.add(hashOf("e", name, value))
 	}
+	id.row.add(hashOf("e", name, value))
+	id.byRow = id.byRow || name == item.SharedPagesElement || name == item.DigitisationElement && value == item.NotDigitised
 }
 
 func (id *identity) addFile(path string, sizeBytes int64) {
@@ -75,6 +81,9 @@ func (id *identity) addFile(path string, sizeBytes int64) {
 }
 
 func (id *identity) key(code string) Key {
+	if code == "" && id.byRow {
+		return Key(id.row)
+	}
 	if code == "" {
 		return Key(id.paths)
 	}

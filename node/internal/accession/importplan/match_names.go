@@ -5,6 +5,7 @@ import (
 	"iter"
 	"path"
 	"regexp"
+	"slices"
 	"strings"
 
 	"dengbei/registry/delivery"
@@ -12,8 +13,9 @@ import (
 
 // names serves rows that name their files. It has a place for each ending of such a name, by hash, since there may be ten million.
 type names struct {
-	seed   maphash.Seed
-	places map[uint64]place
+	seed    maphash.Seed
+	places  map[uint64]place
+	folders map[uint64]bool // the names of the folders in rows' paths, and whether the source has such a one
 }
 
 // place is what the rows want, and the source has, under one ending of a path.
@@ -25,14 +27,30 @@ type place struct {
 	count  uint8  // of those
 	single bool   // only one of them can be meant
 	whole  bool   // it is the whole path of one
+	before keyed  // the folders before that ending in any of them
 
 	rows [2]int32 // that have it as an ending, and as a whole path
+}
+
+// keyed says whether folders have a number or a term in their names, as 1998 and 永久 have. Such a folder is part of what identifies a file.
+type keyed struct{ nearest, any bool }
+
+var keyedName = regexp.MustCompile(`[0-9]|永久|长期|短期|定期`)
+
+// keyedBefore looks at the folders of a path that stand before an ending.
+func keyedBefore(whole, ending string) keyed {
+	folders := strings.Split(whole, "/")
+	folders = folders[:len(folders)-strings.Count(ending, "/")-1]
+	if len(folders) == 0 {
+		return keyed{}
+	}
+	return keyed{keyedName.MatchString(folders[len(folders)-1]), slices.ContainsFunc(folders, keyedName.MatchString)}
 }
 
 // maxFormats is how many documents or folders one name may stand for, as TIF/Z1-7 and PDF/Z1-7.pdf.
 const maxFormats = 8
 
-func newNames() *names { return &names{maphash.MakeSeed(), map[uint64]place{}} }
+func newNames() *names { return &names{maphash.MakeSeed(), map[uint64]place{}, map[uint64]bool{}} }
 
 func (x *names) hash(s string) uint64 { return maphash.String(x.seed, s) }
 
@@ -50,25 +68,36 @@ func endings(p string) iter.Seq[string] {
 	}
 }
 
-// targets yields the places of all that a file can be named by: itself, its name without the extension, and its folders.
-func (x *names) targets(file string, visit func(at uint64, p place, target string, whole, isFile bool)) {
+// target is one of the things that a file can be named by, with an ending of it that a row wants.
+type target struct {
+	at           uint64
+	place        place
+	path, ending string
+	whole        bool // the ending is all of the path
+	isFile       bool // it is no folder
+	single       bool // it has the extension, or is a number
+}
+
+// targets visits all that a file can be named by: itself, its name without the extension, and its folders.
+func (x *names) targets(file string, visit func(target)) {
 	if len(x.places) == 0 {
 		return
 	}
 	key, _ := delivery.NameKey(file)
-	for target, isFile := key, true; target != "." && target != "/"; isFile = false {
+	stem := strings.TrimSuffix(key, path.Ext(key))
+	for name := key; name != "." && name != "/"; {
 		whole := true
-		for ending := range endings(target) {
+		for ending := range endings(name) {
 			at := x.hash(ending)
 			if p, ok := x.places[at]; ok {
-				visit(at, p, target, whole, isFile || isNumber(ending))
+				visit(target{at, p, name, ending, whole, len(name) >= len(stem), name == key || isNumber(ending)})
 			}
 			whole = false
 		}
-		if ext := path.Ext(target); isFile && ext != "" {
-			target = strings.TrimSuffix(target, ext)
+		if name == key && stem != key {
+			name = stem
 		} else {
-			target = path.Dir(target)
+			name = path.Dir(name)
 		}
 	}
 }
@@ -94,7 +123,11 @@ func (x *names) readings(r *row, name string) (id uint32, _ iter.Seq2[string, re
 		}
 		first, isList := true, strings.ContainsAny(name, "\r\n") || strings.ContainsAny(key, ";|,、") && listed.MatchString(key)
 		for ending := range endings(key) {
-			if !yield(ending, reading{sure: first || strings.Contains(ending, "/"), partial: first || elsewhere}) || isList {
+			as := reading{sure: first || strings.Contains(ending, "/"), partial: first || elsewhere, dropped: keyedBefore(key, ending)}
+			if names := strings.Split(key, "/"); !first {
+				as.parent = names[len(names)-strings.Count(ending, "/")-2]
+			}
+			if !yield(ending, as) || isList {
 				return
 			}
 			first = false
@@ -106,13 +139,32 @@ func (x *names) readings(r *row, name string) (id uint32, _ iter.Seq2[string, re
 type reading struct {
 	sure    bool // as a whole path, even if other names end so
 	partial bool // as the end of a longer path too
+
+	parent  string // the folder before the ending in the name; empty if the ending is all of it
+	dropped keyed  // the folders before the ending in the name
+}
+
+// contradicted reports whether what has an ending lies in another folder than the name says, as 1999/0002.pdf does for D:\1998\0002.pdf.
+func (x *names) contradicted(ending string, as reading, p place) bool {
+	switch {
+	case as.parent == "":
+		return false
+	case x.folders[x.hash(as.parent)]: // the file would be in it
+		return true
+	case p.whole:
+		return false
+	}
+	return as.dropped.nearest && p.before.nearest || as.dropped.any && p.before.any && !keyedName.MatchString(path.Dir(ending))
 }
 
 // want enters the names of a row.
 func (x *names) want(r *row) {
 	delivery.SplitNames(r.value(fieldFileName), func(name string) bool {
 		id, readings := x.readings(r, name)
-		for ending := range readings {
+		for ending, as := range readings {
+			if as.parent != "" {
+				x.folders[x.hash(as.parent)] = false
+			}
 			p, ok := x.places[x.hash(ending)]
 			p.several, p.wantedBy = p.several || ok && p.wantedBy != id, id
 			x.places[x.hash(ending)] = p
@@ -123,12 +175,22 @@ func (x *names) want(r *row) {
 
 // see notes a file of the source.
 func (x *names) see(file string) {
-	x.targets(file, func(at uint64, p place, target string, whole, single bool) {
-		if id := uint32(x.hash(target)); p.count == 0 || p.last != id {
-			p.last, p.count, p.single, p.whole = id, min(p.count, maxFormats)+1, p.single || single, p.whole || whole
-			x.places[at] = p
+	x.targets(file, func(t target) {
+		p := t.place
+		if id := uint32(x.hash(t.path)); p.count == 0 || p.last != id {
+			before := keyedBefore(t.path, t.ending)
+			p.last, p.count, p.single, p.whole = id, min(p.count, maxFormats)+1, p.single || t.single, p.whole || t.whole
+			p.before = keyed{p.before.nearest || before.nearest, p.before.any || before.any}
+			x.places[t.at] = p
 		}
 	})
+
+	key, _ := delivery.NameKey(file)
+	for folder := range strings.SplitSeq(path.Dir(key), "/") {
+		if _, wanted := x.folders[x.hash(folder)]; wanted {
+			x.folders[x.hash(folder)] = true
+		}
+	}
 }
 
 // resolve returns the place that a name stands for, and the index in its rows. A row with a secrecy level gets all that it may mean.
@@ -137,6 +199,8 @@ func (x *names) resolve(r *row, name string) (at uint64, slot int, ok bool) {
 	for ending, as := range readings {
 		at = x.hash(ending)
 		switch p := x.places[at]; {
+		case p.count > 0 && !r.classified && x.contradicted(ending, as, p):
+			return 0, 0, false
 		case p.whole && (as.sure || !p.several):
 			return at, 1, true
 		case p.count > 0 && as.partial:
@@ -168,11 +232,11 @@ func (x *names) missing(r *row) []string {
 	})
 }
 
-// claimants visits the rows that name a file.
-func (x *names) claimants(file string, visit func(row int32)) {
-	x.targets(file, func(_ uint64, p place, _ string, whole, _ bool) {
-		if visit(p.rows[0]); whole {
-			visit(p.rows[1])
+// claimants visits the rows that name a file, or else a folder of it.
+func (x *names) claimants(file string, visit func(row int32, isFile bool)) {
+	x.targets(file, func(t target) {
+		if visit(t.place.rows[0], t.isFile); t.whole {
+			visit(t.place.rows[1], t.isFile)
 		}
 	})
 }

@@ -52,7 +52,7 @@ func looksLikeGBK(raw string) (odd bool) {
 var litterNames = []string{
 	"@eadir", "#recycle", "#snapshot", "@recycle", "@recently-snapshot", ".@__thumb", "@__thumb", ".snapshot", ".snapshots", ".zfs", ".recycle",
 	"$recycle.bin", "recycler", "system volume information", "lost+found", "__macosx", ".appledouble", ".trashes", ".spotlight-v100",
-	".fseventsd", ".temporaryitems", "ehthumbs.db",
+	".fseventsd", ".temporaryitems", "ehthumbs.db", ".stversions", ".stfolder",
 }
 
 func isLitter(name string) bool {

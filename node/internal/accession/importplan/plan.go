@@ -43,6 +43,7 @@ type Item struct {
 	Files       []File // in the order of their paths
 
 	id, batch int64
+	line      int
 	count     *nodepb.ImportCount
 }
 
@@ -111,12 +112,12 @@ func (p *Plan) Summary() *nodepb.ImportStatus {
 
 // items returns those that a condition selects, without their content.
 func items(q querier, condition string, args ...any) (all []*Item, _ error) {
-	const columns = `SELECT i.id, key, fingerprint, state, batch, row_count, file_count, bytes, record,
+	const columns = `SELECT i.id, key, fingerprint, state, batch, row_count, file_count, bytes, record, line,
 		ifnull(fonds, ''), ifnull(year, 0), ifnull(retention, ''), ifnull(part, 0) FROM item i LEFT JOIN batch b ON b.id = batch WHERE `
 	err := each(q, columns+condition, args, func(rows *sql.Rows) error {
 		var key, fingerprint []byte
 		it := &Item{count: &nodepb.ImportCount{}}
-		err := rows.Scan(&it.id, &key, &fingerprint, &it.State, &it.batch, &it.count.Rows, &it.count.Files, &it.count.SizeBytes, &it.Record,
+		err := rows.Scan(&it.id, &key, &fingerprint, &it.State, &it.batch, &it.count.Rows, &it.count.Files, &it.count.SizeBytes, &it.Record, &it.line,
 			&it.Fonds, &it.Year, &it.Retention, &it.Part)
 		copy(it.Key[:], key)
 		copy(it.Fingerprint[:], fingerprint)

@@ -76,7 +76,7 @@ func (m *matcher) search(ctx context.Context, source *Source) (map[int32][]strin
 	if err != nil && !errors.Is(err, errEnough) {
 		return nil, err
 	}
-	err = m.survey(func(visit func(*entry) error) error {
+	err = m.survey(ctx, func(visit func(*entry) error) error {
 		for _, path := range paths {
 			if err := visit(&entry{path: path}); err != nil {
 				return err
@@ -86,8 +86,10 @@ func (m *matcher) search(ctx context.Context, source *Source) (map[int32][]strin
 	})
 	files := map[int32][]string{}
 	for _, path := range paths {
-		if n := m.find(path); len(files[n]) < sampleFiles {
-			files[n] = append(files[n], path)
+		for _, n := range m.find(path).rows {
+			if len(files[n]) < sampleFiles && m.volumes[m.rows[n].inVolume].unfit == nil {
+				files[n] = append(files[n], path)
+			}
 		}
 	}
 	return files, err
@@ -96,6 +98,7 @@ func (m *matcher) search(ctx context.Context, source *Source) (map[int32][]strin
 // show describes a sheet. Where no heading is known, the headings may be an entry with a secrecy level.
 func (c *catalogues) show(s *sheet, fields []string) *nodepb.ImportSheet {
 	shown := &nodepb.ImportSheet{Catalogue: s.catalogue, Name: s.Name, HeadingRow: uint32(s.Headings.Row + 1), Rows: uint64(len(s.Entries))}
+	shown.Volumes = s.Volumes
 	why := c.unread(s)
 	if why == nil && len(s.Entries) > 0 && s.column(fieldTitle) < 0 {
 		why = faultMessage(&delivery.Fault{Code: "cell_empty", Params: map[string]string{

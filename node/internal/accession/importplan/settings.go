@@ -24,6 +24,10 @@ const (
 	fieldVolumeCode = "案卷档号"
 	fieldVolume     = "案卷号"
 	fieldPages      = "页数"
+	fieldPageNumber = "页号"
+	fieldItems      = "件数"
+	fieldItemNumber = "件号"
+	fieldNumber     = "文件编号"
 	fieldFileName   = "计算机文件名"
 	fieldFileSize   = "计算机文件大小"
 )
@@ -57,6 +61,7 @@ var oldHeadings = map[string]string{
 	"wjzh": "文件编号", "wjrq": "日期", "cwsj": "日期", "xcsj": "日期", "wjxcsj": "日期", "gdnd": fieldYear, "gdrq": "归档日期", "qx": fieldRetention,
 	"bmqx": "保密期限", "sbjh": "件号", "hh": "盒号", "js": "件数", "zys": fieldPages, "jgwt": "机构或问题", "ztc": "主题词", "gb": "稿本",
 	"wjm": fieldFileName, "wjlj": fieldFileName, "ywlj": fieldFileName, "qwlj": fieldFileName, "filepath": fieldFileName, "path": fieldFileName,
+	"张号": fieldPageNumber, "张次": fieldPageNumber, "起止张号": fieldPageNumber, "所在张号": fieldPageNumber, "qzyh": fieldPageNumber, "yc": fieldPageNumber,
 }
 
 // patternField is a column in a pattern, and the digits that its number is filled to.
@@ -74,6 +79,8 @@ func Check(s *nodepb.ImportSettings) error {
 		return invalid(message.New("import_plan.catalogues", "n", strconv.Itoa(maxCatalogues)))
 	case !slices.Contains([]string{"", matchCode, matchPath, matchPattern}, s.GetMatch()):
 		return invalid(message.New("import_plan.match"))
+	case !slices.Contains([]string{"", numbersPages, numbersItems}, s.GetNumbers()):
+		return invalid(message.New("import_plan.numbers"))
 	case s.GetMaxRecordItems() > maxRecordItems || s.GetMaxRecordBytes() < 0:
 		return invalid(message.New("import_plan.bounds", "n", strconv.Itoa(maxRecordItems)))
 	case s.GetPattern() != "" && (len(s.GetPattern()) > maxPatternBytes || !patternField.MatchString(s.GetPattern()) ||

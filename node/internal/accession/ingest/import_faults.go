@@ -219,13 +219,12 @@ func (r *ImportRecord) places(ctx context.Context) (*itemPlaces, error) {
 		}
 		p.contents = append(p.contents, digest.Of(text))
 	}
+	row := 0
 	_, err := delivery.Read(ctx, r.tree(), delivery.Options{Form: r.Record.Form, Columns: delivery.Columns(r.Record.Metadata), Skim: true,
 		Item: func(it *delivery.Item) error {
 			p.multiline = p.multiline || slices.ContainsFunc(it.Metadata, func(e intake.Element) bool { return strings.Contains(e.Value, "\n") })
-			if len(it.Files) == 0 {
-				return nil
-			}
-			if n, ok := p.files[it.Files[0]]; ok {
+			if n := row; n < len(r.Items) {
+				row++
 				catalogue, _, _ := strings.Cut(it.Path, ":")
 				p.rows[it.Path], p.sheet[catalogue] = n, strings.TrimRight(it.Path, "0123456789")
 			}

@@ -31,7 +31,7 @@ type ImportRecord struct {
 	Class      string             // protection class; empty = the default
 
 	Record intake.Record // of form table, with the size and both digests of each file and of the catalogue
-	Items  []ImportItem  // all that the catalogue lists, in any order
+	Items  []ImportItem  // all that the catalogue lists, in its order
 	// Open opens a file of the record, or its catalogue, perhaps several times and concurrently. Its errors, and those of reading, are
 	// returned wrapped.
 	Open  func(path string) (io.ReadCloser, error)

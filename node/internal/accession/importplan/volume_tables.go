@@ -1,0 +1,141 @@
+package importplan
+
+import (
+	"cmp"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"dengbei/node/message"
+	"dengbei/registry/typed"
+)
+
+// namedBy reports whether a name in the settings means a sheet: the path or the name of its catalogue, perhaps with a blank and its own.
+func (s *sheet) namedBy(name string) bool {
+	return slices.Contains([]string{s.catalogue, filepath.Base(s.catalogue), s.place(), s.catalogue + " " + s.Name}, name)
+}
+
+func (s *sheet) has(field string) bool {
+	return s.column(field) >= 0 || len(s.Entries) > 0 && s.Entries[0].Stated[field] != ""
+}
+
+// noVolumeTables is the name in the settings that says that no table has volumes.
+const noVolumeTables = "-"
+
+// findVolumeTables settles which sheets describe volumes: those that the settings name, or else those to which the rows of others refer.
+// A name such as 案卷文件目录 does not decide for a sheet with page numbers.
+func (c *catalogues) findVolumeTables() error {
+	named := c.settings.GetVolumeTables()
+	for _, name := range named {
+		if name != noVolumeTables && !slices.ContainsFunc(c.sheets, func(s *sheet) bool { return s.namedBy(name) }) {
+			return invalid(message.New("import_plan.no_table", "value", short(name)))
+		}
+	}
+
+	volumes := make([]bool, len(c.sheets))
+	for i, s := range c.sheets {
+		if len(named) > 0 {
+			volumes[i] = slices.ContainsFunc(named, s.namedBy)
+		} else {
+			volumes[i] = s.Taken && (s.Volumes && s.column(fieldPageNumber) < 0 || c.isReferredTo(s))
+		}
+	}
+	for i, s := range c.sheets {
+		s.SetVolumes(volumes[i])
+	}
+	return nil
+}
+
+// isReferredTo reports whether the rows of a sheet are the volumes in which the first rows of another lie.
+func (c *catalogues) isReferredTo(s *sheet) bool {
+	const rowsLookedAt = 200
+	if c.referred == nil {
+		c.referred = map[string][]*sheet{}
+		for _, other := range c.sheets {
+			for n := 0; other.Taken && n < min(len(other.Entries), rowsLookedAt) && len(c.sheets) > 1; n++ {
+				r := row{sheet: other, entry: int32(n)}
+				key := other.Volume(n)
+				if r.value(fieldCode) == "" && !other.numbersItems() { // its 案卷档号 is its own code
+					continue
+				}
+				if key = cmp.Or(key, r.volumeNumbers(nil)); key != "" && !slices.Contains(c.referred[key], other) {
+					c.referred[key] = append(c.referred[key], other)
+				}
+			}
+		}
+	}
+
+	for n := 0; n < len(s.Entries) && len(c.referred) > 0; n++ {
+		r := row{sheet: s, entry: int32(n)}
+		key := typed.CodeKey(r.value(fieldCode))
+		if key == "" && !s.numbersItems() {
+			key = cmp.Or(typed.CodeKey(r.value(fieldVolumeCode)), r.volumeNumbers(nil))
+		}
+		if slices.ContainsFunc(c.referred[key], func(other *sheet) bool { return other != s }) {
+			return true
+		}
+	}
+	return false
+}
+
+// numbersItems reports a column that only a list of items has.
+func (s *sheet) numbersItems() bool {
+	return s.column(fieldPageNumber) >= 0 || s.column(fieldItemNumber) >= 0 || s.column(fieldNumber) >= 0
+}
+
+// volumeNumbers returns the 案卷号 of a row with some further fields, or "" if it has none.
+func (r *row) volumeNumbers(fields []string) string {
+	plain := func(field string) string { return strings.TrimLeft(typed.CodeKey(r.value(field)), "0") }
+	key := plain(fieldVolume)
+	for _, field := range fields {
+		if key != "" {
+			key += "\x00" + plain(field)
+		}
+	}
+	return key
+}
+
+// findVolumeRows gives each item the row of its volume, by code or else by the numbers that all sheets have.
+func (m *matcher) findVolumeRows() {
+	fields := slices.DeleteFunc([]string{fieldFonds, "目录号", fieldYear, fieldRetention}, func(field string) bool {
+		return slices.ContainsFunc(m.sheets, func(s *sheet) bool { return s.Taken && s.has(fieldVolume) && !s.has(field) })
+	})
+
+	byCode, byNumbers := map[string]int32{}, map[string][]int32{}
+	for n := int32(1); int(n) < len(m.rows); n++ {
+		r := &m.rows[n]
+		if !r.sheet.Volumes {
+			continue
+		}
+		if code := typed.CodeKey(r.code()); code != "" && byCode[code] == 0 { // a second is linked as a repeated code
+			byCode[code] = n
+		}
+		if key := r.volumeNumbers(fields); key != "" {
+			byNumbers[key] = append(byNumbers[key], n)
+		}
+	}
+	if len(byCode)+len(byNumbers) == 0 {
+		return
+	}
+
+	for n := 1; n < len(m.rows); n++ {
+		r := &m.rows[n]
+		if r.sheet.Volumes {
+			continue
+		}
+		if r.volume = byCode[r.sheet.Volume(int(r.entry))]; r.volume == 0 && r.value(fieldVolumeCode) == "" {
+			if same := byNumbers[r.volumeNumbers(fields)]; len(same) == 1 {
+				r.volume = same[0]
+			}
+		}
+		m.rows[r.volume].hasItems = true
+		r.sheet.hasVolumeRows = r.sheet.hasVolumeRows || r.volume != 0
+	}
+
+	// Without its volume's row, nobody knows the level and the term that hold for an item.
+	for n := 1; n < len(m.rows); n++ {
+		r := &m.rows[n]
+		namesVolume := r.value(fieldVolumeCode)+r.value(fieldVolume) != ""
+		r.lacksVolume = !r.sheet.Volumes && r.volume == 0 && (namesVolume || r.sheet.hasVolumeRows && r.value(fieldPageNumber) != "")
+	}
+}
