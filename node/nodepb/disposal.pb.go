@@ -192,17 +192,18 @@ func (x *DueRecordsReply) GetNextAfterItem() uint32 {
 }
 
 type DueRecord struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Number         string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
-	Registrant     string                 `protobuf:"bytes,2,opt,name=registrant,proto3" json:"registrant,omitempty"`
-	Title          string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`
-	Formed         uint32                 `protobuf:"varint,4,opt,name=formed,proto3" json:"formed,omitempty"`                                       // year
-	RetentionYears int32                  `protobuf:"varint,5,opt,name=retention_years,json=retentionYears,proto3" json:"retention_years,omitempty"` // by its registration
-	UntilMillis    int64                  `protobuf:"varint,6,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`          // end of its term
-	State          string                 `protobuf:"bytes,7,opt,name=state,proto3" json:"state,omitempty"`
-	Held           bool                   `protobuf:"varint,8,opt,name=held,proto3" json:"held,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Number           string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
+	Registrant       string                 `protobuf:"bytes,2,opt,name=registrant,proto3" json:"registrant,omitempty"`
+	Title            string                 `protobuf:"bytes,3,opt,name=title,proto3" json:"title,omitempty"`
+	Formed           uint32                 `protobuf:"varint,4,opt,name=formed,proto3" json:"formed,omitempty"`                                       // year
+	RetentionYears   int32                  `protobuf:"varint,5,opt,name=retention_years,json=retentionYears,proto3" json:"retention_years,omitempty"` // by its registration
+	UntilMillis      int64                  `protobuf:"varint,6,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`          // end of its term
+	State            string                 `protobuf:"bytes,7,opt,name=state,proto3" json:"state,omitempty"`
+	Held             bool                   `protobuf:"varint,8,opt,name=held,proto3" json:"held,omitempty"`
+	UnverifiedImport bool                   `protobuf:"varint,90,opt,name=unverified_import,json=unverifiedImport,proto3" json:"unverified_import,omitempty"` // release 0.4 has imported it, and no later plan has confirmed its terms and files
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *DueRecord) Reset() {
@@ -287,6 +288,13 @@ func (x *DueRecord) GetState() string {
 func (x *DueRecord) GetHeld() bool {
 	if x != nil {
 		return x.Held
+	}
+	return false
+}
+
+func (x *DueRecord) GetUnverifiedImport() bool {
+	if x != nil {
+		return x.UnverifiedImport
 	}
 	return false
 }
@@ -964,8 +972,9 @@ type DisposedRecord struct {
 	Held              bool                   `protobuf:"varint,6,opt,name=held,proto3" json:"held,omitempty"`
 	Files             uint64                 `protobuf:"varint,7,opt,name=files,proto3" json:"files,omitempty"`
 	SizeBytes         uint64                 `protobuf:"varint,8,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
-	Code              string                 `protobuf:"bytes,75,opt,name=code,proto3" json:"code,omitempty"`                                   // of an item: its archival code (档号)
-	SharedFiles       uint32                 `protobuf:"varint,76,opt,name=shared_files,json=sharedFiles,proto3" json:"shared_files,omitempty"` // of an item: how many of its files stay, because another item has them too
+	UnverifiedImport  bool                   `protobuf:"varint,90,opt,name=unverified_import,json=unverifiedImport,proto3" json:"unverified_import,omitempty"` // as in DueRecord
+	Code              string                 `protobuf:"bytes,75,opt,name=code,proto3" json:"code,omitempty"`                                                  // of an item: its archival code (档号)
+	SharedFiles       uint32                 `protobuf:"varint,76,opt,name=shared_files,json=sharedFiles,proto3" json:"shared_files,omitempty"`                // of an item: how many of its files stay, because another item has them too
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -1054,6 +1063,13 @@ func (x *DisposedRecord) GetSizeBytes() uint64 {
 		return x.SizeBytes
 	}
 	return 0
+}
+
+func (x *DisposedRecord) GetUnverifiedImport() bool {
+	if x != nil {
+		return x.UnverifiedImport
+	}
+	return false
 }
 
 func (x *DisposedRecord) GetCode() string {
@@ -1610,7 +1626,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\n" +
 	"containers\x18L \x03(\v2\x1e.dengbei.node.v1.KeptContainerR\n" +
 	"containers\x12&\n" +
-	"\x0fnext_after_item\x18M \x01(\rR\rnextAfterItem\"\xe7\x01\n" +
+	"\x0fnext_after_item\x18M \x01(\rR\rnextAfterItem\"\x94\x02\n" +
 	"\tDueRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1e\n" +
 	"\n" +
@@ -1621,7 +1637,8 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\x0fretention_years\x18\x05 \x01(\x05R\x0eretentionYears\x12!\n" +
 	"\funtil_millis\x18\x06 \x01(\x03R\vuntilMillis\x12\x14\n" +
 	"\x05state\x18\a \x01(\tR\x05state\x12\x12\n" +
-	"\x04held\x18\b \x01(\bR\x04held\"\x84\x02\n" +
+	"\x04held\x18\b \x01(\bR\x04held\x12+\n" +
+	"\x11unverified_import\x18Z \x01(\bR\x10unverifiedImport\"\x84\x02\n" +
 	"\rDueRecordItem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\x06record\x18\x02 \x01(\v2\x1a.dengbei.node.v1.DueRecordR\x06record\x12\x14\n" +
@@ -1677,7 +1694,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\rdestroy_items\x18L \x01(\rR\fdestroyItems\x12'\n" +
 	"\x0fdestroyed_items\x18M \x01(\rR\x0edestroyedItems\x122\n" +
 	"\x05later\x18\xd2\x01 \x03(\v2\x1b.dengbei.node.v1.LaterEventR\x05later\x12\x15\n" +
-	"\x05group\x18\xd3\x01 \x01(\tR\x05group\"\xba\x02\n" +
+	"\x05group\x18\xd3\x01 \x01(\tR\x05group\"\xe7\x02\n" +
 	"\x0eDisposedRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x1e\n" +
@@ -1689,7 +1706,8 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\x04held\x18\x06 \x01(\bR\x04held\x12\x14\n" +
 	"\x05files\x18\a \x01(\x04R\x05files\x12\x1d\n" +
 	"\n" +
-	"size_bytes\x18\b \x01(\x04R\tsizeBytes\x12\x12\n" +
+	"size_bytes\x18\b \x01(\x04R\tsizeBytes\x12+\n" +
+	"\x11unverified_import\x18Z \x01(\bR\x10unverifiedImport\x12\x12\n" +
 	"\x04code\x18K \x01(\tR\x04code\x12!\n" +
 	"\fshared_files\x18L \x01(\rR\vsharedFiles\"\xc7\x05\n" +
 	"\x0fDisposalRelease\x12\x1e\n" +

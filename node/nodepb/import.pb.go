@@ -687,6 +687,134 @@ func (*DiscardImportReply) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_import_proto_rawDescGZIP(), []int{9}
 }
 
+type ImportRecords struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	InForce       uint64                 `protobuf:"varint,1,opt,name=in_force,json=inForce,proto3" json:"in_force,omitempty"` // of the import, and of earlier ones with the same folder and catalogues
+	Changed       []string               `protobuf:"bytes,2,rep,name=changed,proto3" json:"changed,omitempty"`                 // numbers of those in force in which the plan lists an item as changed
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportRecords) Reset() {
+	*x = ImportRecords{}
+	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportRecords) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportRecords) ProtoMessage() {}
+
+func (x *ImportRecords) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportRecords.ProtoReflect.Descriptor instead.
+func (*ImportRecords) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *ImportRecords) GetInForce() uint64 {
+	if x != nil {
+		return x.InForce
+	}
+	return 0
+}
+
+func (x *ImportRecords) GetChanged() []string {
+	if x != nil {
+		return x.Changed
+	}
+	return nil
+}
+
+type CancelImportRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"` // as in the settings
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Records       uint64                 `protobuf:"varint,4,opt,name=records,proto3" json:"records,omitempty"` // how many are in force as it is asked for, or are named
+	Only          []string               `protobuf:"bytes,5,rep,name=only,proto3" json:"only,omitempty"`        // numbers, as in ImportRecords.changed; empty = all
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CancelImportRequest) Reset() {
+	*x = CancelImportRequest{}
+	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CancelImportRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CancelImportRequest) ProtoMessage() {}
+
+func (x *CancelImportRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CancelImportRequest.ProtoReflect.Descriptor instead.
+func (*CancelImportRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *CancelImportRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *CancelImportRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *CancelImportRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *CancelImportRequest) GetRecords() uint64 {
+	if x != nil {
+		return x.Records
+	}
+	return 0
+}
+
+func (x *CancelImportRequest) GetOnly() []string {
+	if x != nil {
+		return x.Only
+	}
+	return nil
+}
+
 type ListImportsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -695,7 +823,7 @@ type ListImportsRequest struct {
 
 func (x *ListImportsRequest) Reset() {
 	*x = ListImportsRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	mi := &file_node_nodepb_import_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -707,7 +835,7 @@ func (x *ListImportsRequest) String() string {
 func (*ListImportsRequest) ProtoMessage() {}
 
 func (x *ListImportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	mi := &file_node_nodepb_import_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -720,7 +848,7 @@ func (x *ListImportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportsRequest.ProtoReflect.Descriptor instead.
 func (*ListImportsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{12}
 }
 
 type ListImportsReply struct {
@@ -732,7 +860,7 @@ type ListImportsReply struct {
 
 func (x *ListImportsReply) Reset() {
 	*x = ListImportsReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	mi := &file_node_nodepb_import_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -744,7 +872,7 @@ func (x *ListImportsReply) String() string {
 func (*ListImportsReply) ProtoMessage() {}
 
 func (x *ListImportsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	mi := &file_node_nodepb_import_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -757,7 +885,7 @@ func (x *ListImportsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportsReply.ProtoReflect.Descriptor instead.
 func (*ListImportsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListImportsReply) GetImports() []*ImportStatus {
@@ -782,7 +910,7 @@ type StartImportRequest struct {
 
 func (x *StartImportRequest) Reset() {
 	*x = StartImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[12]
+	mi := &file_node_nodepb_import_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -794,7 +922,7 @@ func (x *StartImportRequest) String() string {
 func (*StartImportRequest) ProtoMessage() {}
 
 func (x *StartImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[12]
+	mi := &file_node_nodepb_import_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -807,7 +935,7 @@ func (x *StartImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartImportRequest.ProtoReflect.Descriptor instead.
 func (*StartImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *StartImportRequest) GetId() string {
@@ -862,7 +990,7 @@ type LimitImportRequest struct {
 
 func (x *LimitImportRequest) Reset() {
 	*x = LimitImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[13]
+	mi := &file_node_nodepb_import_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -874,7 +1002,7 @@ func (x *LimitImportRequest) String() string {
 func (*LimitImportRequest) ProtoMessage() {}
 
 func (x *LimitImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[13]
+	mi := &file_node_nodepb_import_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -887,7 +1015,7 @@ func (x *LimitImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitImportRequest.ProtoReflect.Descriptor instead.
 func (*LimitImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *LimitImportRequest) GetId() string {
@@ -915,7 +1043,7 @@ type ImportLimits struct {
 
 func (x *ImportLimits) Reset() {
 	*x = ImportLimits{}
-	mi := &file_node_nodepb_import_proto_msgTypes[14]
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -927,7 +1055,7 @@ func (x *ImportLimits) String() string {
 func (*ImportLimits) ProtoMessage() {}
 
 func (x *ImportLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[14]
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -940,7 +1068,7 @@ func (x *ImportLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportLimits.ProtoReflect.Descriptor instead.
 func (*ImportLimits) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ImportLimits) GetHours() string {
@@ -988,14 +1116,15 @@ type ImportStatus struct {
 	Measured        bool                  `protobuf:"varint,19,opt,name=measured,proto3" json:"measured,omitempty"`                             // seconds_left is from this run's speed, and no estimate
 	Why             string                `protobuf:"bytes,20,opt,name=why,proto3" json:"why,omitempty"`                                        // it has failed or waits
 	WhyParts        []*MessagePart        `protobuf:"bytes,21,rep,name=why_parts,json=whyParts,proto3" json:"why_parts,omitempty"`
-	Rule            *ImportRule           `protobuf:"bytes,22,opt,name=rule,proto3" json:"rule,omitempty"` // absent in a plan of release 0.4
+	Rule            *ImportRule           `protobuf:"bytes,22,opt,name=rule,proto3" json:"rule,omitempty"`                             // absent in a plan of release 0.4
+	NeedsPlan       bool                  `protobuf:"varint,50,opt,name=needs_plan,json=needsPlan,proto3" json:"needs_plan,omitempty"` // release 0.4 has made its plan, which cannot be started or run
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ImportStatus) Reset() {
 	*x = ImportStatus{}
-	mi := &file_node_nodepb_import_proto_msgTypes[15]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1007,7 +1136,7 @@ func (x *ImportStatus) String() string {
 func (*ImportStatus) ProtoMessage() {}
 
 func (x *ImportStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[15]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1020,7 +1149,7 @@ func (x *ImportStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportStatus.ProtoReflect.Descriptor instead.
 func (*ImportStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ImportStatus) GetId() string {
@@ -1177,6 +1306,13 @@ func (x *ImportStatus) GetRule() *ImportRule {
 	return nil
 }
 
+func (x *ImportStatus) GetNeedsPlan() bool {
+	if x != nil {
+		return x.NeedsPlan
+	}
+	return false
+}
+
 // ImportRule says how a plan has found the files of all rows. The formats are image, tiff, pdf, document and text.
 type ImportRule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1190,7 +1326,7 @@ type ImportRule struct {
 
 func (x *ImportRule) Reset() {
 	*x = ImportRule{}
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1202,7 +1338,7 @@ func (x *ImportRule) String() string {
 func (*ImportRule) ProtoMessage() {}
 
 func (x *ImportRule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1215,7 +1351,7 @@ func (x *ImportRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRule.ProtoReflect.Descriptor instead.
 func (*ImportRule) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ImportRule) GetMatch() string {
@@ -1260,7 +1396,7 @@ type ImportSums struct {
 
 func (x *ImportSums) Reset() {
 	*x = ImportSums{}
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1272,7 +1408,7 @@ func (x *ImportSums) String() string {
 func (*ImportSums) ProtoMessage() {}
 
 func (x *ImportSums) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1285,7 +1421,7 @@ func (x *ImportSums) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSums.ProtoReflect.Descriptor instead.
 func (*ImportSums) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ImportSums) GetTotal() *ImportCount {
@@ -1335,7 +1471,7 @@ type ImportCount struct {
 
 func (x *ImportCount) Reset() {
 	*x = ImportCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1347,7 +1483,7 @@ func (x *ImportCount) String() string {
 func (*ImportCount) ProtoMessage() {}
 
 func (x *ImportCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1360,7 +1496,7 @@ func (x *ImportCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportCount.ProtoReflect.Descriptor instead.
 func (*ImportCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ImportCount) GetRows() uint64 {
@@ -1406,7 +1542,7 @@ type ImportGroup struct {
 
 func (x *ImportGroup) Reset() {
 	*x = ImportGroup{}
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1418,7 +1554,7 @@ func (x *ImportGroup) String() string {
 func (*ImportGroup) ProtoMessage() {}
 
 func (x *ImportGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1431,7 +1567,7 @@ func (x *ImportGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportGroup.ProtoReflect.Descriptor instead.
 func (*ImportGroup) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ImportGroup) GetFonds() string {
@@ -1486,7 +1622,7 @@ type ImportProblemCount struct {
 
 func (x *ImportProblemCount) Reset() {
 	*x = ImportProblemCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1498,7 +1634,7 @@ func (x *ImportProblemCount) String() string {
 func (*ImportProblemCount) ProtoMessage() {}
 
 func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1511,7 +1647,7 @@ func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblemCount.ProtoReflect.Descriptor instead.
 func (*ImportProblemCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ImportProblemCount) GetKind() string {
@@ -1541,7 +1677,7 @@ type ListImportProblemsRequest struct {
 
 func (x *ListImportProblemsRequest) Reset() {
 	*x = ListImportProblemsRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1553,7 +1689,7 @@ func (x *ListImportProblemsRequest) String() string {
 func (*ListImportProblemsRequest) ProtoMessage() {}
 
 func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1566,7 +1702,7 @@ func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsRequest.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ListImportProblemsRequest) GetId() string {
@@ -1614,7 +1750,7 @@ type ListImportProblemsReply struct {
 
 func (x *ListImportProblemsReply) Reset() {
 	*x = ListImportProblemsReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1626,7 +1762,7 @@ func (x *ListImportProblemsReply) String() string {
 func (*ListImportProblemsReply) ProtoMessage() {}
 
 func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1639,7 +1775,7 @@ func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsReply.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListImportProblemsReply) GetProblems() []*ImportProblem {
@@ -1679,7 +1815,7 @@ type ImportProblem struct {
 
 func (x *ImportProblem) Reset() {
 	*x = ImportProblem{}
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1691,7 +1827,7 @@ func (x *ImportProblem) String() string {
 func (*ImportProblem) ProtoMessage() {}
 
 func (x *ImportProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1704,7 +1840,7 @@ func (x *ImportProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblem.ProtoReflect.Descriptor instead.
 func (*ImportProblem) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ImportProblem) GetKind() string {
@@ -1804,7 +1940,7 @@ type ImportPageRequest struct {
 
 func (x *ImportPageRequest) Reset() {
 	*x = ImportPageRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1816,7 +1952,7 @@ func (x *ImportPageRequest) String() string {
 func (*ImportPageRequest) ProtoMessage() {}
 
 func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1829,7 +1965,7 @@ func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportPageRequest.ProtoReflect.Descriptor instead.
 func (*ImportPageRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ImportPageRequest) GetId() string {
@@ -1880,7 +2016,7 @@ type AnswerImportRequest struct {
 
 func (x *AnswerImportRequest) Reset() {
 	*x = AnswerImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1892,7 +2028,7 @@ func (x *AnswerImportRequest) String() string {
 func (*AnswerImportRequest) ProtoMessage() {}
 
 func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1905,7 +2041,7 @@ func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerImportRequest.ProtoReflect.Descriptor instead.
 func (*AnswerImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *AnswerImportRequest) GetId() string {
@@ -1953,7 +2089,7 @@ type KeptOutRequest struct {
 
 func (x *KeptOutRequest) Reset() {
 	*x = KeptOutRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1965,7 +2101,7 @@ func (x *KeptOutRequest) String() string {
 func (*KeptOutRequest) ProtoMessage() {}
 
 func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1978,7 +2114,7 @@ func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutRequest.ProtoReflect.Descriptor instead.
 func (*KeptOutRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *KeptOutRequest) GetId() string {
@@ -2004,7 +2140,7 @@ type KeptOutReply struct {
 
 func (x *KeptOutReply) Reset() {
 	*x = KeptOutReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2016,7 +2152,7 @@ func (x *KeptOutReply) String() string {
 func (*KeptOutReply) ProtoMessage() {}
 
 func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2029,7 +2165,7 @@ func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutReply.ProtoReflect.Descriptor instead.
 func (*KeptOutReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *KeptOutReply) GetKeptOut() []*KeptOut {
@@ -2051,7 +2187,7 @@ type KeptOut struct {
 
 func (x *KeptOut) Reset() {
 	*x = KeptOut{}
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2063,7 +2199,7 @@ func (x *KeptOut) String() string {
 func (*KeptOut) ProtoMessage() {}
 
 func (x *KeptOut) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2076,7 +2212,7 @@ func (x *KeptOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOut.ProtoReflect.Descriptor instead.
 func (*KeptOut) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *KeptOut) GetRecord() string {
@@ -2109,7 +2245,7 @@ type ImportReport struct {
 
 func (x *ImportReport) Reset() {
 	*x = ImportReport{}
-	mi := &file_node_nodepb_import_proto_msgTypes[29]
+	mi := &file_node_nodepb_import_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2121,7 +2257,7 @@ func (x *ImportReport) String() string {
 func (*ImportReport) ProtoMessage() {}
 
 func (x *ImportReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[29]
+	mi := &file_node_nodepb_import_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2134,7 +2270,7 @@ func (x *ImportReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReport.ProtoReflect.Descriptor instead.
 func (*ImportReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{29}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ImportReport) GetSigned() []byte {
@@ -2200,7 +2336,16 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\bsettings\x18\x02 \x01(\v2\x1f.dengbei.node.v1.ImportSettingsR\bsettings\"\x1f\n" +
 	"\rImportRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"\x14\n" +
-	"\x12DiscardImportReply\"\x14\n" +
+	"\x12DiscardImportReply\"D\n" +
+	"\rImportRecords\x12\x19\n" +
+	"\bin_force\x18\x01 \x01(\x04R\ainForce\x12\x18\n" +
+	"\achanged\x18\x02 \x03(\tR\achanged\"\x7f\n" +
+	"\x13CancelImportRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x18\n" +
+	"\arecords\x18\x04 \x01(\x04R\arecords\x12\x12\n" +
+	"\x04only\x18\x05 \x03(\tR\x04only\"\x14\n" +
 	"\x12ListImportsRequest\"K\n" +
 	"\x10ListImportsReply\x127\n" +
 	"\aimports\x18\x01 \x03(\v2\x1d.dengbei.node.v1.ImportStatusR\aimports\"\xcc\x01\n" +
@@ -2217,7 +2362,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\fImportLimits\x12\x14\n" +
 	"\x05hours\x18\x01 \x01(\tR\x05hours\x12(\n" +
 	"\x10bytes_per_second\x18\x02 \x01(\x03R\x0ebytesPerSecond\x12\x16\n" +
-	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xec\x06\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06paused\"\x8b\a\n" +
 	"\fImportStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12;\n" +
@@ -2243,7 +2388,9 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\bmeasured\x18\x13 \x01(\bR\bmeasured\x12\x10\n" +
 	"\x03why\x18\x14 \x01(\tR\x03why\x129\n" +
 	"\twhy_parts\x18\x15 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\bwhyParts\x12/\n" +
-	"\x04rule\x18\x16 \x01(\v2\x1b.dengbei.node.v1.ImportRuleR\x04rule\"\x8d\x01\n" +
+	"\x04rule\x18\x16 \x01(\v2\x1b.dengbei.node.v1.ImportRuleR\x04rule\x12\x1d\n" +
+	"\n" +
+	"needs_plan\x182 \x01(\bR\tneedsPlan\"\x8d\x01\n" +
 	"\n" +
 	"ImportRule\x12\x14\n" +
 	"\x05match\x18\x01 \x01(\tR\x05match\x12!\n" +
@@ -2321,8 +2468,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x04date\x18\x02 \x01(\tR\x04date\x12\x12\n" +
 	"\x04rows\x18\x03 \x03(\rR\x04rows\"&\n" +
 	"\fImportReport\x12\x16\n" +
-	"\x06signed\x18\x01 \x01(\fR\x06signed2\xd1\n" +
-	"\n" +
+	"\x06signed\x18\x01 \x01(\fR\x06signed2\x99\f\n" +
 	"\aImports\x12^\n" +
 	"\x06Browse\x12$.dengbei.node.v1.BrowseImportRequest\x1a\x1d.dengbei.node.v1.ImportFolder\"\x0f\u0083\x1c\b\n" +
 	"\x01\a\x12\x01\x04\x18\x02\x90\x02\x01\x12Y\n" +
@@ -2351,7 +2497,12 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2R\n" +
 	"\x02\x06\a\x10\x00\"\bkept_out2@if it lets in an item that was purged or confirmed as classified\x12Z\n" +
 	"\x06Report\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1d.dengbei.node.v1.ImportReport\"\x11\u0083\x1c\r\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id\x12`\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id\x12]\n" +
+	"\aRecords\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1e.dengbei.node.v1.ImportRecords\"\x12\u0083\x1c\x0e\n" +
+	"\x02\x06\a\x12\x02\x04\x05\x18\x02\"\x02id\x12g\n" +
+	"\x06Cancel\x12$.dengbei.node.v1.CancelImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"\x18\u0083\x1c\x14\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2\x05\n" +
+	"\x01\x06\x10\x00\x12`\n" +
 	"\aDiscard\x12\x1e.dengbei.node.v1.ImportRequest\x1a#.dengbei.node.v1.DiscardImportReply\"\x10\u0083\x1c\f\n" +
 	"\x01\a\x12\x01\x04\x18\x03\"\x02idB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
@@ -2367,7 +2518,7 @@ func file_node_nodepb_import_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_import_proto_rawDescData
 }
 
-var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
 var file_node_nodepb_import_proto_goTypes = []any{
 	(*BrowseImportRequest)(nil),       // 0: dengbei.node.v1.BrowseImportRequest
 	(*ImportFolder)(nil),              // 1: dengbei.node.v1.ImportFolder
@@ -2379,85 +2530,91 @@ var file_node_nodepb_import_proto_goTypes = []any{
 	(*PlanImportRequest)(nil),         // 7: dengbei.node.v1.PlanImportRequest
 	(*ImportRequest)(nil),             // 8: dengbei.node.v1.ImportRequest
 	(*DiscardImportReply)(nil),        // 9: dengbei.node.v1.DiscardImportReply
-	(*ListImportsRequest)(nil),        // 10: dengbei.node.v1.ListImportsRequest
-	(*ListImportsReply)(nil),          // 11: dengbei.node.v1.ListImportsReply
-	(*StartImportRequest)(nil),        // 12: dengbei.node.v1.StartImportRequest
-	(*LimitImportRequest)(nil),        // 13: dengbei.node.v1.LimitImportRequest
-	(*ImportLimits)(nil),              // 14: dengbei.node.v1.ImportLimits
-	(*ImportStatus)(nil),              // 15: dengbei.node.v1.ImportStatus
-	(*ImportRule)(nil),                // 16: dengbei.node.v1.ImportRule
-	(*ImportSums)(nil),                // 17: dengbei.node.v1.ImportSums
-	(*ImportCount)(nil),               // 18: dengbei.node.v1.ImportCount
-	(*ImportGroup)(nil),               // 19: dengbei.node.v1.ImportGroup
-	(*ImportProblemCount)(nil),        // 20: dengbei.node.v1.ImportProblemCount
-	(*ListImportProblemsRequest)(nil), // 21: dengbei.node.v1.ListImportProblemsRequest
-	(*ListImportProblemsReply)(nil),   // 22: dengbei.node.v1.ListImportProblemsReply
-	(*ImportProblem)(nil),             // 23: dengbei.node.v1.ImportProblem
-	(*ImportPageRequest)(nil),         // 24: dengbei.node.v1.ImportPageRequest
-	(*AnswerImportRequest)(nil),       // 25: dengbei.node.v1.AnswerImportRequest
-	(*KeptOutRequest)(nil),            // 26: dengbei.node.v1.KeptOutRequest
-	(*KeptOutReply)(nil),              // 27: dengbei.node.v1.KeptOutReply
-	(*KeptOut)(nil),                   // 28: dengbei.node.v1.KeptOut
-	(*ImportReport)(nil),              // 29: dengbei.node.v1.ImportReport
-	(*MessagePart)(nil),               // 30: dengbei.node.v1.MessagePart
-	(*FilePageReply)(nil),             // 31: dengbei.node.v1.FilePageReply
+	(*ImportRecords)(nil),             // 10: dengbei.node.v1.ImportRecords
+	(*CancelImportRequest)(nil),       // 11: dengbei.node.v1.CancelImportRequest
+	(*ListImportsRequest)(nil),        // 12: dengbei.node.v1.ListImportsRequest
+	(*ListImportsReply)(nil),          // 13: dengbei.node.v1.ListImportsReply
+	(*StartImportRequest)(nil),        // 14: dengbei.node.v1.StartImportRequest
+	(*LimitImportRequest)(nil),        // 15: dengbei.node.v1.LimitImportRequest
+	(*ImportLimits)(nil),              // 16: dengbei.node.v1.ImportLimits
+	(*ImportStatus)(nil),              // 17: dengbei.node.v1.ImportStatus
+	(*ImportRule)(nil),                // 18: dengbei.node.v1.ImportRule
+	(*ImportSums)(nil),                // 19: dengbei.node.v1.ImportSums
+	(*ImportCount)(nil),               // 20: dengbei.node.v1.ImportCount
+	(*ImportGroup)(nil),               // 21: dengbei.node.v1.ImportGroup
+	(*ImportProblemCount)(nil),        // 22: dengbei.node.v1.ImportProblemCount
+	(*ListImportProblemsRequest)(nil), // 23: dengbei.node.v1.ListImportProblemsRequest
+	(*ListImportProblemsReply)(nil),   // 24: dengbei.node.v1.ListImportProblemsReply
+	(*ImportProblem)(nil),             // 25: dengbei.node.v1.ImportProblem
+	(*ImportPageRequest)(nil),         // 26: dengbei.node.v1.ImportPageRequest
+	(*AnswerImportRequest)(nil),       // 27: dengbei.node.v1.AnswerImportRequest
+	(*KeptOutRequest)(nil),            // 28: dengbei.node.v1.KeptOutRequest
+	(*KeptOutReply)(nil),              // 29: dengbei.node.v1.KeptOutReply
+	(*KeptOut)(nil),                   // 30: dengbei.node.v1.KeptOut
+	(*ImportReport)(nil),              // 31: dengbei.node.v1.ImportReport
+	(*MessagePart)(nil),               // 32: dengbei.node.v1.MessagePart
+	(*FilePageReply)(nil),             // 33: dengbei.node.v1.FilePageReply
 }
 var file_node_nodepb_import_proto_depIdxs = []int32{
 	3,  // 0: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
 	5,  // 1: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
 	3,  // 2: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
 	6,  // 3: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
-	30, // 4: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
+	32, // 4: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
 	2,  // 5: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
-	15, // 6: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
-	14, // 7: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	17, // 8: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
-	14, // 9: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	17, // 6: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
+	16, // 7: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	19, // 8: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
+	16, // 9: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
 	2,  // 10: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
-	14, // 11: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
-	17, // 12: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
-	19, // 13: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
-	20, // 14: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
-	30, // 15: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
-	16, // 16: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
-	18, // 17: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
-	18, // 18: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
-	18, // 19: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
-	18, // 20: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
-	18, // 21: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
-	18, // 22: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
-	23, // 23: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
-	30, // 24: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
-	28, // 25: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
-	28, // 26: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
+	16, // 11: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
+	19, // 12: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
+	21, // 13: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
+	22, // 14: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
+	32, // 15: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
+	18, // 16: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
+	20, // 17: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
+	20, // 18: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
+	20, // 19: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
+	20, // 20: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
+	20, // 21: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
+	20, // 22: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
+	25, // 23: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
+	32, // 24: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
+	30, // 25: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
+	30, // 26: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
 	0,  // 27: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
 	2,  // 28: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
 	7,  // 29: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
-	10, // 30: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
+	12, // 30: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
 	8,  // 31: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
-	21, // 32: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
-	12, // 33: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
-	13, // 34: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
-	24, // 35: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
-	26, // 36: dengbei.node.v1.Imports.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
-	25, // 37: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
+	23, // 32: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
+	14, // 33: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
+	15, // 34: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
+	26, // 35: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
+	28, // 36: dengbei.node.v1.Imports.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
+	27, // 37: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
 	8,  // 38: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
-	8,  // 39: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
-	1,  // 40: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
-	4,  // 41: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
-	15, // 42: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
-	11, // 43: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
-	15, // 44: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
-	22, // 45: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
-	15, // 46: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
-	15, // 47: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
-	31, // 48: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
-	27, // 49: dengbei.node.v1.Imports.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
-	15, // 50: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
-	29, // 51: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
-	9,  // 52: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
-	40, // [40:53] is the sub-list for method output_type
-	27, // [27:40] is the sub-list for method input_type
+	8,  // 39: dengbei.node.v1.Imports.Records:input_type -> dengbei.node.v1.ImportRequest
+	11, // 40: dengbei.node.v1.Imports.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
+	8,  // 41: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	1,  // 42: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
+	4,  // 43: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
+	17, // 44: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
+	13, // 45: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
+	17, // 46: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
+	24, // 47: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
+	17, // 48: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
+	17, // 49: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
+	33, // 50: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
+	29, // 51: dengbei.node.v1.Imports.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
+	17, // 52: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
+	31, // 53: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
+	10, // 54: dengbei.node.v1.Imports.Records:output_type -> dengbei.node.v1.ImportRecords
+	17, // 55: dengbei.node.v1.Imports.Cancel:output_type -> dengbei.node.v1.ImportStatus
+	9,  // 56: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	42, // [42:57] is the sub-list for method output_type
+	27, // [27:42] is the sub-list for method input_type
 	27, // [27:27] is the sub-list for extension type_name
 	27, // [27:27] is the sub-list for extension extendee
 	0,  // [0:27] is the sub-list for field type_name
@@ -2477,7 +2634,7 @@ func file_node_nodepb_import_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_import_proto_rawDesc), len(file_node_nodepb_import_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   30,
+			NumMessages:   32,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -33,6 +33,8 @@ const (
 	Imports_KeptOut_FullMethodName  = "/dengbei.node.v1.Imports/KeptOut"
 	Imports_Answer_FullMethodName   = "/dengbei.node.v1.Imports/Answer"
 	Imports_Report_FullMethodName   = "/dengbei.node.v1.Imports/Report"
+	Imports_Records_FullMethodName  = "/dengbei.node.v1.Imports/Records"
+	Imports_Cancel_FullMethodName   = "/dengbei.node.v1.Imports/Cancel"
 	Imports_Discard_FullMethodName  = "/dengbei.node.v1.Imports/Discard"
 )
 
@@ -66,6 +68,10 @@ type ImportsClient interface {
 	Answer(ctx context.Context, in *AnswerImportRequest, opts ...grpc.CallOption) (*ImportStatus, error)
 	// Report reconciles the source with the registry, and signs the result.
 	Report(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportReport, error)
+	// Records says which records a cancellation would end. Its request has to repeat that.
+	Records(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportRecords, error)
+	// Cancel cancels the records of an import, and plans it again so that their items wait. It deletes nothing.
+	Cancel(ctx context.Context, in *CancelImportRequest, opts ...grpc.CallOption) (*ImportStatus, error)
 	// Discard ends an import and deletes its plan. What is registered stays.
 	Discard(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*DiscardImportReply, error)
 }
@@ -198,6 +204,26 @@ func (c *importsClient) Report(ctx context.Context, in *ImportRequest, opts ...g
 	return out, nil
 }
 
+func (c *importsClient) Records(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportRecords, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportRecords)
+	err := c.cc.Invoke(ctx, Imports_Records_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *importsClient) Cancel(ctx context.Context, in *CancelImportRequest, opts ...grpc.CallOption) (*ImportStatus, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportStatus)
+	err := c.cc.Invoke(ctx, Imports_Cancel_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *importsClient) Discard(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*DiscardImportReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DiscardImportReply)
@@ -238,6 +264,10 @@ type ImportsServer interface {
 	Answer(context.Context, *AnswerImportRequest) (*ImportStatus, error)
 	// Report reconciles the source with the registry, and signs the result.
 	Report(context.Context, *ImportRequest) (*ImportReport, error)
+	// Records says which records a cancellation would end. Its request has to repeat that.
+	Records(context.Context, *ImportRequest) (*ImportRecords, error)
+	// Cancel cancels the records of an import, and plans it again so that their items wait. It deletes nothing.
+	Cancel(context.Context, *CancelImportRequest) (*ImportStatus, error)
 	// Discard ends an import and deletes its plan. What is registered stays.
 	Discard(context.Context, *ImportRequest) (*DiscardImportReply, error)
 	mustEmbedUnimplementedImportsServer()
@@ -285,6 +315,12 @@ func (UnimplementedImportsServer) Answer(context.Context, *AnswerImportRequest) 
 }
 func (UnimplementedImportsServer) Report(context.Context, *ImportRequest) (*ImportReport, error) {
 	return nil, status.Error(codes.Unimplemented, "method Report not implemented")
+}
+func (UnimplementedImportsServer) Records(context.Context, *ImportRequest) (*ImportRecords, error) {
+	return nil, status.Error(codes.Unimplemented, "method Records not implemented")
+}
+func (UnimplementedImportsServer) Cancel(context.Context, *CancelImportRequest) (*ImportStatus, error) {
+	return nil, status.Error(codes.Unimplemented, "method Cancel not implemented")
 }
 func (UnimplementedImportsServer) Discard(context.Context, *ImportRequest) (*DiscardImportReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Discard not implemented")
@@ -526,6 +562,42 @@ func _Imports_Report_Handler(srv interface{}, ctx context.Context, dec func(inte
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Imports_Records_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImportsServer).Records(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Imports_Records_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImportsServer).Records(ctx, req.(*ImportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Imports_Cancel_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CancelImportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImportsServer).Cancel(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Imports_Cancel_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImportsServer).Cancel(ctx, req.(*CancelImportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Imports_Discard_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ImportRequest)
 	if err := dec(in); err != nil {
@@ -598,6 +670,14 @@ var Imports_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Report",
 			Handler:    _Imports_Report_Handler,
+		},
+		{
+			MethodName: "Records",
+			Handler:    _Imports_Records_Handler,
+		},
+		{
+			MethodName: "Cancel",
+			Handler:    _Imports_Cancel_Handler,
 		},
 		{
 			MethodName: "Discard",
