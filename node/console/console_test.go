@@ -45,13 +45,13 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"drill":       "copies keys back failed not_run", "use": "open approved refused withdrawn expired used-up suspended", "imported": "entered known new refused",
 		"share": "none preparing ready collected lost wanted presented", "checklist": "officers recovery sheet escrow ca address unit record copies guard notifications stand_in",
 		"grounds": "4-1 4-2 4-7 X-2",
-		"closed":  "request trade-secret withheld limits unavailable",
+		"closed":  "request shared trade-secret withheld limits unavailable",
 		"imports": "pattern_hint differences_hint name_hint most_items_hint most_bytes_hint rate_hint sure_hint",
 		"find":    "items audit pages",
 		"part":    "proof items transfer digests backup inspection lists report list certificate kit sheet",
 		"suspect": "empty collapsed reload-failed",
 		"target":  "reached open missed", "volume.state": "new ready draining drained unreachable read-only",
-		"problem": "unsupported damaged encrypted limit no-page", "note": "text-only truncated font-missing incomplete",
+		"problem": "unsupported damaged encrypted limit no-page shared", "note": "text-only truncated font-missing incomplete",
 	} {
 		for _, code := range strings.Fields(codes) {
 			asked[family+"."+code] = true

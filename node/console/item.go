@@ -39,7 +39,7 @@ func (c *console) lookAt(v *visit, id string) (*itemPage, error) {
 		return p, nil
 	}
 	first := &viewerPage{Path: x.GetFiles()[0].GetPath()}
-	if first.FilePageReply, err = c.Viewer.RecordPage(v.ctx, &nodepb.RecordPageRequest{Number: x.GetRecord(), Path: first.Path, Page: 1}); err != nil {
+	if first.FilePageReply, err = c.Viewer.RecordPage(v.ctx, &nodepb.RecordPageRequest{Number: x.GetRecord(), Path: first.Path, Item: x.GetId()}); err != nil {
 		p.Failure, first = new(problemOf(err)), nil
 	}
 	p.First = first

@@ -147,7 +147,7 @@ func inlineJPEG(b []byte) template.URL {
 // Previous and Next are 0 if there is no such page.
 func (p viewerPage) Previous() uint32 { return min(p.GetPage()-1, p.GetPages()) }
 func (p viewerPage) Next() uint32 {
-	if p.GetPage() >= p.GetPages() {
+	if p.GetPage() >= cmp.Or(p.GetLastPage(), p.GetPages()) {
 		return 0
 	}
 	return p.GetPage() + 1
@@ -178,7 +178,7 @@ func (c *console) viewRecord(v *visit) (err error) {
 	p := viewerPage{Path: v.path(), Number: v.part("number"), Back: c.path("records", v.part("number"))}
 	p.FilePageReply, err = c.Viewer.RecordPage(v.ctx, &nodepb.RecordPageRequest{
 		Number: p.Number, Path: p.Path, Page: v.count("page"), Large: v.value("large") != "", Use: v.value("use"),
-		WithheldItem: v.value("withheld"),
+		WithheldItem: v.value("withheld"), Item: v.value("item"),
 	})
 	if status.Code(err) == codes.PermissionDenied && c.may("Viewer/RecordPage") {
 		p.Refusal = messageOf(err)
@@ -209,20 +209,21 @@ func (c *console) printItem(v *visit) (err error) {
 	if p.Item, err = c.Items.Show(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")}); err != nil {
 		return err
 	}
-	for file, page := int(v.count("file")), max(1, v.count("page")); file < len(p.Item.GetFiles()); page++ {
+	for file, page := int(v.count("file")), v.count("page"); file < len(p.Item.GetFiles()); {
 		if len(p.Pages) == mostPrinted {
 			p.Rest = "?" + url.Values{"file": {fmt.Sprint(file)}, "page": {fmt.Sprint(page)}, "use": {v.value("use")}}.Encode()
 			break
 		}
 		path := p.Item.GetFiles()[file].GetPath()
 		r, err := c.Viewer.RecordPage(v.ctx, &nodepb.RecordPageRequest{
-			Number: p.Item.GetRecord(), Path: path, Page: page, Large: true, Use: v.value("use"),
+			Number: p.Item.GetRecord(), Path: path, Page: page, Large: true, Use: v.value("use"), Item: p.Item.GetId(),
 		})
 		if err != nil {
 			return err
 		}
-		if p.Pages = append(p.Pages, viewerPage{FilePageReply: r, Path: path}); page >= r.GetPages() {
-			file, page = file+1, 0
+		p.Pages = append(p.Pages, viewerPage{FilePageReply: r, Path: path})
+		if page = p.Pages[len(p.Pages)-1].Next(); page == 0 {
+			file++
 		}
 	}
 	return c.show(v, "print", p, nil)

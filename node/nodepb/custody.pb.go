@@ -1311,7 +1311,7 @@ type ExportTransferEnd struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sha256        []byte                 `protobuf:"bytes,1,opt,name=sha256,proto3" json:"sha256,omitempty"` // of the ZIP file
 	Items         uint64                 `protobuf:"varint,2,opt,name=items,proto3" json:"items,omitempty"`
-	Omitted       []string               `protobuf:"bytes,3,rep,name=omitted,proto3" json:"omitted,omitempty"` // IDs of items and numbers of records that are trade secrets or destroyed; at most 1000
+	Omitted       []string               `protobuf:"bytes,3,rep,name=omitted,proto3" json:"omitted,omitempty"` // IDs of items and numbers of records that are trade secrets, share a file with one, or are destroyed; at most 1000
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

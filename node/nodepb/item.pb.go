@@ -53,6 +53,8 @@ type Item struct {
 	Lost                bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                           // its record is registered as lost
 	Closed              string                 `protobuf:"bytes,22,opt,name=closed,proto3" json:"closed,omitempty"`                                                         // Show only: why the caller cannot view all its files now, as in ListedFile
 	Opened              bool                   `protobuf:"varint,23,opt,name=opened,proto3" json:"opened,omitempty"`                                                        // Show and Readers.Check only: the opening review has opened it
+	NotDigitised        bool                   `protobuf:"varint,24,opt,name=not_digitised,json=notDigitised,proto3" json:"not_digitised,omitempty"`                        // 未数字化: an import has registered its catalogue entry without files
+	SharesWith          []string               `protobuf:"bytes,25,rep,name=shares_with,json=sharesWith,proto3" json:"shares_with,omitempty"`                               // Show only: IDs of the other items that have one of its files
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -281,6 +283,20 @@ func (x *Item) GetOpened() bool {
 		return x.Opened
 	}
 	return false
+}
+
+func (x *Item) GetNotDigitised() bool {
+	if x != nil {
+		return x.NotDigitised
+	}
+	return false
+}
+
+func (x *Item) GetSharesWith() []string {
+	if x != nil {
+		return x.SharesWith
+	}
+	return nil
 }
 
 type ItemConversion struct {
@@ -1017,7 +1033,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xe5\x06\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xab\a\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1049,7 +1065,10 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x12conversion_differs\x18C \x01(\bR\x11conversionDiffers\x12\x13\n" +
 	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12\x16\n" +
 	"\x06closed\x18\x16 \x01(\tR\x06closed\x12\x16\n" +
-	"\x06opened\x18\x17 \x01(\bR\x06opened\"\xbe\x01\n" +
+	"\x06opened\x18\x17 \x01(\bR\x06opened\x12#\n" +
+	"\rnot_digitised\x18\x18 \x01(\bR\fnotDigitised\x12\x1f\n" +
+	"\vshares_with\x18\x19 \x03(\tR\n" +
+	"sharesWith\"\xbe\x01\n" +
 	"\x0eItemConversion\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\tR\x06record\x12\x14\n" +
 	"\x05files\x18\x02 \x01(\x04R\x05files\x12\x1d\n" +

@@ -256,7 +256,7 @@ type ReviewedItem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Title         string                 `protobuf:"bytes,2,opt,name=title,proto3" json:"title,omitempty"`                                 // its beginning
-	Warnings      []string               `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`                           // early, controlled, no_opinion, restricted, personal_catalogue, personal_text, text_unread or closed_before
+	Warnings      []string               `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`                           // early, controlled, no_opinion, restricted, personal_catalogue, personal_text, text_unread, not_digitised or closed_before
 	UnreadPages   uint64                 `protobuf:"varint,4,opt,name=unread_pages,json=unreadPages,proto3" json:"unread_pages,omitempty"` // that were not read in full, and so not searched for marks and personal numbers
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -270,7 +270,7 @@ type ListedFile struct {
 	Reference     string                 `protobuf:"bytes,7,opt,name=reference,proto3" json:"reference,omitempty"`   // how the audit log names the file
 	Destroyed     bool                   `protobuf:"varint,75,opt,name=destroyed,proto3" json:"destroyed,omitempty"` // by order, with its item
 	Title         string                 `protobuf:"bytes,8,opt,name=title,proto3" json:"title,omitempty"`           // of its item, if a catalogue gives one
-	Closed        string                 `protobuf:"bytes,9,opt,name=closed,proto3" json:"closed,omitempty"`         // of a record: why the caller cannot view it now: request, trade-secret, withheld, limits or unavailable
+	Closed        string                 `protobuf:"bytes,9,opt,name=closed,proto3" json:"closed,omitempty"`         // of a record: why the caller cannot view it now: request, shared, trade-secret, withheld, limits or unavailable
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -531,10 +531,11 @@ type RecordPageRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
 	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
-	Page          uint32                 `protobuf:"varint,3,opt,name=page,proto3" json:"page,omitempty"`                                    // from 1; default 1
+	Page          uint32                 `protobuf:"varint,3,opt,name=page,proto3" json:"page,omitempty"`                                    // of the file, from 1; default: the first, or with item that item's first
 	Large         bool                   `protobuf:"varint,4,opt,name=large,proto3" json:"large,omitempty"`                                  // twice the resolution
 	Use           string                 `protobuf:"bytes,5,opt,name=use,proto3" json:"use,omitempty"`                                       // ID of the request for use; default: one of the caller's own that covers the file
 	WithheldItem  string                 `protobuf:"bytes,6,opt,name=withheld_item,json=withheldItem,proto3" json:"withheld_item,omitempty"` // ID; in the place of a request, to answer for a mark in this file
+	Item          string                 `protobuf:"bytes,7,opt,name=item,proto3" json:"item,omitempty"`                                     // ID; of a file that items share, only this item's pages are shown
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -611,14 +612,23 @@ func (x *RecordPageRequest) GetWithheldItem() string {
 	return ""
 }
 
+func (x *RecordPageRequest) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
 type FilePageReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Jpeg          []byte                 `protobuf:"bytes,1,opt,name=jpeg,proto3" json:"jpeg,omitempty"` // with a watermark of viewer and time; empty if there is a problem
 	Page          uint32                 `protobuf:"varint,2,opt,name=page,proto3" json:"page,omitempty"`
-	Pages         uint32                 `protobuf:"varint,3,opt,name=pages,proto3" json:"pages,omitempty"`    // 0 = not known
-	Problem       string                 `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"` // unsupported, damaged, encrypted, limit or no-page
-	Detail        string                 `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`   // of the problem, in English
-	Notes         []string               `protobuf:"bytes,6,rep,name=notes,proto3" json:"notes,omitempty"`     // how the page differs from the original: text-only, truncated, font-missing, incomplete, conversion-differs
+	Pages         uint32                 `protobuf:"varint,3,opt,name=pages,proto3" json:"pages,omitempty"`                          // 0 = not known
+	Problem       string                 `protobuf:"bytes,4,opt,name=problem,proto3" json:"problem,omitempty"`                       // unsupported, damaged, encrypted, limit, no-page, or shared with an item that is closed
+	Detail        string                 `protobuf:"bytes,5,opt,name=detail,proto3" json:"detail,omitempty"`                         // of the problem, in English
+	Notes         []string               `protobuf:"bytes,6,rep,name=notes,proto3" json:"notes,omitempty"`                           // how the page differs from the original: text-only, truncated, font-missing, incomplete, conversion-differs
+	FirstPage     uint32                 `protobuf:"varint,7,opt,name=first_page,json=firstPage,proto3" json:"first_page,omitempty"` // with last_page, the pages of the item that was asked for; 0 = all
+	LastPage      uint32                 `protobuf:"varint,8,opt,name=last_page,json=lastPage,proto3" json:"last_page,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -695,6 +705,20 @@ func (x *FilePageReply) GetNotes() []string {
 	return nil
 }
 
+func (x *FilePageReply) GetFirstPage() uint32 {
+	if x != nil {
+		return x.FirstPage
+	}
+	return 0
+}
+
+func (x *FilePageReply) GetLastPage() uint32 {
+	if x != nil {
+		return x.LastPage
+	}
+	return 0
+}
+
 var File_node_nodepb_viewer_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_viewer_proto_rawDesc = "" +
@@ -746,21 +770,25 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\x06record\x18\x02 \x01(\rR\x06record\x12\x12\n" +
 	"\x04path\x18\x03 \x01(\tR\x04path\x12\x12\n" +
 	"\x04page\x18\x04 \x01(\rR\x04page\x12\x14\n" +
-	"\x05large\x18\x05 \x01(\bR\x05large\"\xa0\x01\n" +
+	"\x05large\x18\x05 \x01(\bR\x05large\"\xb4\x01\n" +
 	"\x11RecordPageRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x12\n" +
 	"\x04page\x18\x03 \x01(\rR\x04page\x12\x14\n" +
 	"\x05large\x18\x04 \x01(\bR\x05large\x12\x10\n" +
 	"\x03use\x18\x05 \x01(\tR\x03use\x12#\n" +
-	"\rwithheld_item\x18\x06 \x01(\tR\fwithheldItem\"\x95\x01\n" +
+	"\rwithheld_item\x18\x06 \x01(\tR\fwithheldItem\x12\x12\n" +
+	"\x04item\x18\a \x01(\tR\x04item\"\xd1\x01\n" +
 	"\rFilePageReply\x12\x12\n" +
 	"\x04jpeg\x18\x01 \x01(\fR\x04jpeg\x12\x12\n" +
 	"\x04page\x18\x02 \x01(\rR\x04page\x12\x14\n" +
 	"\x05pages\x18\x03 \x01(\rR\x05pages\x12\x18\n" +
 	"\aproblem\x18\x04 \x01(\tR\aproblem\x12\x16\n" +
 	"\x06detail\x18\x05 \x01(\tR\x06detail\x12\x14\n" +
-	"\x05notes\x18\x06 \x03(\tR\x05notes2\xc6\x03\n" +
+	"\x05notes\x18\x06 \x03(\tR\x05notes\x12\x1d\n" +
+	"\n" +
+	"first_page\x18\a \x01(\rR\tfirstPage\x12\x1b\n" +
+	"\tlast_page\x18\b \x01(\rR\blastPage2\xc6\x03\n" +
 	"\x06Viewer\x12s\n" +
 	"\x0fSubmissionFiles\x12'.dengbei.node.v1.SubmissionFilesRequest\x1a\x1e.dengbei.node.v1.FileListReply\"\x17\u0083\x1c\x10\n" +
 	"\x04\x06\a\t\n" +

@@ -15,6 +15,7 @@ func Items(ctx context.Context, c nodepb.ItemSearchClient, search *nodepb.ListIt
 	header := []any{
 		"件编号 ID", "登记号 Record", "档号 Code", "题名 Title", "责任者 Author", "文号 Document number", "日期 Date", "全宗号 Fonds", "年度 Year",
 		"案卷号 Volume", "保管期限 Retention", "开放利用意见 Opening", "登记单位 Unit", "单位名称 Unit name", "文件数 Files",
+		"数字化状态 Digitisation",
 	}
 	return Table{Header: header, Rows: func(row func([]any) error) error {
 		req := proto.CloneOf(search)
@@ -44,8 +45,12 @@ func itemRow(hit *nodepb.ItemHit) []any {
 	if it.GetYear() != 0 {
 		year = it.GetYear()
 	}
+	digitisation := ""
+	if it.GetNotDigitised() {
+		digitisation = "未数字化 not digitised"
+	}
 	return []any{
 		it.GetId(), it.GetRecord(), it.GetCode(), rpc.MarkTitle(it.GetTitle(), it.GetConversionDiffers()), it.GetAuthor(), it.GetDocumentNumber(), it.GetDate(), it.GetFonds(), year,
-		it.GetVolume(), it.GetRetention(), it.GetOpening(), it.GetUnit(), it.GetUnitName(), hit.GetFiles(),
+		it.GetVolume(), it.GetRetention(), it.GetOpening(), it.GetUnit(), it.GetUnitName(), hit.GetFiles(), digitisation,
 	}
 }

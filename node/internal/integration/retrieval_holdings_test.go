@@ -211,7 +211,7 @@ func TestAReaderIsServed(t *testing.T) {
 	wantErrors(t, []refusal{
 		{"nobody to approve", errorOf(readers.Serve(custodian, form(id(1), id(2)))), rpc.ErrState},
 		{"a trade secret", errorOf(readers.Serve(custodian, form(id(3)))), rpc.ErrDenied},
-		{"an opened item with a secret's file", errorOf(readers.Serve(custodian, form(id(4)))), rpc.ErrState},
+		{"an opened item with a secret's file", errorOf(readers.Serve(custodian, form(id(4)))), rpc.ErrDenied},
 		{"a part of a code", errorOf(readers.Serve(custodian, form("Z1-WS·1990"))), rpc.ErrNotFound},
 		{"no item", errorOf(readers.Serve(custodian, form())), rpc.ErrInvalid},
 		{"another centre", errorOf(readers.Serve(officerOf(t, "340000"), form(id(1)))), rpc.ErrDenied},

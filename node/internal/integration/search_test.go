@@ -142,7 +142,7 @@ func TestItemSearch(t *testing.T) {
 		c.Register(t)
 		c.ListItems(t)
 		cfg := c.SearchConfig(&c.Services.Parts)
-		cfg.Text = func(_ context.Context, _ string, content io.ReaderAt, size int64, _ []render.Scan) (render.Extract, error) {
+		cfg.Text = func(_ context.Context, _ string, content io.ReaderAt, size int64, _ []render.Scan, _ render.Part) (render.Extract, error) {
 			b, err := io.ReadAll(io.NewSectionReader(content, 0, size))
 			return render.Extract{Text: string(b), Partial: true}, errors.Join(err, map[string]error{"damaged": render.ErrDamaged, "slow": render.ErrLimit}[string(b)])
 		}

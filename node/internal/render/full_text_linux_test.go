@@ -20,11 +20,11 @@ func TestOCRGoesOnWhereItWasStopped(t *testing.T) {
 	file := zipOf(t, map[string]string{"a.tif": scan, "b.docx": docxShowing(t, scan), "c.txt": "正文"})
 	var known []Scan
 	for waiting := 4; waiting >= 0; waiting-- {
-		got, err := r.Extract(t.Context(), "a.zip", bytes.NewReader(file), int64(len(file)), known)
+		got, err := r.Extract(t.Context(), "a.zip", bytes.NewReader(file), int64(len(file)), known, Part{})
 		if err != nil || got.Scanned != 4 || got.Waiting != waiting || got.Unread < waiting || !strings.Contains(got.Text, "正文") {
 			t.Fatalf("with %d pages known: %+v, %v", len(known), got, err)
 		}
-		err = r.Recognise(t.Context(), "a.zip", bytes.NewReader(file), int64(len(file)), known, func(s Scan) bool {
+		err = r.Recognise(t.Context(), "a.zip", bytes.NewReader(file), int64(len(file)), known, Part{}, func(s Scan) bool {
 			known = append(known, s)
 			return false
 		})
@@ -44,7 +44,7 @@ func TestOCRGoesOnWhereItWasStopped(t *testing.T) {
 func TestOCRHasTheLowestPriority(t *testing.T) {
 	r, doc := New(Config{}), structuretest.TextOFD("通知")
 	defer r.Close()
-	if err := r.Recognise(t.Context(), "a.ofd", bytes.NewReader(doc), int64(len(doc)), nil, nil); err != nil {
+	if err := r.Recognise(t.Context(), "a.ofd", bytes.NewReader(doc), int64(len(doc)), nil, Part{}, nil); err != nil {
 		t.Fatal(err)
 	}
 	// The system call returns 20 less the lowest nice value of any thread.

@@ -239,7 +239,7 @@ func TestContentIsConvertedAndFound(t *testing.T) {
 		if d := o.compare(c.officeCase, pdf); d.What != "" || !strings.Contains(text, c.text) || c.picture && !bytes.Contains(pdf, []byte("/Subtype/Image")) {
 			t.Errorf("%s: %v with %.200q; want %s, and a picture: %t", name, d, text, c.text, c.picture)
 		}
-		got, err := o.r.Extract(t.Context(), "file", bytes.NewReader(c.content), int64(len(c.content)), nil)
+		got, err := o.r.Extract(t.Context(), "file", bytes.NewReader(c.content), int64(len(c.content)), nil, Part{})
 		if err != nil || !strings.Contains(got.Text, c.text) || got.Partial {
 			t.Errorf("%s: search has %.200q, partial %t, %v; want %s", name, got.Text, got.Partial, err, c.text)
 		}

@@ -115,7 +115,7 @@ func TestUnknownTextIsNeverLost(t *testing.T) {
 		if err != nil { // no workbook has an element in that place
 			continue
 		}
-		got, err := o.r.Extract(t.Context(), "file", bytes.NewReader(c.content), int64(len(c.content)), nil)
+		got, err := o.r.Extract(t.Context(), "file", bytes.NewReader(c.content), int64(len(c.content)), nil, Part{})
 		if err != nil || !got.Partial && !strings.Contains(got.Text, text) {
 			t.Errorf("seed %d, document %d: search lacks the text in %s, and is not partial: %v", *officeSeed, n, where, err)
 		}
@@ -166,7 +166,7 @@ func TestWhatCountsAsUnread(t *testing.T) {
 	} {
 		b := edited(t, docxFile(t, "", wordLine(wordRun("通知"))), change)
 		m, err := r.Measure(t.Context(), "a.docx", bytes.NewReader(b), int64(len(b)))
-		got, errText := r.Extract(t.Context(), "a.docx", bytes.NewReader(b), int64(len(b)), nil)
+		got, errText := r.Extract(t.Context(), "a.docx", bytes.NewReader(b), int64(len(b)), nil, Part{})
 		page, _ := pageOf(t, r, "a.docx", b, View{Page: 1})
 		if err != nil || errText != nil || m.Extras.Unread != want || got.Partial != (want != "") || page.Notes.Incomplete != (want != "") {
 			t.Errorf("unread %q, partial %t, incomplete %t, %v, %v; want %q", m.Extras.Unread, got.Partial, page.Notes.Incomplete, err, errText, want)

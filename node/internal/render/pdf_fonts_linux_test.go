@@ -72,7 +72,7 @@ func TestGBKInASimpleFontIsReadOrCalledIncomplete(t *testing.T) {
 		"widths of another font": {proportional.bytes(), ""},
 		"Big5":                   {namedFonts(encoded(traditionalchinese.Big5, "關於表彰先進集體的決定與檔案管理辦法"), "MingLiU").bytes(), ""},
 	} {
-		got, err := r.Extract(t.Context(), "a.pdf", bytes.NewReader(tt.pdf), int64(len(tt.pdf)), nil)
+		got, err := r.Extract(t.Context(), "a.pdf", bytes.NewReader(tt.pdf), int64(len(tt.pdf)), nil, Part{})
 		if text := strings.Join(strings.Fields(got.Text), ""); err != nil || got.Partial != (tt.want == "") || tt.want != "" && text != tt.want {
 			t.Errorf("%s: Extract = %+v, %v; want %q", name, got, err, tt.want)
 		}

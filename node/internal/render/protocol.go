@@ -25,6 +25,7 @@ type request struct {
 	Freeze    bool       // asks for the frozen copy of an Office file, or the update of the fonts of a PDF
 
 	Known     []Scan // with the text
+	Part      Part   // likewise
 	Recognise bool   // has OCR read the other scanned pages
 	keep      func(Scan) bool
 }

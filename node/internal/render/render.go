@@ -116,17 +116,23 @@ type Extract = document.Extract
 
 // Extract returns the text of a file and of the files inside it as valid UTF-8, cut at [MaxTextBytes]. It runs no OCR: a scanned page
 // has text only if it is known. An unsupported format gives an empty, partial text and no error. Plain text needs no process.
-func (r *Renderer) Extract(ctx context.Context, name string, content io.ReaderAt, size int64, known []Scan) (Extract, error) {
-	return r.extract(ctx, r.texts, request{Name: name, SizeBytes: size, Known: known}, content)
+func (r *Renderer) Extract(ctx context.Context, name string, content io.ReaderAt, size int64, known []Scan, part Part) (Extract, error) {
+	return r.extract(ctx, r.texts, request{Name: name, SizeBytes: size, Known: known, Part: part}, content)
 }
+
+// The pages of a file whose text is wanted. The zero Part is the whole file.
+type (
+	Part  = document.Part
+	Range = document.Range
+)
 
 // Scan is what OCR has read on one page.
 type Scan = document.Scan
 
 // Recognise has Tesseract read the scanned pages of a file that are not known, at the lowest priority. It gives each to keep, and ends
 // when that reports false.
-func (r *Renderer) Recognise(ctx context.Context, name string, content io.ReaderAt, size int64, known []Scan, keep func(Scan) bool) error {
-	_, err := r.extract(ctx, r.fullText, request{Name: name, SizeBytes: size, Known: known, Recognise: true, keep: keep}, content)
+func (r *Renderer) Recognise(ctx context.Context, name string, content io.ReaderAt, size int64, known []Scan, part Part, keep func(Scan) bool) error {
+	_, err := r.extract(ctx, r.fullText, request{Name: name, SizeBytes: size, Known: known, Part: part, Recognise: true, keep: keep}, content)
 	return err
 }
 

@@ -57,11 +57,11 @@ func fullTextOf(t *testing.T, r *Renderer, name string, b []byte) (Extract, erro
 	var known []Scan
 	if r.cfg.Tesseract != "" {
 		keep := func(s Scan) bool { known = append(known, s); return true }
-		if err := r.Recognise(t.Context(), name, bytes.NewReader(b), int64(len(b)), nil, keep); err != nil {
+		if err := r.Recognise(t.Context(), name, bytes.NewReader(b), int64(len(b)), nil, Part{}, keep); err != nil {
 			return Extract{}, err
 		}
 	}
-	return r.Extract(t.Context(), name, bytes.NewReader(b), int64(len(b)), known)
+	return r.Extract(t.Context(), name, bytes.NewReader(b), int64(len(b)), known, Part{})
 }
 
 func pageOf(t *testing.T, r *Renderer, name string, b []byte, v View) (Page, image.Image) {

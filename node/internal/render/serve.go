@@ -91,7 +91,7 @@ func answer(engine *document.Engine, p *parent, req request, f document.File) (r
 	} else if req.Heads != nil {
 		res.Heads, err = engine.ReadHeads(f, *req.Heads)
 	} else {
-		scans := document.Scans{Known: req.Known}
+		scans := document.Scans{Known: req.Known, Part: req.Part}
 		if req.Recognise {
 			scans.Keep = p.keep
 		}

@@ -40,7 +40,7 @@ func TestTheWorkerIsReusedAndReplaced(t *testing.T) {
 		return r.texts.proc.cmd.Process.Pid
 	}
 	during := func(ctx context.Context, before func() error) error {
-		_, err := r.Extract(ctx, "a.ofd", &watched{ReaderAt: bytes.NewReader(doc), before: before}, int64(len(doc)), nil)
+		_, err := r.Extract(ctx, "a.ofd", &watched{ReaderAt: bytes.NewReader(doc), before: before}, int64(len(doc)), nil, Part{})
 		return err
 	}
 	first := works()

@@ -48,6 +48,8 @@ type itemView struct {
 	Converts       string         `json:"converts,omitempty"`    // ID of the item that the centre converted it from
 	Conversions    []string       `json:"conversions,omitempty"` // numbers of the records that the centre converted it to
 	Differs        bool           `json:"conversion_differs,omitempty"`
+	NotDigitised   bool           `json:"not_digitised,omitempty"`
+	SharesWith     []string       `json:"shares_with,omitempty"` // IDs of the items that have one of its files too
 }
 
 type fileView struct {
@@ -65,6 +67,7 @@ func viewOf(x *nodepb.Item) itemView {
 		Destroyed: term.Instant(x.GetDestroyedAtMillis()),
 	}
 	v.Converts, v.Differs = x.GetConverts(), x.GetConversionDiffers()
+	v.NotDigitised, v.SharesWith = x.GetNotDigitised(), x.GetSharesWith()
 	for _, c := range x.GetConversions() {
 		v.Conversions = append(v.Conversions, c.GetRecord())
 	}
@@ -84,10 +87,13 @@ func (v itemView) text(w io.Writer) {
 	}
 	fmt.Fprintf(w, "item\t%s\ntitle\t%s\nrecord\t%s, %s\nunit\t%s %s\n", v.ID, term.Safe(rpc.MarkTitle(v.Title, v.Differs)), v.Record, state, term.Safe(v.Unit), term.Safe(v.UnitName))
 	for _, row := range [][2]string{{"code", v.Code}, {"retention", v.Retention}, {"opening", v.Opening},
-		{"converted from", v.Converts}, {"converted to", strings.Join(v.Conversions, ", ")}} {
+		{"converted from", v.Converts}, {"converted to", strings.Join(v.Conversions, ", ")}, {"shares files with", strings.Join(v.SharesWith, ", ")}} {
 		if row[1] != "" {
 			fmt.Fprintf(w, "%s\t%s\n", row[0], term.Safe(row[1]))
 		}
+	}
+	if v.NotDigitised {
+		fmt.Fprintln(w, "files\tnot digitised (未数字化)")
 	}
 	if v.TradeSecret {
 		fmt.Fprintln(w, "label\ttrade secret (商业秘密)")

@@ -148,6 +148,9 @@ func (v listView) print(w io.Writer, searched bool) {
 	fmt.Fprintln(w, "ID\tCODE\tDATE\tTITLE")
 	for _, x := range v.Items {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", term.Safe(x.ID), term.Safe(x.Code), term.Safe(x.Date), term.Safe(rpc.MarkTitle(x.Title, x.Differs)))
+		if x.NotDigitised {
+			fmt.Fprintln(w, "\t\t\t  not digitised (未数字化)")
+		}
 		if x.Destroyed != "" {
 			fmt.Fprintf(w, "\t\t\t  destroyed by order on %s\n", x.Destroyed)
 		}

@@ -81,6 +81,7 @@ func (f conversionFailure) why() string {
 		"unembedded":    "a font that the original does not embed is not installed and has no substitute, or has an unknown encoding",
 		"pdfa":          "the result is not valid PDF/A: {}",
 		"validator":     "no verdict came from veraPDF",
+		"shared":        "the file has pages of other items too, and is not converted for one",
 		"comments":      "the result lacks comments or notes of the original",
 		"unread":        "the original has text or a picture that cannot be read, in {}",
 		"unreadable":    "the original cannot be read from the repository",

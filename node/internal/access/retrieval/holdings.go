@@ -45,7 +45,8 @@ func (s *Service) isStaff(caller identity.Subject) bool {
 
 // labels is what the item list of a record says about the caller's right to its files.
 type labels struct {
-	closed  map[string]error   // files of items that the caller may not see
+	why     map[int]error      // items that the caller may not see
+	closed  map[string]error   // their files
 	holding map[string]error   // their folders and containers
 	items   map[string]item.ID // files of the other items, unless those are destroyed
 	gone    map[string]bool    // files of destroyed items
@@ -53,7 +54,7 @@ type labels struct {
 }
 
 func (s *Service) readLabels(ctx context.Context, by string, rec *registrypb.Record) *labels {
-	l := &labels{closed: map[string]error{}, holding: map[string]error{}, items: map[string]item.ID{}, gone: map[string]bool{}}
+	l := &labels{why: map[int]error{}, closed: map[string]error{}, holding: map[string]error{}, items: map[string]item.ID{}, gone: map[string]bool{}}
 	own := registry.ReadsTradeSecrets(by, rec)
 	withheld, err := s.search.Withheld(ctx, rec)
 	if l.err = err; err != nil {
@@ -68,7 +69,7 @@ func (s *Service) readLabels(ctx context.Context, by string, rec *registrypb.Rec
 			why = errWithheld(id)
 		}
 		if why != nil {
-			l.holding["."] = why // also if it has no files
+			l.why[id.Ordinal], l.holding["."] = why, why // also if it has no files
 		}
 		destroyed := registry.ItemDestroyedAt(rec, id.Ordinal) != 0
 		for _, f := range it.Files {
@@ -106,6 +107,14 @@ func (l *labels) check(name string) error {
 		return why
 	}
 	return l.err
+}
+
+// checkItem refuses an item that is a trade secret, withheld or beyond the account's clearance.
+func (l *labels) checkItem(ordinal int) error {
+	if l.err != nil {
+		return l.err
+	}
+	return l.why[ordinal]
 }
 
 // held returns the item of a file in the archive's custody, if staff may view the file without a request. That takes the item list.

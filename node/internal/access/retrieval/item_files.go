@@ -39,6 +39,9 @@ func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetSer
 			found.files, found.sizeBytes = found.files+1, found.sizeBytes+uint64(f.SizeBytes)
 		}
 	}
+	if found.files == 0 && items[0].Item.IsNotDigitised() {
+		return errNotDigitised(items[0].ID)
+	}
 	if found.files == 0 {
 		return fmt.Errorf("only the catalogue entry of item %s is registered, without files: %w", items[0].ID, rpc.ErrState)
 	}
@@ -67,6 +70,10 @@ func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetSer
 		items = items[n:]
 	}
 	return s.endItems(r, g, found.payload)
+}
+
+func errNotDigitised(id item.ID) error {
+	return message.New("use.not_digitised", "item", id.String()).Wrap(rpc.ErrState)
 }
 
 // sendItems sends items of one record.

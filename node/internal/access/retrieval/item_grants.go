@@ -59,6 +59,7 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry)
 	if err != nil {
 		return err
 	}
+	sharers := &sharers{service: s, by: g.by}
 	for _, e := range items {
 		if _, ok := slices.BinarySearch(selected.records, e.Record.GetSeq()); !ok || !g.wantsItem(e) {
 			return fmt.Errorf("item %s is not among what was approved: %w", e.ID, rpc.ErrDenied)
@@ -67,6 +68,9 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry)
 			return errTradeSecret(e.ID, secretReader(e.Record))
 		}
 		if err := s.NoneWithheld(ctx, e.Record, e.ID.Ordinal); err != nil {
+			return err
+		}
+		if err := sharers.mayLeave(ctx, e, g.names); err != nil {
 			return err
 		}
 	}

@@ -141,9 +141,17 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	v.Opened = opened[e.ID.Ordinal]
 	check := s.Viewing(ctx, e.Record, "", nodepb.ReadLevel_LOCAL)
 	for _, f := range e.Item.Files {
-		if _, err := check(f.FullPath()); err != nil {
+		if _, err := check.File(f.FullPath(), e.ID.Ordinal); err != nil {
 			v.Closed = WhyClosed(err)
 		}
+	}
+
+	sharing, err := s.lists.Sharing(ctx, e.Record)
+	if err != nil {
+		return nil, err
+	}
+	for _, ordinal := range sharing.Others(e.ID.Ordinal) {
+		v.SharesWith = append(v.SharesWith, item.ID{Record: e.ID.Record, Ordinal: ordinal}.String())
 	}
 	v.Use, err = s.approvalFor(ctx, e)
 	return v, err

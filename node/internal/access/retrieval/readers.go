@@ -68,6 +68,8 @@ func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.En
 		}
 	}
 	found, err := s.entries(ctx, ids...)
+	sharers := &sharers{service: s, by: call.AskerOf(rpc.CallerOf(ctx).Subject)}
+	named := func(id item.ID) bool { return slices.Contains(ids, id.String()) }
 	for _, e := range found {
 		switch withheld := s.NoneWithheld(ctx, e.Record, e.ID.Ordinal); {
 		case withheld != nil:
@@ -76,18 +78,23 @@ func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.En
 			return nil, message.New("use.secret_item", "item", e.ID.String()).Wrap(rpc.ErrDenied)
 		case registry.ItemDestroyedAt(e.Record, e.ID.Ordinal) != 0:
 			return nil, fmt.Errorf("item %s: %w", e.ID, registry.ErrItemDestroyed)
+		case e.Item.IsNotDigitised():
+			return nil, errNotDigitised(e.ID)
 		case len(e.Item.Files) == 0:
 			return nil, message.New("use.no_files", "item", e.ID.String()).Wrap(rpc.ErrState)
+		}
+		if err := sharers.mayLeave(ctx, e, named); err != nil {
+			return nil, err
 		}
 	}
 	return found, err
 }
 
-// areOpened reports for each item whether the caller may give it to anybody: it is opened, and shares no file with a closed one.
+// areOpened reports for each item whether the caller may give it to anybody: it is opened, and so are all that share its files.
 func (s *Service) areOpened(ctx context.Context, items []*itemlist.Entry) ([]bool, error) {
 	var ordinals map[int]bool
 	var l *labels
-	all := make([]bool, len(items))
+	all, sharers := make([]bool, len(items)), &sharers{service: s, by: call.AskerOf(rpc.CallerOf(ctx).Subject)}
 	for i, e := range items {
 		if i == 0 || e.ID.Record != items[i-1].ID.Record {
 			var err error
@@ -95,10 +102,11 @@ func (s *Service) areOpened(ctx context.Context, items []*itemlist.Entry) ([]boo
 				return nil, err
 			}
 			if len(ordinals) > 0 {
-				l = s.readLabels(ctx, call.AskerOf(rpc.CallerOf(ctx).Subject), e.Record)
+				l = s.readLabels(ctx, sharers.by, e.Record)
 			}
 		}
-		all[i] = ordinals[e.ID.Ordinal] && !slices.ContainsFunc(e.Item.Files, func(f item.File) bool { return l.check(f.FullPath()) != nil })
+		all[i] = ordinals[e.ID.Ordinal] && !slices.ContainsFunc(e.Item.Files, func(f item.File) bool { return l.check(f.FullPath()) != nil }) &&
+			sharers.mayLeave(ctx, e, func(item.ID) bool { return false }) == nil
 	}
 	return all, nil
 }

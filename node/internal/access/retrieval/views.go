@@ -13,6 +13,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/account"
 	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/trust/keyring"
@@ -40,6 +41,8 @@ func WhyClosed(err error) string {
 		return "trade-secret"
 	case errors.Is(err, ErrWithheld):
 		return "withheld"
+	case errors.Is(err, ErrShared):
+		return "shared"
 	case errors.Is(err, errNoRequest):
 		return "request"
 	case errors.Is(err, rpc.ErrDenied):
@@ -54,54 +57,80 @@ type Permit struct {
 	Item string // ID of the item, if it is viewed as one of the archive's holdings
 }
 
-// ViewCheck says whether the caller may look at a file now.
-type ViewCheck func(path string) (Permit, error)
+// ViewCheck says what of a record's files a caller may look at now.
+type ViewCheck struct {
+	record  *registrypb.Record
+	by      string
+	failure error // that holds for all files
+
+	labels            *labels
+	holding, unitsOwn bool // it takes no request: staff view the holdings, or a unit its own record
+	requests          func() ([]cover, error)
+	sharing           func() (itemlist.Sharing, error)
+}
 
 // Viewing returns the check for the files of a record, which reads what it needs once. The caller belongs to this centre and may know of
 // the record. Staff view the archive's holdings. Anything else takes an approved request under which the caller could restore the file:
 // the one with an ID, or else one of the caller's own, which are read at a level.
-func (s *Service) Viewing(ctx context.Context, rec *registrypb.Record, id string, level nodepb.ReadLevel) ViewCheck {
+func (s *Service) Viewing(ctx context.Context, rec *registrypb.Record, id string, level nodepb.ReadLevel) *ViewCheck {
 	caller := rpc.CallerOf(ctx).Subject
 	by := call.AskerOf(caller)
+	v := &ViewCheck{
+		record: rec, by: by, labels: &labels{},
+		requests: sync.OnceValues(func() ([]cover, error) { return s.coversOf(ctx, rec, id, level) }),
+		sharing:  sync.OnceValues(func() (itemlist.Sharing, error) { return s.lists.Sharing(ctx, rec) }),
+	}
+
 	own := registry.ReadsTradeSecrets(by, rec)
 	hidden, err := s.keys.OpenRecord(rec)
 	if hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && !own {
 		err = fmt.Errorf("record %s is a trade secret (商业秘密), which is shown to %s alone: %w", rec.GetNumber(), secretReader(rec), errSecret)
 	}
-	if err != nil {
-		return func(string) (Permit, error) { return Permit{}, err }
+	if v.failure = err; err != nil {
+		return v
 	}
-	l := &labels{}
+
 	if !own || rpc.CallerOf(ctx).Limits.PublicOnly || s.NoneWithheld(ctx, rec) != nil {
-		l = s.readLabels(ctx, by, rec)
+		v.labels = s.readLabels(ctx, by, rec)
 	}
-	holding := s.isStaff(caller) && s.inCustody(rec)
+	v.holding = s.isStaff(caller) && s.inCustody(rec)
 	officersKey := s.isArchive(by) && s.accounts.Staffing() == account.Small // one of them enrols it alone
-	unitsOwn := s.cfg.Current().UnitsViewOwn && registry.CurrentUnit(rec) == by && !officersKey &&
+	v.unitsOwn = s.cfg.Current().UnitsViewOwn && registry.CurrentUnit(rec) == by && !officersKey &&
 		rec.GetTransferredAtMillis() == 0 && rec.GetEnded() == nil
-	requests := sync.OnceValues(func() ([]cover, error) { return s.coversOf(ctx, rec, id, level) })
-	return func(path string) (Permit, error) {
-		refusal := fmt.Errorf("no approved request for use of %s covers this file of record %s; make one with `dengbei use request`: %w",
-			by, rec.GetNumber(), errNoRequest)
-		if holding {
-			var item string
-			if item, refusal = l.held(path); refusal == nil {
-				return Permit{Item: item}, nil
-			}
+	return v
+}
+
+func (v *ViewCheck) noRequest() error {
+	return fmt.Errorf("no approved request for use of %s covers this file of record %s; make one with `dengbei use request`: %w",
+		v.by, v.record.GetNumber(), errNoRequest)
+}
+
+// whole checks a file that is not known to be shared.
+func (v *ViewCheck) whole(path string) (Permit, error) {
+	refusal := v.noRequest()
+	if v.holding {
+		var item string
+		if item, refusal = v.labels.held(path); refusal == nil {
+			return Permit{Item: item}, nil
 		}
-		closed := l.check(path)
-		if unitsOwn || errors.Is(closed, rpc.ErrDenied) {
-			return Permit{}, closed
-		}
-		covers, err := requests()
-		if err != nil {
-			return Permit{}, err
-		}
-		if i := slices.IndexFunc(covers, func(c cover) bool { return c.has(path) }); i >= 0 {
-			return Permit{Use: covers[i].use}, closed
-		}
+	}
+	closed := v.labels.check(path)
+	if v.unitsOwn || errors.Is(closed, rpc.ErrDenied) {
+		return Permit{}, closed
+	}
+
+	covers, err := v.requests()
+	if err != nil {
+		return Permit{}, err
+	}
+	i := slices.IndexFunc(covers, func(c cover) bool { return c.has(path) })
+	if i < 0 {
 		return Permit{}, refusal
 	}
+	if _, err := v.sharing(); err != nil && covers[i].items != nil { // other items may have it too
+		return Permit{}, err
+	}
+	return Permit{Use: covers[i].use}, closed
 }
 
 // usable reports whether a new restore could begin under a request.
@@ -146,6 +175,7 @@ type cover struct {
 	all   bool
 	named []string        // without what lies inside them: a folder's name selects nothing
 	files map[string]bool // with what lies inside them
+	items map[int]bool    // by ordinal, if the request names items
 }
 
 func (c cover) has(path string) bool {
@@ -164,9 +194,9 @@ func (s *Service) coversOf(ctx context.Context, rec *registrypb.Record, id strin
 	for _, a := range candidates {
 		sel := a.request.GetSelection()
 		selected, err := s.selects(ctx, sel, a.unit(), rec)
-		c := cover{hex.EncodeToString(a.GetId()), len(sel.GetItems())+len(sel.GetFiles()) == 0, sel.GetFiles(), map[string]bool{}}
+		c := cover{use: hex.EncodeToString(a.GetId()), all: len(sel.GetItems())+len(sel.GetFiles()) == 0, named: sel.GetFiles(), files: map[string]bool{}}
 		if selected && !c.all {
-			err = s.selectFiles(ctx, sel, rec, c.files)
+			err = s.selectFiles(ctx, sel, rec, &c)
 		}
 		if err != nil {
 			return nil, err
@@ -184,15 +214,17 @@ func (s *Service) isNumberOf(number string, rec *registrypb.Record) bool {
 }
 
 // selectFiles adds the files of a record that a selection names by their items, digests or paths.
-func (s *Service) selectFiles(ctx context.Context, sel *nodepb.Selection, rec *registrypb.Record, files map[string]bool) error {
+func (s *Service) selectFiles(ctx context.Context, sel *nodepb.Selection, rec *registrypb.Record, c *cover) error {
 	if len(sel.GetItems()) > 0 {
 		found, err := s.entries(ctx, slices.DeleteFunc(slices.Clone(sel.GetItems()), func(text string) bool {
 			id, err := item.ParseID(text)
 			return err != nil || !s.isNumberOf(id.Record, rec)
 		})...)
+		c.items = map[int]bool{}
 		for _, e := range found {
+			c.items[e.ID.Ordinal] = true
 			for _, f := range e.Item.Files {
-				files[f.FullPath()] = true
+				c.files[f.FullPath()] = true
 			}
 		}
 		return err
@@ -204,7 +236,7 @@ func (s *Service) selectFiles(ctx context.Context, sel *nodepb.Selection, rec *r
 	for _, alg := range []digest.Algorithm{digest.SHA256, digest.SM3} {
 		err := bag.Each(ctx, alg, func(_ []byte, sum digest.Digest, name string) {
 			if name = strings.TrimPrefix(name, BagPayload); use.Wanted(sel, name, sum) {
-				files[name] = true
+				c.files[name] = true
 			}
 		})
 		if err != nil {

@@ -35,14 +35,21 @@ type pageRequest interface {
 type subject struct {
 	owner     string // the submission's ID or the record's number
 	reference string
-	permit    retrieval.Permit
+	sight     retrieval.Sight // zero outside records
 }
 
 // show draws a page of a file that the caller may see, and closes files.
 func (s *Server) show(ctx context.Context, files *payload.Files, req pageRequest, of subject) (*nodepb.FilePageReply, error) {
 	defer files.Close()
 	caller := rpc.CallerOf(ctx)
-	reply := &nodepb.FilePageReply{Page: max(1, req.GetPage())}
+	reply := &nodepb.FilePageReply{
+		Page: max(1, req.GetPage(), uint32(of.sight.Page)), FirstPage: uint32(of.sight.First), LastPage: uint32(of.sight.Last),
+	}
+	if why := of.sight.Closed; why != nil {
+		reply.Pages, reply.Problem, reply.Detail = reply.GetLastPage(), "shared", why.Error()
+		return reply, nil
+	}
+
 	page, err := s.draw(ctx, files, req.GetPath(), render.View{
 		Page: int(reply.GetPage()), Large: req.GetLarge(),
 		Watermark: call.AskerOf(caller.Subject) + "  " + time.Now().In(beijing.Zone).Format(time.DateTime+" -07:00"),
@@ -59,11 +66,11 @@ func (s *Server) show(ctx context.Context, files *payload.Files, req pageRequest
 		Action: ActionView, Outcome: logbook.Done, Actor: caller.Subject.String(), Credential: caller.Serial, Session: caller.Session,
 		Object: fmt.Sprintf("%s file %s page %d", of.owner, of.reference, reply.GetPage()),
 	}
-	if of.permit.Use != "" {
-		entry.Object += " use " + of.permit.Use
+	if of.sight.Use != "" {
+		entry.Object += " use " + of.sight.Use
 	}
-	if of.permit.Item != "" {
-		entry.Object += " item " + of.permit.Item
+	if of.sight.Item != "" {
+		entry.Object += " item " + of.sight.Item
 	}
 	if err := s.c.Audit(entry); err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"dengbei/chunkstore/restore"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/storedbag"
@@ -68,7 +69,7 @@ func (s *Server) RecordFiles(ctx context.Context, req *nodepb.RecordFilesRequest
 	if err == nil && req.GetAround() == "" && call.RequireOwnCentre(ctx, s.c.Node.Centre) == nil {
 		check := s.c.Retrieval.Viewing(ctx, rec, "", nodepb.ReadLevel_LOCAL)
 		for _, f := range reply.GetFiles() {
-			_, refusal := check(f.GetPath())
+			_, refusal := check.File(f.GetPath(), 0)
 			f.Closed = retrieval.WhyClosed(refusal)
 		}
 	}
@@ -155,23 +156,40 @@ func (s *Server) RecordPage(ctx context.Context, req *nodepb.RecordPageRequest) 
 	if err != nil {
 		return nil, err
 	}
-	permit := retrieval.Permit{Item: req.GetWithheldItem()}
-	if permit.Item != "" {
-		err = s.c.Search.MayLook(ctx, req)
-	} else { // an approval may just have been withdrawn
-		permit, err = s.c.Retrieval.Viewing(ctx, rec, req.GetUse(), nodepb.ReadLevel_LINEARIZABLE)(req.GetPath())
-	}
-	if err != nil {
-		return nil, err
-	}
 	differing, err := s.c.Records.DifferingConversions([]uint64{rec.GetSeq()})
 	if err != nil {
 		return nil, err
 	}
+
 	files := payload.Stored(ctx, bag, s.c.Node.Path())
-	reply, err := s.show(ctx, files, req, subject{owner: rec.GetNumber(), reference: recordReference(hidden, req.GetPath()), permit: permit})
+	sight, err := s.sight(ctx, rec, files, req)
+	if err != nil {
+		_ = files.Close() // they were only read
+		return nil, err
+	}
+	reply, err := s.show(ctx, files, req, subject{owner: rec.GetNumber(), reference: recordReference(hidden, req.GetPath()), sight: sight})
 	if err == nil && len(differing) > 0 {
 		reply.Notes = append(reply.Notes, "conversion-differs")
 	}
 	return reply, err
+}
+
+// sight returns the page that a request means, if the caller may see it.
+func (s *Server) sight(ctx context.Context, rec *registrypb.Record, files *payload.Files, req *nodepb.RecordPageRequest) (retrieval.Sight, error) {
+	if id := req.GetWithheldItem(); id != "" {
+		return retrieval.Sight{Permit: retrieval.Permit{Item: id}}, s.c.Search.MayLook(ctx, req)
+	}
+	id, err := item.ParseID(req.GetItem())
+	if req.GetItem() != "" && (err != nil || id.Record != rec.GetNumber()) {
+		return retrieval.Sight{}, fmt.Errorf("%.60q is no item of record %s: %w", req.GetItem(), rec.GetNumber(), rpc.ErrInvalid)
+	}
+
+	check := s.c.Retrieval.Viewing(ctx, rec, req.GetUse(), nodepb.ReadLevel_LINEARIZABLE) // an approval may just have been withdrawn
+	return check.Page(req.GetPath(), id.Ordinal, int(req.GetPage()), func() (int, error) {
+		none, err := s.draw(ctx, files, req.GetPath(), render.View{Page: -1}) // which only counts
+		if problemOf(err) != "" {
+			err = nil
+		}
+		return none.Pages, err
+	})
 }

@@ -28,6 +28,8 @@ type format struct {
 type source struct {
 	item.File
 	format format
+	// ofVolume marks a file with pages of other items. Its conversion would be a record of this item alone, and would show theirs.
+	ofVolume bool
 }
 
 // candidate is an item with files in formats at risk.
@@ -112,9 +114,10 @@ func (s *Service) candidates(ctx context.Context, rec *registrypb.Record) ([]*ca
 	sharers := map[string][]*item.Item{} // by the path of a file
 	err = s.c.Lists.EachLine(ctx, rec, func(id item.ID, it *item.Item, line []byte) error {
 		c := &candidate{id: id, item: it}
+		hasPart := slices.ContainsFunc(it.Metadata, func(e item.Element) bool { return e.Name == item.SharedPagesElement })
 		for _, f := range it.Files {
 			if format, ok := formats[f.FullPath()]; ok {
-				c.files, sharers[f.FullPath()] = append(c.files, source{f, format}), append(sharers[f.FullPath()], it)
+				c.files, sharers[f.FullPath()] = append(c.files, source{f, format, hasPart}), append(sharers[f.FullPath()], it)
 			}
 		}
 		if len(c.files) > 0 && !it.Accompanying && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 {
@@ -135,7 +138,8 @@ func (s *Service) candidates(ctx context.Context, rec *registrypb.Record) ([]*ca
 		return nil, err
 	}
 	for _, c := range all {
-		for _, f := range c.files { // a file that belongs to several items is as restricted as the strictest
+		for i, f := range c.files { // a file that belongs to several items is as restricted as the strictest
+			c.files[i].ofVolume = f.ofVolume && len(sharers[f.FullPath()]) > 1
 			for _, other := range sharers[f.FullPath()] {
 				c.item.TradeSecret, c.item.Restricted = c.item.TradeSecret || other.TradeSecret, c.item.Restricted || other.Restricted
 			}

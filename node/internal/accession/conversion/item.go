@@ -8,6 +8,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -39,6 +40,7 @@ const (
 	reasonWithdrawn    = "withdrawn"
 	reasonUnread       = "unread"
 	reasonComments     = "comments"
+	reasonShared       = "shared"
 )
 
 // fontPackage has a Chinese font that every converter can use.
@@ -85,6 +87,9 @@ func (s *Service) convert(ctx context.Context, rec *registrypb.Record, c *candid
 	sources := c.convertible()
 	if len(sources) > maxFiles {
 		return id, &failure{Reason: reasonLimit}
+	}
+	if slices.ContainsFunc(sources, func(f source) bool { return f.ofVolume }) {
+		return id, &failure{Reason: reasonShared}
 	}
 	if err := errors.Join(os.RemoveAll(s.workDir), os.MkdirAll(s.workDir, 0o700)); err != nil {
 		return id, err

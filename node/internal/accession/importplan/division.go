@@ -2,9 +2,7 @@ package importplan
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode"
 
@@ -12,6 +10,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 )
 
 // division puts items into records of bounded size, by fonds, year and retention term.
@@ -41,18 +40,13 @@ type batch struct {
 	waits, exists  bool
 }
 
-// fondsInCode finds the fonds of a code that has no year and term, such as Z109-1-001.
-var fondsInCode = regexp.MustCompile(`^([A-Za-z]?[0-9]{1,4})-`)
-
 func newGroupKey(fonds, code string, year int, retention string) groupKey {
 	printable := func(s string) string {
 		return strings.Join(strings.FieldsFunc(clip.Bytes(s, 100), unicode.IsControl), "")
 	}
 	key := groupKey{printable(fonds), printable(retention), year}
 	if key.fonds == "" {
-		if m := fondsInCode.FindStringSubmatch(code); m != nil && m[1] != strconv.Itoa(year) {
-			key.fonds = strings.ToUpper(m[1])
-		}
+		key.fonds = item.FondsInCode(code, year)
 	}
 	return key
 }

@@ -13,11 +13,15 @@ import (
 	"dengbei/registry/item"
 )
 
+func (d *Pipeline) originOf(sub *intake.Submission) itemlist.Origin {
+	unit, _ := d.ledger.State().Unit(sub.Registrant) // it only supplies a default
+	return itemlist.Origin{UnitFonds: unit.GetFonds(), Imported: recordinfo.IsImport(sub.Batch)}
+}
+
 // survey gives visit the items of a record in the quarantine.
 func (d *Pipeline) survey(ctx context.Context, id digest.Digest, sub *intake.Submission, ordinal int, visit func(*item.Item)) error {
-	unit, _ := d.ledger.State().Unit(sub.Registrant) // it only supplies a default
 	open := func(path string) (io.ReadCloser, error) { return d.quarantine.Open(id, ordinal, path) }
-	return itemlist.Survey(ctx, &sub.Records[ordinal], unit.GetFonds(), open, visit)
+	return itemlist.Survey(ctx, &sub.Records[ordinal], d.originOf(sub), open, visit)
 }
 
 // EachItem gives visit the items of a submission whose files are in the quarantine.

@@ -15,14 +15,13 @@ func (d *Pipeline) itemLists(ctx context.Context, spool *itemlist.Spool, a *Acce
 	for _, b := range bags {
 		stored[b.Path] = true
 	}
-	unit, _ := d.ledger.State().Unit(a.Sub.Registrant) // it only supplies a default
 	var files []storage.File
 	for i := range a.Sub.Records {
 		if !stored[BagPath(a.ID, i)] {
 			continue
 		}
 		open := func(path string) (io.ReadCloser, error) { return d.quarantine.Open(a.ID, i, path) }
-		f, err := spool.Add(ctx, itemlist.Path(a.ID.Bytes(), i), unit.GetFonds(), &a.Sub.Records[i], open)
+		f, err := spool.Add(ctx, itemlist.Path(a.ID.Bytes(), i), d.originOf(a.Sub), &a.Sub.Records[i], open)
 		if err != nil {
 			d.log.Warn("the items of a record are listed later", "submission", a.ID.Hex(), "err", err)
 			continue

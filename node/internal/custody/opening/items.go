@@ -182,6 +182,7 @@ func (s *Service) view(ctx context.Context, e entry) *nodepb.OpeningItem {
 		"early": e.due.After(time.Now()), "controlled": v.GetOpinion() == intake.OpeningControlled, "no_opinion": v.GetOpinion() == "", "restricted": e.restricted,
 		"personal_catalogue": describesPerson(e.it),
 		"personal_text":      hasPersonal(text), "text_unread": strings.TrimSpace(text) == "" && len(e.it.Files) > 0, "closed_before": e.state == stateClosed,
+		"not_digitised": e.it.IsNotDigitised(),
 	} {
 		if applies {
 			v.Item.Warnings = append(v.Item.Warnings, warning)

@@ -82,6 +82,9 @@ func (c *catalogue) value(it *item.Item, field string) (string, bool) {
 		"year": strings.TrimPrefix(strconv.Itoa(it.Year), "0"), "fonds": it.Fonds, "retention": retention,
 	}[field]
 	v, _ = fournature.MaskPersonal(v)
+	if field == "title" && it.IsNotDigitised() {
+		v = c.T("not_digitised", "title", v)
+	}
 	return v, ok
 }
 

@@ -13,6 +13,7 @@ import (
 	"dengbei/chunkstore/removal"
 	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/store/storedbag"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -136,9 +137,9 @@ func (s *Service) itemsMayGo(rec *registrypb.Record, items keptItems, ordinals [
 		case !x.end.before(time.Now()):
 			return fmt.Errorf("item %s: its retention term ends on %s, and nothing is destroyed before: %w", x.id, registry.FormatTime(x.end.millis()), rpc.ErrState)
 		case len(x.Files) == 0:
-			return fmt.Errorf("item %s is only a catalogue entry, and the catalogue stays: %w", x.id, rpc.ErrState)
+			return message.New("item_disposal.entry_stays", "item", x.id.String()).Wrap(rpc.ErrState)
 		case staying.count(x) == len(x.Files):
-			return fmt.Errorf("item %s lies in %s, which cannot be cut and is kept until its last item is due: %w", x.id, storedFile(x.Files[0]), rpc.ErrState)
+			return message.New("item_disposal.file_stays", "item", x.id.String(), "path", storedFile(x.Files[0])).Wrap(rpc.ErrState)
 		}
 	}
 	return s.records.KeptAsOriginal(rec)

@@ -15,6 +15,7 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
 	"dengbei/node/internal/holdings/certificates"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/storedbag"
@@ -140,8 +141,12 @@ func (e *export) plan(ctx context.Context) (positions []uint64, _ error) {
 			e.omitted = append(e.omitted, rec.GetNumber())
 			continue
 		}
+		sharing, err := e.c.Lists.Sharing(ctx, rec)
+		if err != nil {
+			return nil, err
+		}
 		err = e.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
-			if !omitted(rec, id, it) && isEntry(it) {
+			if !omitted(rec, sharing, id, it) && isEntry(it) {
 				e.tree.announce(id, it)
 				items++
 			}
@@ -158,8 +163,15 @@ func (e *export) plan(ctx context.Context) (positions []uint64, _ error) {
 	return positions, nil
 }
 
-func omitted(rec *registrypb.Record, id item.ID, it *item.Item) bool {
-	return it.TradeSecret || registry.ItemDestroyedAt(rec, id.Ordinal) != 0
+// omitted reports an item that is destroyed, is a trade secret, or shares a file with one.
+func omitted(rec *registrypb.Record, sharing itemlist.Sharing, id item.ID, it *item.Item) bool {
+	shared := sharing.MayLeave(id, it.Files, func(_ item.ID, other itemlist.Holder) error {
+		if other.TradeSecret {
+			return rpc.ErrDenied
+		}
+		return nil
+	})
+	return it.TradeSecret || shared != nil || registry.ItemDestroyedAt(rec, id.Ordinal) != 0
 }
 
 func (e *export) write(ctx context.Context) error {
@@ -212,12 +224,16 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 	if err != nil {
 		return err
 	}
+	sharing, err := e.c.Lists.Sharing(ctx, rec.Record)
+	if err != nil {
+		return err
+	}
 	listed := map[string]bool{}
 	err = e.c.Lists.Each(ctx, rec.Record, func(id item.ID, it *item.Item) error {
 		for _, f := range it.Files {
 			listed[cmp.Or(f.Container, f.Path)] = true
 		}
-		if omitted(rec.Record, id, it) {
+		if omitted(rec.Record, sharing, id, it) {
 			e.omitted = append(e.omitted, id.String())
 			return nil
 		}

@@ -57,6 +57,7 @@ type recordView struct {
 type itemView struct {
 	Code, Title, Date string
 	Destroyed         bool
+	NotDigitised      bool
 	Files             []link
 }
 
@@ -81,6 +82,7 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 	}
 	return v, m.c.Lists.Each(ctx, r.rec, func(id item.ID, it *item.Item) error {
 		row := itemView{Code: it.Code, Title: it.Title, Date: it.Date, Destroyed: registry.ItemDestroyedAt(r.rec, id.Ordinal) != 0}
+		row.NotDigitised = it.IsNotDigitised()
 		for _, f := range it.Files {
 			target := url.URL{Path: "bag/" + r.names.of(storedbag.PayloadDir+intake.StoredPath(cmp.Or(f.Container, f.Path)))}
 			row.Files = append(row.Files, link{f.FullPath(), target.EscapedPath()})

@@ -40,3 +40,27 @@ func (w *writer) dropText(record uint64, ordinals []uint32) error {
 	}
 	return nil
 }
+
+// ExtractAgain takes the text of some items of a record out of searches, and makes them pending.
+func (x *Index) ExtractAgain(ctx context.Context, record uint64, ordinals []int) error {
+	return x.update(ctx, func(w *writer) error {
+		for _, ordinal := range ordinals {
+			var e entry
+			err := w.tx.QueryRow(selectEntry+"i.id = ? AND r.seq NOT IN purging", keyOf(record, ordinal)).Scan(e.fields()...)
+			if errors.Is(err, sql.ErrNoRows) {
+				continue
+			}
+			if err != nil {
+				return err
+			}
+
+			w.dropScans(e.key, e.key)
+			w.setText(&e, "", false)
+			w.count(&e, -1)
+			e.pending = true
+			w.count(&e, 1)
+			w.exec("INSERT INTO pending VALUES (?, 0, 0)", e.key)
+		}
+		return nil
+	})
+}

@@ -103,7 +103,7 @@ func (l *Lister) list(ctx context.Context, spool *Spool, seq uint64) (*made, err
 	if err != nil {
 		return nil, err
 	}
-	m.file, err = spool.Add(ctx, PathOf(rec), unit.GetFonds(), record, open)
+	m.file, err = spool.Add(ctx, PathOf(rec), Origin{UnitFonds: unit.GetFonds(), Imported: rec.GetImport() != nil}, record, open)
 	return m, err
 }
 

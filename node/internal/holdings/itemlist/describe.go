@@ -22,12 +22,11 @@ func describe(ctx context.Context, rec *intake.Record, tree delivery.Tree, put f
 	return describeWith(ctx, rec, tree, hashed, put)
 }
 
-// Survey gives visit the items that a record will have, without reading the members of a container for their digests. Items that name no
-// fonds get that of their unit.
-func Survey(ctx context.Context, rec *intake.Record, fonds string, open func(path string) (io.ReadCloser, error), visit func(*item.Item)) error {
+// Survey gives visit the items that a record will have, without reading the members of a container for their digests.
+func Survey(ctx context.Context, rec *intake.Record, origin Origin, open func(path string) (io.ReadCloser, error), visit func(*item.Item)) error {
 	listed := func(_ context.Context, inner delivery.Tree) ([]intake.File, error) { return inner.Files, nil }
 	return describeWith(ctx, rec, delivery.Tree{Files: rec.Files, Open: open}, listed, func(it, _ *item.Item) error {
-		it.Fonds = cmp.Or(it.Fonds, fonds)
+		it.Fonds = origin.fondsOf(it)
 		visit(it)
 		return nil
 	})

@@ -32,6 +32,8 @@ type Lists struct {
 	ledger *ledger.Ledger
 	repos  *storage.Repositories
 	queue  *queue
+
+	sharing sharingCache
 }
 
 // New returns the lists. A [Lister] registers them.
@@ -55,7 +57,7 @@ func (l *Lists) Each(ctx context.Context, rec *registrypb.Record, visit func(ite
 // EachLine is [Lists.Each] with each item's line, which visit must not keep.
 func (l *Lists) EachLine(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item, []byte) error) error {
 	_, _, err := l.read(ctx, rec, func(ordinal int, line []byte) error {
-		it, err := item.Parse(line)
+		it, err := parse(rec, line)
 		if err != nil {
 			return err
 		}
@@ -96,7 +98,7 @@ func (l *Lists) Find(ctx context.Context, rec *registrypb.Record, ordinals ...in
 		if e.line == nil {
 			return nil, fmt.Errorf("item %s: %w", e.ID, rpc.ErrNotFound)
 		}
-		if e.Item, err = item.Parse(e.line); err != nil {
+		if e.Item, err = parse(rec, e.line); err != nil {
 			return nil, fmt.Errorf("item %s: %w", e.ID, err)
 		}
 		found = append(found, e)

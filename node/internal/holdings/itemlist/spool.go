@@ -2,7 +2,6 @@ package itemlist
 
 import (
 	"bufio"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,9 +24,8 @@ type Spool struct {
 // NewSpool returns an empty spool on the file system of dir.
 func NewSpool(dir string) *Spool { return &Spool{dir: dir} }
 
-// Add makes the list of a record, whose files open gives, and returns it as the file at a path of a snapshot. Items that name no
-// fonds get that of their unit.
-func (s *Spool) Add(ctx context.Context, path, fonds string, rec *intake.Record, open func(path string) (io.ReadCloser, error)) (_ storage.File, err error) {
+// Add makes the list of a record, whose files open gives, and returns it as the file at a path of a snapshot.
+func (s *Spool) Add(ctx context.Context, path string, origin Origin, rec *intake.Record, open func(path string) (io.ReadCloser, error)) (_ storage.File, err error) {
 	if s.file == nil {
 		if s.file, err = tempFile(s.dir); err != nil {
 			return storage.File{}, err
@@ -36,7 +34,7 @@ func (s *Spool) Add(ctx context.Context, path, fonds string, rec *intake.Record,
 	out := io.NewOffsetWriter(s.file, s.size)
 	w := bufio.NewWriter(out)
 	err = describe(ctx, rec, delivery.Tree{Files: rec.Files, Open: open}, func(it, shown *item.Item) error {
-		it.Fonds = cmp.Or(it.Fonds, fonds)
+		it.Fonds = origin.fondsOf(it)
 		if shown != nil {
 			shown.Fonds = it.Fonds
 		}

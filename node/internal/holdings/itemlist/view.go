@@ -12,7 +12,7 @@ func View(id item.ID, it *item.Item) *nodepb.Item {
 	v := &nodepb.Item{
 		Id: id.String(), Record: id.Record, Code: it.Code, Title: it.Title, Author: it.Author, DocumentNumber: it.DocumentNumber, Date: it.Date,
 		Year: uint32(it.Year), Fonds: it.Fonds, Volume: it.Volume, Retention: it.Retention, Opening: it.Opening, TradeSecret: it.TradeSecret,
-		Restricted: it.Restricted,
+		Restricted: it.Restricted, NotDigitised: it.IsNotDigitised(),
 	}
 	for _, f := range it.Files {
 		v.Files = append(v.Files, ViewFile(f))

@@ -113,8 +113,8 @@ func (s FullTextServer) Answer(ctx context.Context, req *nodepb.AnswerMarksReque
 	return s.Show(ctx, &nodepb.ShowFullTextRequest{})
 }
 
-// MayLook returns nil if the caller answers for marks, and a page is of a withheld item's file that has one. Of a trade secret it takes
-// the marked page itself.
+// MayLook returns nil if the caller answers for marks, and a page is of a withheld item's file that has one. Of a trade secret and
+// of a shared file it takes the marked page itself.
 func (s *Service) MayLook(ctx context.Context, req *nodepb.RecordPageRequest) error {
 	refusal := message.New("mark.not_open", "item", call.Clip(req.GetWithheldItem(), 60)).Wrap(rpc.ErrDenied)
 	if !answers(rpc.CallerOf(ctx)) {
@@ -130,7 +130,7 @@ func (s *Service) MayLook(ctx context.Context, req *nodepb.RecordPageRequest) er
 	}
 	for _, m := range q.Marks {
 		isFile := req.GetPath() == m.Path || req.GetPath() == m.Path+"/"+m.Member
-		if isFile && (!known.Item.TradeSecret || int(max(req.GetPage(), 1)) == m.Page) {
+		if isFile && (int(max(req.GetPage(), 1)) == m.Page || !known.Item.TradeSecret && !s.isShared(ctx, rec, m.Path)) {
 			return nil
 		}
 	}

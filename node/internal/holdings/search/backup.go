@@ -151,6 +151,12 @@ func (s *Service) unsavedOf(ctx context.Context, e *itemindex.Extraction, eligib
 		if len(pages) == 0 {
 			continue
 		}
+		if waits, err := eligible.sharesWithWithheld(ctx, rec, f); err != nil {
+			return x, err
+		} else if waits { // all its pages go with that item's, once it is cleared
+			continue
+		}
+
 		saved, err := s.cfg.Backups.Pages(ctx, rec, f.SHA256)
 		if err != nil {
 			return x, err

@@ -35,10 +35,11 @@ func (s *Service) IndexLists(ctx context.Context) (done int, err error) {
 	purged, errPurge := s.cfg.Index.Purge(ctx)
 	done, err = s.addLists(ctx)
 	renewed, errRenew := s.cfg.Index.Renew(ctx)
-	if purged || renewed {
+	moved, errFonds := s.cfg.Index.AddFonds(ctx)
+	if purged || renewed || moved {
 		done++
 	}
-	return done, errors.Join(errPurge, err, errRenew)
+	return done, errors.Join(errPurge, err, errRenew, errFonds)
 }
 
 // withholdBlocked takes blocked records out of the index, and has those indexed again whose block has ended. Blocks that have ended are

@@ -100,7 +100,11 @@ func (s *Service) settle(ctx context.Context, seq uint64, found ...itemindex.Que
 	all, err := s.questions(seq, slices.Concat(indexed, found))
 	for _, q := range all {
 		i := slices.IndexFunc(indexed, func(old itemindex.Question) bool { return old.Ordinal == q.Ordinal })
-		if err == nil && (i < 0 && len(q.Marks) > 0 || i >= 0 && !reflect.DeepEqual(indexed[i], q)) {
+		switch {
+		case err != nil:
+		case (i >= 0) != (len(q.Marks) > 0):
+			err = s.putQuestion(ctx, q, all)
+		case i >= 0 && !reflect.DeepEqual(indexed[i], q):
 			err = s.cfg.Index.PutQuestion(ctx, q)
 		}
 	}

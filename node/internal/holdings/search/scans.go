@@ -56,7 +56,7 @@ func (s *Service) ReadScans(ctx context.Context) (int, error) {
 	if e.Waiting == 0 {
 		e.RetryAt = time.Time{}
 	}
-	return 1, errors.Join(err, s.cfg.Index.PutText(ctx, next))
+	return 1, errors.Join(err, files.putText(ctx, next))
 }
 
 // isCounting reports whether items wait to be indexed, whose scanned pages are not known yet.
@@ -74,8 +74,9 @@ func (r *recordFiles) recognise(ctx context.Context, e *itemindex.Extraction, mo
 	for ; e.File < len(e.Files) && err == nil && !stopped; e.File++ {
 		f, last := e.Files[e.File], time.Now()
 		known, unknown := r.findPages(ctx, e, f.SHA256, r.cfg.Pages.Pages(r.opened.GetNumber(), f.SHA256))
-		if unknown != nil {
-			return false, unknown
+		part, errPart := r.partOf(ctx, e, f)
+		if err := errors.Join(unknown, errPart); err != nil {
+			return false, err
 		}
 		keep := func(scan render.Scan) bool {
 			r.scanPages.Add(1)
@@ -90,7 +91,7 @@ func (r *recordFiles) recognise(ctx context.Context, e *itemindex.Extraction, mo
 			return err == nil && !stopped
 		}
 		errRead, failed := r.read(f, func(content io.ReaderAt) error {
-			return r.cfg.Recognise(ctx, f.Path, content, f.SizeBytes, known, keep)
+			return r.cfg.Recognise(ctx, f.Path, content, f.SizeBytes, known, part, keep)
 		})
 		if err = errors.Join(err, errRead); !isFinal(failed) && !errors.Is(failed, render.ErrLimit) {
 			err = errors.Join(err, failed)

@@ -45,8 +45,8 @@ type Config struct {
 	Backups      *scantext.Backups
 
 	// Text and Recognise are [render.Renderer.Extract] and [render.Renderer.Recognise]. Without OCR the second is nil.
-	Text      func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan) (render.Extract, error)
-	Recognise func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan, keep func(render.Scan) bool) error
+	Text      func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan, part render.Part) (render.Extract, error)
+	Recognise func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan, part render.Part, keep func(render.Scan) bool) error
 
 	// Busy reports whether deliveries, off-site copies or restores are under way.
 	Busy func() bool
@@ -71,6 +71,8 @@ type Service struct {
 	events   ledger.SignedEvents[markEvent]
 	settling sync.Mutex // held while the index's questions are brought up to date
 	changing sync.Mutex // held while the settings of OCR are changed
+
+	sharingChanges atomic.Int64 // how often an item that shares a file was withheld or cleared
 }
 
 // New returns the service. Nothing is indexed before its jobs are started.

@@ -73,7 +73,7 @@ func (s *Service) IndexText(ctx context.Context) (int, error) {
 		}
 		sizeBytes += len(e.Text)
 	}
-	return done, s.cfg.Index.PutText(ctx, pending[:done])
+	return done, files.putText(ctx, pending[:done])
 }
 
 func isBacklog(pending []itemindex.Extraction) bool {
@@ -95,6 +95,9 @@ type recordFiles struct {
 	err     error // of opening the record
 	warned  bool
 	cleared func() []fournature.Finding
+
+	shared      bool  // a shared file was read
+	changesSeen int64 // sharingChanges before the first
 }
 
 func (r *recordFiles) close() {
@@ -163,18 +166,28 @@ func isFinal(err error) bool {
 // extract returns the text of one of an item's files, with what OCR has read of it so far.
 func (r *recordFiles) extract(ctx context.Context, e *itemindex.Extraction, file int) (text render.Extract, errRead, err error) {
 	f := e.Files[file]
+	part, errRead := r.partOf(ctx, e, f)
+	if errRead != nil {
+		return text, errRead, nil
+	}
+
 	var errFind, errAsk error
 	errRead, err = r.read(f, func(content io.ReaderAt) (err error) {
 		known := r.cfg.Pages.Pages(r.opened.GetNumber(), f.SHA256)
-		text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, known)
+		text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, known, part)
 
 		// Without OCR, a page with a hidden layer of text counts as a scan only in a file that has known pages.
 		if here := len(known); text.Waiting > 0 || here == 0 && r.cfg.Recognise == nil {
 			if known, errFind = r.findPages(ctx, e, f.SHA256, known); len(known) > here {
-				text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, known)
+				text, err = r.cfg.Text(ctx, f.Path, content, f.SizeBytes, known, part)
 			}
 		}
 
+		if text.Ranged || err != nil && part.Pages > 1 {
+			known = within(known, part.Own)
+		} else if len(part.Closed) > 0 {
+			text.Text, text.Partial = "", true
+		}
 		if len(known) > 0 {
 			e.Read, errAsk = append(e.Read, f.SHA256), r.ask(ctx, e, file, known...)
 		}

@@ -27,6 +27,7 @@ const (
 type Extract struct {
 	Text    string
 	Partial bool // a page, a picture or a member was not read, or the text is cut
+	Ranged  bool // the [Part] that was asked for applies to the file
 
 	// The scanned pages; those of them that OCR has not read; and all pages that were not read in full, also illegible ones.
 	Scanned, Waiting, Unread int
@@ -46,6 +47,7 @@ type extractor struct {
 	names   []string // of the files around the present one
 	picture int      // which of a file's pictures is being read, from 1
 	stopped bool
+	muted   bool // the present page gives no text
 }
 
 // Extract returns the text of a file. It fails only if nothing could be read, or if this
@@ -80,7 +82,7 @@ func (x *extractor) proceed() bool {
 }
 
 func (x *extractor) write(text string) {
-	if text = strings.TrimSpace(text); text != "" {
+	if text = strings.TrimSpace(text); text != "" && !x.muted {
 		x.text.WriteString(text + "\n")
 	}
 }
@@ -211,17 +213,29 @@ func (x *extractor) flow(f File, content *flow) {
 // pages reads and closes a document, and returns its attachments.
 func (x *extractor) pages(doc document) []File {
 	defer doc.close()
+	first, end, part := 0, doc.pages(), x.scans.Part
+	if len(x.names) == 0 && part.Pages > 0 && part.Pages == end {
+		first, end, x.result.Ranged = part.Own.First-1, part.Own.Last, true
+	}
+
 	var bodies []pageText
-	for page := 0; page < doc.pages() && x.proceed(); page++ {
+	for page := first; page < end && x.proceed(); page++ {
 		before, unread := x.text.Len(), x.result.Unread
+		x.muted = x.result.Ranged && part.closes(page+1)
 		body, err := x.page(doc, page)
 		if x.note(err); err != nil {
 			x.result.Unread = unread + 1
 		}
+		if x.muted {
+			body, x.muted, x.partial = "", false, true
+		}
 		bodies = append(bodies, pageText{body, strings.TrimSpace(x.text.String()[before:]) != strings.TrimSpace(joinLines(body))})
 	}
-	x.result.Unread += doc.pages() - len(bodies)
-	x.write(acrossPages(bodies))
+	x.result.Unread += end - first - len(bodies)
+	if x.write(acrossPages(bodies)); x.result.Ranged {
+		return nil
+	}
+
 	attachments, err := attachmentsOf(doc)
 	x.note(err)
 	return attachments

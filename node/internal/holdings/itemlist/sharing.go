@@ -1,0 +1,164 @@
+package itemlist
+
+import (
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"dengbei/node/message"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// Holder is one of the items that share a file.
+type Holder struct {
+	Ordinal                 int
+	First, Last             int // its pages in a file that has those of all holders, from 1; 0 if it states none
+	Restricted, TradeSecret bool
+}
+
+func holderOf(ordinal int, it *item.Item) Holder {
+	h := Holder{Ordinal: ordinal, Restricted: it.Restricted, TradeSecret: it.TradeSecret}
+	for _, e := range it.Metadata {
+		if e.Name == item.SharedPagesElement { // the last counts, since an import adds its own behind the catalogue's
+			h.First, h.Last = parsePages(e.Value)
+		}
+	}
+	return h
+}
+
+func parsePages(text string) (first, last int) {
+	from, to, _ := strings.Cut(text, "-")
+	first, errFirst := strconv.Atoi(from)
+	last, errLast := strconv.Atoi(to)
+	if errFirst != nil || errLast != nil || first < 1 || last < first {
+		return 0, 0
+	}
+	return first, last
+}
+
+// StricterThan reports a label that closes the item to somebody who may see the other.
+func (h Holder) StricterThan(other Holder) bool {
+	return h.TradeSecret && !other.TradeSecret || h.Restricted && !other.Restricted
+}
+
+// Holders are the items that have a file or a page, in the order of their list.
+type Holders []Holder
+
+// Find returns the holder with an ordinal.
+func (all Holders) Find(ordinal int) (Holder, bool) {
+	i, ok := slices.BinarySearchFunc(all, ordinal, func(h Holder, ordinal int) int { return h.Ordinal - ordinal })
+	if !ok {
+		return Holder{}, false
+	}
+	return all[i], true
+}
+
+// Pages returns the number of pages of a file in which the holders' ranges count, or 0 if one of them states none.
+func (all Holders) Pages() (pages int) {
+	for _, h := range all {
+		if h.Last == 0 {
+			return 0
+		}
+		pages = max(pages, h.Last)
+	}
+	return pages
+}
+
+// On returns those whose range has a page.
+func (all Holders) On(page int) Holders {
+	return slices.DeleteFunc(slices.Clone(all), func(h Holder) bool { return page < h.First || page > h.Last })
+}
+
+// Sharing has the files that several items of a record have, by [item.File.FullPath]. It must not be changed.
+type Sharing map[string]Holders
+
+// Others returns the ordinals of the items with which an item shares a file, in order.
+func (s Sharing) Others(ordinal int) (others []int) {
+	for _, holders := range s {
+		if _, ok := holders.Find(ordinal); !ok {
+			continue
+		}
+		for _, h := range holders {
+			if h.Ordinal != ordinal {
+				others = append(others, h.Ordinal)
+			}
+		}
+	}
+	slices.Sort(others)
+	return slices.Compact(others)
+}
+
+// MayLeave is the rule for giving out files: they leave with an item only if that is allowed for each other item that has one of them.
+// refusal says why it is not.
+func (s Sharing) MayLeave(id item.ID, files []item.File, refusal func(other item.ID, h Holder) error) error {
+	for _, f := range files {
+		for _, h := range s[f.FullPath()] {
+			if h.Ordinal == id.Ordinal {
+				continue
+			}
+			other := item.ID{Record: id.Record, Ordinal: h.Ordinal}
+			if why := refusal(other, h); why != nil {
+				return message.New("shared.file", "item", id.String(), "other", other.String()).Wrap(why)
+			}
+		}
+	}
+	return nil
+}
+
+// Sharing returns the shared files of a record.
+func (l *Lists) Sharing(ctx context.Context, rec *registrypb.Record) (Sharing, error) {
+	root, _ := l.ledger.State().ItemRootOf(rec.GetSeq()) // without one, reading says why
+	if shared, ok := l.sharing.get(root); ok {
+		return shared, nil
+	}
+
+	shared, first := Sharing{}, map[string]Holder{}
+	err := l.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+		h := holderOf(id.Ordinal, it)
+		for _, f := range it.Files {
+			path := f.FullPath()
+			switch earlier, seen := first[path]; {
+			case !seen:
+				first[path] = h
+			case shared[path] == nil && earlier != h:
+				shared[path] = Holders{earlier, h}
+			case shared[path] != nil && shared[path][len(shared[path])-1] != h:
+				shared[path] = append(shared[path], h)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+
+	l.sharing.put(root, shared)
+	return shared, nil
+}
+
+// sharingCache keeps the sharing of the lists that were used last, which is asked for again with each page and each item.
+type sharingCache struct {
+	mu     sync.Mutex // guards byRoot
+	byRoot map[string]Sharing
+}
+
+const maxCachedLists = 32
+
+func (c *sharingCache) get(root *registrypb.ItemRoot) (Sharing, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	shared, ok := c.byRoot[string(root.GetRoot())]
+	return shared, ok && root != nil
+}
+
+func (c *sharingCache) put(root *registrypb.ItemRoot, shared Sharing) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.byRoot == nil || len(c.byRoot) >= maxCachedLists {
+		c.byRoot = map[string]Sharing{}
+	}
+	c.byRoot[string(root.GetRoot())] = shared
+}
