@@ -1733,8 +1733,9 @@ type Review struct {
 	Call             []byte                 `protobuf:"bytes,17,opt,name=call,proto3" json:"call,omitempty"`                                        // for its preparer: the request message
 	Result           []byte                 `protobuf:"bytes,18,opt,name=result,proto3" json:"result,omitempty"`                                    // for its preparer: the reply message, if approving carried it out
 	FailureParts     []*MessagePart         `protobuf:"bytes,19,rep,name=failure_parts,json=failureParts,proto3" json:"failure_parts,omitempty"`
-	Code             string                 `protobuf:"bytes,20,opt,name=code,proto3" json:"code,omitempty"`           // only in the reply to an approval of Staffing/Invite: for the colleague, never for the preparer
-	Approvers        []string               `protobuf:"bytes,21,rep,name=approvers,proto3" json:"approvers,omitempty"` // while it waits: the accounts that may approve now
+	Code             string                 `protobuf:"bytes,20,opt,name=code,proto3" json:"code,omitempty"`                            // only in the reply to an approval of Staffing/Invite: for the colleague, never for the preparer
+	ToConfirm        []string               `protobuf:"bytes,42,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"` // statements that the approver confirms one by one
+	Approvers        []string               `protobuf:"bytes,21,rep,name=approvers,proto3" json:"approvers,omitempty"`                  // while it waits: the accounts that may approve now
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1923,6 +1924,13 @@ func (x *Review) GetCode() string {
 	return ""
 }
 
+func (x *Review) GetToConfirm() []string {
+	if x != nil {
+		return x.ToConfirm
+	}
+	return nil
+}
+
 func (x *Review) GetApprovers() []string {
 	if x != nil {
 		return x.Approvers
@@ -2047,6 +2055,7 @@ type DecideReviewRequest struct {
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Approve       bool                   `protobuf:"varint,2,opt,name=approve,proto3" json:"approve,omitempty"`
 	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Confirmed     []string               `protobuf:"bytes,4,rep,name=confirmed,proto3" json:"confirmed,omitempty"` // with approve: all that the review has in to_confirm
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2100,6 +2109,13 @@ func (x *DecideReviewRequest) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *DecideReviewRequest) GetConfirmed() []string {
+	if x != nil {
+		return x.Confirmed
+	}
+	return nil
 }
 
 var File_node_nodepb_account_proto protoreflect.FileDescriptor
@@ -2247,7 +2263,7 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x06method\x18\x06 \x01(\tR\x06method\"Y\n" +
 	"\fVisitorReply\x12/\n" +
 	"\x06limits\x18\x01 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
-	"\asession\x18\x02 \x01(\tR\asession\"\xd8\x05\n" +
+	"\asession\x18\x02 \x01(\tR\asession\"\xf7\x05\n" +
 	"\x06Review\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x18\n" +
@@ -2276,7 +2292,9 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x04call\x18\x11 \x01(\fR\x04call\x12\x16\n" +
 	"\x06result\x18\x12 \x01(\fR\x06result\x12A\n" +
 	"\rfailure_parts\x18\x13 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\ffailureParts\x12\x17\n" +
-	"\x04code\x18\x14 \x01(\tB\x03\x80\x01\x01R\x04code\x12\x1c\n" +
+	"\x04code\x18\x14 \x01(\tB\x03\x80\x01\x01R\x04code\x12\x1d\n" +
+	"\n" +
+	"to_confirm\x18* \x03(\tR\ttoConfirm\x12\x1c\n" +
 	"\tapprovers\x18\x15 \x03(\tR\tapprovers\"L\n" +
 	"\x12ListReviewsRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x14\n" +
@@ -2285,11 +2303,12 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x10ListReviewsReply\x121\n" +
 	"\areviews\x18\x01 \x03(\v2\x17.dengbei.node.v1.ReviewR\areviews\x12\x1d\n" +
 	"\n" +
-	"next_after\x18\x02 \x01(\tR\tnextAfter\"W\n" +
+	"next_after\x18\x02 \x01(\tR\tnextAfter\"u\n" +
 	"\x13DecideReviewRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aapprove\x18\x02 \x01(\bR\aapprove\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason2\x87\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1c\n" +
+	"\tconfirmed\x18\x04 \x03(\tR\tconfirmed2\x87\n" +
 	"\n" +
 	"\bAccounts\x12^\n" +
 	"\x06SignIn\x12\x1e.dengbei.node.v1.SignInRequest\x1a\x1b.dengbei.node.v1.NewSession\"\x17\u0083\x1c\x13\n" +

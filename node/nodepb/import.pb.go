@@ -158,6 +158,9 @@ type ImportSettings struct {
 	VolumeTables          []string               `protobuf:"bytes,11,rep,name=volume_tables,json=volumeTables,proto3" json:"volume_tables,omitempty"`                              // paths or names of the catalogues or sheets with volumes (案卷); "-" = none; empty = as proposed
 	Numbers               string                 `protobuf:"bytes,12,opt,name=numbers,proto3" json:"numbers,omitempty"`                                                            // what 003 in Z1-7/003.jpg counts: pages or items; empty = as the files of each format show
 	WithoutFiles          bool                   `protobuf:"varint,13,opt,name=without_files,json=withoutFiles,proto3" json:"without_files,omitempty"`                             // register the rows that have no files, marked 未数字化
+	Values                []*ImportValue         `protobuf:"bytes,40,rep,name=values,proto3" json:"values,omitempty"`                                                              // what the codes of the catalogues stand for
+	TitleFrom             string                 `protobuf:"bytes,41,opt,name=title_from,json=titleFrom,proto3" json:"title_from,omitempty"`                                       // makes the title of columns in braces, such as {男方}与{女方}结婚登记
+	PathFrom              string                 `protobuf:"bytes,42,opt,name=path_from,json=pathFrom,proto3" json:"path_from,omitempty"`                                          // likewise the path of a row's files, such as {文件夹}/{文件名}
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -283,6 +286,393 @@ func (x *ImportSettings) GetWithoutFiles() bool {
 	return false
 }
 
+func (x *ImportSettings) GetValues() []*ImportValue {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *ImportSettings) GetTitleFrom() string {
+	if x != nil {
+		return x.TitleFrom
+	}
+	return ""
+}
+
+func (x *ImportSettings) GetPathFrom() string {
+	if x != nil {
+		return x.PathFrom
+	}
+	return ""
+}
+
+// ImportValue maps a value of a column for the retention term, the secrecy level, the opening opinion or a trade secret.
+type ImportValue struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Heading       string                 `protobuf:"bytes,1,opt,name=heading,proto3" json:"heading,omitempty"` // or the field, for all of its columns
+	Value         string                 `protobuf:"bytes,2,opt,name=value,proto3" json:"value,omitempty"`     // as in the cells; not a secrecy level that is recognised
+	Means         string                 `protobuf:"bytes,3,opt,name=means,proto3" json:"means,omitempty"`     // such as 永久, 30年 or 不详; 公开, 内部 or 机密; 开放 or 控制; 是 or 否
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportValue) Reset() {
+	*x = ImportValue{}
+	mi := &file_node_nodepb_import_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportValue) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportValue) ProtoMessage() {}
+
+func (x *ImportValue) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportValue.ProtoReflect.Descriptor instead.
+func (*ImportValue) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ImportValue) GetHeading() string {
+	if x != nil {
+		return x.Heading
+	}
+	return ""
+}
+
+func (x *ImportValue) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *ImportValue) GetMeans() string {
+	if x != nil {
+		return x.Means
+	}
+	return ""
+}
+
+// ImportReadings says how the values of those columns are read.
+type ImportReadings struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Values        []*ImportReading       `protobuf:"bytes,1,rep,name=values,proto3" json:"values,omitempty"`                            // all that are mapped, and up to 100 others
+	MoreValues    uint64                 `protobuf:"varint,2,opt,name=more_values,json=moreValues,proto3" json:"more_values,omitempty"` // that are not listed
+	DueItems      uint64                 `protobuf:"varint,3,opt,name=due_items,json=dueItems,proto3" json:"due_items,omitempty"`       // of those that the plan would register, the ones whose term had ended when it was made
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportReadings) Reset() {
+	*x = ImportReadings{}
+	mi := &file_node_nodepb_import_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportReadings) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportReadings) ProtoMessage() {}
+
+func (x *ImportReadings) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportReadings.ProtoReflect.Descriptor instead.
+func (*ImportReadings) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ImportReadings) GetValues() []*ImportReading {
+	if x != nil {
+		return x.Values
+	}
+	return nil
+}
+
+func (x *ImportReadings) GetMoreValues() uint64 {
+	if x != nil {
+		return x.MoreValues
+	}
+	return 0
+}
+
+func (x *ImportReadings) GetDueItems() uint64 {
+	if x != nil {
+		return x.DueItems
+	}
+	return 0
+}
+
+type ImportReading struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Field         string                 `protobuf:"bytes,1,opt,name=field,proto3" json:"field,omitempty"` // 保管期限, 密级, 开放利用意见 or 商业秘密
+	Heading       string                 `protobuf:"bytes,2,opt,name=heading,proto3" json:"heading,omitempty"`
+	Value         string                 `protobuf:"bytes,3,opt,name=value,proto3" json:"value,omitempty"` // empty = the empty cells
+	Rows          uint64                 `protobuf:"varint,4,opt,name=rows,proto3" json:"rows,omitempty"`
+	Means         string                 `protobuf:"bytes,5,opt,name=means,proto3" json:"means,omitempty"`    // empty = nothing
+	Unread        bool                   `protobuf:"varint,6,opt,name=unread,proto3" json:"unread,omitempty"` // it is unknown or ambiguous, and its rows are set aside until it is mapped
+	Mapped        bool                   `protobuf:"varint,7,opt,name=mapped,proto3" json:"mapped,omitempty"`
+	Fixed         bool                   `protobuf:"varint,8,opt,name=fixed,proto3" json:"fixed,omitempty"` // it cannot be mapped
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportReading) Reset() {
+	*x = ImportReading{}
+	mi := &file_node_nodepb_import_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportReading) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportReading) ProtoMessage() {}
+
+func (x *ImportReading) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportReading.ProtoReflect.Descriptor instead.
+func (*ImportReading) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ImportReading) GetField() string {
+	if x != nil {
+		return x.Field
+	}
+	return ""
+}
+
+func (x *ImportReading) GetHeading() string {
+	if x != nil {
+		return x.Heading
+	}
+	return ""
+}
+
+func (x *ImportReading) GetValue() string {
+	if x != nil {
+		return x.Value
+	}
+	return ""
+}
+
+func (x *ImportReading) GetRows() uint64 {
+	if x != nil {
+		return x.Rows
+	}
+	return 0
+}
+
+func (x *ImportReading) GetMeans() string {
+	if x != nil {
+		return x.Means
+	}
+	return ""
+}
+
+func (x *ImportReading) GetUnread() bool {
+	if x != nil {
+		return x.Unread
+	}
+	return false
+}
+
+func (x *ImportReading) GetMapped() bool {
+	if x != nil {
+		return x.Mapped
+	}
+	return false
+}
+
+func (x *ImportReading) GetFixed() bool {
+	if x != nil {
+		return x.Fixed
+	}
+	return false
+}
+
+type ImportExamples struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Examples      []*ImportExample       `protobuf:"bytes,1,rep,name=examples,proto3" json:"examples,omitempty"` // never one that is restricted or a trade secret
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportExamples) Reset() {
+	*x = ImportExamples{}
+	mi := &file_node_nodepb_import_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportExamples) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportExamples) ProtoMessage() {}
+
+func (x *ImportExamples) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportExamples.ProtoReflect.Descriptor instead.
+func (*ImportExamples) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ImportExamples) GetExamples() []*ImportExample {
+	if x != nil {
+		return x.Examples
+	}
+	return nil
+}
+
+type ImportExample struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Item          string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"` // key
+	Row           uint32                 `protobuf:"varint,2,opt,name=row,proto3" json:"row,omitempty"`  // from 1
+	Code          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"` // 档号
+	Title         string                 `protobuf:"bytes,4,opt,name=title,proto3" json:"title,omitempty"`
+	FirstPath     string                 `protobuf:"bytes,5,opt,name=first_path,json=firstPath,proto3" json:"first_path,omitempty"`  // below the folder
+	FirstPage     uint32                 `protobuf:"varint,6,opt,name=first_page,json=firstPage,proto3" json:"first_page,omitempty"` // of that file, from 1
+	LastPath      string                 `protobuf:"bytes,7,opt,name=last_path,json=lastPath,proto3" json:"last_path,omitempty"`
+	LastPage      uint32                 `protobuf:"varint,8,opt,name=last_page,json=lastPage,proto3" json:"last_page,omitempty"` // 0 = the file's last, whose number is not known
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportExample) Reset() {
+	*x = ImportExample{}
+	mi := &file_node_nodepb_import_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportExample) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportExample) ProtoMessage() {}
+
+func (x *ImportExample) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportExample.ProtoReflect.Descriptor instead.
+func (*ImportExample) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ImportExample) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *ImportExample) GetRow() uint32 {
+	if x != nil {
+		return x.Row
+	}
+	return 0
+}
+
+func (x *ImportExample) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *ImportExample) GetTitle() string {
+	if x != nil {
+		return x.Title
+	}
+	return ""
+}
+
+func (x *ImportExample) GetFirstPath() string {
+	if x != nil {
+		return x.FirstPath
+	}
+	return ""
+}
+
+func (x *ImportExample) GetFirstPage() uint32 {
+	if x != nil {
+		return x.FirstPage
+	}
+	return 0
+}
+
+func (x *ImportExample) GetLastPath() string {
+	if x != nil {
+		return x.LastPath
+	}
+	return ""
+}
+
+func (x *ImportExample) GetLastPage() uint32 {
+	if x != nil {
+		return x.LastPage
+	}
+	return 0
+}
+
 type ImportColumn struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Heading       string                 `protobuf:"bytes,1,opt,name=heading,proto3" json:"heading,omitempty"`
@@ -293,7 +683,7 @@ type ImportColumn struct {
 
 func (x *ImportColumn) Reset() {
 	*x = ImportColumn{}
-	mi := &file_node_nodepb_import_proto_msgTypes[3]
+	mi := &file_node_nodepb_import_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -305,7 +695,7 @@ func (x *ImportColumn) String() string {
 func (*ImportColumn) ProtoMessage() {}
 
 func (x *ImportColumn) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[3]
+	mi := &file_node_nodepb_import_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -318,7 +708,7 @@ func (x *ImportColumn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportColumn.ProtoReflect.Descriptor instead.
 func (*ImportColumn) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ImportColumn) GetHeading() string {
@@ -338,15 +728,16 @@ func (x *ImportColumn) GetField() string {
 type ImportPreview struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sheets        []*ImportSheet         `protobuf:"bytes,1,rep,name=sheets,proto3" json:"sheets,omitempty"`
-	Fields        []string               `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"` // that a column can be mapped to
-	Match         string                 `protobuf:"bytes,3,opt,name=match,proto3" json:"match,omitempty"`   // the chosen one, or else the proposal
+	Fields        []string               `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`      // that a column can be mapped to
+	Match         string                 `protobuf:"bytes,3,opt,name=match,proto3" json:"match,omitempty"`        // the chosen one, or else the proposal
+	Readings      *ImportReadings        `protobuf:"bytes,40,opt,name=readings,proto3" json:"readings,omitempty"` // without due_items
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportPreview) Reset() {
 	*x = ImportPreview{}
-	mi := &file_node_nodepb_import_proto_msgTypes[4]
+	mi := &file_node_nodepb_import_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -358,7 +749,7 @@ func (x *ImportPreview) String() string {
 func (*ImportPreview) ProtoMessage() {}
 
 func (x *ImportPreview) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[4]
+	mi := &file_node_nodepb_import_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -371,7 +762,7 @@ func (x *ImportPreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportPreview.ProtoReflect.Descriptor instead.
 func (*ImportPreview) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ImportPreview) GetSheets() []*ImportSheet {
@@ -395,6 +786,13 @@ func (x *ImportPreview) GetMatch() string {
 	return ""
 }
 
+func (x *ImportPreview) GetReadings() *ImportReadings {
+	if x != nil {
+		return x.Readings
+	}
+	return nil
+}
+
 type ImportSheet struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Catalogue     string                 `protobuf:"bytes,1,opt,name=catalogue,proto3" json:"catalogue,omitempty"`
@@ -411,7 +809,7 @@ type ImportSheet struct {
 
 func (x *ImportSheet) Reset() {
 	*x = ImportSheet{}
-	mi := &file_node_nodepb_import_proto_msgTypes[5]
+	mi := &file_node_nodepb_import_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -423,7 +821,7 @@ func (x *ImportSheet) String() string {
 func (*ImportSheet) ProtoMessage() {}
 
 func (x *ImportSheet) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[5]
+	mi := &file_node_nodepb_import_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -436,7 +834,7 @@ func (x *ImportSheet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSheet.ProtoReflect.Descriptor instead.
 func (*ImportSheet) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ImportSheet) GetCatalogue() string {
@@ -506,7 +904,7 @@ type ImportSample struct {
 
 func (x *ImportSample) Reset() {
 	*x = ImportSample{}
-	mi := &file_node_nodepb_import_proto_msgTypes[6]
+	mi := &file_node_nodepb_import_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -518,7 +916,7 @@ func (x *ImportSample) String() string {
 func (*ImportSample) ProtoMessage() {}
 
 func (x *ImportSample) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[6]
+	mi := &file_node_nodepb_import_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -531,7 +929,7 @@ func (x *ImportSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSample.ProtoReflect.Descriptor instead.
 func (*ImportSample) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ImportSample) GetRow() uint32 {
@@ -565,7 +963,7 @@ type PlanImportRequest struct {
 
 func (x *PlanImportRequest) Reset() {
 	*x = PlanImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[7]
+	mi := &file_node_nodepb_import_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -577,7 +975,7 @@ func (x *PlanImportRequest) String() string {
 func (*PlanImportRequest) ProtoMessage() {}
 
 func (x *PlanImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[7]
+	mi := &file_node_nodepb_import_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -590,7 +988,7 @@ func (x *PlanImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanImportRequest.ProtoReflect.Descriptor instead.
 func (*PlanImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *PlanImportRequest) GetId() string {
@@ -616,7 +1014,7 @@ type ImportRequest struct {
 
 func (x *ImportRequest) Reset() {
 	*x = ImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[8]
+	mi := &file_node_nodepb_import_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -628,7 +1026,7 @@ func (x *ImportRequest) String() string {
 func (*ImportRequest) ProtoMessage() {}
 
 func (x *ImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[8]
+	mi := &file_node_nodepb_import_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -641,7 +1039,7 @@ func (x *ImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRequest.ProtoReflect.Descriptor instead.
 func (*ImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ImportRequest) GetId() string {
@@ -659,7 +1057,7 @@ type DiscardImportReply struct {
 
 func (x *DiscardImportReply) Reset() {
 	*x = DiscardImportReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[9]
+	mi := &file_node_nodepb_import_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -671,7 +1069,7 @@ func (x *DiscardImportReply) String() string {
 func (*DiscardImportReply) ProtoMessage() {}
 
 func (x *DiscardImportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[9]
+	mi := &file_node_nodepb_import_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -684,7 +1082,7 @@ func (x *DiscardImportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardImportReply.ProtoReflect.Descriptor instead.
 func (*DiscardImportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{14}
 }
 
 type ImportRecords struct {
@@ -697,7 +1095,7 @@ type ImportRecords struct {
 
 func (x *ImportRecords) Reset() {
 	*x = ImportRecords{}
-	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	mi := &file_node_nodepb_import_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -709,7 +1107,7 @@ func (x *ImportRecords) String() string {
 func (*ImportRecords) ProtoMessage() {}
 
 func (x *ImportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	mi := &file_node_nodepb_import_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -722,7 +1120,7 @@ func (x *ImportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRecords.ProtoReflect.Descriptor instead.
 func (*ImportRecords) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ImportRecords) GetInForce() uint64 {
@@ -752,7 +1150,7 @@ type CancelImportRequest struct {
 
 func (x *CancelImportRequest) Reset() {
 	*x = CancelImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -764,7 +1162,7 @@ func (x *CancelImportRequest) String() string {
 func (*CancelImportRequest) ProtoMessage() {}
 
 func (x *CancelImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -777,7 +1175,7 @@ func (x *CancelImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelImportRequest.ProtoReflect.Descriptor instead.
 func (*CancelImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *CancelImportRequest) GetId() string {
@@ -823,7 +1221,7 @@ type ListImportsRequest struct {
 
 func (x *ListImportsRequest) Reset() {
 	*x = ListImportsRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[12]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -835,7 +1233,7 @@ func (x *ListImportsRequest) String() string {
 func (*ListImportsRequest) ProtoMessage() {}
 
 func (x *ListImportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[12]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -848,7 +1246,7 @@ func (x *ListImportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportsRequest.ProtoReflect.Descriptor instead.
 func (*ListImportsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
 }
 
 type ListImportsReply struct {
@@ -860,7 +1258,7 @@ type ListImportsReply struct {
 
 func (x *ListImportsReply) Reset() {
 	*x = ListImportsReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[13]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -872,7 +1270,7 @@ func (x *ListImportsReply) String() string {
 func (*ListImportsReply) ProtoMessage() {}
 
 func (x *ListImportsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[13]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -885,7 +1283,7 @@ func (x *ListImportsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportsReply.ProtoReflect.Descriptor instead.
 func (*ListImportsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ListImportsReply) GetImports() []*ImportStatus {
@@ -899,18 +1297,20 @@ func (x *ListImportsReply) GetImports() []*ImportStatus {
 type StartImportRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	Plan          string                 `protobuf:"bytes,2,opt,name=plan,proto3" json:"plan,omitempty"`     // digest of the plan that the officers have seen
-	Limits        *ImportLimits          `protobuf:"bytes,3,opt,name=limits,proto3" json:"limits,omitempty"` // absent = as they are
-	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`     // as in the settings
-	Folder        string                 `protobuf:"bytes,5,opt,name=folder,proto3" json:"folder,omitempty"` // likewise
-	Sums          *ImportSums            `protobuf:"bytes,6,opt,name=sums,proto3" json:"sums,omitempty"`     // as in ImportStatus
+	Plan          string                 `protobuf:"bytes,2,opt,name=plan,proto3" json:"plan,omitempty"`                             // digest of the plan that the officers have seen
+	Limits        *ImportLimits          `protobuf:"bytes,3,opt,name=limits,proto3" json:"limits,omitempty"`                         // absent = as they are
+	Name          string                 `protobuf:"bytes,4,opt,name=name,proto3" json:"name,omitempty"`                             // as in the settings
+	Folder        string                 `protobuf:"bytes,5,opt,name=folder,proto3" json:"folder,omitempty"`                         // likewise
+	Sums          *ImportSums            `protobuf:"bytes,6,opt,name=sums,proto3" json:"sums,omitempty"`                             // as in ImportStatus
+	Readings      *ImportReadings        `protobuf:"bytes,40,opt,name=readings,proto3" json:"readings,omitempty"`                    // likewise; it may be absent if no value is mapped
+	ToConfirm     []string               `protobuf:"bytes,41,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"` // as in ImportStatus
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *StartImportRequest) Reset() {
 	*x = StartImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[14]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -922,7 +1322,7 @@ func (x *StartImportRequest) String() string {
 func (*StartImportRequest) ProtoMessage() {}
 
 func (x *StartImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[14]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -935,7 +1335,7 @@ func (x *StartImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartImportRequest.ProtoReflect.Descriptor instead.
 func (*StartImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *StartImportRequest) GetId() string {
@@ -980,6 +1380,20 @@ func (x *StartImportRequest) GetSums() *ImportSums {
 	return nil
 }
 
+func (x *StartImportRequest) GetReadings() *ImportReadings {
+	if x != nil {
+		return x.Readings
+	}
+	return nil
+}
+
+func (x *StartImportRequest) GetToConfirm() []string {
+	if x != nil {
+		return x.ToConfirm
+	}
+	return nil
+}
+
 type LimitImportRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -990,7 +1404,7 @@ type LimitImportRequest struct {
 
 func (x *LimitImportRequest) Reset() {
 	*x = LimitImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[15]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1002,7 +1416,7 @@ func (x *LimitImportRequest) String() string {
 func (*LimitImportRequest) ProtoMessage() {}
 
 func (x *LimitImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[15]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1015,7 +1429,7 @@ func (x *LimitImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitImportRequest.ProtoReflect.Descriptor instead.
 func (*LimitImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *LimitImportRequest) GetId() string {
@@ -1043,7 +1457,7 @@ type ImportLimits struct {
 
 func (x *ImportLimits) Reset() {
 	*x = ImportLimits{}
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1055,7 +1469,7 @@ func (x *ImportLimits) String() string {
 func (*ImportLimits) ProtoMessage() {}
 
 func (x *ImportLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1068,7 +1482,7 @@ func (x *ImportLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportLimits.ProtoReflect.Descriptor instead.
 func (*ImportLimits) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ImportLimits) GetHours() string {
@@ -1117,6 +1531,8 @@ type ImportStatus struct {
 	Why             string                `protobuf:"bytes,20,opt,name=why,proto3" json:"why,omitempty"`                                        // it has failed or waits
 	WhyParts        []*MessagePart        `protobuf:"bytes,21,rep,name=why_parts,json=whyParts,proto3" json:"why_parts,omitempty"`
 	Rule            *ImportRule           `protobuf:"bytes,22,opt,name=rule,proto3" json:"rule,omitempty"`                             // absent in a plan of release 0.4
+	Readings        *ImportReadings       `protobuf:"bytes,40,opt,name=readings,proto3" json:"readings,omitempty"`                     // likewise
+	ToConfirm       []string              `protobuf:"bytes,41,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"`  // the mappings that let rows in or open them, as HEADING:VALUE=MEANS; the second officer confirms each
 	NeedsPlan       bool                  `protobuf:"varint,50,opt,name=needs_plan,json=needsPlan,proto3" json:"needs_plan,omitempty"` // release 0.4 has made its plan, which cannot be started or run
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -1124,7 +1540,7 @@ type ImportStatus struct {
 
 func (x *ImportStatus) Reset() {
 	*x = ImportStatus{}
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1136,7 +1552,7 @@ func (x *ImportStatus) String() string {
 func (*ImportStatus) ProtoMessage() {}
 
 func (x *ImportStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1149,7 +1565,7 @@ func (x *ImportStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportStatus.ProtoReflect.Descriptor instead.
 func (*ImportStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ImportStatus) GetId() string {
@@ -1306,6 +1722,20 @@ func (x *ImportStatus) GetRule() *ImportRule {
 	return nil
 }
 
+func (x *ImportStatus) GetReadings() *ImportReadings {
+	if x != nil {
+		return x.Readings
+	}
+	return nil
+}
+
+func (x *ImportStatus) GetToConfirm() []string {
+	if x != nil {
+		return x.ToConfirm
+	}
+	return nil
+}
+
 func (x *ImportStatus) GetNeedsPlan() bool {
 	if x != nil {
 		return x.NeedsPlan
@@ -1326,7 +1756,7 @@ type ImportRule struct {
 
 func (x *ImportRule) Reset() {
 	*x = ImportRule{}
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1338,7 +1768,7 @@ func (x *ImportRule) String() string {
 func (*ImportRule) ProtoMessage() {}
 
 func (x *ImportRule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1351,7 +1781,7 @@ func (x *ImportRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRule.ProtoReflect.Descriptor instead.
 func (*ImportRule) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ImportRule) GetMatch() string {
@@ -1396,7 +1826,7 @@ type ImportSums struct {
 
 func (x *ImportSums) Reset() {
 	*x = ImportSums{}
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1408,7 +1838,7 @@ func (x *ImportSums) String() string {
 func (*ImportSums) ProtoMessage() {}
 
 func (x *ImportSums) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1421,7 +1851,7 @@ func (x *ImportSums) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSums.ProtoReflect.Descriptor instead.
 func (*ImportSums) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ImportSums) GetTotal() *ImportCount {
@@ -1471,7 +1901,7 @@ type ImportCount struct {
 
 func (x *ImportCount) Reset() {
 	*x = ImportCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1483,7 +1913,7 @@ func (x *ImportCount) String() string {
 func (*ImportCount) ProtoMessage() {}
 
 func (x *ImportCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1496,7 +1926,7 @@ func (x *ImportCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportCount.ProtoReflect.Descriptor instead.
 func (*ImportCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ImportCount) GetRows() uint64 {
@@ -1542,7 +1972,7 @@ type ImportGroup struct {
 
 func (x *ImportGroup) Reset() {
 	*x = ImportGroup{}
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1554,7 +1984,7 @@ func (x *ImportGroup) String() string {
 func (*ImportGroup) ProtoMessage() {}
 
 func (x *ImportGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1567,7 +1997,7 @@ func (x *ImportGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportGroup.ProtoReflect.Descriptor instead.
 func (*ImportGroup) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ImportGroup) GetFonds() string {
@@ -1622,7 +2052,7 @@ type ImportProblemCount struct {
 
 func (x *ImportProblemCount) Reset() {
 	*x = ImportProblemCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1634,7 +2064,7 @@ func (x *ImportProblemCount) String() string {
 func (*ImportProblemCount) ProtoMessage() {}
 
 func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1647,7 +2077,7 @@ func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblemCount.ProtoReflect.Descriptor instead.
 func (*ImportProblemCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ImportProblemCount) GetKind() string {
@@ -1677,7 +2107,7 @@ type ListImportProblemsRequest struct {
 
 func (x *ListImportProblemsRequest) Reset() {
 	*x = ListImportProblemsRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1689,7 +2119,7 @@ func (x *ListImportProblemsRequest) String() string {
 func (*ListImportProblemsRequest) ProtoMessage() {}
 
 func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1702,7 +2132,7 @@ func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsRequest.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ListImportProblemsRequest) GetId() string {
@@ -1750,7 +2180,7 @@ type ListImportProblemsReply struct {
 
 func (x *ListImportProblemsReply) Reset() {
 	*x = ListImportProblemsReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1762,7 +2192,7 @@ func (x *ListImportProblemsReply) String() string {
 func (*ListImportProblemsReply) ProtoMessage() {}
 
 func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1775,7 +2205,7 @@ func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsReply.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ListImportProblemsReply) GetProblems() []*ImportProblem {
@@ -1815,7 +2245,7 @@ type ImportProblem struct {
 
 func (x *ImportProblem) Reset() {
 	*x = ImportProblem{}
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1827,7 +2257,7 @@ func (x *ImportProblem) String() string {
 func (*ImportProblem) ProtoMessage() {}
 
 func (x *ImportProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1840,7 +2270,7 @@ func (x *ImportProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblem.ProtoReflect.Descriptor instead.
 func (*ImportProblem) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ImportProblem) GetKind() string {
@@ -1940,7 +2370,7 @@ type ImportPageRequest struct {
 
 func (x *ImportPageRequest) Reset() {
 	*x = ImportPageRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1952,7 +2382,7 @@ func (x *ImportPageRequest) String() string {
 func (*ImportPageRequest) ProtoMessage() {}
 
 func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1965,7 +2395,7 @@ func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportPageRequest.ProtoReflect.Descriptor instead.
 func (*ImportPageRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ImportPageRequest) GetId() string {
@@ -2016,7 +2446,7 @@ type AnswerImportRequest struct {
 
 func (x *AnswerImportRequest) Reset() {
 	*x = AnswerImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2028,7 +2458,7 @@ func (x *AnswerImportRequest) String() string {
 func (*AnswerImportRequest) ProtoMessage() {}
 
 func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2041,7 +2471,7 @@ func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerImportRequest.ProtoReflect.Descriptor instead.
 func (*AnswerImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *AnswerImportRequest) GetId() string {
@@ -2089,7 +2519,7 @@ type KeptOutRequest struct {
 
 func (x *KeptOutRequest) Reset() {
 	*x = KeptOutRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2101,7 +2531,7 @@ func (x *KeptOutRequest) String() string {
 func (*KeptOutRequest) ProtoMessage() {}
 
 func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2114,7 +2544,7 @@ func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutRequest.ProtoReflect.Descriptor instead.
 func (*KeptOutRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *KeptOutRequest) GetId() string {
@@ -2140,7 +2570,7 @@ type KeptOutReply struct {
 
 func (x *KeptOutReply) Reset() {
 	*x = KeptOutReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[29]
+	mi := &file_node_nodepb_import_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2152,7 +2582,7 @@ func (x *KeptOutReply) String() string {
 func (*KeptOutReply) ProtoMessage() {}
 
 func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[29]
+	mi := &file_node_nodepb_import_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2165,7 +2595,7 @@ func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutReply.ProtoReflect.Descriptor instead.
 func (*KeptOutReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{29}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *KeptOutReply) GetKeptOut() []*KeptOut {
@@ -2187,7 +2617,7 @@ type KeptOut struct {
 
 func (x *KeptOut) Reset() {
 	*x = KeptOut{}
-	mi := &file_node_nodepb_import_proto_msgTypes[30]
+	mi := &file_node_nodepb_import_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2199,7 +2629,7 @@ func (x *KeptOut) String() string {
 func (*KeptOut) ProtoMessage() {}
 
 func (x *KeptOut) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[30]
+	mi := &file_node_nodepb_import_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2212,7 +2642,7 @@ func (x *KeptOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOut.ProtoReflect.Descriptor instead.
 func (*KeptOut) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{30}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *KeptOut) GetRecord() string {
@@ -2245,7 +2675,7 @@ type ImportReport struct {
 
 func (x *ImportReport) Reset() {
 	*x = ImportReport{}
-	mi := &file_node_nodepb_import_proto_msgTypes[31]
+	mi := &file_node_nodepb_import_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2257,7 +2687,7 @@ func (x *ImportReport) String() string {
 func (*ImportReport) ProtoMessage() {}
 
 func (x *ImportReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[31]
+	mi := &file_node_nodepb_import_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2270,7 +2700,7 @@ func (x *ImportReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReport.ProtoReflect.Descriptor instead.
 func (*ImportReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{31}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ImportReport) GetSigned() []byte {
@@ -2292,7 +2722,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x06parent\x18\x02 \x01(\tR\x06parent\x12\x18\n" +
 	"\afolders\x18\x03 \x03(\tR\afolders\x12\x16\n" +
 	"\x06tables\x18\x04 \x03(\tR\x06tables\x12\x1c\n" +
-	"\ttruncated\x18\x05 \x01(\bR\ttruncated\"\xcb\x03\n" +
+	"\ttruncated\x18\x05 \x01(\bR\ttruncated\"\xbd\x04\n" +
 	"\x0eImportSettings\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06folder\x18\x02 \x01(\tR\x06folder\x12\x1e\n" +
@@ -2309,14 +2739,50 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	" \x01(\x03R\x0emaxRecordBytes\x12#\n" +
 	"\rvolume_tables\x18\v \x03(\tR\fvolumeTables\x12\x18\n" +
 	"\anumbers\x18\f \x01(\tR\anumbers\x12#\n" +
-	"\rwithout_files\x18\r \x01(\bR\fwithoutFiles\">\n" +
+	"\rwithout_files\x18\r \x01(\bR\fwithoutFiles\x124\n" +
+	"\x06values\x18( \x03(\v2\x1c.dengbei.node.v1.ImportValueR\x06values\x12\x1d\n" +
+	"\n" +
+	"title_from\x18) \x01(\tR\ttitleFrom\x12\x1b\n" +
+	"\tpath_from\x18* \x01(\tR\bpathFrom\"S\n" +
+	"\vImportValue\x12\x18\n" +
+	"\aheading\x18\x01 \x01(\tR\aheading\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\x12\x14\n" +
+	"\x05means\x18\x03 \x01(\tR\x05means\"\x86\x01\n" +
+	"\x0eImportReadings\x126\n" +
+	"\x06values\x18\x01 \x03(\v2\x1e.dengbei.node.v1.ImportReadingR\x06values\x12\x1f\n" +
+	"\vmore_values\x18\x02 \x01(\x04R\n" +
+	"moreValues\x12\x1b\n" +
+	"\tdue_items\x18\x03 \x01(\x04R\bdueItems\"\xc5\x01\n" +
+	"\rImportReading\x12\x14\n" +
+	"\x05field\x18\x01 \x01(\tR\x05field\x12\x18\n" +
+	"\aheading\x18\x02 \x01(\tR\aheading\x12\x14\n" +
+	"\x05value\x18\x03 \x01(\tR\x05value\x12\x12\n" +
+	"\x04rows\x18\x04 \x01(\x04R\x04rows\x12\x14\n" +
+	"\x05means\x18\x05 \x01(\tR\x05means\x12\x16\n" +
+	"\x06unread\x18\x06 \x01(\bR\x06unread\x12\x16\n" +
+	"\x06mapped\x18\a \x01(\bR\x06mapped\x12\x14\n" +
+	"\x05fixed\x18\b \x01(\bR\x05fixed\"L\n" +
+	"\x0eImportExamples\x12:\n" +
+	"\bexamples\x18\x01 \x03(\v2\x1e.dengbei.node.v1.ImportExampleR\bexamples\"\xd7\x01\n" +
+	"\rImportExample\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x12\x10\n" +
+	"\x03row\x18\x02 \x01(\rR\x03row\x12\x12\n" +
+	"\x04code\x18\x03 \x01(\tR\x04code\x12\x14\n" +
+	"\x05title\x18\x04 \x01(\tR\x05title\x12\x1d\n" +
+	"\n" +
+	"first_path\x18\x05 \x01(\tR\tfirstPath\x12\x1d\n" +
+	"\n" +
+	"first_page\x18\x06 \x01(\rR\tfirstPage\x12\x1b\n" +
+	"\tlast_path\x18\a \x01(\tR\blastPath\x12\x1b\n" +
+	"\tlast_page\x18\b \x01(\rR\blastPage\">\n" +
 	"\fImportColumn\x12\x18\n" +
 	"\aheading\x18\x01 \x01(\tR\aheading\x12\x14\n" +
-	"\x05field\x18\x02 \x01(\tR\x05field\"s\n" +
+	"\x05field\x18\x02 \x01(\tR\x05field\"\xb0\x01\n" +
 	"\rImportPreview\x124\n" +
 	"\x06sheets\x18\x01 \x03(\v2\x1c.dengbei.node.v1.ImportSheetR\x06sheets\x12\x16\n" +
 	"\x06fields\x18\x02 \x03(\tR\x06fields\x12\x14\n" +
-	"\x05match\x18\x03 \x01(\tR\x05match\"\xb6\x02\n" +
+	"\x05match\x18\x03 \x01(\tR\x05match\x12;\n" +
+	"\breadings\x18( \x01(\v2\x1f.dengbei.node.v1.ImportReadingsR\breadings\"\xb6\x02\n" +
 	"\vImportSheet\x12\x1c\n" +
 	"\tcatalogue\x18\x01 \x01(\tR\tcatalogue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1f\n" +
@@ -2348,21 +2814,24 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x04only\x18\x05 \x03(\tR\x04only\"\x14\n" +
 	"\x12ListImportsRequest\"K\n" +
 	"\x10ListImportsReply\x127\n" +
-	"\aimports\x18\x01 \x03(\v2\x1d.dengbei.node.v1.ImportStatusR\aimports\"\xcc\x01\n" +
+	"\aimports\x18\x01 \x03(\v2\x1d.dengbei.node.v1.ImportStatusR\aimports\"\xa8\x02\n" +
 	"\x12StartImportRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04plan\x18\x02 \x01(\tR\x04plan\x125\n" +
 	"\x06limits\x18\x03 \x01(\v2\x1d.dengbei.node.v1.ImportLimitsR\x06limits\x12\x12\n" +
 	"\x04name\x18\x04 \x01(\tR\x04name\x12\x16\n" +
 	"\x06folder\x18\x05 \x01(\tR\x06folder\x12/\n" +
-	"\x04sums\x18\x06 \x01(\v2\x1b.dengbei.node.v1.ImportSumsR\x04sums\"[\n" +
+	"\x04sums\x18\x06 \x01(\v2\x1b.dengbei.node.v1.ImportSumsR\x04sums\x12;\n" +
+	"\breadings\x18( \x01(\v2\x1f.dengbei.node.v1.ImportReadingsR\breadings\x12\x1d\n" +
+	"\n" +
+	"to_confirm\x18) \x03(\tR\ttoConfirm\"[\n" +
 	"\x12LimitImportRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x125\n" +
 	"\x06limits\x18\x02 \x01(\v2\x1d.dengbei.node.v1.ImportLimitsR\x06limits\"f\n" +
 	"\fImportLimits\x12\x14\n" +
 	"\x05hours\x18\x01 \x01(\tR\x05hours\x12(\n" +
 	"\x10bytes_per_second\x18\x02 \x01(\x03R\x0ebytesPerSecond\x12\x16\n" +
-	"\x06paused\x18\x03 \x01(\bR\x06paused\"\x8b\a\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xe7\a\n" +
 	"\fImportStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12;\n" +
@@ -2388,7 +2857,10 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\bmeasured\x18\x13 \x01(\bR\bmeasured\x12\x10\n" +
 	"\x03why\x18\x14 \x01(\tR\x03why\x129\n" +
 	"\twhy_parts\x18\x15 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\bwhyParts\x12/\n" +
-	"\x04rule\x18\x16 \x01(\v2\x1b.dengbei.node.v1.ImportRuleR\x04rule\x12\x1d\n" +
+	"\x04rule\x18\x16 \x01(\v2\x1b.dengbei.node.v1.ImportRuleR\x04rule\x12;\n" +
+	"\breadings\x18( \x01(\v2\x1f.dengbei.node.v1.ImportReadingsR\breadings\x12\x1d\n" +
+	"\n" +
+	"to_confirm\x18) \x03(\tR\ttoConfirm\x12\x1d\n" +
 	"\n" +
 	"needs_plan\x182 \x01(\bR\tneedsPlan\"\x8d\x01\n" +
 	"\n" +
@@ -2468,7 +2940,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x04date\x18\x02 \x01(\tR\x04date\x12\x12\n" +
 	"\x04rows\x18\x03 \x03(\rR\x04rows\"&\n" +
 	"\fImportReport\x12\x16\n" +
-	"\x06signed\x18\x01 \x01(\fR\x06signed2\x99\f\n" +
+	"\x06signed\x18\x01 \x01(\fR\x06signed2\xfc\f\n" +
 	"\aImports\x12^\n" +
 	"\x06Browse\x12$.dengbei.node.v1.BrowseImportRequest\x1a\x1d.dengbei.node.v1.ImportFolder\"\x0f\u0083\x1c\b\n" +
 	"\x01\a\x12\x01\x04\x18\x02\x90\x02\x01\x12Y\n" +
@@ -2488,7 +2960,9 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x02\x06\a\x10\x00\x12[\n" +
 	"\x05Limit\x12#.dengbei.node.v1.LimitImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"\x0e\u0083\x1c\n" +
 	"\n" +
-	"\x02\x06\a\x18\x03\"\x02id\x12]\n" +
+	"\x02\x06\a\x18\x03\"\x02id\x12a\n" +
+	"\bExamples\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1f.dengbei.node.v1.ImportExamples\"\x14\u0083\x1c\r\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x90\x02\x01\x12]\n" +
 	"\x04Page\x12\".dengbei.node.v1.ImportPageRequest\x1a\x1e.dengbei.node.v1.FilePageReply\"\x11\u0083\x1c\r\n" +
 	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x12]\n" +
 	"\aKeptOut\x12\x1f.dengbei.node.v1.KeptOutRequest\x1a\x1d.dengbei.node.v1.KeptOutReply\"\x12\u0083\x1c\x0e\n" +
@@ -2518,106 +2992,119 @@ func file_node_nodepb_import_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_import_proto_rawDescData
 }
 
-var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 32)
+var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_node_nodepb_import_proto_goTypes = []any{
 	(*BrowseImportRequest)(nil),       // 0: dengbei.node.v1.BrowseImportRequest
 	(*ImportFolder)(nil),              // 1: dengbei.node.v1.ImportFolder
 	(*ImportSettings)(nil),            // 2: dengbei.node.v1.ImportSettings
-	(*ImportColumn)(nil),              // 3: dengbei.node.v1.ImportColumn
-	(*ImportPreview)(nil),             // 4: dengbei.node.v1.ImportPreview
-	(*ImportSheet)(nil),               // 5: dengbei.node.v1.ImportSheet
-	(*ImportSample)(nil),              // 6: dengbei.node.v1.ImportSample
-	(*PlanImportRequest)(nil),         // 7: dengbei.node.v1.PlanImportRequest
-	(*ImportRequest)(nil),             // 8: dengbei.node.v1.ImportRequest
-	(*DiscardImportReply)(nil),        // 9: dengbei.node.v1.DiscardImportReply
-	(*ImportRecords)(nil),             // 10: dengbei.node.v1.ImportRecords
-	(*CancelImportRequest)(nil),       // 11: dengbei.node.v1.CancelImportRequest
-	(*ListImportsRequest)(nil),        // 12: dengbei.node.v1.ListImportsRequest
-	(*ListImportsReply)(nil),          // 13: dengbei.node.v1.ListImportsReply
-	(*StartImportRequest)(nil),        // 14: dengbei.node.v1.StartImportRequest
-	(*LimitImportRequest)(nil),        // 15: dengbei.node.v1.LimitImportRequest
-	(*ImportLimits)(nil),              // 16: dengbei.node.v1.ImportLimits
-	(*ImportStatus)(nil),              // 17: dengbei.node.v1.ImportStatus
-	(*ImportRule)(nil),                // 18: dengbei.node.v1.ImportRule
-	(*ImportSums)(nil),                // 19: dengbei.node.v1.ImportSums
-	(*ImportCount)(nil),               // 20: dengbei.node.v1.ImportCount
-	(*ImportGroup)(nil),               // 21: dengbei.node.v1.ImportGroup
-	(*ImportProblemCount)(nil),        // 22: dengbei.node.v1.ImportProblemCount
-	(*ListImportProblemsRequest)(nil), // 23: dengbei.node.v1.ListImportProblemsRequest
-	(*ListImportProblemsReply)(nil),   // 24: dengbei.node.v1.ListImportProblemsReply
-	(*ImportProblem)(nil),             // 25: dengbei.node.v1.ImportProblem
-	(*ImportPageRequest)(nil),         // 26: dengbei.node.v1.ImportPageRequest
-	(*AnswerImportRequest)(nil),       // 27: dengbei.node.v1.AnswerImportRequest
-	(*KeptOutRequest)(nil),            // 28: dengbei.node.v1.KeptOutRequest
-	(*KeptOutReply)(nil),              // 29: dengbei.node.v1.KeptOutReply
-	(*KeptOut)(nil),                   // 30: dengbei.node.v1.KeptOut
-	(*ImportReport)(nil),              // 31: dengbei.node.v1.ImportReport
-	(*MessagePart)(nil),               // 32: dengbei.node.v1.MessagePart
-	(*FilePageReply)(nil),             // 33: dengbei.node.v1.FilePageReply
+	(*ImportValue)(nil),               // 3: dengbei.node.v1.ImportValue
+	(*ImportReadings)(nil),            // 4: dengbei.node.v1.ImportReadings
+	(*ImportReading)(nil),             // 5: dengbei.node.v1.ImportReading
+	(*ImportExamples)(nil),            // 6: dengbei.node.v1.ImportExamples
+	(*ImportExample)(nil),             // 7: dengbei.node.v1.ImportExample
+	(*ImportColumn)(nil),              // 8: dengbei.node.v1.ImportColumn
+	(*ImportPreview)(nil),             // 9: dengbei.node.v1.ImportPreview
+	(*ImportSheet)(nil),               // 10: dengbei.node.v1.ImportSheet
+	(*ImportSample)(nil),              // 11: dengbei.node.v1.ImportSample
+	(*PlanImportRequest)(nil),         // 12: dengbei.node.v1.PlanImportRequest
+	(*ImportRequest)(nil),             // 13: dengbei.node.v1.ImportRequest
+	(*DiscardImportReply)(nil),        // 14: dengbei.node.v1.DiscardImportReply
+	(*ImportRecords)(nil),             // 15: dengbei.node.v1.ImportRecords
+	(*CancelImportRequest)(nil),       // 16: dengbei.node.v1.CancelImportRequest
+	(*ListImportsRequest)(nil),        // 17: dengbei.node.v1.ListImportsRequest
+	(*ListImportsReply)(nil),          // 18: dengbei.node.v1.ListImportsReply
+	(*StartImportRequest)(nil),        // 19: dengbei.node.v1.StartImportRequest
+	(*LimitImportRequest)(nil),        // 20: dengbei.node.v1.LimitImportRequest
+	(*ImportLimits)(nil),              // 21: dengbei.node.v1.ImportLimits
+	(*ImportStatus)(nil),              // 22: dengbei.node.v1.ImportStatus
+	(*ImportRule)(nil),                // 23: dengbei.node.v1.ImportRule
+	(*ImportSums)(nil),                // 24: dengbei.node.v1.ImportSums
+	(*ImportCount)(nil),               // 25: dengbei.node.v1.ImportCount
+	(*ImportGroup)(nil),               // 26: dengbei.node.v1.ImportGroup
+	(*ImportProblemCount)(nil),        // 27: dengbei.node.v1.ImportProblemCount
+	(*ListImportProblemsRequest)(nil), // 28: dengbei.node.v1.ListImportProblemsRequest
+	(*ListImportProblemsReply)(nil),   // 29: dengbei.node.v1.ListImportProblemsReply
+	(*ImportProblem)(nil),             // 30: dengbei.node.v1.ImportProblem
+	(*ImportPageRequest)(nil),         // 31: dengbei.node.v1.ImportPageRequest
+	(*AnswerImportRequest)(nil),       // 32: dengbei.node.v1.AnswerImportRequest
+	(*KeptOutRequest)(nil),            // 33: dengbei.node.v1.KeptOutRequest
+	(*KeptOutReply)(nil),              // 34: dengbei.node.v1.KeptOutReply
+	(*KeptOut)(nil),                   // 35: dengbei.node.v1.KeptOut
+	(*ImportReport)(nil),              // 36: dengbei.node.v1.ImportReport
+	(*MessagePart)(nil),               // 37: dengbei.node.v1.MessagePart
+	(*FilePageReply)(nil),             // 38: dengbei.node.v1.FilePageReply
 }
 var file_node_nodepb_import_proto_depIdxs = []int32{
-	3,  // 0: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
-	5,  // 1: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
-	3,  // 2: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
-	6,  // 3: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
-	32, // 4: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
-	2,  // 5: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
-	17, // 6: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
-	16, // 7: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	19, // 8: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
-	16, // 9: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	2,  // 10: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
-	16, // 11: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
-	19, // 12: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
-	21, // 13: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
-	22, // 14: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
-	32, // 15: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
-	18, // 16: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
-	20, // 17: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
-	20, // 18: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
-	20, // 19: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
-	20, // 20: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
-	20, // 21: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
-	20, // 22: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
-	25, // 23: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
-	32, // 24: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
-	30, // 25: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
-	30, // 26: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
-	0,  // 27: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
-	2,  // 28: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
-	7,  // 29: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
-	12, // 30: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
-	8,  // 31: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
-	23, // 32: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
-	14, // 33: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
-	15, // 34: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
-	26, // 35: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
-	28, // 36: dengbei.node.v1.Imports.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
-	27, // 37: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
-	8,  // 38: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
-	8,  // 39: dengbei.node.v1.Imports.Records:input_type -> dengbei.node.v1.ImportRequest
-	11, // 40: dengbei.node.v1.Imports.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
-	8,  // 41: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
-	1,  // 42: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
-	4,  // 43: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
-	17, // 44: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
-	13, // 45: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
-	17, // 46: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
-	24, // 47: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
-	17, // 48: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
-	17, // 49: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
-	33, // 50: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
-	29, // 51: dengbei.node.v1.Imports.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
-	17, // 52: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
-	31, // 53: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
-	10, // 54: dengbei.node.v1.Imports.Records:output_type -> dengbei.node.v1.ImportRecords
-	17, // 55: dengbei.node.v1.Imports.Cancel:output_type -> dengbei.node.v1.ImportStatus
-	9,  // 56: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
-	42, // [42:57] is the sub-list for method output_type
-	27, // [27:42] is the sub-list for method input_type
-	27, // [27:27] is the sub-list for extension type_name
-	27, // [27:27] is the sub-list for extension extendee
-	0,  // [0:27] is the sub-list for field type_name
+	8,  // 0: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
+	3,  // 1: dengbei.node.v1.ImportSettings.values:type_name -> dengbei.node.v1.ImportValue
+	5,  // 2: dengbei.node.v1.ImportReadings.values:type_name -> dengbei.node.v1.ImportReading
+	7,  // 3: dengbei.node.v1.ImportExamples.examples:type_name -> dengbei.node.v1.ImportExample
+	10, // 4: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
+	4,  // 5: dengbei.node.v1.ImportPreview.readings:type_name -> dengbei.node.v1.ImportReadings
+	8,  // 6: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
+	11, // 7: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
+	37, // 8: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
+	2,  // 9: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
+	22, // 10: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
+	21, // 11: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	24, // 12: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
+	4,  // 13: dengbei.node.v1.StartImportRequest.readings:type_name -> dengbei.node.v1.ImportReadings
+	21, // 14: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	2,  // 15: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
+	21, // 16: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
+	24, // 17: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
+	26, // 18: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
+	27, // 19: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
+	37, // 20: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
+	23, // 21: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
+	4,  // 22: dengbei.node.v1.ImportStatus.readings:type_name -> dengbei.node.v1.ImportReadings
+	25, // 23: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
+	25, // 24: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
+	25, // 25: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
+	25, // 26: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
+	25, // 27: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
+	25, // 28: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
+	30, // 29: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
+	37, // 30: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
+	35, // 31: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
+	35, // 32: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
+	0,  // 33: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
+	2,  // 34: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
+	12, // 35: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
+	17, // 36: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
+	13, // 37: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
+	28, // 38: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
+	19, // 39: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
+	20, // 40: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
+	13, // 41: dengbei.node.v1.Imports.Examples:input_type -> dengbei.node.v1.ImportRequest
+	31, // 42: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
+	33, // 43: dengbei.node.v1.Imports.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
+	32, // 44: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
+	13, // 45: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
+	13, // 46: dengbei.node.v1.Imports.Records:input_type -> dengbei.node.v1.ImportRequest
+	16, // 47: dengbei.node.v1.Imports.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
+	13, // 48: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	1,  // 49: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
+	9,  // 50: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
+	22, // 51: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
+	18, // 52: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
+	22, // 53: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
+	29, // 54: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
+	22, // 55: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
+	22, // 56: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
+	6,  // 57: dengbei.node.v1.Imports.Examples:output_type -> dengbei.node.v1.ImportExamples
+	38, // 58: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
+	34, // 59: dengbei.node.v1.Imports.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
+	22, // 60: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
+	36, // 61: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
+	15, // 62: dengbei.node.v1.Imports.Records:output_type -> dengbei.node.v1.ImportRecords
+	22, // 63: dengbei.node.v1.Imports.Cancel:output_type -> dengbei.node.v1.ImportStatus
+	14, // 64: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	49, // [49:65] is the sub-list for method output_type
+	33, // [33:49] is the sub-list for method input_type
+	33, // [33:33] is the sub-list for extension type_name
+	33, // [33:33] is the sub-list for extension extendee
+	0,  // [0:33] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_import_proto_init() }
@@ -2634,7 +3121,7 @@ func file_node_nodepb_import_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_import_proto_rawDesc), len(file_node_nodepb_import_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   32,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

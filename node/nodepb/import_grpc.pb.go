@@ -29,6 +29,7 @@ const (
 	Imports_Problems_FullMethodName = "/dengbei.node.v1.Imports/Problems"
 	Imports_Start_FullMethodName    = "/dengbei.node.v1.Imports/Start"
 	Imports_Limit_FullMethodName    = "/dengbei.node.v1.Imports/Limit"
+	Imports_Examples_FullMethodName = "/dengbei.node.v1.Imports/Examples"
 	Imports_Page_FullMethodName     = "/dengbei.node.v1.Imports/Page"
 	Imports_KeptOut_FullMethodName  = "/dengbei.node.v1.Imports/KeptOut"
 	Imports_Answer_FullMethodName   = "/dengbei.node.v1.Imports/Answer"
@@ -60,7 +61,9 @@ type ImportsClient interface {
 	Start(ctx context.Context, in *StartImportRequest, opts ...grpc.CallOption) (*ImportStatus, error)
 	// Limit sets the hours and the rate of a run, or pauses it.
 	Limit(ctx context.Context, in *LimitImportRequest, opts ...grpc.CallOption) (*ImportStatus, error)
-	// Page draws a page of an item with an open question, from the source.
+	// Examples returns some of the waiting items, so that an officer can compare their first and last pages with their rows.
+	Examples(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportExamples, error)
+	// Page draws a page of an item with an open question, or of an example, from the source.
 	Page(ctx context.Context, in *ImportPageRequest, opts ...grpc.CallOption) (*FilePageReply, error)
 	// KeptOut says which of some items were purged or confirmed as classified. An answer that lets them in has to repeat it.
 	KeptOut(ctx context.Context, in *KeptOutRequest, opts ...grpc.CallOption) (*KeptOutReply, error)
@@ -164,6 +167,16 @@ func (c *importsClient) Limit(ctx context.Context, in *LimitImportRequest, opts 
 	return out, nil
 }
 
+func (c *importsClient) Examples(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportExamples, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportExamples)
+	err := c.cc.Invoke(ctx, Imports_Examples_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *importsClient) Page(ctx context.Context, in *ImportPageRequest, opts ...grpc.CallOption) (*FilePageReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(FilePageReply)
@@ -256,7 +269,9 @@ type ImportsServer interface {
 	Start(context.Context, *StartImportRequest) (*ImportStatus, error)
 	// Limit sets the hours and the rate of a run, or pauses it.
 	Limit(context.Context, *LimitImportRequest) (*ImportStatus, error)
-	// Page draws a page of an item with an open question, from the source.
+	// Examples returns some of the waiting items, so that an officer can compare their first and last pages with their rows.
+	Examples(context.Context, *ImportRequest) (*ImportExamples, error)
+	// Page draws a page of an item with an open question, or of an example, from the source.
 	Page(context.Context, *ImportPageRequest) (*FilePageReply, error)
 	// KeptOut says which of some items were purged or confirmed as classified. An answer that lets them in has to repeat it.
 	KeptOut(context.Context, *KeptOutRequest) (*KeptOutReply, error)
@@ -303,6 +318,9 @@ func (UnimplementedImportsServer) Start(context.Context, *StartImportRequest) (*
 }
 func (UnimplementedImportsServer) Limit(context.Context, *LimitImportRequest) (*ImportStatus, error) {
 	return nil, status.Error(codes.Unimplemented, "method Limit not implemented")
+}
+func (UnimplementedImportsServer) Examples(context.Context, *ImportRequest) (*ImportExamples, error) {
+	return nil, status.Error(codes.Unimplemented, "method Examples not implemented")
 }
 func (UnimplementedImportsServer) Page(context.Context, *ImportPageRequest) (*FilePageReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Page not implemented")
@@ -490,6 +508,24 @@ func _Imports_Limit_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Imports_Examples_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImportsServer).Examples(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Imports_Examples_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImportsServer).Examples(ctx, req.(*ImportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Imports_Page_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ImportPageRequest)
 	if err := dec(in); err != nil {
@@ -654,6 +690,10 @@ var Imports_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Limit",
 			Handler:    _Imports_Limit_Handler,
+		},
+		{
+			MethodName: "Examples",
+			Handler:    _Imports_Examples_Handler,
 		},
 		{
 			MethodName: "Page",

@@ -422,6 +422,7 @@ type DutyRequest struct {
 	Id            string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`           // of a review or an alarm
 	Approve       bool                   `protobuf:"varint,4,opt,name=approve,proto3" json:"approve,omitempty"`
 	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	Confirmed     []string               `protobuf:"bytes,40,rep,name=confirmed,proto3" json:"confirmed,omitempty"` // as in DecideReviewRequest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -489,6 +490,13 @@ func (x *DutyRequest) GetReason() string {
 		return x.Reason
 	}
 	return ""
+}
+
+func (x *DutyRequest) GetConfirmed() []string {
+	if x != nil {
+		return x.Confirmed
+	}
+	return nil
 }
 
 type TryLowerShareRequest struct {
@@ -833,13 +841,14 @@ const file_node_nodepb_superior_proto_rawDesc = "" +
 	"\fReferRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"\x81\x01\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\"\x9f\x01\n" +
 	"\vDutyRequest\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x18\n" +
 	"\aofficer\x18\x02 \x01(\tR\aofficer\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12\x18\n" +
 	"\aapprove\x18\x04 \x01(\bR\aapprove\x12\x16\n" +
-	"\x06reason\x18\x05 \x01(\tR\x06reason\"e\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1c\n" +
+	"\tconfirmed\x18( \x03(\tR\tconfirmed\"e\n" +
 	"\x14TryLowerShareRequest\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x18\n" +
 	"\aofficer\x18\x02 \x01(\tR\aofficer\x12\x1b\n" +
