@@ -2,7 +2,6 @@ package delivery
 
 import (
 	"cmp"
-	"strings"
 
 	"dengbei/registry/intake"
 	"dengbei/registry/internal/table"
@@ -38,7 +37,7 @@ func (it *Item) Fields() Fields {
 	f := Fields{
 		Title: cmp.Or(byElement[table.Title], value(it.Metadata, table.Title)), Code: typed.Code(byElement[table.Code]), Number: byElement[table.Number],
 		Author: byElement[table.Author], Volume: typed.Code(cmp.Or(byElement[table.VolumeCode], byElement[elementVolume])),
-		Opening: opening(byElement["开放利用意见"]), IsVolume: byElement[elementLevel] == levelVolume,
+		Opening: openingOf(it.Metadata), IsVolume: byElement[elementLevel] == levelVolume,
 	}
 	f.Date, _ = typed.ParseDate(byElement[table.Date])
 	fonds, codeYear, codeTerm, _ := typed.CodeParts(f.Code)
@@ -58,16 +57,5 @@ func (it *Item) Fields() Fields {
 
 const (
 	elementVolume      = "案卷号"
-	elementTradeSecret = "商业秘密"
+	elementTradeSecret = table.TradeSecret
 )
-
-// opening reads an opening opinion. One that is not understood does not open the item.
-func opening(v string) string {
-	switch v = strings.ToUpper(typed.Compact(v)); v {
-	case "":
-		return ""
-	case intake.OpeningOpen, "开放", "公开", "主动公开", "可开放", "可以开放", "予以开放", "已开放", "向社会开放", "是":
-		return intake.OpeningOpen
-	}
-	return intake.OpeningControlled
-}

@@ -32,6 +32,7 @@ type Holdings struct {
 	row     row
 	mark    string // in a line that is no entry
 	levels  map[string]bool
+	values  codedValues
 }
 
 // ReadHoldings reads a catalogue as [Read] would, and takes the memory for its cells from memoryBytes. columns are as in [Options], but an
@@ -69,7 +70,7 @@ func ReadHoldings(ctx context.Context, name string, content []byte, columns map[
 				around = append(around, s.Rows[skipped.Row])
 			}
 		}
-		h.mark, all = h.firstMark(around), append(all, h)
+		h.mark, all = cmp.Or(h.firstMark(around), codedLevelIn(around)), append(all, h)
 	}
 	return all, ctx.Err()
 }
@@ -96,6 +97,7 @@ func (h *Holdings) Item(n int) (Item, []Fault) {
 			l.add(r, &it, table.ColumnName(column)+"列", cell, column)
 		}
 	}
+	it.Metadata = append(it.Metadata, h.values.originals(n)...)
 	if value(it.Metadata, elementTitle) == "" {
 		l.cell("cell_empty", r, elementTitle)
 	}
@@ -106,7 +108,7 @@ func (h *Holdings) Item(n int) (Item, []Fault) {
 func (h *Holdings) Secrecy(n int) (declared bool, mark string) {
 	r := &h.row
 	if r.Entry = &h.Entries[n]; !h.mayBeMarked(r.Entry) {
-		return false, h.mark
+		return false, cmp.Or(h.mark, h.doubtedLevel(n))
 	}
 	cells := r.cells()
 	if it, _ := h.Item(n); declares(cells) || declares(it.Metadata) {
@@ -115,7 +117,7 @@ func (h *Holdings) Secrecy(n int) (declared bool, mark string) {
 	if i := slices.IndexFunc(cells, mentionsLevel); i >= 0 {
 		return false, secrecy.Quote(cells[i].Name, cells[i].Value)
 	}
-	return false, cmp.Or(h.firstMark([][]string{r.Cells}), h.mark)
+	return false, cmp.Or(h.firstMark([][]string{r.Cells}), h.mark, remarkedLevel(r.Entry), h.doubtedLevel(n))
 }
 
 // mayBeMarked is the quick test that most entries fail.

@@ -178,6 +178,7 @@ func (l *listing) item(r *row) Item {
 	it := Item{Path: r.place()}
 	for column, cell := range r.Cells[:min(len(r.Cells), len(r.Columns))] {
 		if name := r.Columns[column].Element; name != "" && (!typed.IsPlaceholder(cell) || name == table.Title && cell == "无") {
+			name, cell = r.held(column)
 			l.add(r, &it, name, cell, column)
 		}
 	}
@@ -268,7 +269,7 @@ func normalised(element, v string) (_, advice string) {
 		}
 		return "", "12"
 	case table.Date:
-		if n, ok := typed.ParseCount(v); ok && n == 0 && len(v) == 8 || v == "不详" || v == "日期不详" {
+		if n, ok := typed.ParseCount(v); typed.IsEmptyDate(v) || v == "不详" || v == "日期不详" {
 			return "", ""
 		} else if ok && n >= firstSerial && n <= lastSerial {
 			v = table.SerialTime(float64(n), false).Format("2006-01-02")

@@ -33,7 +33,26 @@ func (d Date) valid() bool {
 	return isYear(d.Year) && d.Month <= 12 && (d.Day == 0 || d.Month > 0 && d.Start(time.UTC).Day() == d.Day)
 }
 
-func isYear(n int) bool { return n > 1000 && n <= 9999 }
+// firstYear is that of the Ming dynasty. Hardly any record is older, so an earlier year is a slip of the keyboard.
+const firstYear = 1368
+
+func isYear(n int) bool { return n >= firstYear && n <= 9999 }
+
+// emptyDate matches a date without digits or of zeros, and those that FoxPro, Access, Excel, SQL Server, .NET and Unix store for none.
+var emptyDate = regexp.MustCompile(`^(?:[-/.: 0]*|1970[-/]0?1[-/]0?1[ T]0?8:00:00.*|(?:` +
+	`1899123[01]|1899[-/.年]12[-/.月]3[01]日?|12/3[01]/1899|9999[-/.]?12[-/.]?31|0?1/0?1/1900|` +
+	`(?:1900|1753|0001|0100)(?:010[01]|[-/.年]0?1[-/.月]0?[01]日?))(?:[ T][^-~至到]*|0{6})?)$`)
+
+// IsEmptyDate reports what databases write where there is no date, such as 1899-12-30 or 0000-00-00.
+func IsEmptyDate(s string) bool {
+	return s != "0" && emptyDate.MatchString(strings.TrimSpace(Narrow(s)))
+}
+
+// hasIllegibleYear reports a date such as 194□0000 (DA/T 18).
+func hasIllegibleYear(s string) bool {
+	before, _, found := strings.Cut(strings.TrimLeft(s, "[ "), "□")
+	return found && len(before) < 4
+}
 
 // maxValueBytes is more than any date, count or term takes.
 const maxValueBytes = 128
@@ -49,9 +68,9 @@ var (
 )
 
 // ParseDate reads 20240305, 2024-03-05, 2024.3.5, 2024年3月5日, 二〇二四年三月五日 or 民国三十六年五月, with or without a time of day. Zeros stand for an unknown
-// month or day (DA/T 18). Of a period it returns the beginning. 3/5/2024 is ambiguous and refused.
+// month or day (DA/T 18). Of a period it returns the beginning. 3/5/2024 and 120305 are ambiguous and refused, as is what [IsEmptyDate].
 func ParseDate(s string) (Date, bool) {
-	if len(s) > maxValueBytes {
+	if len(s) > maxValueBytes || IsEmptyDate(s) || hasIllegibleYear(s) {
 		return Date{}, false
 	}
 	s = strings.TrimSpace(Narrow(s))
@@ -80,6 +99,9 @@ func oneDate(s string) (Date, bool) {
 	var d Date
 	if m := digitDate.FindStringSubmatch(s); m != nil {
 		d = Date{number(m[1]), number(m[2]), number(m[3])}
+		if _, err := time.Parse("060102", s); err == nil && d.Year < 2000 { // 190506 is more likely in 2019 than in 1905
+			return Date{}, false
+		}
 	} else if m := yearFirst.FindStringSubmatch(s); m != nil {
 		d = Date{number(m[1]), number(m[2]), number(m[3])}
 	} else if m := yearLast.FindStringSubmatch(s); m != nil {

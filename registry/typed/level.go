@@ -75,7 +75,7 @@ func ParseLevel(s string) Level {
 	switch s {
 	case "涉密", "密件", "保密":
 		return Secret
-	case "GK", "公开", "主动公开", "非密", "非涉密", "不涉密", "未涉密", "无密", "不保密", "非保密", "非秘密", "否", "普通", "一般", "平件", "PUBLIC":
+	case "GK", "公开", "主动公开", "非密", "非涉密", "不涉密", "未涉密", "无密", "不保密", "非保密", "非秘密", "否", "F", "FALSE", "普通", "一般", "平件", "PUBLIC":
 		return Public
 	case "XZ", "限制", "内部", "国内", "内部使用", "内部公开", "不公开", "不予公开", "依申请公开", "工作秘密", "敏感", "已解密", "解密", "未定密", "INTERNAL", "RESTRICTED":
 		return Restricted
@@ -92,8 +92,8 @@ func Mark(s string) Level {
 }
 
 var (
-	levelName  = regexp.MustCompile(`密级|(?:保密|涉密|秘密|机密|定密)(?:等级|级别|程度|情况|标识|标志|属性|类别|类型)|^[^a-z]*(?:secrecy(?:level)?|securitylevel|securityclassification|mj)[^a-z]*$`)
-	secretFlag = regexp.MustCompile(`是否(?:为|属于|涉及)?(?:涉密|保密|密件|国家秘密)|^[^\pL]*涉密(?:与否|否)?[^\pL]*$`)
+	levelName  = regexp.MustCompile(`密级|(?:保密|涉密|秘密|机密|定密)(?:等级|级别|程度|情况|标识|标志|属性|类别|类型)|^[^a-z]*(?:secrecy(?:level)?|securitylevel|securityclassification|secretlevel|(?:wj|aj|da)?mj(?:dm)?|[bsm]m(?:dj|jb))[^a-z]*$`)
+	secretFlag = regexp.MustCompile(`是否(?:为|属于|涉及)?(?:涉密|保密|密件|国家秘密)|^[^\pL]*涉密(?:与否|否)?[^\pL]*$|涉密标记|^[^a-z]*(?:sf[sb]m|smb[zs]|is(?:secret|classified))[^a-z]*$`)
 )
 
 // maxNameRunes tells a heading with a hint from a sentence.
@@ -139,12 +139,12 @@ func LevelOf(name, value string) (Level, bool) {
 	return ParseLevel(value), true
 }
 
-// ParseYesNo reads 是 and 否, and what people write for them.
+// ParseYesNo reads 是 and 否, and what people and databases write for them. Access writes -1 for 是.
 func ParseYesNo(s string) (yes, ok bool) {
 	switch strings.ToUpper(Compact(s)) {
-	case "是", "有", "√", "✓", "Y", "YES", "TRUE", "1":
+	case "是", "有", "√", "✓", "Y", "YES", "TRUE", "T", ".T.", "1", "-1":
 		return true, true
-	case "否", "不是", "无", "没有", "×", "N", "NO", "FALSE", "0":
+	case "否", "不是", "无", "没有", "×", "N", "NO", "FALSE", "F", ".F.", "0":
 		return false, true
 	}
 	return false, false

@@ -37,7 +37,7 @@ var (
 // ParsePeriod reads 2019-2023, 1985.1-1985.12, 2023年1至3月 or 2023.1.1-1.31, and returns its beginning and the year in which it ends.
 // A single date is no period.
 func ParsePeriod(s string) (start Date, lastYear int, ok bool) {
-	if len(s) > maxValueBytes {
+	if len(s) > maxValueBytes || hasIllegibleYear(s) {
 		return Date{}, 0, false
 	}
 	s = commonEra(arabic(dateSigns.Replace(strings.TrimSuffix(strings.TrimSpace(Narrow(s)), "止"))))

@@ -29,6 +29,8 @@ type Headings struct {
 	// Sure is false if only one column is known.
 	Sure  bool
 	first map[string]int // column by element
+
+	rivals *rivals // nil if no element has several columns
 }
 
 // Literal returns headings that each stand for the element of their own name.
@@ -42,7 +44,7 @@ func Literal(row int, cells []string) *Headings {
 	return h
 }
 
-// Index returns the first column of an element, or -1.
+// Index returns the column of an element, or -1. Of several it is the first with the highest [precedence].
 func (h *Headings) Index(element string) int {
 	if column, ok := h.first[element]; ok {
 		return column
@@ -61,7 +63,7 @@ type Entry struct {
 
 // Value returns what an entry says of an element, or else what is stated of all; "" for a placeholder.
 func (e *Entry) Value(element string) string {
-	if v := strings.TrimSpace(cellAt(e.Cells, e.Index(element))); !typed.IsPlaceholder(v) {
+	if v := strings.TrimSpace(cellAt(e.Cells, e.columnIn(e.Cells, element))); !typed.IsPlaceholder(v) {
 		return v
 	}
 	return e.Stated[element]
@@ -299,6 +301,7 @@ func newHeadings(row int, cells []string, names Names) *Headings {
 	if h.Index(Code) < 0 && h.Index(Title) < 0 || filled(cells) < 2 || values > 0 && knownCells <= 2*values {
 		return nil
 	}
+	h.rankRivals(names)
 	h.Sure = knownCells >= 3 || knownCells == 2 && filled(cells) <= 4
 	return h
 }
@@ -314,7 +317,7 @@ var (
 // reason tells why a row below h is no entry, or "" if it is one.
 func (h *Headings) reason(cells []string, names Names, captions map[string]bool, inNotes bool) Reason {
 	get := func(element string) string {
-		if v := cellAt(cells, h.Index(element)); !typed.IsPlaceholder(v) {
+		if v := cellAt(cells, h.columnIn(cells, element)); !typed.IsPlaceholder(v) {
 			return typed.Compact(v)
 		}
 		return ""

@@ -24,7 +24,7 @@ func withoutBlanks(heading string) string { return strings.Join(strings.Fields(h
 func Corrected(sheets []Sheet, columns map[string]string) Names {
 	names := Names{}
 	for heading, element := range columns {
-		if !typed.NamesLevel(heading) {
+		if !typed.NamesLevel(heading) || element == Level && isAbbreviation(heading) {
 			names[heading] = cmp.Or(element, KeptName(heading))
 		}
 	}

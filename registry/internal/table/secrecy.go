@@ -166,17 +166,18 @@ func (s *Sheet) choiceColumns() map[int]bool {
 // markWords are words of which every text has one in which [Sheet.Levels] can find something, once its blanks are removed.
 var markWords = []string{"密级", "密級", "涉密", "保密", "定密", "密件", "秘密", "祕密", "机密", "機密", "绝密", "絕密", "絶密", "secrecy", "security", "&#"}
 
-// hasPinyinLevel reports whether a text has "mj" as a word.
+// pinyinLevel matches the abbreviations that [typed.NamesLevel] knows.
+var pinyinLevel = regexp.MustCompile(`^(?:(?:wj|aj|da)?mj(?:dm)?|[bsm]m(?:dj|jb)|sf[sb]m|smb[zs]|is_?(?:secret|classified)|secret_?level)$`)
+
+// hasPinyinLevel reports whether a text has one as a word.
 func hasPinyinLevel(text string) bool {
-	inWord := func(at int) bool {
-		return at >= 0 && at < len(text) && strings.IndexByte("abcdefghijklmnopqrstuvwxyz0123456789_", text[at]) >= 0
-	}
-	for at := 0; ; at += len("mj") {
-		n := strings.Index(text[at:], "mj")
-		if at += n; n < 0 || !inWord(at-1) && !inWord(at+len("mj")) {
-			return n >= 0
+	outsideWord := func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '_' }
+	for word := range strings.FieldsFuncSeq(text, outsideWord) {
+		if pinyinLevel.MatchString(word) {
+			return true
 		}
 	}
+	return false
 }
 
 // asciiFolded is [fold] of each ASCII character, or utf8.RuneSelf for one that is left out.
