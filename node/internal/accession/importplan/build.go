@@ -96,6 +96,7 @@ func (b *builder) build(settings *nodepb.ImportSettings) error {
 		return invalid(message.New("import_plan.no_rows"))
 	}
 	b.matcher, b.division = newMatcher(c, rows, b.source), division{most: bounds(settings), groups: map[groupKey]*group{}}
+	b.summary.Readings, b.summary.ToConfirm = c.listedReadings(), c.toConfirm()
 	b.summary.Sums.Total.Rows = uint64(len(rows) - 1)
 	for _, step := range []func() error{b.addSheets, b.withhold, b.addFiles, b.addItems, b.addGone, b.finish} {
 		if err := step(); err != nil {

@@ -87,6 +87,9 @@ func (b *builder) addJudged(d *draft) error {
 	if volume := &b.rows[d.volume]; d.volume != 0 && b.isPartOfItems(volume) && !volume.counted {
 		count.Rows, volume.counted = 2, true
 	}
+	if d.placed && d.state != Done && isDue(&d.fields) {
+		b.summary.Readings.DueItems++
+	}
 	b.summary.Sums.Total.Items++
 	add(b.summary.of(d.state), count, 1)
 	return b.store(d, count)
@@ -165,6 +168,8 @@ func (b *builder) judge(d *draft) error {
 		b.noteRival(d)
 	case b.unfit(d.row) != nil:
 		d.note(KindChanged, b.unfit(d.row))
+	case len(b.doubts(d)) > 0: // an earlier release has guessed
+		d.note(KindChanged, b.doubts(d)[0])
 	case d.files == 0 && d.fingerprint != d.known.Fingerprint:
 		d.state = Missing
 		d.note(KindGone, nil)
@@ -192,8 +197,8 @@ func (b *builder) noteRival(d *draft) {
 const maxNamesListed = 20
 
 func (b *builder) judgeNew(d *draft) error {
-	for i := range d.faults {
-		d.note(KindBadValue, faultMessage(&d.faults[i]))
+	for _, why := range b.badValues(d) {
+		d.note(KindBadValue, why)
 	}
 	if why := b.unfit(d.row); why != nil {
 		d.note(KindVolume, why)

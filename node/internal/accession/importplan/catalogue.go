@@ -55,7 +55,8 @@ type catalogues struct {
 	match    string // as set, or else as proposed
 	digest   []byte // of their bytes
 
-	referred map[string][]*sheet // see [catalogues.isReferredTo]
+	readings []*nodepb.ImportReading // of all coded values
+	referred map[string][]*sheet     // see [catalogues.isReferredTo]
 }
 
 func readCatalogues(ctx context.Context, source *Source, settings *nodepb.ImportSettings) (*catalogues, error) {
@@ -65,6 +66,9 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 	c, columns, memory, hash := &catalogues{settings: settings}, maps.Clone(oldHeadings), int64(maxCellMemory), sha256.New()
 	for _, column := range settings.GetColumns() {
 		columns[strings.Join(strings.Fields(column.GetHeading()), "")] = column.GetField()
+	}
+	for _, composition := range compositions(settings) {
+		composition.Name(columns)
 	}
 	for _, file := range settings.GetCatalogues() {
 		content, err := source.readCatalogue(ctx, file)
@@ -92,8 +96,10 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 			c.sheets = append(c.sheets, &sheet{Holdings: h, id: len(c.sheets) + 1, catalogue: file, dir: dir, sum: sum})
 		}
 	}
-	if err := c.findVolumeTables(); err != nil {
-		return nil, err
+	for _, step := range []func() error{c.compose, c.mapValues, c.findVolumeTables} {
+		if err := step(); err != nil {
+			return nil, err
+		}
 	}
 	c.digest, c.match = hash.Sum(nil), cmp.Or(settings.GetMatch(), c.propose())
 	return c, nil

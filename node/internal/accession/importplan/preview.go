@@ -51,7 +51,7 @@ func preview(ctx context.Context, cfg *config.Config, settings *nodepb.ImportSet
 	if err != nil {
 		return nil, err
 	}
-	p := &nodepb.ImportPreview{Fields: delivery.Elements(), Match: c.match}
+	p := &nodepb.ImportPreview{Fields: delivery.Elements(), Match: c.match, Readings: c.listedReadings()}
 	for _, s := range c.sheets {
 		p.Sheets = append(p.Sheets, c.show(s, p.Fields))
 	}

@@ -83,9 +83,10 @@ func Check(s *nodepb.ImportSettings) error {
 		return invalid(message.New("import_plan.numbers"))
 	case s.GetMaxRecordItems() > maxRecordItems || s.GetMaxRecordBytes() < 0:
 		return invalid(message.New("import_plan.bounds", "n", strconv.Itoa(maxRecordItems)))
-	case s.GetPattern() != "" && (len(s.GetPattern()) > maxPatternBytes || !patternField.MatchString(s.GetPattern()) ||
-		strings.ContainsAny(patternField.ReplaceAllString(s.GetPattern(), ""), "{}")):
+	case isMalformed(s.GetPattern()):
 		return invalid(noPattern())
+	case isMalformed(s.GetTitleFrom()), isMalformed(s.GetPathFrom()):
+		return invalid(message.New("import_plan.composition", "n", strconv.Itoa(maxPatternBytes)))
 	}
 	fields := delivery.Elements()
 	for _, c := range s.GetColumns() {
@@ -93,7 +94,12 @@ func Check(s *nodepb.ImportSettings) error {
 			return invalid(message.New("import_plan.field", "value", short(c.GetHeading()), "text", short(c.GetField())))
 		}
 	}
-	return nil
+	return checkValues(s)
+}
+
+func isMalformed(pattern string) bool {
+	return pattern != "" && (len(pattern) > maxPatternBytes || !patternField.MatchString(pattern) ||
+		strings.ContainsAny(patternField.ReplaceAllString(pattern, ""), "{}"))
 }
 
 func noPattern() *message.Message {
