@@ -203,7 +203,7 @@ func titled(title string, atHead bool) string {
 	return cmp.Or(markText(level), "涉密")
 }
 
-// Named returns the mark in a title, a name or a cell: a level with a star or in brackets. Without one it returns "".
+// Named returns the mark in a title, a name or a cell: a level with a star, in brackets or beside an urgency. Without one it returns "".
 func Named(s string) string {
 	if !mayMark(s) {
 		return ""
@@ -212,7 +212,7 @@ func Named(s string) string {
 		return mark
 	}
 	for line := range strings.Lines(s) {
-		if mark := titled(line, true); mark != "" {
+		if mark := cmp.Or(titled(line, true), sharedLevel(separated(line))); mark != "" {
 			return mark
 		}
 	}
