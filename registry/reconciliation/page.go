@@ -29,7 +29,7 @@ func Render(w io.Writer, raw []byte, r *Report, name, lang string) error {
 	return page.Render(w, pageHTML, view{Catalogue: c, R: r, Name: name, Digest: digest.Of(raw).Hex()})
 }
 
-// Summary says what a report comes to, and then what is not registered, a sentence each.
+// Summary says what a report comes to, then what is not registered, a sentence each, and last what it does not prove.
 func (r *Report) Summary(lang string) []string { return view{Catalogue: texts(lang), R: r}.Summary() }
 
 // view is what the template asks.
@@ -53,7 +53,7 @@ func (v view) Summary() []string {
 	add("lead.waiting", r.Source.Waiting)
 	add("lead.set_aside", r.Source.SetAside)
 	add("lead.missing", r.Source.Missing)
-	return lines
+	return append(lines, v.T("lead.not_proved"))
 }
 
 func (v view) amount(c Count) string {

@@ -93,9 +93,9 @@ type Report struct {
 	Import     string      `json:"import"` // ID
 	Folder     string      `json:"folder"`
 	Catalogues []Catalogue `json:"catalogues"`
-	Plan       string      `json:"plan"`    // digest, hex
-	ReadAt     time.Time   `json:"read_at"` // when the plan was made of the source
-	ApprovedBy []string    `json:"approved_by,omitempty"`
+	Plan       string      `json:"plan"`                  // digest, hex
+	ReadAt     time.Time   `json:"read_at"`               // when the plan was made of the source
+	ApprovedBy []string    `json:"approved_by,omitempty"` // of what is registered
 
 	Source   Sums      `json:"source"`
 	Registry Count     `json:"registry"` // from the item lists of the records, not from the plan

@@ -141,8 +141,8 @@ func TestStoredReportAndItsPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	for lang, wants := range map[string][]string{
-		"":   {"账目相符", "1,570,000,123", "目录.xlsx 文书 第 17 行、第 230 行<", "另有 3 条", "&lt;扫描&gt;", "永久", "30年", "330102-2027-000002-5"},
-		"en": {"The sums agree", "row 12 (record 330102-2027-000001-7)"},
+		"":   {"账目相符", "并不证明", "1,570,000,123", "目录.xlsx 文书 第 17 行、第 230 行<", "另有 3 条", "&lt;扫描&gt;", "永久", "30年", "330102-2027-000002-5"},
+		"en": {"The sums agree", "do not prove", "row 12 (record 330102-2027-000001-7)"},
 	} {
 		var b strings.Builder
 		if err := Render(&b, raw, r, "上城区", lang); err != nil {
