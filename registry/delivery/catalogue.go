@@ -53,6 +53,7 @@ const maxRemoteTables, maxRemoteBytes = 6, 8 << 20
 type catalogue struct {
 	file     int
 	path     string
+	memo     string // path of the file with its memo fields, or ""
 	naming   naming
 	depth    int   // folders between it and the top
 	misnamed bool  // an older workbook or a text under the name of XLSX
@@ -235,7 +236,7 @@ func (r *reading) openCatalogue(c *catalogue, budget *table.Budget) error {
 	})
 	var sheets []Sheet
 	if content != nil {
-		sheets, err = table.Read(r.ctx, content, &left)
+		sheets, c.memo, err = r.readSheets(c.file, content, &left)
 	}
 	switch {
 	case err != nil && tableProblem(err) == "":

@@ -188,6 +188,8 @@ func TestRowsAndTheirFiles(t *testing.T) {
 		"several names":                    {"题名,文件名\nx,a.pdf、b.pdf；c.pdf\n", []string{"a.pdf", "b.pdf"}, "[a.pdf b.pdf]cell_file!"},
 		"a name, and scans by code":        {"档号,题名,文件名\nA-1,x,a.pdf\n", []string{"a.pdf", "TIF/A-1.tif"}, "[TIF/A-1.tif a.pdf]"},
 		"a row for each file":              {"档号,题名,文件名\nA-1,x,a.pdf\nA-1,x,b.pdf\n", []string{"a.pdf", "b.pdf"}, "[a.pdf b.pdf]"},
+		"a cell too many":                  {"档号,题名,备注\nA-1,x,\nA-2,x,y,\n", []string{"A-1.pdf", "A-2.pdf"}, "[A-1.pdf][A-2.pdf]row_overlong"},
+		"a separator at the end of rows":   {"档号,题名\nA-1,x,\nA-2,x,\nA-3,x,\n", []string{"A-1.pdf", "A-2.pdf", "A-3.pdf"}, "[A-1.pdf][A-2.pdf][A-3.pdf]"},
 		"sections":                         {"档号,题名,页数\n一、办公室\nA-1,x\n", []string{"A-1.pdf"}, "[A-1.pdf]"},
 		"empty rows at the end of a page":  {"序号,档号,题名\n1,A-1,x\n2\n3,A-2,x\n", []string{"A-1.pdf", "A-2.pdf"}, "[A-1.pdf][A-2.pdf]"},
 		"a remark that looks like a label": {"责任者,题名,备注\n甲,通知,年度：2024\n", []string{"通知.pdf"}, "[通知.pdf]"},

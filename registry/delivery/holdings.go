@@ -27,6 +27,7 @@ type Holdings struct {
 	Taken, Guessed bool
 	Headings       *table.Headings // the first: Row, and Columns with Heading and Element
 	Entries        []table.Entry   // each has its Row from 0, its Cells, and the Value of an element
+	Skipped        []SkippedRows   // the other rows that are not empty, but for the headings and their titles
 
 	listing *listing
 	row     row
@@ -38,29 +39,38 @@ type Holdings struct {
 // ReadHoldings reads a catalogue as [Read] would, and takes the memory for its cells from memoryBytes. columns are as in [Options], but an
 // empty element keeps a column under its heading, and a heading for the secrecy level always stands for it. The errors are those of [Sheets].
 func ReadHoldings(ctx context.Context, name string, content []byte, columns map[string]string, memoryBytes *int64) ([]*Holdings, error) {
-	sheets, err := table.ReadLarge(ctx, content, (*table.Budget)(memoryBytes))
+	all, _, err := HoldingsFile{Name: name, Content: content}.Read(ctx, columns, memoryBytes)
+	return all, err
+}
+
+// Read is [ReadHoldings] with the memo fields of a dBASE table. It also returns the sheets that it has passed over.
+func (f HoldingsFile) Read(ctx context.Context, columns map[string]string, memoryBytes *int64) (all []*Holdings, passed []SkippedSheet, _ error) {
+	sheets, err := table.ReadLarge(ctx, f.Content, f.Memo, (*table.Budget)(memoryBytes))
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
+	table.KeepRows(sheets)
 	names := table.Corrected(sheets, columns)
-	c := &catalogue{path: name}
+	c := &catalogue{path: f.Name}
 	l := &listing{reading: newReading(ctx, Tree{}, Options{Columns: names}), eventTerms: map[string]string{}}
 	l.takeSheets(c, sheets)
-	var all []*Holdings
 	for i := range sheets {
 		s := &sheets[i]
 		h := &Holdings{Name: s.Name, listing: l, row: row{catalogue: c}, levels: map[string]bool{}}
 		if at := slices.IndexFunc(c.sheets, func(taken *catalogueSheet) bool { return taken.name == s.Name }); at >= 0 && !s.Hidden {
 			h.row.sheet, h.Taken = c.sheets[at], true
 		} else if guideSheets.MatchString(s.Name) || l.isCustodyList(s.Name) {
+			passed = append(passed, skippedSheet(s))
 			continue
 		} else if h.row.sheet = (&catalogueSheet{Layout: s.Layout(names), name: s.Name}); len(h.row.sheet.Headings) == 0 {
 			if h.row.sheet.Layout, h.Guessed = s.GuessLayout(), true; s.Hidden { // lists to choose from
+				passed = append(passed, skippedSheet(s))
 				continue
 			}
 		}
 		layout := &h.row.sheet.Layout
 		h.Volumes, h.Headings, h.Entries = h.row.sheet.volumes, layout.Headings[0], layout.Entries
+		h.Skipped = skippedRows(s, layout)
 		for _, headings := range layout.Headings {
 			keepApart(headings)
 		}
@@ -72,7 +82,7 @@ func ReadHoldings(ctx context.Context, name string, content []byte, columns map[
 		}
 		h.mark, all = cmp.Or(h.firstMark(around), codedLevelIn(around)), append(all, h)
 	}
-	return all, ctx.Err()
+	return all, passed, ctx.Err()
 }
 
 // keepApart names the columns so that they mean the same in a catalogue of [WriteImported]: 密级（原） must not become 密级.
@@ -98,6 +108,7 @@ func (h *Holdings) Item(n int) (Item, []Fault) {
 		}
 	}
 	it.Metadata = append(it.Metadata, h.values.originals(n)...)
+	l.addLater(r, &it)
 	if value(it.Metadata, elementTitle) == "" {
 		l.cell("cell_empty", r, elementTitle)
 	}
@@ -108,7 +119,7 @@ func (h *Holdings) Item(n int) (Item, []Fault) {
 func (h *Holdings) Secrecy(n int) (declared bool, mark string) {
 	r := &h.row
 	if r.Entry = &h.Entries[n]; !h.mayBeMarked(r.Entry) {
-		return false, cmp.Or(h.mark, h.doubtedLevel(n))
+		return false, cmp.Or(h.markBeside(r.Entry), h.doubtedLevel(n))
 	}
 	cells := r.cells()
 	if it, _ := h.Item(n); declares(cells) || declares(it.Metadata) {
@@ -117,7 +128,7 @@ func (h *Holdings) Secrecy(n int) (declared bool, mark string) {
 	if i := slices.IndexFunc(cells, mentionsLevel); i >= 0 {
 		return false, secrecy.Quote(cells[i].Name, cells[i].Value)
 	}
-	return false, cmp.Or(h.firstMark([][]string{r.Cells}), h.mark, remarkedLevel(r.Entry), h.doubtedLevel(n))
+	return false, cmp.Or(h.firstMark([][]string{r.Cells}), h.markBeside(r.Entry), remarkedLevel(r.Entry), h.doubtedLevel(n))
 }
 
 // mayBeMarked is the quick test that most entries fail.

@@ -42,6 +42,8 @@ type reading struct {
 
 	catalogues map[string]*catalogues // by base; see findCatalogues
 	codeNames  map[string]bool        // see hasName
+
+	memos map[string][]intake.File // the memo files of the tree, by folded path; see memoOf
 }
 
 // withSum returns the index of the first file with a SHA-256, or -1.

@@ -22,8 +22,13 @@ const MaxTableBytes = table.MaxBytes
 // Errors of [Sheets] for a table that is not damaged.
 var (
 	ErrTableEncrypted = table.ErrEncrypted
-	ErrTableTooLarge  = table.ErrTooLarge
+	ErrTableTooLarge  = table.ErrTooLarge // as a [TableLimitError]
+	ErrTableAccess    = table.ErrAccess   // a database of Microsoft Access
 )
+
+// TableLimitError has the Most that is allowed, and the Limit that a table exceeds: file, unpacked, memory, sheet_name or cell, in bytes; or
+// sheets, rows, columns, merged, depth or elements.
+type TableLimitError = table.LimitError
 
 // Sheets returns the sheets of a table that are not empty, hidden ones too. It knows XLSX, XLS, WPS .et, OpenDocument, dBASE, HTML, XML and
 // separated text by their content. A date cell reads 2024-03-05. The error says why a file cannot be read.

@@ -112,6 +112,9 @@ func (r *reading) list(found *catalogues, alone bool, stated []intake.Element) e
 	described := slices.Clone(found.listed)
 	for _, c := range found.taken {
 		described[c.file] = true
+		if memo, ok := r.find(strings.TrimPrefix(c.memo, r.base)); ok {
+			described[memo] = true
+		}
 		r.examine(c)
 		l.items = l.items || slices.ContainsFunc(c.sheets, func(s *catalogueSheet) bool { return !s.volumes })
 	}

@@ -42,6 +42,7 @@ func (r *reading) examine(c *catalogue) {
 		}
 	}
 	for _, s := range c.sheets {
+		r.warnOfMisread(c, s)
 		for _, h := range s.Headings {
 			for column, col := range h.Columns {
 				like := table.Resembles(col.Heading)

@@ -35,7 +35,7 @@ func (r *reading) searchTable(i int, at nesting) error {
 	var sheets []Sheet
 	if content != nil && (!isText || table.MayBeMarked(content, names) || named && !table.IsKnownText(content)) {
 		budget := table.Budget(table.MaxMemory)
-		sheets, err = table.Read(r.ctx, content, &budget)
+		sheets, _, err = r.readSheets(i, content, &budget)
 	}
 	if err != nil && tableProblem(err) == "" {
 		return err
@@ -44,6 +44,9 @@ func (r *reading) searchTable(i int, at nesting) error {
 	for j := range sheets {
 		if s := &sheets[j]; !isText || named || s.HasHeadings(names) { // else it is prose, which item X-2 reads
 			found.Sheet(r.ctx, s, names)
+		}
+		if heading := unreadLevel(&sheets[j], names); heading != "" {
+			at.ask("secrecy_table_unread", file.Path, "problem", "column "+heading)
 		}
 	}
 	if len(found.Marks) > 0 {

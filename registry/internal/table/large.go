@@ -22,12 +22,10 @@ const (
 	maxHeldPart      = 1 << 20 // the library takes twenty times the size of a part in memory
 )
 
-// ReadLarge is [Read] for the catalogue of a whole archive. It takes larger files, and reads the cells of a large XLSX file as a stream.
-func ReadLarge(ctx context.Context, content []byte, budget *Budget) ([]Sheet, error) {
-	if len(content) > MaxLargeBytes {
-		return nil, fmt.Errorf("%w: more than %d MB", ErrTooLarge, MaxLargeBytes>>20)
-	}
-	return (&builder{ctx: ctx, budget: budget, large: true}).read(content)
+// ReadLarge is [ReadWithMemo] for the catalogue of a whole archive. It takes larger files and lists of records in XML, and reads the cells
+// of a large XLSX file as a stream.
+func ReadLarge(ctx context.Context, content, memo []byte, budget *Budget) ([]Sheet, error) {
+	return (&builder{ctx: ctx, budget: budget, memo: memo, large: true}).read(content)
 }
 
 // largeXLSX gives the library a copy of the workbook without cells, for its sheets and number formats.
@@ -156,12 +154,12 @@ func (t *tag) take() string {
 	})
 }
 
-var errLongCell = fmt.Errorf("%w: a cell of more than %d KB", ErrTooLarge, maxCellBytes>>10)
+var errLongCell = LimitError{LimitCell, maxCellBytes}
 
 // eachTag visits the tags of a part, which must end with its root element. A million rows would take encoding/xml half a minute.
 func (b *builder) eachTag(f *zip.File, root string, visit func(*tag) error) error {
 	if f.UncompressedSize64 > maxLargeUnpacked {
-		return fmt.Errorf("%w: more than %d MB unpacked", ErrTooLarge, maxLargeUnpacked>>20)
+		return LimitError{LimitUnpacked, maxLargeUnpacked}
 	}
 	r, err := f.Open()
 	if err != nil {
@@ -178,7 +176,9 @@ func (b *builder) eachTag(f *zip.File, root string, visit func(*tag) error) erro
 		if err == io.EOF && isRead {
 			return nil
 		}
-		if err != nil {
+		if err == bufio.ErrBufferFull && inText {
+			return errLongCell
+		} else if err != nil {
 			return damaged(fmt.Errorf("%s: %w", f.Name, err))
 		}
 		if text = text[:len(text)-1]; inText && bytes.IndexByte(text, '&') >= 0 {

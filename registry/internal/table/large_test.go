@@ -50,11 +50,11 @@ func TestLargeWorkbooksReadLikeSmallOnes(t *testing.T) {
 	if err != nil || len(want) != 2 || len(want[0].Rows) != 6 {
 		t.Fatalf("Read = %v, %v", want, err)
 	}
-	if got, err := ReadLarge(t.Context(), content, new(Budget(MaxMemory))); err != nil || !reflect.DeepEqual(got, want) {
+	if got, err := ReadLarge(t.Context(), content, nil, new(Budget(MaxMemory))); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("ReadLarge = %#v, %v; want %#v", got, err, want)
 	}
 	cut := workbookWith(t, func(sheet string) string { return sheet[:strings.Index(sheet, "</row>")+len("</row>")] })
-	if _, err := ReadLarge(t.Context(), cut, new(Budget(MaxMemory))); !errors.Is(err, ErrDamaged) {
+	if _, err := ReadLarge(t.Context(), cut, nil, new(Budget(MaxMemory))); !errors.Is(err, ErrDamaged) {
 		t.Errorf("ReadLarge of a sheet that ends early: %v; want it damaged", err)
 	}
 }

@@ -58,7 +58,8 @@ type Entry struct {
 	Row   int      // from 0
 	Cells []string // with the value from above in place of a ditto mark
 
-	Section *Section // see [Layout.SplitSections]
+	Section *Section   // see [Layout.SplitSections]
+	Later   []LaterRow // of an item that has a row for each file. Cells has their files too
 }
 
 // Value returns what an entry says of an element, or else what is stated of all; "" for a placeholder.
@@ -92,6 +93,10 @@ type Layout struct {
 	Headings []*Headings // each that differs from the one before; none if the sheet is no catalogue
 	Entries  []Entry
 	Skipped  []Skipped
+
+	Omitted  []Skipped // records of a database that are no rows of the sheet
+	Unread   []Unread
+	Overlong []int // rows of separated text with more cells than the headings, so that their values may be shifted; ascending
 }
 
 // Layout finds the headings of a catalogue, which have a column 档号 or 题名, and the entries below them. It replaces ditto marks in s.
@@ -126,7 +131,9 @@ func (s *Sheet) layout(names Names, sure bool) Layout {
 		reason := Caption
 		switch {
 		case current != nil:
-			reason = current.reason(cells, names, captions, inNotes)
+			if reason = current.reason(cells, names, captions, inNotes); reason == Unused && s.keepsRows && s.saysMore(current, row) {
+				reason = ""
+			}
 		case len(l.Skipped) == maxHeadingRow:
 			return Layout{}
 		default:
@@ -135,7 +142,7 @@ func (s *Sheet) layout(names Names, sure bool) Layout {
 		if inNotes = reason == Footer; reason == "" {
 			l.Entries = append(l.Entries, Entry{Headings: current, Row: row, Cells: cells})
 			l.fillDittos()
-			l.joinFiles()
+			l.joinFiles(s.keepsRows)
 			continue
 		}
 		if reason == Caption && readStated(cells, names, stated) && current != nil { // a section of another year or term
@@ -147,6 +154,7 @@ func (s *Sheet) layout(names Names, sure bool) Layout {
 	if current == nil {
 		return Layout{}
 	}
+	l.account(s)
 	return l
 }
 
@@ -176,7 +184,7 @@ func (l *Layout) fillDittos() {
 }
 
 // joinFiles makes one entry of two rows that are the same item with another file, as where the item's cells are merged beside a row for each file.
-func (l *Layout) joinFiles() {
+func (l *Layout) joinFiles(keepsRows bool) {
 	n := len(l.Entries)
 	if n < 2 {
 		return
@@ -187,6 +195,10 @@ func (l *Layout) joinFiles() {
 		slices.ContainsFunc([]string{Code, Sequence, ItemNumber, Title, Number, Date, Retention, Level}, func(element string) bool { return e.Value(element) != above.Value(element) }) {
 		return
 	}
+	if keepsRows && e.contradicts(above) {
+		return
+	}
+	above.Later = append(above.Later, e.asLaterRow(above))
 	above.Cells[above.Index(FileName)], l.Entries = others+"\n"+file, l.Entries[:n-1]
 }
 

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"encoding/xml"
 	"errors"
-	"fmt"
 	"io"
 	"strings"
 
@@ -136,7 +135,7 @@ func (b *builder) xmlSheets(text []byte) error {
 		switch t := t.(type) {
 		case xml.StartElement:
 			if depth++; depth > maxDepth {
-				return fmt.Errorf("%w: elements more than %d deep", ErrTooLarge, maxDepth)
+				return LimitError{LimitDepth, maxDepth}
 			}
 			switch t.Name.Local {
 			case "style":

@@ -35,10 +35,9 @@ var (
 	ErrEncrypted   = errors.New("encrypted workbook")
 	ErrUnsupported = errors.New("unsupported kind of workbook")
 	ErrEncoding    = errors.New("no text in UTF-8, UTF-16, GB18030 or Big5")
-	ErrTooLarge    = errors.New("table too large")
+	ErrTooLarge    = errors.New("table too large") // as a [LimitError]
+	ErrAccess      = fmt.Errorf("%w, but a database of Access: export its tables", ErrNotTable)
 )
-
-var errDimensions = fmt.Errorf("%w: more than %d rows or %d columns", ErrTooLarge, MaxRows, MaxColumns)
 
 // Sheet is one sheet of a workbook, or the only one of a text file.
 type Sheet struct {
@@ -47,6 +46,9 @@ type Sheet struct {
 	// Rows[0] is row 1, and a row ends with its last cell that is not empty. A date cell reads 2024-03-05 however it is shown. Cells that are
 	// merged downwards all hold the value.
 	Rows [][]string
+
+	gaps
+	keepsRows bool // see [KeepRows]
 }
 
 // Budget is the memory in bytes that cells may still take.
@@ -62,7 +64,7 @@ const (
 // Spend takes bytes from b, or returns [ErrTooLarge].
 func (b *Budget) Spend(sizeBytes int) error {
 	if *b -= Budget(sizeBytes); *b < 0 {
-		return fmt.Errorf("%w: its cells take more than %d MB", ErrTooLarge, MaxMemory>>20)
+		return LimitError{LimitMemory, MaxMemory}
 	}
 	return nil
 }
@@ -131,13 +133,29 @@ func Read(ctx context.Context, content []byte, budget *Budget) ([]Sheet, error) 
 
 // ReadFormatted is like [Read]. With a formatter, cells read as they are displayed, and a merged cell has its value once.
 func ReadFormatted(ctx context.Context, content []byte, budget *Budget, format Formatter) ([]Sheet, error) {
-	if len(content) > MaxBytes {
-		return nil, fmt.Errorf("%w: more than %d MB", ErrTooLarge, MaxBytes>>20)
-	}
 	return (&builder{ctx: ctx, budget: budget, format: format}).read(content)
 }
 
+// ReadWithMemo is [Read] with the file that [MemoExtension] names. memo is nil if that is not there.
+func ReadWithMemo(ctx context.Context, content, memo []byte, budget *Budget) ([]Sheet, error) {
+	return (&builder{ctx: ctx, budget: budget, memo: memo}).read(content)
+}
+
+// isAccess knows the databases of Microsoft Access, .mdb and .accdb.
+func isAccess(content []byte) bool {
+	return bytes.HasPrefix(content, []byte("\x00\x01\x00\x00Standard Jet DB")) || bytes.HasPrefix(content, []byte("\x00\x01\x00\x00Standard ACE DB"))
+}
+
 func (b *builder) read(content []byte) ([]Sheet, error) {
+	switch {
+	case isAccess(content):
+		return nil, ErrAccess
+	case len(content) > MaxLargeBytes && b.large:
+		return nil, LimitError{LimitFile, MaxLargeBytes}
+	case len(content) > MaxBytes && !b.large:
+		return nil, LimitError{LimitFile, MaxBytes}
+	}
+
 	var err error
 	switch Sniff(content) {
 	case Zip:
@@ -173,16 +191,21 @@ type builder struct {
 	budget *Budget
 	format Formatter // may be nil
 	large  bool      // see [ReadLarge]
+	memo   []byte    // of a dBASE table
 	sheets []Sheet
 	sheet  Sheet
 	merges []merge
 	begun  int // sheets
 	cells  int
+
+	unreadAt map[unreadKey]int // the place among the unread cells of the sheet
 }
 
 func (b *builder) beginSheet(name string, hidden bool) error {
-	if b.begun++; b.begun > MaxSheets || len(name) > maxSheetName {
-		return fmt.Errorf("%w: more than %d sheets, or a name of more than %d bytes", ErrTooLarge, MaxSheets, maxSheetName)
+	if b.begun++; b.begun > MaxSheets {
+		return LimitError{LimitSheets, MaxSheets}
+	} else if len(name) > maxSheetName {
+		return LimitError{LimitSheetName, maxSheetName}
 	}
 	err := b.endSheet()
 	b.sheet = Sheet{Name: name, Hidden: hidden}
@@ -198,7 +221,7 @@ func (b *builder) endSheet() error {
 		}
 		for row := m.row + 1; row <= min(m.lastRow, len(rows)-1); row++ {
 			if area++; area > maxMergedArea {
-				return fmt.Errorf("%w: more than %d merged cells", ErrTooLarge, maxMergedArea)
+				return LimitError{LimitMerged, maxMergedArea}
 			}
 			// An empty row stays empty: it is the lower half of an entry, and no second one.
 			if len(rows[row]) > 0 && cellAt(rows[row], m.column) == "" {
@@ -231,8 +254,10 @@ func (b *builder) set(row, column int, value string) error {
 	if strings.TrimSpace(value) == "" {
 		return nil
 	}
-	if row < 0 || row >= MaxRows || column < 0 || column >= MaxColumns {
-		return errDimensions
+	if row < 0 || row >= MaxRows {
+		return LimitError{LimitRows, MaxRows}
+	} else if column < 0 || column >= MaxColumns {
+		return LimitError{LimitColumns, MaxColumns}
 	}
 	if more := row + 1 - len(b.sheet.Rows); more > 0 {
 		if err := b.budget.Spend(more * rowHeader); err != nil {

@@ -24,7 +24,9 @@ func (b *builder) text(content []byte) error {
 		bytes.Contains(head, []byte("opendocument.spreadsheet")):
 		err = b.xmlSheets(text)
 	default:
-		err = b.html(text)
+		if err = b.html(text); err == ErrNotTable && b.large {
+			err = b.records(text)
+		}
 	}
 	if err == nil && !known {
 		return ErrEncoding
@@ -53,12 +55,13 @@ func (b *builder) separated(text string) error {
 	if m := separatorLine.FindStringSubmatch(text); m != nil && strings.Contains(separators, m[1]) {
 		comma, text = []rune(m[1])[0], text[len(m[0]):]
 	}
-	if comma == 0 { // columns that are lined up with blanks, or a single one
+	aligned := comma == 0 // columns that are lined up with blanks, or a single one
+	if aligned {
 		comma, text = '\t', blankRuns.ReplaceAllString(text, "\t")
 	}
 	for line := range strings.Lines(text) { // the library would hold all cells of a row first
 		if len(line) > 1<<20 && strings.Count(line, string(comma)) > 1<<16 {
-			return errDimensions
+			return LimitError{LimitColumns, MaxColumns}
 		}
 	}
 	c := csvReader(text, comma)
@@ -84,6 +87,10 @@ func (b *builder) separated(text string) error {
 		if err := b.setRow(row, cells); err != nil {
 			return err
 		}
+		if aligned { // blanks at the end of a line are no cell
+			cells = nil
+		}
+		b.setWidth(row, len(cells))
 	}
 }
 
@@ -106,7 +113,7 @@ func swallowsRows(cell string, comma rune) bool {
 
 // unquoted reads the text again with one row on each line, so that a stray quotation mark hides no rows.
 func (b *builder) unquoted(text string, comma rune) error {
-	b.sheet.Rows = nil
+	b.sheet.Rows, b.sheet.widths = nil, nil
 	row := 0
 	for line := range strings.Lines(text) {
 		line = strings.TrimSuffix(line, "\n")
@@ -124,6 +131,7 @@ func (b *builder) unquoted(text string, comma rune) error {
 		if err := b.setRow(row, cells); err != nil {
 			return err
 		}
+		b.setWidth(row, len(cells))
 		row++
 	}
 	return nil

@@ -49,7 +49,7 @@ func workbookIn(z *zip.Reader) string {
 
 func readPart(f *zip.File, limit uint64) ([]byte, error) {
 	if f.UncompressedSize64 > limit {
-		return nil, fmt.Errorf("%w: more than %d MB unpacked", ErrTooLarge, limit>>20)
+		return nil, LimitError{LimitUnpacked, int64(limit)}
 	}
 	r, err := f.Open()
 	if err != nil {
@@ -82,7 +82,7 @@ func (b *builder) zipped(content []byte) error {
 	var unpacked uint64
 	for _, f := range z.File {
 		if unpacked += min(f.UncompressedSize64, maxUnpacked+1); unpacked > maxUnpacked {
-			return fmt.Errorf("%w: more than %d MB unpacked", ErrTooLarge, maxUnpacked>>20)
+			return LimitError{LimitUnpacked, maxUnpacked}
 		}
 	}
 	return b.xlsx(content, nil)
@@ -322,7 +322,7 @@ func (b *builder) surveyPart(s *survey, name string, d *xml.Decoder) error {
 				p.relationships = append(p.relationships, relationship{attribute(t, "Id"), path.Base(attribute(t, "Type")), target})
 			}
 			if s.held++; s.held > maxHeld {
-				return fmt.Errorf("%w: more than %d elements", ErrTooLarge, maxHeld)
+				return LimitError{LimitElements, maxHeld}
 			}
 		case xml.EndElement:
 			depth--
@@ -330,7 +330,7 @@ func (b *builder) surveyPart(s *survey, name string, d *xml.Decoder) error {
 		case xml.CharData:
 			// The library undoes such escapes one by one, copying the whole text.
 			if textSize += len(t) + 64*bytes.Count(t, []byte("_x")); inText && textSize > maxCellBytes {
-				return fmt.Errorf("%w: a cell of more than %d KB", ErrTooLarge, maxCellBytes>>10)
+				return errLongCell
 			}
 		}
 	}
