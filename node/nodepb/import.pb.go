@@ -2226,7 +2226,7 @@ func (x *ListImportProblemsReply) GetNextPageToken() string {
 type ImportProblem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// classified, question, after_deletion, no_files, no_row, repeated_code, shared_file, page_count, bad_value, bad_file, link, unreadable,
-	// inspection, already_registered, changed, gone or volume
+	// inspection, already_registered, changed, gone, volume or skipped
 	Kind          string         `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Item          string         `protobuf:"bytes,2,opt,name=item,proto3" json:"item,omitempty"` // key, hex; empty if it is about no item
 	Catalogue     string         `protobuf:"bytes,3,opt,name=catalogue,proto3" json:"catalogue,omitempty"`

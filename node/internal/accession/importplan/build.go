@@ -97,8 +97,7 @@ func (b *builder) build(settings *nodepb.ImportSettings) error {
 	}
 	b.matcher, b.division = newMatcher(c, rows, b.source), division{most: bounds(settings), groups: map[groupKey]*group{}}
 	b.summary.Readings, b.summary.ToConfirm = c.listedReadings(), c.toConfirm()
-	b.summary.Sums.Total.Rows = uint64(len(rows) - 1)
-	for _, step := range []func() error{b.addSheets, b.withhold, b.addFiles, b.addItems, b.addGone, b.finish} {
+	for _, step := range []func() error{b.addSheets, b.addMemos, b.countRows, b.withhold, b.addFiles, b.addItems, b.addGone, b.finish} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -157,7 +156,7 @@ func (b *builder) withhold() error {
 
 // addFiles walks the source, and gives each file to its row.
 func (b *builder) addFiles() error {
-	walk := func(visit func(*entry) error) error { return b.source.walk(b.ctx, b.settings.GetCatalogues(), visit) }
+	walk := func(visit func(*entry) error) error { return b.source.walk(b.ctx, b.ownFiles(), visit) }
 	if err := b.survey(b.ctx, walk); err != nil {
 		return err
 	}

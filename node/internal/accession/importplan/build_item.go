@@ -83,9 +83,9 @@ func (b *builder) judged(n int64) (*draft, error) {
 }
 
 func (b *builder) addJudged(d *draft) error {
-	count := &nodepb.ImportCount{Rows: 1, Items: 1, Files: uint64(d.files - d.borrowedFiles), SizeBytes: d.sizeBytes - d.borrowedBytes}
+	count := &nodepb.ImportCount{Rows: d.lines(), Items: 1, Files: uint64(d.files - d.borrowedFiles), SizeBytes: d.sizeBytes - d.borrowedBytes}
 	if volume := &b.rows[d.volume]; d.volume != 0 && b.isPartOfItems(volume) && !volume.counted {
-		count.Rows, volume.counted = 2, true
+		count.Rows, volume.counted = count.Rows+volume.lines(), true
 	}
 	if d.placed && d.state != Done && isDue(&d.fields) {
 		b.summary.Readings.DueItems++
@@ -168,6 +168,8 @@ func (b *builder) judge(d *draft) error {
 		b.noteRival(d)
 	case b.unfit(d.row) != nil:
 		d.note(KindChanged, b.unfit(d.row))
+	case len(b.misread(d.row)) > 0:
+		d.note(KindChanged, b.misread(d.row)[0])
 	case len(b.doubts(d)) > 0: // an earlier release has guessed
 		d.note(KindChanged, b.doubts(d)[0])
 	case d.files == 0 && d.fingerprint != d.known.Fingerprint:
@@ -197,7 +199,7 @@ func (b *builder) noteRival(d *draft) {
 const maxNamesListed = 20
 
 func (b *builder) judgeNew(d *draft) error {
-	for _, why := range b.badValues(d) {
+	for _, why := range slices.Concat(b.misread(d.row), b.badValues(d)) {
 		d.note(KindBadValue, why)
 	}
 	if why := b.unfit(d.row); why != nil {

@@ -55,6 +55,10 @@ type catalogues struct {
 	match    string // as set, or else as proposed
 	digest   []byte // of their bytes
 
+	skipped   []skippedSheet
+	memos     []memoFile
+	memoNames map[string][]string // by folder; see [catalogues.findMemo]
+
 	readings []*nodepb.ImportReading // of all coded values
 	referred map[string][]*sheet     // see [catalogues.isReferredTo]
 }
@@ -77,16 +81,9 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 		}
 		sum := sha256.Sum256(content)
 		hash.Write(sum[:])
-		sheets, err := delivery.ReadHoldings(ctx, filepath.Base(file), content, columns, &memory)
-		switch {
-		case ctx.Err() != nil:
-			return nil, ctx.Err()
-		case errors.Is(err, delivery.ErrTableTooLarge):
-			return nil, invalid(message.New("import_plan.table_large", "path", file))
-		case errors.Is(err, delivery.ErrTableEncrypted):
-			return nil, invalid(message.New("import_plan.table_encrypted", "path", file))
-		case err != nil || len(sheets) == 0: // the reader's error may quote a cell
-			return nil, invalid(message.New("import_plan.table_damaged", "path", file))
+		sheets, err := c.readSheets(ctx, source, file, content, columns, &memory)
+		if err != nil {
+			return nil, err
 		}
 		dir := ""
 		if rel, ok := below(source.folder, file); ok {
@@ -95,6 +92,9 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 		for _, h := range sheets {
 			c.sheets = append(c.sheets, &sheet{Holdings: h, id: len(c.sheets) + 1, catalogue: file, dir: dir, sum: sum})
 		}
+	}
+	for _, memo := range c.memos {
+		hash.Write(memo.sum[:])
 	}
 	for _, step := range []func() error{c.compose, c.mapValues, c.findVolumeTables} {
 		if err := step(); err != nil {
@@ -119,7 +119,7 @@ func (s *Source) readCatalogue(ctx context.Context, file string) ([]byte, error)
 	if err == nil {
 		defer f.Close()
 		if f.Size() > delivery.MaxHoldingsBytes {
-			return nil, invalid(message.New("import_plan.table_large", "path", file))
+			return nil, invalid(whyUnreadable(file, delivery.TableLimitError{Limit: "file", Most: delivery.MaxHoldingsBytes}))
 		}
 		content = make([]byte, f.Size())
 		_, err = io.ReadFull(f, content)

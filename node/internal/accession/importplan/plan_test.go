@@ -55,7 +55,7 @@ func TestOddItemsKeepTheirFilesAndText(t *testing.T) {
 		files = append(files, fmt.Sprintf("A1-3/a rather long name of page %04d.jpg", n))
 	}
 	h := newHoldings(t, "", files...)
-	h.write("目录.csv", "序号,档号,题名,备注,备注,文件名,图号\n1,A1-1,=1+1,\"a\nb\",同上,A1-1,T1\n5,,'合计',,,-2.jpg;存量导入目录.csv,T1\n9,A1-3,题名,,@x,A1-3,,多出\n")
+	h.write("目录.csv", "序号,档号,题名,备注,备注,文件名,图号,\n1,A1-1,=1+1,\"a\nb\",同上,A1-1,T1\n5,,'合计',,,-2.jpg;存量导入目录.csv,T1\n9,A1-3,题名,,@x,A1-3,,多出\n")
 	h.write("A1-1/目录.csv", "档号,题名\nA1-1,另一目录\nA1-3,另一目录\n")
 	items := h.records(h.plan())
 	list := h.register(slices.Concat(items...), "R1")

@@ -67,7 +67,7 @@ func preview(ctx context.Context, cfg *config.Config, settings *nodepb.ImportSet
 func (m *matcher) search(ctx context.Context, source *Source) (map[int32][]string, error) {
 	var paths []string
 	began := time.Now()
-	err := source.walk(ctx, m.settings.GetCatalogues(), func(e *entry) error {
+	err := source.walk(ctx, m.ownFiles(), func(e *entry) error {
 		if paths = append(paths, e.path); len(paths) == searchFiles || time.Since(began) > searchTime {
 			return errEnough
 		}

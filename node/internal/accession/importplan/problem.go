@@ -34,11 +34,12 @@ const (
 	KindChanged           = "changed"
 	KindGone              = "gone"
 	KindVolume            = "volume"
+	KindSkipped           = "skipped"
 )
 
 // kinds is the order in which problems are listed. Their places are stored, so a new one comes last.
 var kinds = []string{KindClassified, KindQuestion, KindAfterDeletion, KindNoFiles, KindNoRow, KindRepeatedCode, KindSharedFile, KindPageCount,
-	KindBadValue, KindBadFile, KindLink, KindUnreadable, KindInspection, KindAlreadyRegistered, KindChanged, KindGone, KindVolume}
+	KindBadValue, KindBadFile, KindLink, KindUnreadable, KindInspection, KindAlreadyRegistered, KindChanged, KindGone, KindVolume, KindSkipped}
 
 // firstKind is the number under which kinds[0] is stored. From 2 to 127 a number takes one byte, as does its negative.
 const firstKind = 2
@@ -136,6 +137,6 @@ func scanProblem(rows *sql.Rows, id *int64) (*nodepb.ImportProblem, error) {
 		p.Code, p.Title = short(texts[0]), clip.Bytes(texts[1], 1000)
 	}
 	p.Catalogue, p.Sheet = cmp.Or(p.Catalogue, catalogue.String), cmp.Or(p.Sheet, sheet.String)
-	p.Row, p.Record = uint32(line.Int32), cmp.Or(p.Record, record.String)
+	p.Row, p.Record = cmp.Or(uint32(line.Int32), p.Row), cmp.Or(p.Record, record.String)
 	return p, nil
 }

@@ -181,7 +181,7 @@ const (
 	maxLookedAt = 20_000
 )
 
-var tableExtensions = []string{".xlsx", ".xlsm", ".xls", ".et", ".ods", ".dbf", ".csv", ".tsv", ".txt", ".xml", ".htm", ".html"}
+var tableExtensions = []string{".xlsx", ".xlsm", ".xls", ".et", ".ods", ".dbf", ".csv", ".tsv", ".txt", ".xml", ".htm", ".html", ".mdb", ".accdb"}
 
 // errEnough ends a walk early.
 var errEnough = errors.New("enough was seen")
