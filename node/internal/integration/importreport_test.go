@@ -2,6 +2,7 @@ package integration
 
 import (
 	"os"
+	"slices"
 	"testing"
 
 	"dengbei/node/internal/accession/importreport"
@@ -17,6 +18,7 @@ func TestAReportCountsTheRegistryApartFromThePlan(t *testing.T) {
 	h.plan("")
 	h.start()
 	h.run()
+	approvers := h.show().GetApprovedBy()
 	h.write(2, "改动过的正文")
 	h.plan(h.id)
 	reply, err := h.imports.Report(h.ctx, &nodepb.ImportRequest{Id: h.id})
@@ -26,6 +28,9 @@ func TestAReportCountsTheRegistryApartFromThePlan(t *testing.T) {
 	one := reconciliation.Count{Items: 1, Files: 1, SizeBytes: int64(len("正文2"))}
 	if r.Verdict() != reconciliation.Agrees || r.Registry.Items != 4 || r.Outdated != one || len(r.Rows) != 1 || r.Rows[0].Number != 3 {
 		t.Errorf("report %+v; want 4 items that agree, of which that of row 3 has changed", r)
+	}
+	if len(approvers) == 0 || !slices.Equal(r.ApprovedBy, approvers) {
+		t.Errorf("after a new plan the report names %q; want %q", r.ApprovedBy, approvers)
 	}
 	if len(r.Groups) != 1 || r.Groups[0].Source != r.Source || r.Groups[0].Registry != r.Registry || r.Source.Missing.Rows != 1 {
 		t.Errorf("groups %+v; want one with all of %+v and %+v", r.Groups, r.Source, r.Registry)

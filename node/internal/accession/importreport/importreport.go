@@ -92,7 +92,7 @@ func sourceOf(f Figures) *reconciliation.Report {
 	s := f.Status
 	r := &reconciliation.Report{
 		Import: s.GetId(), Folder: s.GetSettings().GetFolder(), Catalogues: f.Catalogues, Plan: s.GetPlan(),
-		ReadAt: time.Unix(s.GetPlannedAtMillis()/1000, 0).UTC(), ApprovedBy: s.GetApprovedBy(), Source: sumsOf(s.GetSums()),
+		ReadAt: time.Unix(s.GetPlannedAtMillis()/1000, 0).UTC(), Source: sumsOf(s.GetSums()),
 	}
 	for _, g := range f.Groups {
 		r.Groups = append(r.Groups, reconciliation.Group{Fonds: g.Fonds, Year: uint32(g.Year), Retention: g.Retention, Source: sumsOf(g.Sums)})
@@ -154,6 +154,11 @@ func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, num
 		if standing := recordinfo.StandingOf(rec); !standing.InForce() || standing.Gone() {
 			continue
 		}
+		for _, name := range s.approversOf(rec) {
+			if name = short(name); !slices.Contains(r.ApprovedBy, name) && len(r.ApprovedBy) < maxApprovers {
+				r.ApprovedBy = append(r.ApprovedBy, name)
+			}
+		}
 		counts, err := s.countItems(ctx, rec, outdated)
 		if ctx.Err() != nil {
 			return ctx.Err()
@@ -182,14 +187,16 @@ func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, num
 }
 
 func (s Signer) countItems(ctx context.Context, rec *registrypb.Record, outdated map[string]bool) (map[part]reconciliation.Count, error) {
-	counts := map[part]reconciliation.Count{}
+	counts, counted := map[part]reconciliation.Count{}, map[string]bool{}
 	return counts, s.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+		c := reconciliation.Count{Items: 1}
+		for _, f := range it.Files {
+			if !counted[f.Path] { // a shared file counts for its first item, as in the plan
+				c.Files, c.SizeBytes, counted[f.Path] = c.Files+1, c.SizeBytes+f.SizeBytes, true
+			}
+		}
 		if it.Accompanying || registry.ItemDestroyedAt(rec, id.Ordinal) != 0 {
 			return nil
-		}
-		c := reconciliation.Count{Items: 1, Files: int64(len(it.Files))}
-		for _, f := range it.Files {
-			c.SizeBytes += f.SizeBytes
 		}
 		var p part
 		if p.fonds, p.year, p.retention = importplan.GroupOf(it); len(outdated) > 0 {
