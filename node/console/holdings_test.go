@@ -146,3 +146,22 @@ func TestHistoryOfARecordIsPaged(t *testing.T) {
 	n.ask(t, "GET /records/"+formRecord, "?earlier=17-v", "例行检查通过 730 次", "!最近的经过")
 	n.ask(t, "GET /records/"+formRecord+"?earlier=18-v", "?earlier=17-v", "最近的经过")
 }
+
+func TestAnItemKeepsToItsPagesOfASharedFile(t *testing.T) {
+	n := newHoldingsNode(identity.Registrar)
+	id := n.item.GetId()
+	n.item.SharesWith, n.list.Hits[1].Item.NotDigitised = []string{formRecord + "-0003"}, true
+	n.replies["Viewer/RecordPage"] = &nodepb.FilePageReply{Jpeg: []byte("picture"), Page: 3, Pages: 9, FirstPage: 3, LastPage: 3}
+	n.replies["Viewer/RecordFiles"] = &nodepb.FileListReply{}
+
+	n.ask(t, "GET /items/"+id, `id="shared"`, "path=a.pdf&amp;item="+id, "第 3 至 3 页")
+	n.ask(t, "GET /records/"+formRecord+"/view?path=a.pdf&item="+id, `min="3" max="3"`, `!rel="prev"`, `!rel="next"`)
+	n.views = 0
+	if n.ask(t, "GET /items/"+id+"/print"); n.views != 1 {
+		t.Errorf("the printout has %d pages; want the item's one", n.views)
+	}
+
+	n.ask(t, "GET /items", "未数字化")
+	n.item.Files, n.item.SharesWith, n.item.NotDigitised = nil, nil, true
+	n.ask(t, "GET /items/"+id, "本件未数字化")
+}

@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
+	"dengbei/node/internal/accession/conversion"
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/fixture"
@@ -31,7 +33,9 @@ import (
 )
 
 // volumePDF has five pages, each with a word of its own.
-func volumePDF() []byte { return structuretest.TextPDF("海塘", "水闸", "泵站", "堤防", "渡口") }
+func volumePDF() []byte {
+	return structuretest.TextPDF("海塘", "水闸", "泵站", "堤防", "渡口")
+}
 
 // titlesFound returns the sorted titles of the items that a search finds.
 func (c *testCentre) titlesFound(t *testing.T, ctx context.Context, req *nodepb.ListItemsRequest) string {
@@ -185,7 +189,7 @@ func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
 
 func TestASharedFileTakesTheRightToAllItsItems(t *testing.T) {
 	t.Parallel()
-	c := newTestCentre(t)
+	c := newTestCentre(t, func(cfg *config.Config) { cfg.Conversion.Ghostscript = os.Args[0] }) // any program: it never runs
 	c.RealReports = true
 	rec := c.Delivered(t, intake.Record{Title: "文书", Form: "table"}, map[string]string{
 		"目录.csv": "档号,题名,责任者,日期,保管期限,密级,共用文件页码,文件名\n" +
@@ -226,6 +230,14 @@ func TestASharedFileTakesTheRightToAllItsItems(t *testing.T) {
 	})
 	wantEqual(t, "its text for a custodian", c.titlesFound(t, custodian, &nodepb.ListItemsRequest{Text: "底价"}), "")
 	wantEqual(t, "its text for the unit", c.titlesFound(t, unit, &nodepb.ListItemsRequest{Text: "底价"}), "F")
+
+	c.Catalogued(t)
+	conversions := conversion.Server{Service: c.Conversion}
+	must(t, errorOf(conversions.Start(custodian, &nodepb.StartConversionRequest{Items: []string{id(1)}})))
+	must(t, errorOf(conversions.Jobs()[0].Run(t.Context())))
+	if run, err := conversions.Show(custodian, &nodepb.ShowConversionRequest{}); err != nil || run.GetFailed() != 1 || run.GetFailures()[0].GetReason() != "shared" {
+		t.Errorf("the conversion of one item of a volume is %v, %v; want it refused", run, err)
+	}
 
 	export := &receivedExport{receivedFile{ctx: custodian}}
 	must(t, transfer.Server{Service: c.Transfers}.Export(&nodepb.ExportTransferRequest{Id: c.Transferred(t, rec.GetNumber()), Layout: "bag"}, export))

@@ -78,3 +78,20 @@ func TestExtractReadsContainersAndMarkup(t *testing.T) {
 		{"a.bin", "\x01\x02\x00\x00\x03\x04\x00\x00", "", true},
 	})
 }
+
+func TestAPartHasOnlyItsOwnScans(t *testing.T) {
+	r, file := open(t, Config{}), structuretest.ScannedTIFF()
+	known := []Scan{{Index: 0, Page: 1, Lines: []string{"海塘"}, Legible: true}, {Index: 1, Page: 2, Lines: []string{"水闸"}, Legible: true}}
+	for _, tt := range []struct {
+		part Part
+		want Extract
+	}{
+		{Part{Pages: 2, Own: Range{First: 2, Last: 2}}, Extract{Text: "水闸", Ranged: true, Scanned: 1}},
+		{Part{Pages: 2, Own: Range{First: 1, Last: 2}, Closed: []Range{{First: 2, Last: 2}}}, Extract{Text: "海塘", Ranged: true, Partial: true, Scanned: 2}},
+		{Part{Pages: 3, Own: Range{First: 2, Last: 3}}, Extract{Text: "海塘\n水闸", Scanned: 2}},
+	} {
+		if got, err := r.Extract(t.Context(), "a.tif", bytes.NewReader(file), int64(len(file)), known, tt.part); err != nil || got != tt.want {
+			t.Errorf("Extract(%+v) = %+v, %v; want %+v", tt.part, got, err, tt.want)
+		}
+	}
+}
