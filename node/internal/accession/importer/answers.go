@@ -322,6 +322,9 @@ func (s Server) Page(ctx context.Context, req *nodepb.ImportPageRequest) (*nodep
 	if err != nil {
 		return nil, err
 	}
+	if waits(plan, req.GetItem()) {
+		return s.examplePage(ctx, t, req)
+	}
 	q, err := s.openQuestion(plan, req.GetItem())
 	if err != nil {
 		return nil, err

@@ -145,6 +145,9 @@ func registered(items []*importplan.Item, rec *registrypb.Record) (outcomes []im
 
 // describe returns the record of some hashed items, or the outcomes of those that no record can have.
 func (r *run) describe(ctx context.Context, b *batch, items []*importplan.Item) (*ingest.ImportRecord, []importplan.Outcome, error) {
+	if err := r.checkCatalogues(ctx, 0); err != nil {
+		return nil, nil, err
+	}
 	d, err := importplan.Describe(ctx, items)
 	if err != nil {
 		return nil, nil, err
@@ -186,6 +189,9 @@ func (r *run) describe(ctx context.Context, b *batch, items []*importplan.Item) 
 
 // reopen opens a file for its copy. The quarantine compares its digests.
 func (r *run) reopen(ctx context.Context, b *batch, h *hashedFile) (io.ReadCloser, error) {
+	if err := r.checkCatalogues(ctx, copyCheckInterval); err != nil {
+		return nil, err
+	}
 	f, err := r.pacer.open(ctx, b.source, importplan.File{Path: h.Path, SizeBytes: h.SizeBytes})
 	if err != nil {
 		return nil, err

@@ -59,6 +59,8 @@ type run struct {
 	plan  *importplan.Plan
 	pacer *pacer
 
+	catalogues importplan.CatalogueWatch
+
 	// Of the goroutine that starts the records:
 	sums     digest.Pairs
 	taken    map[importplan.Key]bool // the items in flight, and the deferred ones

@@ -192,7 +192,10 @@ func (s *Service) toStart(ctx context.Context, req *nodepb.StartImportRequest) (
 	if settings := t.current().Settings; req.GetPlan() != plan.Digest() || req.GetName() != settings.GetName() || req.GetFolder() != settings.GetFolder() {
 		return nil, errPlanChanged
 	}
-	return t, checkLimits(req.GetLimits())
+	if err := checkLimits(req.GetLimits()); err != nil {
+		return nil, err
+	}
+	return t, s.checkApproval(ctx, t, plan, req)
 }
 
 func checkLimits(l *nodepb.ImportLimits) error {

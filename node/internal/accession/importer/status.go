@@ -53,6 +53,8 @@ func (s *Service) stateOf(t *task, p progress, v *nodepb.ImportStatus) (state st
 		return "waiting", why
 	case !p.planned():
 		return "planning", why
+	case p.Outcome.Outdated != nil:
+		return "planned", p.Outcome.Outdated
 	case !p.approved() && p.Approval.Plan != "":
 		return "planned", message.New("imports.source_differs")
 	case !p.approved():

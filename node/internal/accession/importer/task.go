@@ -52,6 +52,8 @@ type outcome struct {
 	ReadRate float64          `json:"read_rate,omitempty"`
 	ending
 
+	Outdated *message.Message `json:"outdated,omitempty"` // a catalogue has changed, so the approval no longer holds
+
 	Reinstated bool `json:"reinstated,omitempty"` // from a lost node, and not planned here yet
 }
 
@@ -253,7 +255,9 @@ func (p progress) unattended() bool { return p.Approval.Plan != "" || p.Outcome.
 
 func (p progress) planned() bool { return !p.PlannedAt.IsZero() && p.plan != nil }
 
-func (p progress) approved() bool { return p.planned() && p.Approval.Plan == p.plan.Digest() }
+func (p progress) approved() bool {
+	return p.planned() && p.Approval.Plan == p.plan.Digest() && p.Outcome.Outdated == nil
+}
 
 func (p progress) inHours() bool { return config.Link{Hours: p.Limits.GetHours()}.Fits(time.Now()) }
 

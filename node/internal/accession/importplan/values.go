@@ -30,8 +30,8 @@ var exampleMeanings = map[string]string{
 
 // The settings travel in the sealed profile, and the readings in the request that the second officer reads.
 const (
-	maxMappedValues = 200
-	maxListedValues = 100 // beside the mapped ones
+	maxMappedValues = 100
+	maxListedValues = 40 // beside the mapped ones
 )
 
 func checkValues(s *nodepb.ImportSettings) error {

@@ -39,7 +39,7 @@ func (s *Service) view(r review.Review) *nodepb.Review {
 		ReferredTo: r.Referral.To, ReferralReason: r.Referral.Reason, SentenceZh: r.Referral.SentenceZh, SentenceEn: r.Referral.SentenceEn,
 	}
 	if r.State == review.Waiting {
-		v.Approvers = s.approvers(r.Act)
+		v.Approvers, v.ToConfirm = s.approvers(r.Act), toConfirm(r)
 	}
 	if request, err := decode(r.Call); err == nil && !isSecondStep(r) { // else its text stands in
 		v.SentenceZh = Sentence("zh-CN", r.Method, request, s.cfg.Centre, s.cfg.Name)
@@ -107,7 +107,7 @@ func (s *Service) DecideAsCaller(ctx context.Context, req *nodepb.DecideReviewRe
 		return nil, fmt.Errorf("review %s is for the role %s: %w", r.ID, strings.Join(access.Names(deciders(r.Act)), " or "), rpc.ErrDenied)
 	}
 	if req.GetApprove() {
-		r, err = s.approve(ctx, r, reason)
+		r, err = s.approve(ctx, r, reason, req.GetConfirmed())
 	} else {
 		r, err = s.cfg.Store.Decide(r.ID, s.accountOf(caller), false, reason, time.Now())
 	}
@@ -121,9 +121,12 @@ func (s *Service) DecideAsCaller(ctx context.Context, req *nodepb.DecideReviewRe
 	return v, err
 }
 
-func (s *Service) approve(ctx context.Context, r review.Review, reason string) (review.Review, error) {
+func (s *Service) approve(ctx context.Context, r review.Review, reason string, confirmed []string) (review.Review, error) {
 	by, method := s.accountOf(rpc.CallerOf(ctx).Subject), access.Full(r.Method)
 	if err := s.cfg.Restrict(method, access.Of(method).Roles); err != nil {
+		return r, err
+	}
+	if err := checkConfirmed(r, confirmed); err != nil {
 		return r, err
 	}
 	if r.Unread && r.DecidedBy == by {

@@ -95,7 +95,9 @@ func (s DutiesServer) Reviews(ctx context.Context, req *nodepb.DutyRequest) (*no
 // Decide implements [nodepb.DutiesServer].
 func (s DutiesServer) Decide(ctx context.Context, req *nodepb.DutyRequest) (*nodepb.Review, error) {
 	return relay(ctx, s, req, req.GetId(), s.Service.StandIn, func(ctx context.Context, _ string) (*nodepb.Review, error) {
-		return s.Referrals.DecideAsCaller(ctx, &nodepb.DecideReviewRequest{Id: req.GetId(), Approve: req.GetApprove(), Reason: req.GetReason()})
+		return s.Referrals.DecideAsCaller(ctx, &nodepb.DecideReviewRequest{
+			Id: req.GetId(), Approve: req.GetApprove(), Reason: req.GetReason(), Confirmed: req.GetConfirmed(),
+		})
 	})
 }
 
