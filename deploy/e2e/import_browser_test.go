@@ -51,7 +51,8 @@ func TestImportInBrowser(t *testing.T) {
 
 	x.as(identity.Custodian, x.page) // with JavaScript
 	x.awaitState("planned").sees("预计用时")
-	x.look("import-plan")
+	x.look("import-plan").click("#examples").sees("末页")
+	x.as(identity.Custodian, x.page)
 	b.fill("[name=rate]", "快", "[name=from]", "20").click("#start").
 		until(`document.querySelector("[name=rate][aria-invalid]")?.value == "快" && document.querySelector("[name=from]").value == "20"`)
 	b.fill("[name=rate]", "50", "[name=from]", "0").click("#save").until(`document.querySelector("[name=rate]:not([aria-invalid])").value == "50"`)
@@ -269,7 +270,8 @@ func (x *importing) inEnglish() {
 	x.as(identity.Custodian, "imports?lang=zh-CN")
 }
 
-func (x *importing) wantGoodPages() {
+// wantNoFlaws reports the barriers, the browser's errors and the foreign texts of the pages so far.
+func (x *importing) wantNoFlaws() {
 	if x.b.axe != "" {
 		x.findBarriers(x.t)
 	}
@@ -281,6 +283,12 @@ func (x *importing) wantGoodPages() {
 	for _, text := range slices.Sorted(maps.Keys(x.b.foreign)) {
 		x.t.Errorf("the Chinese page %s shows %s", x.b.foreign[text], text)
 	}
+}
+
+func (x *importing) wantGoodPages() {
+	x.wantNoFlaws()
+	x.b.mu.Lock()
+	defer x.b.mu.Unlock()
 	for _, p := range console.Pages() {
 		used := regexp.MustCompile(strings.NewReplacer(" ", " /console", "{id}", "[^/]+").Replace(p.Pattern) + "$").MatchString
 		if isImportPage(p) && !slices.ContainsFunc(x.b.asked, used) {

@@ -219,7 +219,7 @@ func arrows() map[string][]string {
 		},
 		"cmd/dengbei/internal/imports": {
 			"cmd/dengbei/internal/cli", "cmd/dengbei/internal/submission", "cmd/dengbei/term", "node/nodepb", "node/rpc", "node/sheet",
-			"registry/page", "registry/reconciliation",
+			"registry/delivery", "registry/page", "registry/reconciliation",
 		},
 		"cmd/dengbei/internal/backup": {
 			"node/recipient", "chunkstore", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/record", "cmd/dengbei/internal/upload", "cmd/dengbei/term",

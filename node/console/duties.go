@@ -55,7 +55,7 @@ func (c *console) referred(v *visit) (all []inboxEntry) {
 // decideReferred shows the outcome without a redirect, for it may have a code that is shown only once.
 func (c *console) decideReferred(v *visit) error {
 	r, err := c.Duties.Decide(v.ctx, &nodepb.DutyRequest{
-		Centre: v.value("centre"), Id: v.value("id"), Approve: v.value("verdict") == "approve", Reason: v.value("reason"),
+		Centre: v.value("centre"), Id: v.value("id"), Approve: v.value("verdict") == "approve", Reason: v.value("reason"), Confirmed: v.r.Form["confirmed"],
 	})
 	if r.GetCode() != "" {
 		r.PreparedBy += "@" + v.value("centre")

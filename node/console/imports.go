@@ -14,6 +14,9 @@ func importPages() (pages []Page) {
 	return pages
 }
 
+// Import returns the ID of the import that the entry's review would start, or "".
+func (e inboxEntry) Import() string { return imports.StartedBy(e.Review) }
+
 func (c *console) serveImport(v *visit, route imports.Route) error {
 	reply, err := route.Serve(&imports.Request{
 		Client: c.Client, Console: jobConsole{c, v}, Ctx: v.ctx, Lang: v.l.lang, ID: v.part("id"), Post: v.r.Method == http.MethodPost,

@@ -21,6 +21,11 @@ func importNode(role identity.Role, state string) *fakeNode {
 	count := func(items uint64) *nodepb.ImportCount {
 		return &nodepb.ImportCount{Rows: items, Items: items, Files: 10 * items, SizeBytes: int64(items) * 1e7}
 	}
+	readings := &nodepb.ImportReadings{DueItems: 7, Values: []*nodepb.ImportReading{
+		{Field: "保管期限", Heading: "BGQX", Value: "1", Rows: 3, Unread: true}, {Field: "密级", Heading: "MJ", Value: "0", Rows: 2, Means: "公开", Mapped: true},
+		{Field: "密级", Heading: "MJ", Value: "机密", Rows: 1, Means: "机密", Fixed: true},
+	}}
+	n.replies["Imports/Examples"] = &nodepb.ImportExamples{Examples: []*nodepb.ImportExample{{Title: "<县志>", FirstPath: "1.tif", FirstPage: 1, LastPath: "9.tif"}}}
 	n.replies["Imports/Show"] = &nodepb.ImportStatus{
 		Id: "a1", State: state, Plan: "d1", FreeBytes: 1e12, NeededBytes: 7e12, SecondsLeft: 9 * 86400, Records: 12,
 		Limits: &nodepb.ImportLimits{Hours: "20-6", BytesPerSecond: 5e6, Paused: state == "paused"},
@@ -30,9 +35,11 @@ func importNode(role identity.Role, state string) *fakeNode {
 		Sums:     &nodepb.ImportSums{Total: count(2e6), Registered: count(25e4), Waiting: count(75e4), Missing: count(1e6)},
 		Groups:   []*nodepb.ImportGroup{{Fonds: "J001", Retention: "30", Count: count(1e6)}},
 		Problems: []*nodepb.ImportProblemCount{{Kind: "question", Count: 2}, {Kind: "no_files", Count: 1e6}},
+		Rule:     &nodepb.ImportRule{Match: "code", PageFormats: []string{"image"}},
+		Readings: readings, ToConfirm: []string{"MJ:0=公开"},
 	}
 	n.replies["Imports/Browse"] = &nodepb.ImportFolder{Path: "/nas", Folders: []string{"/nas/扫描"}, Tables: []string{"/nas/目录.xlsx"}}
-	n.replies["Imports/Preview"] = &nodepb.ImportPreview{Match: "code", Fields: []string{"档号", "题名"}, Sheets: []*nodepb.ImportSheet{{
+	n.replies["Imports/Preview"] = &nodepb.ImportPreview{Match: "code", Readings: readings, Fields: []string{"档号", "题名"}, Sheets: []*nodepb.ImportSheet{{
 		Catalogue: "/nas/目录.xlsx", Columns: []*nodepb.ImportColumn{{Heading: "档号", Field: "档号"}, {Heading: "摘\n由", Field: "题名"}},
 		Samples: []*nodepb.ImportSample{{Row: 2, Cells: []string{"J001-1"}}},
 	}}}
@@ -63,6 +70,9 @@ func TestImportPagesOfferWhatFitsStateAndRole(t *testing.T) {
 		{custodian, "done", "imports/a1/problems", `after=more|name="item" value="k1"`},
 		{custodian, "done", "imports/a1/problems?kind=classified", `name="item" value="k1"|另一名经办人复核`},
 		{custodian, "done", "imports/a1/question?item=k1", `page=1|page=3|2 / 3`},
+		{custodian, "planned", "imports/a1", `有 1 个取值|有 7 件|人工对应|id="map-values"|id="examples"|按页编号的文件：图像`},
+		{custodian, "planned", "imports/a1/examples", `<县志>|1.tif|9.tif`},
+		{custodian, "done", "imports/new?id=a1", `value="BGQX=1"|value="1年"|value="公开" selected|!value="MJ=%E6`},
 		{custodian, "done", "imports/new", `name="open" value="/nas/扫描"|目录.xlsx`},
 		{custodian, "done", "imports/new?id=a1", `name="proposed" value="-"|value="题名" selected|没有找到`},
 	} {
@@ -91,7 +101,13 @@ func TestImportFormsMakeTheirCalls(t *testing.T) {
 			}}},
 		{"a1/start", "plan=seen&from=0&until=24&rate=", &nodepb.StartImportRequest{
 			Id: "a1", Plan: "seen", Limits: &nodepb.ImportLimits{}, Name: "<县政府>", Folder: "/nas/扫描", Sums: shown.GetSums(),
+			Readings: shown.GetReadings(), ToConfirm: shown.GetToConfirm(),
 		}},
+		{"new", "do=plan&folder=/nas&catalogue=/a&coded=BGQX%3D1&means=永久&coded=MJ%3D4&means=&proposed_volume=/a&numbers=pages&without_files=on&title_from={甲}",
+			&nodepb.PlanImportRequest{Settings: &nodepb.ImportSettings{
+				Folder: "/nas", Catalogues: []string{"/a"}, Values: []*nodepb.ImportValue{{Heading: "BGQX", Value: "1", Means: "永久"}},
+				VolumeTables: []string{"-"}, Numbers: "pages", WithoutFiles: true, TitleFrom: "{甲}",
+			}}},
 		{"a1/limit", "from=22&until=5&rate=0.5", &nodepb.LimitImportRequest{Id: "a1", Limits: &nodepb.ImportLimits{Hours: "22-5", BytesPerSecond: 5e5}}},
 		{"a1/limit", "pause=1", &nodepb.LimitImportRequest{Id: "a1", Limits: &nodepb.ImportLimits{Hours: "20-6", BytesPerSecond: 5e6, Paused: true}}},
 		{"a1/problems", "item=k2&item=k1+k2+&answer=cleared&reason=已解密",

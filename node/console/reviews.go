@@ -109,7 +109,7 @@ func (c *console) review(v *visit, id string) (*nodepb.Review, error) {
 
 func (c *console) decideReview(v *visit) error {
 	r, err := c.Reviews.Decide(v.ctx, &nodepb.DecideReviewRequest{
-		Id: v.part("id"), Approve: v.value("verdict") == "approve", Reason: v.value("reason"),
+		Id: v.part("id"), Approve: v.value("verdict") == "approve", Reason: v.value("reason"), Confirmed: v.r.Form["confirmed"],
 	})
 	if r.GetCode() != "" { // which no other reply has
 		return c.show(v, "review-code", r, err)

@@ -48,6 +48,8 @@ type reviewView struct {
 	Failure       string `json:"failure,omitempty"`
 	Code          string `json:"code,omitempty"`
 	ReferredTo    string `json:"referred_to,omitempty"`
+
+	ToConfirm []string `json:"to_confirm,omitempty"`
 }
 
 func showReviews(a *cli.App, all ...*nodepb.Review) error {
@@ -56,7 +58,7 @@ func showReviews(a *cli.App, all ...*nodepb.Review) error {
 		views = append(views, reviewView{
 			r.GetId(), r.GetMethod(), r.GetRequest(), r.GetState(), r.GetPreparedBy(), term.Instant(r.GetPreparedAtMillis()),
 			term.Instant(r.GetUntilMillis()), r.GetRoles(), r.GetDecidedBy(), term.Instant(r.GetDecidedAtMillis()), r.GetReason(),
-			r.GetSentenceEn(), r.GetSentenceZh(), r.GetCollect(), r.GetFailureReason(), r.GetFailure(), r.GetCode(), r.GetReferredTo(),
+			r.GetSentenceEn(), r.GetSentenceZh(), r.GetCollect(), r.GetFailureReason(), r.GetFailure(), r.GetCode(), r.GetReferredTo(), r.GetToConfirm(),
 		})
 	}
 	return a.Print(map[string]any{"reviews": views}, func(w io.Writer) {
@@ -67,6 +69,9 @@ func showReviews(a *cli.App, all ...*nodepb.Review) error {
 			fmt.Fprintf(w, "%s  %s  %s, prepared by %s at %s\n", v.ID, v.State, v.Method, v.PreparedBy, v.Prepared)
 			for line := range strings.Lines(strings.TrimSpace(v.SentenceZh + "\n" + v.Sentence + "\n" + v.Request)) {
 				fmt.Fprintf(w, "    %s\n", term.Safe(strings.TrimSpace(line)))
+			}
+			for _, statement := range v.ToConfirm {
+				fmt.Fprintf(w, "  to approve, check this and give it with --confirm: %s\n", term.Safe(statement))
 			}
 			if v.ReferredTo != "" {
 				fmt.Fprintf(w, "  referred to the stand-in %s\n", term.Safe(v.ReferredTo))
@@ -121,13 +126,17 @@ func reviewDecideCommand(a *cli.App, verb, short string, approve bool) *cobra.Co
 	var reason string
 	cmd := &cobra.Command{Use: verb + " ID", Short: short, Args: cobra.ExactArgs(1)}
 	cmd.Flags().StringVar(&reason, "reason", "", "`WHY`")
+	var confirmed []string
+	if approve {
+		cmd.Flags().StringArrayVar(&confirmed, "confirm", nil, "a `STATEMENT` that the review asks you to confirm; give each")
+	}
 	lower := cli.LowerFlag(cmd)
 	return a.WithClient(cli.AsSecurity, cmd, func(ctx context.Context, c *rpc.Client, args []string) (err error) {
 		var r *nodepb.Review
 		if *lower != "" {
-			r, err = c.Duties.Decide(ctx, &nodepb.DutyRequest{Centre: *lower, Id: args[0], Approve: approve, Reason: reason})
+			r, err = c.Duties.Decide(ctx, &nodepb.DutyRequest{Centre: *lower, Id: args[0], Approve: approve, Reason: reason, Confirmed: confirmed})
 		} else {
-			r, err = c.Reviews.Decide(ctx, &nodepb.DecideReviewRequest{Id: args[0], Approve: approve, Reason: reason})
+			r, err = c.Reviews.Decide(ctx, &nodepb.DecideReviewRequest{Id: args[0], Approve: approve, Reason: reason, Confirmed: confirmed})
 		}
 		if err != nil {
 			return err

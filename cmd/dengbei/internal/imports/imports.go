@@ -31,6 +31,7 @@ officers approve it, the node runs it in the background, and a signed report rec
 	cmd.AddCommand(foldersCommand(a), previewCommand(a), planCommand(a), listCommand(a), showCommand(a), startCommand(a), limitCommand(a),
 		pauseCommand(a, "pause", "stop a run until it is resumed", true), pauseCommand(a, "resume", "let a paused run go on", false),
 		problemsCommand(a), answerCommand(a), reportCommand(a), printCommand(a), discardCommand(a))
+	cmd.AddCommand(examplesCommand(a))
 	return cmd
 }
 
@@ -135,6 +136,7 @@ goes on after a restart or when the source is back. "dengbei import show ID --wa
 		s, err := c.Imports.Start(ctx, &nodepb.StartImportRequest{
 			Id: s.GetId(), Plan: cmp.Or(plan, s.GetPlan()), Limits: limits.over(s),
 			Name: s.GetSettings().GetName(), Folder: s.GetSettings().GetFolder(), Sums: s.GetSums(),
+			Readings: s.GetReadings(), ToConfirm: s.GetToConfirm(),
 		})
 		if err != nil {
 			return err

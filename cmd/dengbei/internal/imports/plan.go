@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,7 +14,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/cmd/dengbei/internal/cli"
-	"dengbei/cmd/dengbei/internal/submission"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -65,6 +63,7 @@ type settingsFlags struct {
 	given       nodepb.ImportSettings
 	columns     []string
 	columnsFile string
+	values      []string
 }
 
 func (s *settingsFlags) add(f *pflag.FlagSet) {
@@ -72,7 +71,12 @@ func (s *settingsFlags) add(f *pflag.FlagSet) {
 	f.StringVar(&s.given.Folder, "folder", "", "`FOLDER` of the files, below one that the operator has allowed")
 	f.StringArrayVar(&s.given.Catalogues, "catalogue", nil, "`FILE` of a catalogue; repeatable")
 	f.StringArrayVar(&s.columns, "column", nil, "map a column, as `HEADING=FIELD`; without a field it is kept under its heading; repeatable")
-	f.StringVar(&s.columnsFile, "columns", "", "`FILE` with a line HEADING=FIELD for each column to map")
+	f.StringVar(&s.columnsFile, "columns", "", "`FILE` with a line HEADING=FIELD for each column to map, and HEADING:VALUE=MEANING for each value")
+	f.StringArrayVar(&s.values, "value", nil, "map a code, as `HEADING:VALUE=MEANING`, such as BGQX:1=永久; without a meaning it is not mapped; repeatable")
+	f.StringVar(&s.given.TitleFrom, "title-from", "", "make the title of `COLUMNS` in braces, such as {男方}与{女方}结婚登记")
+	f.StringVar(&s.given.PathFrom, "path-from", "", "make the path of a row's files of `COLUMNS` in braces, such as {文件夹}/{文件名}")
+	f.StringArrayVar(&s.given.VolumeTables, "volume-table", nil, "`NAME` of a catalogue or sheet that lists volumes, or - for none; repeatable (default: as proposed)")
+	f.StringVar(&s.given.Numbers, "numbers", "", "`WHAT` the numbered files below a volume are: pages or items (default: as the files show)")
 	f.StringVar(&s.given.Match, "match", "", "`HOW` a row finds its files: code, path or pattern (default: as proposed)")
 	f.StringVar(&s.given.Pattern, "pattern", "", "path `PATTERN` with fields in braces, such as {全宗号}/{年度}/{件号}")
 }
@@ -90,6 +94,9 @@ func (s *settingsFlags) settings(ctx context.Context, c *rpc.Client, id string) 
 	if len(s.given.Catalogues) > 0 {
 		out.Catalogues = nil
 	}
+	if len(s.given.VolumeTables) > 0 {
+		out.VolumeTables = nil
+	}
 	if s.given.Pattern != "" {
 		out.Match = "pattern"
 	}
@@ -97,6 +104,15 @@ func (s *settingsFlags) settings(ctx context.Context, c *rpc.Client, id string) 
 	if s.set.Changed("accept-page-differences") { // a merge leaves out false
 		out.AcceptPageDifferences = s.given.AcceptPageDifferences
 	}
+	if s.set.Changed("without-files") {
+		out.WithoutFiles = s.given.WithoutFiles
+	}
+	for flag, setting := range map[string]*string{"title-from": &out.TitleFrom, "path-from": &out.PathFrom, "numbers": &out.Numbers} {
+		if s.set.Changed(flag) { // also to nothing
+			*setting = s.set.Lookup(flag).Value.String()
+		}
+	}
+	out.VolumeTables = slices.DeleteFunc(out.VolumeTables, func(name string) bool { return name == "" })
 	if out.Folder == "" || len(out.Catalogues) == 0 {
 		return nil, term.Usage(message.New("usage.import_source"))
 	}
@@ -104,31 +120,7 @@ func (s *settingsFlags) settings(ctx context.Context, c *rpc.Client, id string) 
 	for i, path := range out.Catalogues {
 		out.Catalogues[i] = full(path)
 	}
-	return out, s.mapColumns(out)
-}
-
-func (s *settingsFlags) mapColumns(out *nodepb.ImportSettings) error {
-	fields := map[string]string{}
-	for _, c := range out.Columns {
-		fields[c.GetHeading()] = c.GetField()
-	}
-	listed, err := submission.ReadColumns(s.columnsFile)
-	if err != nil {
-		return err
-	}
-	maps.Copy(fields, listed)
-	for _, pair := range s.columns {
-		at := strings.LastIndex(pair, "=")
-		if at < 1 {
-			return term.Usage(message.New("usage.import_column", "value", fmt.Sprintf("%q", pair)))
-		}
-		fields[strings.TrimSpace(pair[:at])] = strings.TrimSpace(pair[at+1:])
-	}
-	out.Columns = nil
-	for _, heading := range slices.Sorted(maps.Keys(fields)) {
-		out.Columns = append(out.Columns, &nodepb.ImportColumn{Heading: heading, Field: fields[heading]})
-	}
-	return nil
+	return out, s.applyMappings(out)
 }
 
 func planCommand(a *cli.App) *cobra.Command {
@@ -156,6 +148,7 @@ With --wait, the exit status is 1 if no plan could be made.`,
 	f.StringVar(&flags.given.Name, "name", "", "`NAME` of the import (default: that of the folder)")
 	f.StringVar(&flags.given.Class, "class", "", "protection `CLASS` of the records")
 	f.BoolVar(&flags.given.AcceptPageDifferences, "accept-page-differences", false, "register items whose pages differ from their row, and only list them")
+	f.BoolVar(&flags.given.WithoutFiles, "without-files", false, "register the rows that have no files too, marked as not digitised (未数字化)")
 	f.Uint32Var(&flags.given.MaxRecordItems, "record-items", 0, "put at most `N` items into a record")
 	f.Int64Var(&flags.given.MaxRecordBytes, "record-bytes", 0, "put at most `N` bytes into a record; a larger item is a record by itself")
 	f.BoolVar(&wait, "wait", false, "return when the plan is made")
@@ -166,6 +159,8 @@ type previewView struct {
 	Match  string      `json:"match"`
 	Fields []string    `json:"fields"`
 	Sheets []sheetView `json:"sheets"`
+
+	Readings readingsView `json:"readings"`
 }
 
 type sheetView struct {
@@ -176,6 +171,7 @@ type sheetView struct {
 	Columns    []columnView `json:"columns"`
 	Samples    []sampleView `json:"samples"`
 	Unread     []string     `json:"unread,omitempty"`
+	Volumes    bool         `json:"volumes"`
 }
 
 type columnView struct {
@@ -190,9 +186,9 @@ type sampleView struct {
 }
 
 func previewOf(p *nodepb.ImportPreview) previewView {
-	v := previewView{p.GetMatch(), term.OrEmpty(p.GetFields()), []sheetView{}}
+	v := previewView{p.GetMatch(), term.OrEmpty(p.GetFields()), []sheetView{}, readingsOf(p.GetReadings())}
 	for _, s := range p.GetSheets() {
-		sheet := sheetView{s.GetCatalogue(), s.GetName(), s.GetHeadingRow(), s.GetRows(), []columnView{}, []sampleView{}, nil}
+		sheet := sheetView{s.GetCatalogue(), s.GetName(), s.GetHeadingRow(), s.GetRows(), []columnView{}, []sampleView{}, nil, s.GetVolumes()}
 		for _, c := range s.GetColumns() {
 			sheet.Columns = append(sheet.Columns, columnView{c.GetHeading(), c.GetField()})
 		}
@@ -210,6 +206,9 @@ func previewOf(p *nodepb.ImportPreview) previewView {
 func (v previewView) text(w io.Writer) {
 	for _, s := range v.Sheets {
 		fmt.Fprintf(w, "%s: %d rows, headings in row %d\n", term.Safe(strings.TrimSpace(s.Catalogue+" "+s.Name)), s.Rows, s.HeadingRow)
+		if s.Volumes {
+			fmt.Fprintln(w, "  its rows are read as volumes")
+		}
 		for _, why := range s.Unread {
 			fmt.Fprintf(w, "  cannot be imported: %s\n", term.Safe(why))
 		}
@@ -222,6 +221,7 @@ func (v previewView) text(w io.Writer) {
 		}
 	}
 	fmt.Fprintf(w, "files are found by %s\nfields for --column: %s\n", v.Match, strings.Join(v.Fields, " "))
+	v.Readings.text(w)
 }
 
 func previewCommand(a *cli.App) *cobra.Command {

@@ -41,6 +41,11 @@ type statusView struct {
 	FreeBytes      int64                    `json:"free_bytes"` // -1 = not known
 	SecondsLeft    int64                    `json:"seconds_left"`
 	Measured       bool                     `json:"measured"`
+
+	Rule      *ruleView    `json:"rule,omitempty"`
+	Readings  readingsView `json:"readings"`
+	DueItems  uint64       `json:"due_items"`
+	ToConfirm []string     `json:"to_confirm"`
 }
 
 type groupView struct {
@@ -69,6 +74,7 @@ func statusOf(s *nodepb.ImportStatus) statusView {
 		},
 		Problems: []reconciliation.Problem{}, Records: s.GetRecords(), WaitingRecords: s.GetWaitingRecords(), NeededBytes: s.GetNeededBytes(),
 		WorkingBytes: s.GetWorkingBytes(), FreeBytes: s.GetFreeBytes(), SecondsLeft: s.GetSecondsLeft(), Measured: s.GetMeasured(),
+		Rule: ruleOf(s), Readings: readingsOf(s.GetReadings()), DueItems: s.GetReadings().GetDueItems(), ToConfirm: term.OrEmpty(s.GetToConfirm()),
 	}
 	for _, g := range s.GetGroups() {
 		v.Groups = append(v.Groups, groupView{g.GetFonds(), g.GetYear(), g.GetRetention(), g.GetRecords(), countOf(g.GetCount()), g.GetRegisteredItems()})
@@ -90,6 +96,13 @@ func (v statusView) text(w io.Writer) {
 		return
 	}
 	fmt.Fprintf(w, "plan %s, made %s\n", v.Plan, v.Planned)
+	if v.Rule != nil {
+		v.Rule.text(w)
+	}
+	v.Readings.text(w)
+	if v.DueItems > 0 {
+		fmt.Fprintf(w, "%d items are due for destruction as soon as they are registered\n", v.DueItems)
+	}
 	if len(v.Groups) > 0 {
 		fmt.Fprintln(w, "\nFONDS\tYEAR\tRECORDS\tITEMS\tREGISTERED\tSIZE\tTERM")
 	}

@@ -27,6 +27,7 @@ func Routes() []Route {
 		{"GET /imports/new", "Imports/Plan", true, begin},
 		{"POST /imports/new", "Imports/Plan", true, advance},
 		{"GET /imports/{id}", "Imports/Show", false, func(r *Request) (Reply, error) { return r.status(nil) }},
+		{"GET /imports/{id}/examples", "Imports/Examples", false, examples},
 		{"POST /imports/{id}/start", "Imports/Start", true, start},
 		{"POST /imports/{id}/limit", "Imports/Limit", true, limit},
 		{"POST /imports/{id}/plan", "Imports/Plan", true, planAgain},

@@ -33,11 +33,20 @@ func begin(r *Request) (Reply, error) {
 	for name, value := range map[string]string{
 		"name": s.GetName(), "folder": s.GetFolder(), "match": s.GetMatch(), "pattern": s.GetPattern(), "class": s.GetClass(),
 		"items": decimal(float64(s.GetMaxRecordItems())), "gigabytes": decimal(float64(s.GetMaxRecordBytes()) / gigabyte),
+		"numbers": s.GetNumbers(), "title_from": s.GetTitleFrom(), "path_from": s.GetPathFrom(),
 	} {
 		v.Set(name, value)
 	}
 	if s.GetAcceptPageDifferences() {
 		v.Set("differences", "on")
+	}
+	if s.GetWithoutFiles() {
+		v.Set("without_files", "on")
+	}
+	v["volume"] = s.GetVolumeTables()
+	for _, x := range s.GetValues() {
+		v.Add("coded", valueKey(x.GetHeading(), x.GetValue()))
+		v.Add("means", x.GetMeans())
 	}
 	for _, c := range s.GetColumns() {
 		v.Add("heading", url.QueryEscape(c.GetHeading()))
@@ -110,6 +119,8 @@ func (r *Request) settings() *nodepb.ImportSettings {
 		Name: r.value("name"), Folder: r.raw("folder"), Catalogues: r.catalogues(), Match: r.value("match"), Pattern: r.value("pattern"),
 		Class: r.value("class"), AcceptPageDifferences: r.value("differences") != "",
 		MaxRecordItems: uint32(r.amount("items", 1, 1, 1e6)), MaxRecordBytes: r.amount("gigabytes", gigabyte, 0.001, 1e4),
+		VolumeTables: r.volumeTables(), Numbers: r.value("numbers"), WithoutFiles: r.value("without_files") != "",
+		Values: r.values(), TitleFrom: r.value("title_from"), PathFrom: r.value("path_from"),
 	}
 	if s.Match == "" && s.Pattern != "" {
 		s.Match = "pattern"
@@ -170,6 +181,11 @@ type mappingPage struct {
 	Columns        []column
 	Match, Classes routine.Field
 
+	Readings         *nodepb.ImportReadings
+	Coded            []reading
+	Volumes, Numbers routine.Field
+	ProposedVolumes  []string
+
 	Unread, Sampled, Found int // sheets, sample rows, and those of them with files
 }
 
@@ -192,7 +208,8 @@ type column struct {
 
 func (r *Request) mapping(s *nodepb.ImportSettings) (Reply, error) {
 	preview, err := r.Imports.Preview(r.Ctx, s)
-	if err != nil && r.AtField(err) && (len(s.GetColumns()) > 0 || s.GetMatch() != "") { // without the corrections, to show their form
+	applied, corrections := err == nil, len(s.GetColumns())+len(s.GetValues())+len(s.GetVolumeTables())+len(s.GetMatch()+s.GetTitleFrom()+s.GetPathFrom())
+	if err != nil && r.AtField(err) && corrections > 0 { // without the corrections, to show their form
 		if len(r.faults) == 0 || r.faults["action"] != "" {
 			delete(r.faults, "action")
 			_ = r.blame(cmp.Or(map[string]string{"pattern": "pattern", "path": "match"}[s.GetMatch()], "columns"), err) // a form shows it
@@ -217,7 +234,8 @@ func (r *Request) mapping(s *nodepb.ImportSettings) (Reply, error) {
 		}
 	}
 	p.Match, p.Classes = p.Field("select", "match", "imports.match"), p.Field("select", "class", "field.class")
-	ways := map[string]string{"code": "imports.by_code", "path": "imports.by_path", "pattern": "imports.by_pattern"}
+	p.Readings, p.Coded, p.Numbers = preview.GetReadings(), r.readings(s, preview), p.numbersField(s)
+	p.volumeChoices(applied)
 	p.Match.Choices = []routine.Choice{{Text: r.Text("imports.proposed")}}
 	if s.GetMatch() == "" {
 		p.Match.Choices[0].Text = r.Text("imports.proposed_as", r.Text(ways[preview.GetMatch()]))
@@ -236,7 +254,7 @@ func (r *Request) mapping(s *nodepb.ImportSettings) (Reply, error) {
 
 // columns lists each heading once, for a correction holds for all sheets.
 func (r *Request) columns(s *nodepb.ImportSettings, preview *nodepb.ImportPreview) (all []column) {
-	seen := map[string]bool{"": true}
+	seen := map[string]bool{"": true, s.GetTitleFrom(): true, s.GetPathFrom(): true} // those two head the columns that they make
 	for _, sheet := range preview.GetSheets() {
 		for i, c := range sheet.GetColumns() {
 			heading, field := c.GetHeading(), c.GetField()

@@ -179,6 +179,7 @@ func start(r *Request) (Reply, error) {
 		l.Paused = false
 		_, err := r.Imports.Start(r.Ctx, &nodepb.StartImportRequest{
 			Id: r.ID, Plan: r.value("plan"), Limits: l, Name: s.GetSettings().GetName(), Folder: s.GetSettings().GetFolder(), Sums: s.GetSums(),
+			Readings: s.GetReadings(), ToConfirm: s.GetToConfirm(),
 		})
 		return err
 	})
