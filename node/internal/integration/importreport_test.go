@@ -2,12 +2,14 @@ package integration
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 
 	"dengbei/node/internal/accession/importreport"
 	"dengbei/node/nodepb"
 	"dengbei/registry/reconciliation"
+	"dengbei/registry/structure/structuretest"
 )
 
 func TestAReportCountsTheRegistryApartFromThePlan(t *testing.T) {
@@ -46,5 +48,35 @@ func TestAReportCountsTheRegistryApartFromThePlan(t *testing.T) {
 	must(t, err)
 	if short, err := reconciliation.Parse(raw); err != nil || short.Verdict() != reconciliation.Differs || short.Registry != r.Records[0].Count {
 		t.Errorf("without a record: %+v, %v; want sums that differ", short, err)
+	}
+}
+
+func TestAReportAgreesOnSharedFilesAndRowsWithoutFiles(t *testing.T) {
+	t.Parallel()
+	h := newHoldings(t, 0)
+	h.register()
+	catalogue, volume := filepath.Join(h.folder, "目录.csv"), structuretest.DrawnPDF("")
+	rows := "档号,题名,页号,年度,保管期限\nZ1-7-1,甲,1,1990,永久\nZ1-7-2,乙,1,1991,永久\nA1-1,丙,,1990,永久\n合计,3\n"
+	must(t, os.MkdirAll(h.folder, 0o700), os.WriteFile(catalogue, []byte(rows), 0o600), os.WriteFile(filepath.Join(h.folder, "Z1-7.pdf"), volume, 0o600))
+	settings := &nodepb.ImportSettings{Folder: h.folder, Catalogues: []string{catalogue}, WithoutFiles: true}
+	v, err := h.imports.Plan(h.ctx, &nodepb.PlanImportRequest{Settings: settings})
+	must(t, err)
+	h.id = v.GetId()
+	h.planAll()
+	h.start()
+	h.run()
+
+	reply, err := h.imports.Report(h.ctx, &nodepb.ImportRequest{Id: h.id})
+	must(t, err)
+	r, err := reconciliation.Parse(reply.GetSigned())
+	must(t, err)
+	want := reconciliation.Count{Items: 3, Files: 1, SizeBytes: int64(len(volume))}
+	if r.Verdict() != reconciliation.Agrees || r.Registry != want || r.Source.Total.Rows != 4 || r.Source.SetAside != (reconciliation.Count{Rows: 1}) {
+		t.Errorf("report %+v; want %+v in the registry, and the row with the total set aside", r, want)
+	}
+	for _, g := range r.Groups {
+		if g.Registry.Rows = g.Source.Registered.Rows; g.Registry != g.Source.Registered {
+			t.Errorf("group %+v; want its two sides to agree", g)
+		}
 	}
 }
