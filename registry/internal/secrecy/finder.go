@@ -212,7 +212,7 @@ func (f *Finder) judge(at place, line string, inForm bool) (mark string, bare bo
 	if m := offersChoice.FindString(words); strings.Contains(m, "□") || m != "" && countLevels(whole) > 1 {
 		return "", false
 	}
-	if mark := cmp.Or(labelledMark(words), labelledMark(whole), sharedLevel(words)); mark != "" {
+	if mark := cmp.Or(labelledMark(words), labelledMark(whole), sharedLevel(words, inForm && !isProse)); mark != "" {
 		return mark, false
 	}
 	if f.recognised && misread.MatchString(whole) {
@@ -281,8 +281,6 @@ func filledIn(name, value string, ofItem bool) string {
 	case !level.Classified(), strings.Contains(value, "□"):
 	case !levelWord.MatchString(value), ofItem && countLevels(value) == 1 && !strings.Contains(value, "是否"): // the first: 是, JM
 		return Quote(name, value)
-	default:
-		return levelAmong(value)
 	}
 	return ""
 }

@@ -65,3 +65,20 @@ func TestOrdinaryWordsSkipThePatterns(t *testing.T) {
 		t.Errorf("%v allocations for 1,000 lines", n)
 	}
 }
+
+func TestALevelBesideOtherWordsIsAMarkOnlyInAField(t *testing.T) {
+	for line, want := range map[string]string{
+		"发往 各县 等级 特急·机密 某机发12号": "机密", "等级：特急，秘密": "秘密", "等级特提·绝密某机发12号": "绝密", "缓急及密级：普通/机密": "机密",
+		"等级 特急·明电": "", "电报分为特急、机密两类。": "", "紧急、机密文件应当专人传递": "", "密级（公开/秘密）": "", "密级分为：公开/机密": "",
+	} {
+		var f Finder
+		f.Text(strings.Repeat("请遵照执行。\n", 20) + line)
+		got := ""
+		for _, m := range f.Marks().Marks {
+			got += m.Text
+		}
+		if named := Named(line); got != want || want != "" && named != want {
+			t.Errorf("%s has the mark %q, and as a cell %q; want %q", line, got, named, want)
+		}
+	}
+}

@@ -22,11 +22,12 @@ var (
 	sharedLabel = regexp.MustCompile(`(?:` + label + `|等级)[^:|]{0,8}[:|]+`)
 	signWithGap = regexp.MustCompile(`\|?` + fieldSign + `\|?`)
 	levelAlone  = regexp.MustCompile(`^` + level + `级?$`)
+	option      = regexp.MustCompile(`^[A-Za-z0-9]{1,2}[.、]`)
 	publicWord  = regexp.MustCompile(`公开|[非无]密|□`)
 )
 
-// sharedLevel returns a level that stands in one field with an urgency, or behind its label with anything else, or "".
-func sharedLevel(words string) string {
+// sharedLevel returns a level that stands in one field with an urgency, or with anything else behind its label or in a form, or "".
+func sharedLevel(words string, inForm bool) string {
 	if countLevels(words) != 1 || strings.ContainsAny(words, "。□") {
 		return ""
 	}
@@ -39,15 +40,20 @@ func sharedLevel(words string) string {
 			return mark
 		}
 	}
+	for field := range strings.SplitSeq(words, "|") {
+		if mark := levelAmong(field); inForm && mark != "" {
+			return mark
+		}
+	}
 	return ""
 }
 
-// levelAmong returns the level among the few parts of the field at the beginning of words, as in 0012/机密, or "". 公开/机密 is a choice.
+// levelAmong returns the level among the few parts of the field at the beginning of words, as in 0012/机密, or "". 公开/机密 and A.机密 are choices.
 func levelAmong(words string) string {
 	const mostParts = 4
 	value, _, _ := strings.Cut(signWithGap.ReplaceAllString(words, "/"), "|")
 	parts := strings.Split(value, "/")
-	if len(parts) < 2 || len(parts) > mostParts || countLevels(value) != 1 || publicWord.MatchString(value) {
+	if option.MatchString(words) || len(parts) < 2 || len(parts) > mostParts || countLevels(value) != 1 || publicWord.MatchString(value) {
 		return ""
 	}
 

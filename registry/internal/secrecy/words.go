@@ -212,7 +212,7 @@ func Named(s string) string {
 		return mark
 	}
 	for line := range strings.Lines(s) {
-		if mark := cmp.Or(titled(line, true), sharedLevel(separated(line))); mark != "" {
+		if mark := cmp.Or(titled(line, true), sharedLevel(separated(line), false)); mark != "" {
 			return mark
 		}
 	}
