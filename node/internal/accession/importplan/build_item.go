@@ -103,8 +103,12 @@ func (b *builder) unfit(r *row) *message.Message {
 	return b.volumes[r.inVolume].unfit
 }
 
-// isWithoutFiles reports a row that is to be registered as not digitised. One that names a file has lost it.
+// isWithoutFiles reports a row that is to be registered as not digitised. One that names a file has lost it, and a file of
+// its volume that no row has may be its own.
 func (b *builder) isWithoutFiles(r *row) bool {
+	if v := &b.volumes[r.inVolume]; v.hasUnknownFiles && v.isStated() {
+		return false
+	}
 	return b.settings.GetWithoutFiles() && r.files == 0 && !r.blocked && r.rival == 0 && r.value(fieldFileName) == "" && b.unfit(r) == nil
 }
 

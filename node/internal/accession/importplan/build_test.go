@@ -166,6 +166,10 @@ func TestRowsWithoutFilesComeInOnRequest(t *testing.T) {
 	if s := h.plan().Summary(); s.Sums.Registered.Items != 3 {
 		t.Errorf("after the registration: %v; want three registered", s)
 	}
+
+	h = newHoldings(t, "档号,题名,页号\nZ1-7-1,甲,1\n", "Z1-7/扫描件.pdf")
+	h.settings.WithoutFiles = true
+	h.want(h.plan(), nil, []string{"no_files 2", "no_row 0 Z1-7/扫描件.pdf"})
 }
 
 func TestDivision(t *testing.T) {

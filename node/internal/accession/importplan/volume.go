@@ -21,6 +21,7 @@ type volume struct {
 	prefix             *string              // before the numbers of its pages
 	prefixesDiffer     bool
 	hasItemFolders     bool
+	hasUnknownFiles    bool
 
 	// What [matcher.settleVolumes] has found:
 	unfit      *message.Message // why it is set aside
@@ -104,6 +105,8 @@ func (v *volume) see(path string, f volumeFile) {
 		v.prefixesDiffer = v.prefixesDiffer || *v.prefix != f.prefix
 	case suffixedFile:
 		v.suffixed[f.format].add(f.number)
+	case unknownFile:
+		v.hasUnknownFiles = true
 	case itemFile:
 		v.hasItemFolders = true
 	case wholeFile:
