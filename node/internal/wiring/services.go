@@ -261,7 +261,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	}
 	s.Imports, err = importer.Open(importer.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Losses: p.Losses,
-		Repositories: l.Repos, Lists: s.Lists, Units: s.Units, Ingest: s.Ingest, Viewer: s.Viewer,
+		Repositories: l.Repos, Lists: s.Lists, Records: s.Records, Search: s.Search, Units: s.Units, Ingest: s.Ingest, Viewer: s.Viewer,
 		Exclusions: s.Exclusions, FreeBytes: p.FreeBytes, RoomBytes: l.VolumeSet.RoomForOwn, Audit: p.Oversight.Note,
 		Restricted: func() bool { return p.Rollback.Restricted() || s.inspectionWaits() != nil },
 	})
@@ -278,6 +278,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Catalogue: s.Catalogue, Pipeline: s.Pipeline, Storage: l.Storage, Offsite: s.Offsite, Records: s.Records,
 		Files: s.FileLists, Units: s.Units, Lists: s.Lists,
+		UnverifiedImport: func(ctx context.Context, rec *registrypb.Record) bool { return s.Imports.IsUnverified(ctx, rec) },
 	})
 	s.Guard = guard.New(guard.Config{Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage})
 	s.Purge = purge.New(purge.Config{

@@ -50,6 +50,8 @@ func Kinds() map[string]Kind {
 		"import":          {"Imports/Start", "imports/{}", "", "", Explained},
 		"import_question": {"Imports/Answer", "imports/{}/problems?kind=question", "", "", Explained},
 
+		"import_classified": {"Purges/Block", "records/purge?id={}", "", "", Explained},
+
 		"use":          {"Uses/Decide", "uses?waiting=1", "uses/{}", "", 0},
 		"request":      {"", "uses/{}", "", "", Explained | SecondStep},
 		"approval":     {"", "uses/{}", "", "", 0},

@@ -64,23 +64,32 @@ func (a answer) clearsOwn(x *registrypb.Exclusion, now importplan.Fingerprint) b
 	return slices.Contains(a.Cleared, ownFindings)
 }
 
-// forgetWords deletes the officers' reasons for items that are registered or classified. They may quote the item.
+// earlierReason takes the place of an officer's reason, which the inspection report of the item's first record has.
+const earlierReason = "沿用此前导入时的答复，理由见原登记的检测报告"
+
+// forgetWords deletes the officers' reasons for items that are registered or classified. They may quote the item. The answers about a
+// registered one stay, for the case that it is cancelled and imported again.
 func (t *task) forgetWords(settled map[importplan.Key]importplan.State) error {
-	var keys []string
+	registered := map[string]bool{} // by the key of each item with words
 	answers := t.current().Answers
 	for key, state := range settled {
 		if (state == importplan.Done || state == importplan.Classified) && len(answers[key.String()].Words) > 0 {
-			keys = append(keys, key.String())
+			registered[key.String()] = state == importplan.Done
 		}
 	}
-	if len(keys) == 0 {
+	if len(registered) == 0 {
 		return nil
 	}
 	return t.update(func(st *state) {
 		st.Answers = maps.Clone(st.Answers)
-		for _, key := range keys {
+		for key := range registered {
 			a := st.Answers[key]
-			a.Words = nil
+			if a.Words = slices.Clone(a.Words); !registered[key] {
+				a.Words = nil
+			}
+			for i := range a.Words {
+				a.Words[i].Word.Reason = earlierReason
+			}
 			st.Answers[key] = a
 		}
 	})
@@ -157,6 +166,8 @@ func (s *Service) addDeleted(q *question, p *nodepb.ImportProblem) error {
 	switch number := p.GetRecord(); {
 	case err != nil:
 		return err
+	case paramOf(p, withheldParam) != "":
+		return errWithheld(number).Wrap(rpc.ErrState)
 	case rec.GetPurgedAtMillis() != 0:
 		q.keptOut = append(q.keptOut, keptOut{release: number, record: number, date: exclusion.DateOf(rec.GetPurgedAtMillis()), row: p.GetRow()})
 	case registry.Blocked(rec):

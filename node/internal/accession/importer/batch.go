@@ -117,6 +117,12 @@ func (r *run) attempt(ctx context.Context, b *batch, items []*importplan.Item) (
 	if err != nil || len(faulty) > 0 {
 		return faulty, false, err
 	}
+	replaced, err := r.replaced(items)
+	if err != nil {
+		return nil, false, err
+	}
+	record.Record.Title += replaced
+
 	result, err := r.c.Ingest.Import(ctx, record)
 	if fault, ok := errors.AsType[*fileError](err); ok {
 		return []importplan.Outcome{fault.outcome(b.files[fault.path].item)}, false, nil

@@ -30,6 +30,7 @@ type index struct {
 	epoch   int64                  // of the registry, when it last caught up
 	conn    *catalogue.CheckedConn // of the current operation
 	byTag   *sql.Stmt              // on conn, or nil
+	byTrait *sql.Stmt              // likewise
 	empty   bool
 	current bool              // it has caught up since it was opened
 	unknown map[string]uint64 // by group, the newest record whose items are not known
@@ -39,7 +40,8 @@ type index struct {
 const (
 	knowsGroup        = iota // its sealed values are purged or cannot be opened
 	knowsTags                // enough for a run
-	knowsFingerprints        // from its item list; enough for a plan
+	knowsFingerprints        // from its item list, as release 0.4 has read it
+	knowsTraits              // from its item list; enough for a plan
 )
 
 const schema = `
@@ -49,6 +51,12 @@ CREATE INDEX records_authority ON records (authority);
 CREATE INDEX records_knows ON records (knows);
 CREATE TABLE items (tag INTEGER, seq INTEGER, ordinal INTEGER, key BLOB, fingerprint BLOB, PRIMARY KEY (tag, seq)) WITHOUT ROWID;
 INSERT INTO progress VALUES (?, 0)`
+
+// laterSchema is added to an index of release 0.4, which may be all that knows the items of a purged record.
+const laterSchema = `
+CREATE TABLE traits (trait INTEGER, seq INTEGER, tag INTEGER, PRIMARY KEY (trait, seq, tag)) WITHOUT ROWID;
+CREATE TABLE compared (tag INTEGER PRIMARY KEY, at_millis INTEGER, times INTEGER);
+CREATE TABLE verified (seq INTEGER PRIMARY KEY)`
 
 // epochOf changes when the network is recovered, after which the registry may lack records.
 func epochOf(state *registry.State) (int64, error) {
@@ -82,7 +90,7 @@ func (x *index) close() error { return x.db.Close() }
 func (x *index) connected(f func() error) error {
 	return x.db.Use(func(conn *catalogue.CheckedConn) error {
 		if conn != x.conn {
-			x.conn, x.byTag = conn, nil
+			x.conn, x.byTag, x.byTrait = conn, nil, nil
 		}
 		return f()
 	})
@@ -111,6 +119,9 @@ func (x *index) catchUp(ctx context.Context) error {
 	return err
 }
 
+// catchUpFor is catchUp for a call. One that was given up halfway would fail the plan that is being made.
+func (x *index) catchUpFor(ctx context.Context) error { return x.catchUp(context.WithoutCancel(ctx)) }
+
 func (x *index) enterAll(ctx context.Context, state *registry.State) error {
 	var stored int64
 	if err := x.conn.Writer.QueryRow("SELECT epoch FROM progress").Scan(&stored); err != nil {
@@ -118,6 +129,9 @@ func (x *index) enterAll(ctx context.Context, state *registry.State) error {
 	}
 	if stored != x.epoch {
 		return catalogue.ErrOutdated
+	}
+	if err := x.extendSchema(); err != nil {
+		return fmt.Errorf("index imported items: %w", err)
 	}
 
 	x.empty = true
@@ -127,6 +141,17 @@ func (x *index) enterAll(ctx context.Context, state *registry.State) error {
 		}
 	}
 	return x.retryUnknown()
+}
+
+func (x *index) extendSchema() error {
+	var extended bool
+	if err := x.conn.Writer.QueryRow("SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'traits')").Scan(&extended); err != nil || extended {
+		return err
+	}
+	return x.conn.Commit(func(tx *sql.Tx) error {
+		_, err := tx.Exec(laterSchema)
+		return err
+	})
 }
 
 func (x *index) enter(ctx context.Context, authority string) error {
@@ -220,6 +245,11 @@ func (x *index) use(f func() error) error {
 	return x.connected(f)
 }
 
+// commit is [index.use] for a transaction.
+func (x *index) commit(write func(*sql.Tx) error) error {
+	return x.use(func() error { return x.conn.Commit(write) })
+}
+
 // each calls visit for the rows of a query.
 func (x *index) each(visit func(*sql.Rows) error, query string, args ...any) error {
 	rows, err := x.conn.Writer.Query(query, args...)
@@ -261,7 +291,7 @@ func (x *index) recordsOf(id string) (all []*registrypb.Record, err error) {
 func (x *index) addFingerprints(ctx context.Context) error {
 	var records []*registrypb.Record
 	err := x.use(func() (err error) {
-		records, err = x.records("knows = ?", knowsTags)
+		records, err = x.records("knows IN (?, ?)", knowsTags, knowsFingerprints)
 		return err
 	})
 	if err != nil {
@@ -269,40 +299,63 @@ func (x *index) addFingerprints(ctx context.Context) error {
 	}
 	x.c.Lists.Await(ctx)
 	for _, rec := range records {
-		if storage.NotDestroyed(rec) != nil || rec.GetEnded() != nil || x.c.Losses.Has(rec.GetNumber()) {
+		if storage.NotDestroyed(rec) != nil || x.c.Losses.Has(rec.GetNumber()) {
 			continue
 		}
-		prints := map[importplan.Key]importplan.Fingerprint{}
+		var items []listedItem
 		err := x.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
 			key, fingerprint := importplan.Identify(it)
-			prints[key] = fingerprint
+			sizes, specific := importplan.TraitsOf(it)
+			items = append(items, listedItem{key, fingerprint, append(specific, sizes)})
 			return nil
 		})
-		if err != nil {
-			return fmt.Errorf("%w: %w: %w", message.New("imports.behind", "record", rec.GetNumber()), err, rpc.ErrState)
+		if err != nil && rec.GetEnded() != nil { // none of its items could be registered twice
+			continue
+		} else if err != nil {
+			return errBehind(rec, err)
 		}
-		err = x.use(func() error {
-			return x.conn.Commit(func(tx *sql.Tx) error { return putFingerprints(tx, rec.GetSeq(), prints) })
-		})
-		if err != nil {
+		if err := x.commit(func(tx *sql.Tx) error { return putListed(tx, rec.GetSeq(), items) }); err != nil {
 			return fmt.Errorf("index imported items: %w", err)
 		}
 	}
 	return nil
 }
 
-func putFingerprints(tx *sql.Tx, seq uint64, prints map[importplan.Key]importplan.Fingerprint) error {
+func errBehind(rec *registrypb.Record, cause error) error {
+	return fmt.Errorf("%w: %w: %w", message.New("imports.behind", "record", rec.GetNumber()), cause, rpc.ErrState)
+}
+
+// listedItem is what the index takes from an item list.
+type listedItem struct {
+	key         importplan.Key
+	fingerprint importplan.Fingerprint
+	traits      []importplan.Trait
+}
+
+func putListed(tx *sql.Tx, seq uint64, items []listedItem) error {
 	update, err := tx.Prepare("UPDATE items SET key = ?, fingerprint = ? WHERE tag = ? AND seq = ?")
 	if err != nil {
 		return err
 	}
 	defer update.Close()
-	for key, fingerprint := range prints {
-		if _, err := update.Exec(key[:], fingerprint[:], int64(exclusion.TagOf(key)), seq); err != nil {
+	insert, err := tx.Prepare("INSERT OR IGNORE INTO traits VALUES (?, ?, ?)")
+	if err != nil {
+		return err
+	}
+	defer insert.Close()
+
+	for _, it := range items {
+		tag := int64(exclusion.TagOf(it.key))
+		if _, err := update.Exec(it.key[:], it.fingerprint[:], tag, seq); err != nil {
 			return err
 		}
+		for _, trait := range it.traits {
+			if _, err := insert.Exec(int64(trait), seq, tag); err != nil {
+				return err
+			}
+		}
 	}
-	_, err = tx.Exec("UPDATE records SET knows = ? WHERE seq = ?", knowsFingerprints, seq)
+	_, err = tx.Exec("UPDATE records SET knows = ? WHERE seq = ?", knowsTraits, seq)
 	return err
 }
 
@@ -311,19 +364,25 @@ type entry struct {
 	seq         uint64
 	ordinal     int    // 0 if there is none
 	fingerprint []byte // nil until the item list is read
+
+	comparedAtMillis, times int64 // see [comparison]; 0 without one
 }
 
-func (x *index) find(key importplan.Key) (e entry, err error) {
+func (x *index) find(key importplan.Key) (entry, error) { return x.findTag(exclusion.TagOf(key)) }
+
+func (x *index) findTag(tag exclusion.Tag) (e entry, err error) {
+	const query = `SELECT seq, ordinal, fingerprint, ifnull(at_millis, 0), ifnull(times, 0) FROM items LEFT JOIN compared USING (tag)
+		WHERE tag = ? ORDER BY seq DESC LIMIT 1`
 	err = x.use(func() (err error) {
 		if x.empty {
 			return nil
 		}
 		if x.byTag == nil {
-			if x.byTag, err = x.conn.Writer.Prepare("SELECT seq, ordinal, fingerprint FROM items WHERE tag = ? ORDER BY seq DESC LIMIT 1"); err != nil {
+			if x.byTag, err = x.conn.Writer.Prepare(query); err != nil {
 				return err
 			}
 		}
-		return x.byTag.QueryRow(int64(exclusion.TagOf(key))).Scan(&e.seq, &e.ordinal, &e.fingerprint)
+		return x.byTag.QueryRow(int64(tag)).Scan(&e.seq, &e.ordinal, &e.fingerprint, &e.comparedAtMillis, &e.times)
 	})
 	if errors.Is(err, sql.ErrNoRows) {
 		err = nil

@@ -264,6 +264,9 @@ func (s *Service) excludeAll(ctx context.Context) error {
 
 // mayDiscard refuses to delete answers and questions that the registry cannot take yet.
 func (s *Service) mayDiscard(ctx context.Context, t *task) error {
+	if numbers := s.toPurge(t.current()); len(numbers) > 0 { // their task would go with it
+		return message.New("imports.discard_classified", "record", numbers[0]).Wrap(rpc.ErrState)
+	}
 	if s.c.Exclusions.Available() {
 		return s.excludeOpen(ctx, t)
 	}

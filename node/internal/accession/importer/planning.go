@@ -5,7 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
+	"slices"
+	"strconv"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -54,6 +57,9 @@ func (s *Service) plan(ctx context.Context, t *task) error {
 	if err := s.index.addFingerprints(ctx); err != nil {
 		return err
 	}
+	if err := s.keepHolds(ctx); err != nil {
+		return err
+	}
 	t.note(func(p *progress) { p.waits = false })
 	began := time.Now()
 	result, err := s.build(ctx, t)
@@ -87,7 +93,7 @@ func (s *Service) build(ctx context.Context, t *task) (o outcome, err error) {
 	}
 	defer source.Close()
 	count := func(total *nodepb.ImportCount) { t.note(func(p *progress) { p.counted = total }) }
-	registered, err := s.standingsOf(t)
+	registered, err := s.standingsOf(ctx, t)
 	if err != nil {
 		return o, err
 	}
@@ -102,10 +108,13 @@ func (s *Service) build(ctx context.Context, t *task) (o outcome, err error) {
 	if err := s.excludeOpen(ctx, t); err != nil {
 		return o, err
 	}
-	if err := s.reportClassified(plan); err != nil {
+	if o.Classified, err = s.reportClassified(plan); err != nil {
 		return o, err
 	}
 	if err := s.compareNewer(ctx, t, plan, source); err != nil {
+		return o, err
+	}
+	if err := s.noteVerified(t, plan); err != nil {
 		return o, err
 	}
 	o.ReadRate, err = readRate(ctx, plan, source)
@@ -117,19 +126,27 @@ func (s *Service) openSource(ctx context.Context, settings *nodepb.ImportSetting
 	return importplan.OpenSource(ctx, &cfg, settings.GetFolder())
 }
 
-// reportClassified raises an alarm for each record in force that has an item whose row has a secrecy level now.
-func (s *Service) reportClassified(plan *importplan.Plan) error {
-	req, told := &nodepb.ListImportProblemsRequest{Kind: importplan.KindClassified}, map[string]bool{"": true}
-	return eachProblem(plan, req, func(p *nodepb.ImportProblem) {
-		if told[p.GetRecord()] || paramOf(p, exclusionParam) != "" {
-			return
-		}
-		told[p.GetRecord()] = true
-		if rec, err := s.c.Ledger.State().RecordByNumber(p.GetRecord()); err != nil || rec.GetBlockedAtMillis() == 0 {
-			s.c.Incidents.Raise(alarm.Classified, message.New("about.record", "record", p.GetRecord()),
-				message.New("imports.now_classified", "n", fmt.Sprint(p.GetRow()), "path", p.GetCatalogue(), "record", p.GetRecord()))
+// recordsToPurge returns, by record, the first classified row whose item or files it has.
+func recordsToPurge(plan *importplan.Plan) (map[string]*nodepb.ImportProblem, error) {
+	rows := map[string]*nodepb.ImportProblem{}
+	return rows, eachProblem(plan, &nodepb.ListImportProblemsRequest{Kind: importplan.KindClassified}, func(p *nodepb.ImportProblem) {
+		if p.GetRecord() != "" && rows[p.GetRecord()] == nil && paramOf(p, exclusionParam) == "" {
+			rows[p.GetRecord()] = p
 		}
 	})
+}
+
+// reportClassified returns the numbers of those records, and raises an alarm for each that is not blocked.
+func (s *Service) reportClassified(plan *importplan.Plan) ([]string, error) {
+	rows, err := recordsToPurge(plan)
+	numbers := slices.Sorted(maps.Keys(rows))
+	for _, number := range numbers {
+		if rec, err := s.c.Ledger.State().RecordByNumber(number); err != nil || rec.GetBlockedAtMillis() == 0 {
+			s.c.Incidents.Raise(alarm.Classified, message.New("about.record", "record", number),
+				message.New("imports.now_classified", "n", fmt.Sprint(rows[number].GetRow()), "path", rows[number].GetCatalogue(), "record", number))
+		}
+	}
+	return numbers, err
 }
 
 func eachProblem(plan *importplan.Plan, req *nodepb.ListImportProblemsRequest, visit func(*nodepb.ImportProblem)) error {
@@ -144,36 +161,53 @@ func eachProblem(plan *importplan.Plan, req *nodepb.ListImportProblemsRequest, v
 	}
 }
 
-// compareNewer compares the content of the registered items that have a file which is newer than their registration.
+// compareNewer compares the content of the registered items whose files may have been replaced. The index keeps which are the same, so
+// the next plan does not read them again.
 func (s *Service) compareNewer(ctx context.Context, t *task, plan *importplan.Plan, source *importplan.Source) error {
 	for {
 		items, err := plan.Newer(10_000)
 		if err != nil || len(items) == 0 {
 			return err
 		}
-		outcomes, byRecord := []importplan.Outcome{}, map[string][]importplan.Key{}
+		byRecord := map[string][]importplan.Key{}
 		for _, it := range items {
 			byRecord[it.Record] = append(byRecord[it.Record], it.Key)
 		}
+
 		for number, keys := range byRecord {
-			files, err := s.registeredFiles(ctx, number)
+			outcomes, err := s.compareInRecord(ctx, t, source, number, keys)
 			if err != nil {
 				return err
 			}
-			for _, key := range keys {
-				o := importplan.Outcome{Key: key, State: importplan.Done, Record: number}
-				if same, err := sameContent(ctx, t, source, files[key]); err != nil {
-					return err
-				} else if !same {
-					o = setAsideFor(key, importplan.KindChanged, number, message.New("imports.content_changed"))
-				}
-				outcomes = append(outcomes, o)
+			if err := plan.Settle(outcomes); err != nil {
+				return err
 			}
 		}
-		if err := plan.Settle(outcomes); err != nil {
-			return err
+	}
+}
+
+func (s *Service) compareInRecord(ctx context.Context, t *task, source *importplan.Source, number string,
+	keys []importplan.Key) (outcomes []importplan.Outcome, _ error) {
+	files, err := s.registeredFiles(ctx, number)
+	if err != nil {
+		return nil, err
+	}
+
+	var same []comparison
+	for _, key := range keys {
+		c := comparison{key: key, at: time.Now().Add(-time.Second)} // the clock of a file system lags
+		differing, err := firstDiffering(ctx, t, source, files[key], &c.times)
+		switch {
+		case err != nil:
+			return nil, err
+		case differing > 0:
+			why := message.New("imports.file_differs", "file", strconv.Itoa(differing))
+			outcomes = append(outcomes, setAsideFor(key, importplan.KindChanged, number, why))
+		default:
+			same, outcomes = append(same, c), append(outcomes, importplan.Outcome{Key: key, State: importplan.Done, Record: number})
 		}
 	}
+	return outcomes, s.index.putComparisons(same)
 }
 
 func (s *Service) registeredFiles(ctx context.Context, number string) (map[importplan.Key][]item.File, error) {
@@ -189,22 +223,24 @@ func (s *Service) registeredFiles(ctx context.Context, number string) (map[impor
 	})
 }
 
-// sameContent reads files at the import's rate. One that cannot be read is not the same.
-func sameContent(ctx context.Context, t *task, source *importplan.Source, files []item.File) (bool, error) {
+// firstDiffering reads files at the import's rate, and adds them to times. It returns the place of the first that differs or cannot be
+// read, from 1, or else 0.
+func firstDiffering(ctx context.Context, t *task, source *importplan.Source, files []item.File, times *importplan.Times) (int, error) {
 	pace := &pacer{t: t, anyTime: true}
-	for _, registered := range files {
+	for i, registered := range files {
 		sum := digest.SHA256.New()
 		f, err := pace.open(ctx, source, importplan.File{Path: registered.Path, SizeBytes: registered.SizeBytes})
 		if err == nil {
+			times.Add(registered.Path, f.file.ModTime.UnixNano())
 			_, err = io.Copy(sum, f)
 			f.Close()
 		}
 		if _, faulty := errors.AsType[*fileError](err); err != nil && !faulty {
-			return false, err
+			return 0, err
 		}
 		if err != nil || digest.FromHash(digest.SHA256, sum).Hex() != registered.SHA256 {
-			return false, nil
+			return i + 1, nil
 		}
 	}
-	return true, nil
+	return 0, nil
 }

@@ -128,7 +128,26 @@ func (r *run) submitAgain(ctx context.Context, b *batch) (same bool, _ error) {
 	if err != nil || len(b.faulty) > 0 {
 		return false, err
 	}
-	record, _, err := r.describe(ctx, b, b.items)
+	if same, err := r.submitIfSame(ctx, b, b.items, hidden); same || err != nil || !isOldRecord(b.lost) {
+		return same, err
+	}
+
+	_, total := hidden.Payload()
+	catalogueBytes := int64(total)
+	for _, f := range b.files {
+		catalogueBytes -= f.SizeBytes
+	}
+	for items := range importplan.AsRelease04(ctx, b.items, catalogueBytes) {
+		if same, err := r.submitIfSame(ctx, b, items, hidden); same || err != nil {
+			return same, err
+		}
+	}
+	return false, ctx.Err()
+}
+
+// submitIfSame submits items if that gives the ID of the lost record's submission, and reports whether the record is back.
+func (r *run) submitIfSame(ctx context.Context, b *batch, items []*importplan.Item, hidden keyring.Hidden) (same bool, _ error) {
+	record, _, err := r.describe(ctx, b, items)
 	if err != nil || record == nil {
 		return false, err
 	}

@@ -38,7 +38,17 @@ func (s *Service) RunAll(ctx context.Context) error {
 		if err := r.reconcile(ctx); err != nil {
 			return err
 		}
-		if err := r.submitAll(ctx); err != nil || waiting(r.plan.Summary()) > 0 {
+		if overtaken, err := r.isOvertaken(); err != nil {
+			return err
+		} else if overtaken {
+			defer s.wake()
+			return t.replan(func(*state) {})
+		}
+
+		if err := r.submitAll(ctx); err != nil {
+			return err
+		}
+		if err := s.keepHolds(ctx); err != nil || waiting(r.plan.Summary()) > 0 {
 			return err
 		}
 
@@ -105,7 +115,7 @@ func (r *run) next(ctx context.Context) ([]*importplan.Item, *registrypb.Record,
 		if err := r.index.catchUp(ctx); err != nil {
 			return nil, nil, err
 		}
-		registered, err := r.standingsOf(r.t)
+		registered, err := r.standingsOf(ctx, r.t)
 		if err != nil {
 			return nil, nil, err
 		}
@@ -207,6 +217,9 @@ func (r *run) nextBatch(ctx context.Context) (*batch, error) {
 	r.t.note(func(p *progress) { p.waits = false })
 	if err = r.hash(ctx, b); err == nil && lost == nil {
 		err = r.screen(ctx, b)
+	}
+	if err == nil {
+		err = r.noteTimes(b)
 	}
 	if err != nil {
 		return nil, errors.Join(err, b.source.Close())

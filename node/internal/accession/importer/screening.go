@@ -30,7 +30,7 @@ func (b *batch) digestsOf(it *importplan.Item) (sums []digest.Digest) {
 // screen compares the hashed items of a batch with the exclusions. It defers those with an excluded file, and notes in the batch which
 // have an earlier question.
 func (r *run) screen(ctx context.Context, b *batch) error {
-	v, err := r.standingsOf(r.t)
+	v, err := r.standingsOf(ctx, r.t)
 	if err != nil {
 		return err
 	}

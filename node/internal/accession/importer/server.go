@@ -155,11 +155,19 @@ func (s Server) Show(ctx context.Context, req *nodepb.ImportRequest) (*nodepb.Im
 
 // Problems implements [nodepb.ImportsServer].
 func (s Server) Problems(ctx context.Context, req *nodepb.ListImportProblemsRequest) (*nodepb.ListImportProblemsReply, error) {
-	_, plan, err := s.planned(ctx, req.GetId())
+	t, plan, err := s.planned(ctx, req.GetId())
 	if err != nil {
 		return nil, err
 	}
-	return plan.Problems(req)
+	reply, err := plan.Problems(req)
+	if err != nil {
+		return nil, err
+	}
+
+	if err := s.nameRegistered(ctx, t, reply.GetProblems()); err != nil { // their rows and records still say which they are
+		s.c.Log.Warn("changed items of an import are listed without their titles", "import", t.id, "err", err)
+	}
+	return reply, nil
 }
 
 // Preconditions returns the checks of the methods that need two officers.
@@ -167,6 +175,7 @@ func (s *Service) Preconditions() call.Checks {
 	return call.Checks{
 		nodepb.Imports_Start_FullMethodName:  call.CheckOf(s.CheckStart),
 		nodepb.Imports_Answer_FullMethodName: call.CheckOf(s.CheckAnswer),
+		nodepb.Imports_Cancel_FullMethodName: call.CheckOf(s.CheckCancel),
 	}
 }
 
@@ -188,6 +197,9 @@ func (s *Service) toStart(ctx context.Context, req *nodepb.StartImportRequest) (
 	t, plan, err := s.planned(ctx, req.GetId())
 	if err != nil {
 		return nil, err
+	}
+	if t.current().hasOldPlan() {
+		return nil, errOldPlan
 	}
 	if settings := t.current().Settings; req.GetPlan() != plan.Digest() || req.GetName() != settings.GetName() || req.GetFolder() != settings.GetFolder() {
 		return nil, errPlanChanged

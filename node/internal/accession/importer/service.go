@@ -28,6 +28,8 @@ import (
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/records"
+	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/people/units"
@@ -57,6 +59,8 @@ type Config struct {
 	Losses       *ledger.Losses
 	Repositories *storage.Repositories
 	Lists        *itemlist.Lists
+	Records      *records.Service
+	Search       *search.Service
 	Units        *units.Service
 	Ingest       *ingest.Service
 	Exclusions   *exclusion.Service

@@ -1,6 +1,7 @@
 package importer
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -9,6 +10,7 @@ import (
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/search"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -18,15 +20,24 @@ import (
 // standings says what the registry and officers have said of items, for one plan or one record. It implements [importplan.Registered].
 type standings struct {
 	*Service
+	ctx        context.Context // of that plan or record
 	id         string
 	answers    map[string]answer
 	confirmed  []map[string]answer // those of all imports
 	exclusions *exclusion.View
-	records    map[uint64]*registrypb.Record
+
+	// What was looked up so far:
+	records   map[uint64]*registrypb.Record
+	cancelled map[uint64]bool // see [standings.mayReturn]
+	withheld  map[uint64]search.Withheld
+	lists     map[string]*importplan.List
 }
 
-func (s *Service) standingsOf(t *task) (v *standings, err error) {
-	v = &standings{Service: s, id: t.id, answers: t.current().Answers, records: map[uint64]*registrypb.Record{}}
+func (s *Service) standingsOf(ctx context.Context, t *task) (v *standings, err error) {
+	v = &standings{
+		Service: s, ctx: ctx, id: t.id, answers: t.current().Answers, records: map[uint64]*registrypb.Record{},
+		cancelled: map[uint64]bool{}, withheld: map[uint64]search.Withheld{}, lists: map[string]*importplan.List{},
+	}
 	for _, other := range s.all() {
 		if answers := other.current().Answers; len(answers) > 0 {
 			v.confirmed = append(v.confirmed, answers)
@@ -70,7 +81,11 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 		case v.c.Losses.Has(rec.GetNumber()): // it was decided on, and only the same submission is taken
 			return standing{Known: importplan.Known{Standing: importplan.Cleared}, lost: rec}, nil
 		default:
-			st.Known = importplan.Known{Standing: importplan.Imported, Record: rec.GetNumber(), At: time.UnixMilli(rec.GetRegisteredAtMillis())}
+			st.Known = importplan.Known{
+				Standing: importplan.Imported, Record: rec.GetNumber(), Ordinal: e.ordinal, Unverified: isOldRecord(rec),
+				At: time.UnixMilli(max(rec.GetReceivedAtMillis(), e.comparedAtMillis)), Times: importplan.Times(e.times),
+			}
+			st.Unasked = st.Unverified && len(v.answers[key.String()].Fingerprint) == 0
 			st.listed = copy(st.Fingerprint[:], e.fingerprint) > 0
 			return st, nil
 		}
@@ -80,13 +95,30 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 		return st, err
 	}
 	a := v.answers[key.String()]
-	if ended != nil && !a.takesAgain(ended) {
-		return standing{Known: importplan.Known{Standing: importplan.Ended, Record: ended.GetNumber()}}, nil
+	if ended != nil {
+		if st.Known, err = v.afterEnd(ended, e.ordinal, a); err != nil || st.Standing != importplan.New {
+			return st, err
+		}
 	}
 	if copy(st.Fingerprint[:], a.Fingerprint) > 0 {
 		st.Standing = importplan.Cleared
 	}
 	return st, nil
+}
+
+// afterEnd returns the standing of an item that is no longer in force: that of a new item if it is to be imported again.
+func (v *standings) afterEnd(rec *registrypb.Record, ordinal int, a answer) (importplan.Known, error) {
+	ended := importplan.Known{Standing: importplan.Ended, Record: rec.GetNumber()}
+	switch withheld, err := v.isWithheld(rec, ordinal); {
+	case err != nil:
+		return ended, err
+	case withheld:
+		why := withParam(errWithheld(rec.GetNumber()), withheldParam, "true")
+		ended.Problems = []*nodepb.ImportProblem{importplan.NewProblem(importplan.KindAfterDeletion, "", why)}
+	case a.takesAgain(rec), v.mayReturn(rec, ordinal):
+		return importplan.Known{}, nil
+	}
+	return ended, nil
 }
 
 // keptOut returns the standing of an item that was purged or confirmed as classified, and that of a new item for any other.

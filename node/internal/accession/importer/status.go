@@ -18,7 +18,7 @@ func (s *Service) status(t *task) *nodepb.ImportStatus {
 	v := &nodepb.ImportStatus{Sums: &nodepb.ImportSums{Total: p.counted}}
 	if p.planned() {
 		v = p.plan.Summary()
-		v.PlannedAtMillis = call.MillisOf(p.PlannedAt)
+		v.PlannedAtMillis, v.NeedsPlan = call.MillisOf(p.PlannedAt), p.needsPlan()
 		v.SecondsLeft, v.Measured = s.secondsLeft(p, v.GetSums().GetWaiting())
 		v.WorkingBytes = min(v.GetWorkingBytes()*int64(min(v.GetWaitingRecords(), maxInFlight)), max(v.GetWorkingBytes(), maxInFlightBytes))
 	}
@@ -55,6 +55,10 @@ func (s *Service) stateOf(t *task, p progress, v *nodepb.ImportStatus) (state st
 		return "planning", why
 	case p.Outcome.Outdated != nil:
 		return "planned", p.Outcome.Outdated
+	case p.needsPlan():
+		return "planned", errOldPlan
+	case !p.approved() && isOldDigest(p.Approval.Plan):
+		return "planned", message.New("imports.old_approval")
 	case !p.approved() && p.Approval.Plan != "":
 		return "planned", message.New("imports.source_differs")
 	case !p.approved():
@@ -89,10 +93,16 @@ func (s *Service) Due() (items []*nodepb.DueItem) {
 		switch aside := v.GetSums().GetSetAside().GetItems(); {
 		case v.GetState() == "failed":
 			remind("import", time.Time{}, message.New("due.import_failed", "text", name))
+		case p.hasOldPlan():
+			remind("import", p.PlannedAt, message.New("due.import_old", "text", name))
 		case v.GetState() == "planned" && waiting(v) > 0:
 			remind("import", p.PlannedAt, message.New("due.import_planned", "text", name))
 		case v.GetState() == "done" && aside > 0 && !p.Outcome.Reported:
 			remind("import", p.Outcome.EndedAt, message.New("due.import_set_aside", "text", name, "n", fmt.Sprint(aside)))
+		}
+		for _, number := range s.toPurge(p) {
+			due := &nodepb.DueItem{Kind: "import_classified", Subject: number, Title: name, SinceMillis: call.MillisOf(p.PlannedAt)}
+			items = append(items, call.Remind(due, message.New("due.import_classified", "text", name, "record", number)))
 		}
 		for _, c := range v.GetProblems() {
 			if c.GetKind() == importplan.KindQuestion && c.GetCount() > 0 {

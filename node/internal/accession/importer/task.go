@@ -52,7 +52,8 @@ type outcome struct {
 	ReadRate float64          `json:"read_rate,omitempty"`
 	ending
 
-	Outdated *message.Message `json:"outdated,omitempty"` // a catalogue has changed, so the approval no longer holds
+	Outdated   *message.Message `json:"outdated,omitempty"`   // a catalogue has changed, so the approval no longer holds
+	Classified []string         `json:"classified,omitempty"` // numbers of the records that have an item or a file of a classified row
 
 	Reinstated bool `json:"reinstated,omitempty"` // from a lost node, and not planned here yet
 }
@@ -256,7 +257,7 @@ func (p progress) unattended() bool { return p.Approval.Plan != "" || p.Outcome.
 func (p progress) planned() bool { return !p.PlannedAt.IsZero() && p.plan != nil }
 
 func (p progress) approved() bool {
-	return p.planned() && p.Approval.Plan == p.plan.Digest() && p.Outcome.Outdated == nil
+	return p.planned() && p.Approval.Plan == p.plan.Digest() && p.Outcome.Outdated == nil && !p.needsPlan()
 }
 
 func (p progress) inHours() bool { return config.Link{Hours: p.Limits.GetHours()}.Fits(time.Now()) }

@@ -35,6 +35,7 @@ func Build(ctx context.Context, file string, source *Source, settings *nodepb.Im
 	}
 	err = write(db, func(w *writer) error {
 		b := &builder{ctx: ctx, writer: w, source: source, registered: registered, progress: progress, summary: newSummary(), seen: map[Key]bool{}}
+		b.past = newPast(registered)
 		return b.build(settings)
 	})
 	if err := errors.Join(err, db.Close()); err != nil {
@@ -66,6 +67,7 @@ func publish(unfinished, file string) error {
 type builder struct {
 	*writer
 	*matcher
+	past
 	ctx        context.Context
 	source     *Source
 	registered Registered
@@ -207,7 +209,11 @@ func (b *builder) addFile(e *entry) error {
 
 func (b *builder) addToRow(n int32, e *entry) error {
 	r, size, kind := &b.rows[n], strconv.FormatInt(e.sizeBytes, 10), formatOf(e.path)
-	r.modNanos = max(r.modNanos, e.modNanos)
+	if err := b.findExposed(n, e); err != nil {
+		return err
+	}
+	r.modNanos = max(r.modNanos, e.modNanos, e.changeNanos)
+	r.identity.times.Add(e.path, e.modNanos)
 	r.formats[kind]++
 	r.identity.addFile(e.path, e.sizeBytes)
 	if e.kind == "" && e.sizeBytes == 0 && kind < document {
@@ -274,7 +280,7 @@ func (b *builder) finish() error {
 		return fmt.Errorf("settings: %w", err)
 	}
 	digest := sha256.Sum256(slices.Concat(b.digest, b.held[:], settings))
-	b.summary.Plan, b.summary.Rule = hex.EncodeToString(digest[:]), b.rule()
+	b.summary.Plan, b.summary.Rule = hex.EncodeToString(withChecksum(digest)), b.rule()
 	if err := b.division.save(b.writer, b.summary); err != nil {
 		return err
 	}

@@ -79,6 +79,9 @@ func (b *builder) judged(n int64) (*draft, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := b.recognise(d); err != nil {
+		return nil, err
+	}
 	return d, b.judge(d)
 }
 
@@ -163,7 +166,7 @@ func (b *builder) judge(d *draft) error {
 		}
 	case b.isClassified(d.row) || standing == Confirmed:
 		d.state, d.key, d.fingerprint = Classified, nil, Fingerprint{}
-		d.note(KindClassified, nil)
+		d.problems = b.classifiedProblems(d)
 	case standing == Ended:
 		d.note(KindAfterDeletion, nil)
 	case standing != Imported:
@@ -176,16 +179,11 @@ func (b *builder) judge(d *draft) error {
 		d.note(KindChanged, b.misread(d.row)[0])
 	case len(b.doubts(d)) > 0: // an earlier release has guessed
 		d.note(KindChanged, b.doubts(d)[0])
-	case d.files == 0 && d.fingerprint != d.known.Fingerprint:
+	case d.files == 0 && !b.isWithoutFiles(d.row) && d.fingerprint != d.known.Fingerprint:
 		d.state = Missing
 		d.note(KindGone, nil)
-	case d.fingerprint != d.known.Fingerprint:
-		d.note(KindChanged, nil)
 	default:
-		d.state, d.placed = Done, true
-		if b.settings.GetAcceptPageDifferences() {
-			return b.checkPages(d)
-		}
+		return b.judgeRegistered(d)
 	}
 	return nil
 }
@@ -332,6 +330,6 @@ func (b *builder) store(d *draft, count *nodepb.ImportCount) (err error) {
 			return err
 		}
 	}
-	newer := d.state == Done && d.modNanos > d.known.At.UnixNano()
+	newer := d.state == Done && d.mayBeReplaced()
 	return b.exec(insertItem, d.id, d.key, d.fingerprint[:], int(d.state), id, d.sheet.id, d.line(), int64(count.Rows), int64(count.Files), count.SizeBytes, record, newer)
 }

@@ -64,6 +64,15 @@ type identity struct {
 	paths, all sum
 	byRow      bool // its paths do not tell it from others, since it shares its files or has none
 	row        sum  // of its elements
+	times      Times
+}
+
+// Times is a digest of the modification times of an item's files, in any order.
+type Times uint64
+
+// Add adds a file.
+func (t *Times) Add(path string, modNanos int64) {
+	*t += Times(traitOf(hashOf("t", path, strconv.FormatInt(modNanos, 10))))
 }
 
 // addElement leaves out what changes with other rows: the running number, and the description of the volume.
@@ -107,7 +116,13 @@ type Known struct {
 	Standing    Standing
 	Record      string      // registration number, if there is one
 	Fingerprint Fingerprint // with Imported and Cleared
-	At          time.Time   // of its registration, with Imported
+
+	// With Imported:
+	Ordinal    int       // in its record
+	At         time.Time // when its files were last known to be the registered ones
+	Times      Times     // that they had then; 0 = not known
+	Unverified bool      // release 0.4 has registered it
+	Unasked    bool      // likewise, and no officer is known to have cleared its row
 
 	// Problems say why an item is Ended or Confirmed, if more is known. With them a confirmed item keeps its key, so that it can be let in.
 	Problems []*nodepb.ImportProblem

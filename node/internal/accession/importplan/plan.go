@@ -127,8 +127,8 @@ func items(q querier, condition string, args ...any) (all []*Item, _ error) {
 	return all, err
 }
 
-// withKey selects the first of the rows that have a key.
-const withKey = "key = ? ORDER BY i.id LIMIT 1"
+// withKey selects the first of the rows that have a key, or the one that waits for a comparison.
+const withKey = "key = ? ORDER BY newer DESC, i.id LIMIT 1"
 
 // Item returns the item with a key, or [ErrNoItem].
 func (p *Plan) Item(key Key) (*Item, error) {
@@ -169,7 +169,7 @@ func (p *Plan) Next(skip func(Key) bool) (next []*Item, _ error) {
 	return next, nil
 }
 
-// Newer returns registered items that have a file which is newer than their registration. Each stays until it is settled: as [Done] if its
+// Newer returns registered items whose files may have been replaced, as their times show. Each stays until it is settled: as [Done] if its
 // digests are the registered ones, and else as [SetAside] with a problem of [KindChanged].
 func (p *Plan) Newer(limit int) ([]*Item, error) {
 	p.mu.Lock()
@@ -199,6 +199,21 @@ func (p *Plan) Records() (numbers []string, _ error) {
 		return rows.Scan(&numbers[len(numbers)-1])
 	})
 	return numbers, err
+}
+
+// RegisteredItems counts, by record, the items that are registered as the source has them. It reads all items.
+func (p *Plan) RegisteredItems() (map[string]int, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	counts := map[string]int{}
+	return counts, each(p.db, "SELECT record, count(DISTINCT key) FROM item WHERE state = ? GROUP BY record", []any{int(Done)}, func(rows *sql.Rows) error {
+		var record string
+		var n int
+		err := rows.Scan(&record, &n)
+		counts[record] = n
+		return err
+	})
 }
 
 // KeysIn returns the items that the plan has seen registered in a record. It reads all items.

@@ -25,6 +25,8 @@ type entry struct {
 	isFolder  bool   // that cannot be read
 	kind      string // of its problem; "" for an ordinary file
 	detail    error
+
+	changeNanos int64 // when it, or a folder that it lies in, may last have been put in its place
 }
 
 // child is a name in a folder.
@@ -137,6 +139,7 @@ func (s *Source) walk(ctx context.Context, catalogues []string, visit func(*entr
 			own[rel] = true
 		}
 	}
+	var movedNanos int64 // the latest of the folders that are open
 	var folder func(parent *os.Root, raw, prefix string, usable bool) (fault, _ error)
 	folder = func(parent *os.Root, raw, prefix string, usable bool) (fault, _ error) {
 		return s.eachChild(ctx, parent, raw, func(dir *os.Root, c *child) (err error) {
@@ -149,6 +152,10 @@ func (s *Source) walk(ctx context.Context, catalogues []string, visit func(*entr
 				e.detail, err = s.faultOf(ctx, c.err)
 			case c.info.IsDir() && strings.Count(prefix, "/") < intake.MaxSegments:
 				e.kind, e.isFolder = KindUnreadable, true
+				defer func(before int64) { movedNanos = before }(movedNanos)
+				if at := changeNanos(c.info); at != c.info.ModTime().UnixNano() { // a new file sets both, and a move only one
+					movedNanos = max(movedNanos, at)
+				}
 				if e.detail, err = folder(dir, c.raw, e.path+"/", usable && c.usable); e.detail == nil {
 					return err
 				}
@@ -156,6 +163,7 @@ func (s *Source) walk(ctx context.Context, catalogues []string, visit func(*entr
 				e.kind, e.detail = KindLink, ErrIrregular
 			default:
 				e.sizeBytes, e.modNanos = c.info.Size(), c.info.ModTime().UnixNano()
+				e.changeNanos = max(changeNanos(c.info), movedNanos)
 				if !usable || !c.usable || intake.CheckPath(e.path) != nil {
 					e.kind, e.detail = KindBadFile, message.New("import_plan.name")
 				}

@@ -163,8 +163,8 @@ func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time, 
 		return nil, err
 	}
 	return &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: title, Formed: uint32(t.Formed),
-		RetentionYears: int32(t.Retention),
-		UntilMillis:    call.MillisOf(until), State: recordinfo.PhaseName(registry.StateOf(rec)), Held: registry.Held(rec)}, nil
+		RetentionYears: int32(t.Retention), UnverifiedImport: s.unverifiedImport(ctx, rec),
+		UntilMillis: call.MillisOf(until), State: recordinfo.PhaseName(registry.StateOf(rec)), Held: registry.Held(rec)}, nil
 }
 
 // doomed returns the positions of records that some appraisal, which nobody has stopped, has on its list.
@@ -610,7 +610,7 @@ func (s *Service) view(ctx context.Context, d *registrypb.Disposal) (*nodepb.Dis
 			return nil, err
 		}
 		r := &nodepb.DisposedRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), KeepUntilMillis: x.GetKeepUntilMillis(),
-			Held: registry.Held(rec)}
+			Held: registry.Held(rec), UnverifiedImport: s.unverifiedImport(ctx, rec)}
 		if bytes.Equal(rec.GetDisposal(), d.GetAppraisal().GetId()) {
 			r.DestroyedAtMillis = rec.GetDestroyedAtMillis()
 		}

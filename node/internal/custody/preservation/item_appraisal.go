@@ -257,10 +257,11 @@ func (s *Service) itemViews(ctx context.Context, a *registrypb.Appraisal) (views
 				return nil, err
 			}
 		}
-		staying := items.staying(among(x.GetOrdinals()))
+		staying, unverified := items.staying(among(x.GetOrdinals())), s.unverifiedImport(ctx, rec)
 		for _, ordinal := range x.GetOrdinals() {
 			id := item.ID{Record: rec.GetNumber(), Ordinal: int(ordinal)}
-			v := &nodepb.DisposedRecord{Number: id.String(), Registrant: rec.GetRegistrant(), KeepUntilMillis: x.GetKeepUntilMillis(), Held: registry.Held(rec)}
+			v := &nodepb.DisposedRecord{Number: id.String(), Registrant: rec.GetRegistrant(), KeepUntilMillis: x.GetKeepUntilMillis(), Held: registry.Held(rec),
+				UnverifiedImport: unverified}
 			if x.GetKeepUntilMillis() == 0 {
 				v.DestroyedAtMillis = cmp.Or(registry.ItemDestroyedAt(rec, id.Ordinal), rec.GetDestroyedAtMillis())
 			}

@@ -122,7 +122,7 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 	}
 	title, _, _ := hidden.Title()
 	of := &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: clip(title), State: recordinfo.PhaseName(registry.StateOf(rec)),
-		Held: registry.Held(rec)}
+		Held: registry.Held(rec), UnverifiedImport: s.unverifiedImport(ctx, rec)}
 	isListed := among(p.listed[seq])
 	isDue := func(x *keptItem) bool { return x.hasContent() && x.end.before(p.horizon) && !isListed(x) }
 	staying := items.staying(isDue)

@@ -3,6 +3,7 @@
 package preservation
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 
@@ -20,6 +21,7 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/registry/catalogue"
+	"dengbei/registry/registrypb"
 )
 
 // Config is what a [Service] works with.
@@ -40,6 +42,8 @@ type Config struct {
 	Files        *filelist.Lists
 	Units        *units.Service
 	Lists        *itemlist.Lists
+
+	UnverifiedImport func(context.Context, *registrypb.Record) bool // reports that release 0.4 may have misread its terms
 }
 
 // Service re-inspects records and disposes of them. It is safe for concurrent use.
@@ -61,6 +65,8 @@ type Service struct {
 	units     *units.Service
 	lists     *itemlist.Lists
 
+	unverifiedImport func(context.Context, *registrypb.Record) bool
+
 	inspected *throughput.Meter // in bytes
 
 	registeredEnds sync.Map // by position of the record, so that reminders unseal each one once
@@ -73,7 +79,7 @@ func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses,
 		repos: c.Repositories, catalogue: c.Catalogue, pipeline: c.Pipeline, storage: c.Storage, offsite: c.Offsite,
-		records: c.Records, files: c.Files, units: c.Units, lists: c.Lists,
+		records: c.Records, files: c.Files, units: c.Units, lists: c.Lists, unverifiedImport: c.UnverifiedImport,
 		inspected: throughput.Open(c.Node, c.Log, "inspection", c.Node.Preservation.Every),
 	}
 }

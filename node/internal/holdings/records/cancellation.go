@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/message"
@@ -29,7 +30,19 @@ func (s RecordsServer) PrepareCancellation(ctx context.Context, req *nodepb.Prep
 	if err != nil {
 		return nil, err
 	}
-	reason := strings.TrimSpace(req.GetReason())
+	c, err := s.preparation(ctx, rec, req.GetReason(), false)
+	if err != nil {
+		return nil, err
+	}
+	return s.proposeAbout(ctx, rec, c)
+}
+
+// hiddenWithImport is sealed with a cancellation whose items are to be imported again. So that outlives the import and the node.
+const hiddenWithImport = "with_import"
+
+// preparation returns the caller's half of a cancellation.
+func (s *Service) preparation(ctx context.Context, rec *registrypb.Record, reason string, withImport bool) (_ *registrypb.Command, err error) {
+	reason = strings.TrimSpace(reason)
 	if _, err := life.Next(registry.StateOf(rec), life.Prepare, life.Holds{life.Reasoned: reason != ""}); err != nil {
 		return nil, fmt.Errorf("%w: %w: %w", message.New("about.record", "record", rec.GetNumber()), rpc.ErrState, err)
 	}
@@ -38,7 +51,9 @@ func (s RecordsServer) PrepareCancellation(ctx context.Context, req *nodepb.Prep
 	}
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
 	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{keyring.HiddenReason: reason, keyring.HiddenPreparedBy: by}}
-	rand.Read(hidden.Seed)
+	if rand.Read(hidden.Seed); withImport {
+		hidden.Fields[hiddenWithImport] = "true"
+	}
 	c := &registrypb.PrepareCancellation{
 		Authority: s.c.Node.Centre, Number: rec.GetNumber(), Seq: rec.GetSeq(), Seed: make([]byte, tlog.SeedSize),
 		ExpiresAtMillis: time.Now().Add(s.c.Node.CancellationValid).UnixMilli(),
@@ -54,7 +69,7 @@ func (s RecordsServer) PrepareCancellation(ctx context.Context, req *nodepb.Prep
 		return nil, err
 	}
 	s.NoteFirstStep(rec.GetSeq())
-	return s.proposeAbout(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_PrepareCancellation{PrepareCancellation: c}})
+	return &registrypb.Command{Kind: &registrypb.Command_PrepareCancellation{PrepareCancellation: c}}, nil
 }
 
 // Cancel takes the decision of another officer, and ends the record.
@@ -67,6 +82,44 @@ func (s RecordsServer) Cancel(ctx context.Context, req *nodepb.CancelRequest) (*
 	if prepared == nil || !bytes.Equal(prepared.GetSeed(), req.GetSeed()) {
 		return nil, message.New("about.record", "record", rec.GetNumber()).Wrap(registry.ErrNotPrepared)
 	}
+	c, err := s.decision(rec, prepared, call.AccountOf(rpc.CallerOf(ctx).Subject))
+	if err != nil {
+		return nil, err
+	}
+	return s.proposeAbout(ctx, rec, c)
+}
+
+// CancelImported takes both steps for an imported record, in a call that a second officer has approved.
+func (s *Service) CancelImported(ctx context.Context, number, reason string) error {
+	rec, err := s.cancellable(ctx, number)
+	if err != nil {
+		return err
+	}
+	first, err := s.preparation(ctx, rec, reason, true)
+	if err != nil {
+		return err
+	}
+	approver := call.AccountOf(identity.Subject{Account: call.Approver(ctx), Code: s.c.Node.Centre})
+	second, err := s.decision(rec, first.GetPrepareCancellation(), approver)
+	if err != nil {
+		return err
+	}
+
+	if _, err := s.c.Ledger.ProposeOne(ctx, first); err != nil {
+		return err
+	}
+	_, err = s.c.Ledger.ProposeOne(ctx, second)
+	return err
+}
+
+// IsCancelledWithImport reports whether [Service.CancelImported] has ended a record. Without the key it does not know, and says no.
+func (s *Service) IsCancelledWithImport(rec *registrypb.Record) bool {
+	hidden, err := s.c.Keys.OpenHidden(rec.GetEnded().GetSealed())
+	return err == nil && hidden.Fields[hiddenWithImport] != ""
+}
+
+// decision returns the second officer's half of a cancellation.
+func (s *Service) decision(rec *registrypb.Record, prepared *registrypb.PrepareCancellation, by string) (*registrypb.Command, error) {
 	hidden, err := s.c.Keys.OpenHidden(prepared.GetSealed())
 	if err != nil {
 		return nil, fmt.Errorf("%w: the prepared cancellation cannot be read here, prepare it again: %w: %w",
@@ -77,7 +130,6 @@ func (s RecordsServer) Cancel(ctx context.Context, req *nodepb.CancelRequest) (*
 		return nil, fmt.Errorf("%w: the log holds another reason than the one sealed with it, prepare it again: %w",
 			message.New("about.record", "record", rec.GetNumber()), rpc.ErrState)
 	}
-	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
 	hidden.Fields[keyring.HiddenDecidedBy] = by
 	c := &registrypb.CancelRecord{Authority: s.c.Node.Centre, Seq: rec.GetSeq(), Seed: prepared.GetSeed()}
 	if c.Officer, err = hidden.NoticeDigest(tlog.NoticePreparedBy, by); err != nil {
@@ -101,7 +153,7 @@ func (s RecordsServer) Cancel(ctx context.Context, req *nodepb.CancelRequest) (*
 	if c.Signature, err = now.SignFor(state, state.Size(), tlog.CancellationStatement(network.GetOrigin(), rec.GetNumber(), rec.GetSeq())); err != nil {
 		return nil, err
 	}
-	return s.proposeAbout(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_CancelRecord{CancelRecord: c}})
+	return &registrypb.Command{Kind: &registrypb.Command_CancelRecord{CancelRecord: c}}, nil
 }
 
 // cancellable returns a record for an officer of the authority that answers for it, as fresh as the registry has it.

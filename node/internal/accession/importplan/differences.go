@@ -1,0 +1,186 @@
+package importplan
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"dengbei/node/message"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+)
+
+// A plan keeps no text of a registered item. So it says what has changed by the names of fields, and by the places of files in the item.
+
+// FileParam is the parameter of a problem's detail that has the place of a file in its registered item, from 1.
+const FileParam = "file"
+
+// judgeRegistered gives its state to a row whose item is in force.
+func (b *builder) judgeRegistered(d *draft) error {
+	changes, changed, err := b.differences(d)
+	switch {
+	case err != nil:
+		return err
+	case changed:
+		d.note(KindChanged, joined(changes))
+		return nil
+	}
+
+	if d.state, d.placed = Done, true; b.settings.GetAcceptPageDifferences() {
+		return b.checkPages(d)
+	}
+	return nil
+}
+
+func joined(all []*message.Message) *message.Message {
+	if len(all) == 0 {
+		return nil
+	}
+	var whole error = all[0]
+	for _, m := range all[1:] {
+		whole = fmt.Errorf("%w; %w", whole, m)
+	}
+	return message.Of(whole)
+}
+
+// differences compares a row and its files with the registered item. Without the item list it only knows whether they differ.
+func (b *builder) differences(d *draft) (changes []*message.Message, changed bool, _ error) {
+	var fields []string
+	for _, f := range d.faults { // release 0.4 may have guessed at the value
+		fields = append(fields, f.Params["column"])
+	}
+	if d.marked && d.known.Unasked {
+		changes = append(changes, message.New("import_plan.now_marked"))
+	}
+
+	if changed = d.fingerprint != d.known.Fingerprint; changed && b.history != nil {
+		list, err := b.history.List(d.known.Record)
+		if err != nil {
+			return nil, false, err
+		}
+		if was := list.At(d.known.Ordinal); was != nil {
+			files, err := b.differingFiles(d, was)
+			if err != nil {
+				return nil, false, err
+			}
+			fields, changes, changed = append(fields, differingFields(d, was, list)...), append(changes, files...), false
+		}
+	}
+
+	if fields = slices.Compact(slices.Sorted(slices.Values(fields))); len(fields) > 0 {
+		changes = slices.Insert(changes, 0, message.New("import_plan.fields_differ", "value", short(strings.Join(fields, "、"))))
+	}
+	return changes, changed || len(changes) > 0, nil
+}
+
+// differingFields returns the names of those in which a row differs from an item of a list.
+func differingFields(d *draft, was *item.Item, list *List) (fields []string) {
+	now, then := valuesByName(d.metadata), valuesByName(elementsOf(was))
+	for name := range then {
+		if now[name] != then[name] {
+			fields = append(fields, name)
+		}
+	}
+	for name := range now {
+		if _, had := then[name]; !had && (list.columns[name] || changesItem(name, d, was)) {
+			fields = append(fields, name)
+		}
+	}
+	return fields
+}
+
+// valuesByName has the elements that count for a fingerprint.
+func valuesByName(metadata []intake.Element) map[string]sum {
+	values := map[string]sum{}
+	for _, e := range metadata {
+		id := identity{all: values[e.Name]}
+		if id.addElement(e.Name, e.Value); id.all != (sum{}) {
+			values[e.Name] = id.all
+		}
+	}
+	return values
+}
+
+// changesItem reports whether a column that the item's record lacks would have it found, kept or shown otherwise.
+func changesItem(column string, d *draft, was *item.Item) bool {
+	fonds, year, retention := GroupOf(was)
+	switch now := groupKeyOf(&d.fields); column {
+	case fieldFonds:
+		return now.fonds != fonds
+	case fieldYear:
+		return now.year != year
+	case fieldRetention:
+		return now.retention != retention
+	case "日期": // release 0.4 read some types of columns as empty
+		return d.known.Unverified
+	case "开放利用意见":
+		return d.fields.Opening != was.Opening
+	case "密级", "商业秘密":
+		return d.fields.Restricted != was.Restricted
+	}
+	return column == fieldCode || column == fieldTitle || column == item.SharedPagesElement || column == item.DigitisationElement
+}
+
+// fileCount counts some files of a registered item, and has the place of the first.
+type fileCount struct{ n, first int }
+
+func (c *fileCount) add(index int) {
+	if c.n++; c.n == 1 {
+		c.first = index + 1
+	}
+}
+
+// differingFiles looks for the files of a registered item in the source. The plan has only the sums of the row's files.
+func (b *builder) differingFiles(d *draft, was *item.Item) (changes []*message.Message, _ error) {
+	var then identity
+	var sizeBytes int64
+	for _, f := range was.Files {
+		then.addFile(f.Path, f.SizeBytes)
+		sizeBytes += f.SizeBytes
+	}
+	if then.paths == d.identity.paths && sizeBytes == d.sizeBytes {
+		return nil, nil
+	}
+
+	var absent, elsewhere, resized fileCount
+	for i, old := range was.Files {
+		f, err := b.source.Open(b.ctx, old.Path)
+		if b.endsBuild(err) {
+			return nil, err
+		} else if err != nil {
+			absent.add(i)
+			continue
+		}
+
+		if !slices.Contains(b.find(old.Path).rows, int32(d.id)) {
+			elsewhere.add(i)
+		} else if f.Size() != old.SizeBytes {
+			resized.add(i)
+		}
+		f.Close()
+	}
+
+	added := int(d.files) - (len(was.Files) - absent.n - elsewhere.n)
+	if absent.n == len(was.Files) && added == absent.n && sizeBytes == d.sizeBytes {
+		return []*message.Message{message.New("import_plan.files_moved")}, nil
+	}
+	if c := resized; c.n > 0 {
+		changes = append(changes, message.New("import_plan.files_resized", "n", strconv.Itoa(c.n), "file", strconv.Itoa(c.first)))
+	}
+	if c := elsewhere; c.n > 0 {
+		changes = append(changes, message.New("import_plan.files_elsewhere", "n", strconv.Itoa(c.n), "file", strconv.Itoa(c.first)))
+	}
+	if c := absent; c.n > 0 {
+		changes = append(changes, message.New("import_plan.files_absent", "n", strconv.Itoa(c.n), "file", strconv.Itoa(c.first)))
+	}
+	if added > 0 {
+		changes = append(changes, message.New("import_plan.files_added", "n", strconv.Itoa(added)))
+	}
+	return changes, nil
+}
+
+// mayBeReplaced reports whether the times of a registered item's files call for a comparison of their content.
+func (d *draft) mayBeReplaced() bool {
+	return d.modNanos > d.known.At.UnixNano() || d.known.Times != 0 && d.known.Times != d.identity.times
+}
