@@ -84,6 +84,7 @@ func TestImportInBrowser(t *testing.T) {
 	x.as(identity.Custodian, x.page).click("#change").until(`document.querySelectorAll("[name=field]")[1].value == "题名"`)
 	x.wantNoTrace(h.code(rowClassified), classifiedTitle)
 	x.inEnglish()
+	x.as(identity.Custodian, x.page).press("#cancel summary").click("#cancel button").until(`document.querySelector("#cancel[open] .problem")`)
 	x.as(identity.Custodian, x.page).press("#discard summary").click("#discard button").until(`document.querySelector("#discard[open] .problem")`).
 		press("[name=sure]").click("#discard button").sees("还没有导入过")
 	var item string

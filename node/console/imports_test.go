@@ -47,6 +47,7 @@ func importNode(role identity.Role, state string) *fakeNode {
 		Problems: []*nodepb.ImportProblem{{Kind: "question", Item: "k1", Code: "J001-1", Path: "甲/1.tif", Page: 2}}, NextPageToken: "more",
 	}
 	n.replies["Imports/KeptOut"] = &nodepb.KeptOutReply{KeptOut: []*nodepb.KeptOut{{Date: "2026-03-05", Rows: []uint32{2}}}}
+	n.replies["Imports/Records"] = &nodepb.ImportRecords{InForce: 3, Changed: []string{"R2"}}
 	n.replies["Imports/Page"] = &nodepb.FilePageReply{Page: 2, Pages: 3}
 	n.replies["Imports/List"] = &nodepb.ListImportsReply{Imports: []*nodepb.ImportStatus{n.replies["Imports/Show"].(*nodepb.ImportStatus)}}
 	n.replies["Reviews/List"] = nil
@@ -113,6 +114,8 @@ func TestImportFormsMakeTheirCalls(t *testing.T) {
 		{"a1/problems", "item=k2&item=k1+k2+&answer=cleared&reason=已解密",
 			&nodepb.AnswerImportRequest{Id: "a1", Items: []string{"k1", "k2"}, Answer: "cleared", Reason: "已解密",
 				KeptOut: []*nodepb.KeptOut{{Date: "2026-03-05", Rows: []uint32{2}}}}},
+		{"a1/cancel", "reason=读错", &nodepb.CancelImportRequest{Id: "a1", Name: "<县政府>", Reason: "读错", Records: 3}},
+		{"a1/cancel", "reason=读错&changed=on", &nodepb.CancelImportRequest{Id: "a1", Name: "<县政府>", Reason: "读错", Records: 1, Only: []string{"R2"}}},
 		{"a1/discard", "sure=on", &nodepb.ImportRequest{Id: "a1"}},
 	} {
 		n := importNode(identity.Custodian, "planned")

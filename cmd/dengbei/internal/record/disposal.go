@@ -71,6 +71,8 @@ type disposedRecordView struct {
 	Destroyed string `json:"destroyed_at,omitempty"`
 	Held      bool   `json:"held,omitempty"`
 
+	UnverifiedImport bool `json:"unverified_import,omitempty"`
+
 	Code        string `json:"code,omitempty"`         // of an item
 	SharedFiles uint32 `json:"shared_files,omitempty"` // of an item: they stay with another one
 }
@@ -78,7 +80,8 @@ type disposedRecordView struct {
 func disposedOf(all []*nodepb.DisposedRecord) (views []disposedRecordView) {
 	for _, r := range all {
 		views = append(views, disposedRecordView{Number: r.GetNumber(), Title: r.GetTitle(), Verdict: cmp.Or(keptUntil(r.GetKeepUntilMillis()), "destroy"),
-			Destroyed: term.Instant(r.GetDestroyedAtMillis()), Held: r.GetHeld(), Code: r.GetCode(), SharedFiles: r.GetSharedFiles()})
+			Destroyed: term.Instant(r.GetDestroyedAtMillis()), Held: r.GetHeld(), Code: r.GetCode(), SharedFiles: r.GetSharedFiles(),
+			UnverifiedImport: r.GetUnverifiedImport()})
 	}
 	return views
 }
@@ -170,6 +173,9 @@ func (v disposalView) text(w io.Writer) {
 			what = "to be destroyed"
 		case r.Verdict != "permanent":
 			what = "kept until " + r.Verdict
+		}
+		if r.UnverifiedImport && r.Destroyed == "" {
+			what += "; warning: " + unverifiedImport
 		}
 		if r.SharedFiles > 0 {
 			what += fmt.Sprintf("; shared files that stay: %d", r.SharedFiles)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -63,9 +64,13 @@ type dueRecordView struct {
 	State      string `json:"state"`
 	Held       bool   `json:"held,omitempty"`
 
+	UnverifiedImport bool `json:"unverified_import,omitempty"`
+
 	Code        string `json:"code,omitempty"`         // of an item
 	SharedFiles uint32 `json:"shared_files,omitempty"` // of an item: they stay with one that is not due
 }
+
+const unverifiedImport = "release 0.4 imported it and may have misread its term, so plan its import again first"
 
 // keptContainerView stands for items that are due, and lie in a file that cannot be cut.
 type keptContainerView struct {
@@ -86,13 +91,14 @@ func listDue(ctx context.Context, c *rpc.Client, req *nodepb.DueRecordsRequest) 
 		}
 		for _, x := range r.GetRecords() {
 			v.Records = append(v.Records, dueRecordView{Number: x.GetNumber(), Registrant: x.GetRegistrant(), Title: x.GetTitle(), Formed: x.GetFormed(),
-				Retention: x.GetRetentionYears(), Until: term.Instant(x.GetUntilMillis()), State: x.GetState(), Held: x.GetHeld()})
+				Retention: x.GetRetentionYears(), Until: term.Instant(x.GetUntilMillis()), State: x.GetState(), Held: x.GetHeld(),
+				UnverifiedImport: x.GetUnverifiedImport()})
 		}
 		for _, x := range r.GetItems() {
 			of := x.GetRecord()
 			v.Items = append(v.Items, dueRecordView{Number: x.GetId(), Registrant: of.GetRegistrant(), Title: x.GetTitle(), Formed: x.GetFormed(),
 				Retention: x.GetRetentionYears(), Until: term.Instant(x.GetUntilMillis()), State: of.GetState(), Held: of.GetHeld(), Code: x.GetCode(),
-				SharedFiles: x.GetSharedFiles()})
+				SharedFiles: x.GetSharedFiles(), UnverifiedImport: of.GetUnverifiedImport()})
 		}
 		for _, x := range r.GetContainers() {
 			of := x.GetRecord()
@@ -116,6 +122,11 @@ func (v dueListView) text(w io.Writer) {
 			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\n", r.Number, r.Until, r.Formed, r.State, term.Safe(r.Registrant), term.Safe(r.Title))
 		}
 	}
+	for _, r := range slices.Concat(v.Records, v.Items) {
+		if r.UnverifiedImport {
+			fmt.Fprintf(w, "warning for %s: %s\n", r.Number, unverifiedImport)
+		}
+	}
 	for _, c := range v.Containers {
 		fmt.Fprintf(w, "%s has %d items that are due in %s, which cannot be cut and is kept until its last item is due: %s\n", c.Number, c.Items,
 			term.Safe(c.Path), cmp.Or(c.Until, "not known"))
@@ -132,6 +143,9 @@ func (v dueListView) writeTable(w io.Writer) error {
 		note := ""
 		if r.SharedFiles > 0 {
 			note = fmt.Sprintf("%[1]d 个文件为其他件共用，予以保留 files that stay with another item: %[1]d", r.SharedFiles)
+		}
+		if r.UnverifiedImport {
+			note = strings.TrimSpace("由 0.4 版导入，保管期限可能读错，请先重新生成导入方案 " + unverifiedImport + " " + note)
 		}
 		rows = append(rows, []string{r.Number, "", "", sheet.Cell(r.Registrant), sheet.Cell(r.Title), strconv.Itoa(int(r.Formed)),
 			strconv.Itoa(int(r.Retention)), r.Until, sheet.Cell(r.Code), note})

@@ -31,6 +31,7 @@ func Routes() []Route {
 		{"POST /imports/{id}/start", "Imports/Start", true, start},
 		{"POST /imports/{id}/limit", "Imports/Limit", true, limit},
 		{"POST /imports/{id}/plan", "Imports/Plan", true, planAgain},
+		{"POST /imports/{id}/cancel", "Imports/Cancel", true, cancel},
 		{"POST /imports/{id}/discard", "Imports/Discard", true, discard},
 		{"GET /imports/{id}/problems", "Imports/Problems", true, problems},
 		{"POST /imports/{id}/problems", "Imports/Answer", true, problems},

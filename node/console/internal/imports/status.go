@@ -16,6 +16,8 @@ type statusPage struct {
 	Frame
 	*nodepb.ImportStatus
 	Review *nodepb.Review // of its start, while that waits for the second officer
+
+	Cancellation *nodepb.Review // likewise
 }
 
 // status shows an import. A failure stands above the page's buttons.
@@ -44,6 +46,9 @@ func (r *Request) status(failed error) (Reply, error) {
 				p.Review, p.Step = x, stepApproval
 			}
 		}
+	}
+	if p.Cancellation, err = r.waitingCancellation(); err != nil {
+		return Reply{}, err
 	}
 	if !r.Values.Has("from") {
 		from, until := 0, 24

@@ -96,6 +96,7 @@ func appraise(r *Request, withoutTerm bool) error {
 	if next := due.GetNextBeforeSeq(); next != 0 {
 		r.page.Actions = []Link{{Text: r.Text("next"), Href: fmt.Sprintf("%s?after=%d&item=%d", r.job.Path, next, due.GetNextAfterItem())}}
 	}
+	r.warnOfImports(offered.UnverifiedDue(due))
 	r.keptContainers(due.GetContainers())
 	if len(due.GetRecords())+len(due.GetItems()) == 0 {
 		r.section("").Empty = r.Text("disposals.nothing_due")
@@ -135,6 +136,12 @@ func appraise(r *Request, withoutTerm bool) error {
 		return nil
 	}
 	return registerAppraisal(r, group, opinion, verdicts)
+}
+
+func (r *Request) warnOfImports(numbers []string) {
+	if len(numbers) > 0 {
+		*r.section("") = Section{Mood: bad, Text: []string{r.Text("disposals.unverified", r.list(numbers))}}
+	}
 }
 
 // appendVerdict adds what was chosen for a record or an item, if anything was.
@@ -185,6 +192,7 @@ func (r *Request) disposal() (*nodepb.Disposal, error) {
 	if r.job.Form {
 		r.page.Back = href("disposals/show", d.GetId())
 	}
+	r.warnOfImports(offered.UnverifiedIn(d))
 	s, state := r.section(""), r.disposalState(d)
 	r.fact(s, "column.state", strings.TrimSpace(state.Text+" "+state.Note))
 	r.fact(s, "column.by", r.NameAt(d.GetPreparedBy(), d.GetPreparedAtMillis()))
