@@ -66,12 +66,14 @@ func wantEqual(t *testing.T, what, got, want string) {
 	}
 }
 
-func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
-	t.Parallel()
-	const path = "J012-001-005.pdf"
+const volumePath = "J012-001-005.pdf"
+
+// importVolume imports the items A, B and C of a PDF with five pages, and the entry D without files.
+func importVolume(t *testing.T, pdf []byte) *holdings {
+	t.Helper()
 	h := newHoldings(t, 0)
-	c, catalogue := &testCentre{h.Centre}, filepath.Join(h.folder, "目录.csv")
-	must(t, os.MkdirAll(h.folder, 0o700), os.WriteFile(filepath.Join(h.folder, path), volumePDF(), 0o600),
+	catalogue := filepath.Join(h.folder, "目录.csv")
+	must(t, os.MkdirAll(h.folder, 0o700), os.WriteFile(filepath.Join(h.folder, volumePath), pdf, 0o600),
 		os.WriteFile(catalogue, []byte("档号,题名,页号,页数,日期,保管期限\n"+
 			"J012-001-005-001,A,1-2,2,19850305,10年\nJ012-001-005-002,B,3-4,2,19850305,永久\nJ012-001-005-003,C,4-5,2,19850305,永久\n"+
 			"J012-001-006-001,D,1-2,2,19860305,10年\n"), 0o600))
@@ -84,6 +86,29 @@ func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
 	h.planAll()
 	h.start()
 	h.run()
+	return h
+}
+
+func TestAMarkInAVolumeIsAskedOfTheItemWithItsPage(t *testing.T) {
+	t.Parallel()
+	h := importVolume(t, structuretest.TextPDF("海塘", "水闸", "机密★10年", "堤防", "渡口"))
+	h.want("done 1/0/3/0 question:3 shared_file:2 shared_file:4")
+	must(t, errorOf(h.imports.Plan(h.ctx, &nodepb.PlanImportRequest{Id: h.id, Settings: h.show().GetSettings()})))
+	h.planAll()
+	h.start()
+	h.run()
+	h.want("done 1/0/3/0 question:3 shared_file:2 shared_file:4")
+
+	h.answer("question", 3, "cleared")
+	h.planAll()
+	h.run()
+	h.want("done 4/0/0/0")
+}
+
+func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
+	t.Parallel()
+	h := importVolume(t, volumePDF())
+	c := &testCentre{h.Centre}
 	h.want("done 4/0/0/0")
 
 	ids, numbers := map[string]string{}, map[string]string{}
@@ -112,14 +137,14 @@ func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
 		return c.titlesFound(t, officer, &nodepb.ListItemsRequest{Text: words})
 	}
 	seen := func(title string) string {
-		return c.pagesSeen(officer, &nodepb.RecordPageRequest{Number: numbers["A"], Path: path, Item: ids[title]}, 5)
+		return c.pagesSeen(officer, &nodepb.RecordPageRequest{Number: numbers["A"], Path: volumePath, Item: ids[title]}, 5)
 	}
 	for words, want := range map[string]string{"水闸": "A", "泵站": "B", "堤防": "B C", "渡口": "C", "未数字化": "D"} {
 		wantEqual(t, "a search for "+words, found(words), want)
 	}
 	wantEqual(t, "the fonds", c.titlesFound(t, officer, &nodepb.ListItemsRequest{Fonds: new("J012")}), "A B C D")
 	wantEqual(t, "the pages of B", seen("B"), "DENIED DENIED 3/5 4/5 DENIED")
-	first, err := c.Viewer.RecordPage(officer, &nodepb.RecordPageRequest{Number: numbers["A"], Path: path, Item: ids["C"]})
+	first, err := c.Viewer.RecordPage(officer, &nodepb.RecordPageRequest{Number: numbers["A"], Path: volumePath, Item: ids["C"]})
 	wantEqual(t, "the first page of C", fmt.Sprint(outcomeOf(first, err), " ", first.GetFirstPage(), first.GetLastPage()), "4/5 4 5")
 	if x, err := c.Items().Show(officer, &nodepb.ShowItemRequest{Id: ids["D"]}); err != nil || !x.GetNotDigitised() {
 		t.Errorf("the entry without files is %v, %v", x, err)
@@ -162,7 +187,7 @@ func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
 	open("C")
 	served, err := serve("A")
 	must(t, err)
-	if got, err := c.getItems(officer, served.GetId()); err != nil || got != path+"="+string(volumePDF()) {
+	if got, err := c.getItems(officer, served.GetId()); err != nil || got != volumePath+"="+string(volumePDF()) {
 		t.Errorf("an item of an opened volume: %.40q, %v", got, err)
 	}
 
@@ -176,7 +201,7 @@ func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
 	}
 	wantEqual(t, "the pages beside a withheld item", seen(""), "1/5 2/5 DENIED DENIED 5/5")
 	wantEqual(t, "the pages of its neighbour", seen("C"), "DENIED DENIED DENIED shared 5/5")
-	wantEqual(t, "the pages for its question", c.pagesSeen(officer, &nodepb.RecordPageRequest{Number: numbers["A"], Path: path, WithheldItem: ids["B"]}, 5),
+	wantEqual(t, "the pages for its question", c.pagesSeen(officer, &nodepb.RecordPageRequest{Number: numbers["A"], Path: volumePath, WithheldItem: ids["B"]}, 5),
 		"DENIED DENIED 3/5 DENIED DENIED")
 	if got, err := c.getItems(officer, served.GetId()); !errors.Is(err, retrieval.ErrWithheld) {
 		t.Errorf("the volume with a withheld item: %.40q, %v", got, err)

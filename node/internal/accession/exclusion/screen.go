@@ -115,15 +115,15 @@ func (s *Service) registeredWith(ctx context.Context, file digest.Digest) (count
 			continue
 		}
 
-		inRecord := 0
+		paths := map[string]bool{} // the items that share a volume's document count as one
 		err = s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
-			if slices.ContainsFunc(it.Files, func(f item.File) bool { return f.SHA256 == sum }) {
-				inRecord++
+			if i := slices.IndexFunc(it.Files, func(f item.File) bool { return f.SHA256 == sum }); i >= 0 {
+				paths[it.Files[i].FullPath()] = true
 			}
 			return nil
 		})
 		if err == nil {
-			count += inRecord
+			count += len(paths)
 		}
 	}
 	return count, ctx.Err()

@@ -35,6 +35,11 @@ func (r *run) screen(ctx context.Context, b *batch) error {
 		return err
 	}
 
+	beside, err := v.questionsOfSharers(b.items)
+	if err != nil {
+		return err
+	}
+
 	b.asked = map[importplan.Key][]*nodepb.ImportProblem{}
 	found := map[importplan.Key][]exclusion.Match{}
 	for _, it := range b.items {
@@ -50,7 +55,7 @@ func (r *run) screen(ctx context.Context, b *batch) error {
 		if err != nil {
 			return err
 		}
-		if found[it.Key], err = v.unanswered(it, matches, own); err != nil {
+		if found[it.Key], err = v.unanswered(it, matches, slices.Concat(own, beside[it.Key])); err != nil {
 			return err
 		}
 	}
@@ -76,6 +81,32 @@ func (r *run) screen(ctx context.Context, b *batch) error {
 	}
 	b.items = slices.DeleteFunc(b.items, func(it *importplan.Item) bool { return r.deferred[it.Key].item != nil })
 	return nil
+}
+
+// questionsOfSharers returns for each item that shares files the earlier questions about the items that come in only together with it.
+// Such a question holds them all until it is answered, so the others are not asked about the same file again.
+func (v *standings) questionsOfSharers(items []*importplan.Item) (map[importplan.Key][]*registrypb.Exclusion, error) {
+	beside := map[importplan.Key][]*registrypb.Exclusion{}
+	sharing := slices.DeleteFunc(slices.Clone(items), func(it *importplan.Item) bool { return !it.Shares() })
+	for _, bundle := range importplan.Bundles(sharing) {
+		var questions []*registrypb.Exclusion
+		for _, it := range bundle {
+			own, err := v.exclusions.OfItem(it.Key, it.Code)
+			if err != nil {
+				return nil, err
+			}
+			for _, x := range own {
+				if exclusion.IsQuestion(x) {
+					questions = append(questions, x)
+				}
+			}
+		}
+
+		for _, it := range bundle {
+			beside[it.Key] = questions
+		}
+	}
+	return beside, nil
 }
 
 // sharerOf names an item for the count of those that have a file. The items of one volume's document count as one.

@@ -13,6 +13,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry/delivery"
@@ -204,10 +205,12 @@ type itemPlaces struct {
 	sheet       map[string]string // what precedes the number in such a place, by catalogue
 	multiline   bool              // some rows have several lines
 	contents    []digest.Digest   // of the paths and digests of each item's files
+
+	holders map[string]itemlist.Holders // of shared files, by path
 }
 
 func (r *ImportRecord) places(ctx context.Context) (*itemPlaces, error) {
-	p := &itemPlaces{files: map[string]int{}, rows: map[string]int{}, sheet: map[string]string{}}
+	p := &itemPlaces{files: map[string]int{}, rows: map[string]int{}, sheet: map[string]string{}, holders: map[string]itemlist.Holders{}}
 	sums := map[string]digest.Digest{}
 	for _, f := range r.Record.Files {
 		sums[f.Path] = f.SHA256
@@ -227,6 +230,11 @@ func (r *ImportRecord) places(ctx context.Context) (*itemPlaces, error) {
 				row++
 				catalogue, _, _ := strings.Cut(it.Path, ":")
 				p.rows[it.Path], p.sheet[catalogue] = n, strings.TrimRight(it.Path, "0123456789")
+				if h := itemlist.HolderOf(n+1, it); h.Last > 0 {
+					for _, name := range it.Files {
+						p.holders[name] = append(p.holders[name], h)
+					}
+				}
 			}
 			return nil
 		}})
@@ -235,6 +243,10 @@ func (r *ImportRecord) places(ctx context.Context) (*itemPlaces, error) {
 
 // of returns the item of a finding, and the file if it is in one. Without ok, the item is the first.
 func (p *itemPlaces) of(f fournature.Finding) (item int, file string, ok bool) {
+	page, _ := strconv.Atoi(f.Params["page"])
+	if on := p.holders[f.Path].On(page); len(on) > 0 { // of two, the one that begins there, where a mark stands
+		return on[len(on)-1].Ordinal - 1, f.Path, true
+	}
 	for file = f.Path; file != ""; file = file[:max(0, strings.LastIndexByte(file, '/'))] { // it may be a member of a container
 		if item, ok = p.files[file]; ok {
 			return item, file, true

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"dengbei/node/message"
+	"dengbei/registry/delivery"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
@@ -27,6 +28,11 @@ func holderOf(ordinal int, it *item.Item) Holder {
 		}
 	}
 	return h
+}
+
+// HolderOf returns a row of a delivery as a holder of its files.
+func HolderOf(ordinal int, row *delivery.Item) Holder {
+	return holderOf(ordinal, newItem(row.Fields(), delivery.Fields{}, row.Metadata))
 }
 
 func parsePages(text string) (first, last int) {
