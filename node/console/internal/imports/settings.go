@@ -230,7 +230,9 @@ func (r *Request) mapping(s *nodepb.ImportSettings) (Reply, error) {
 	for _, sheet := range p.Sheets {
 		p.Unread += min(1, len(sheet.GetUnread()))
 		for _, row := range sheet.GetSamples() {
-			p.Sampled, p.Found = p.Sampled+1, p.Found+min(1, len(row.GetFiles()))
+			if len(row.GetFiles()) > 0 || p.NeedsFiles(sheet) {
+				p.Sampled, p.Found = p.Sampled+1, p.Found+min(1, len(row.GetFiles()))
+			}
 		}
 	}
 	p.Match, p.Classes = p.Field("select", "match", "imports.match"), p.Field("select", "class", "field.class")

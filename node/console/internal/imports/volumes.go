@@ -46,6 +46,11 @@ func (p *mappingPage) volumeChoices(applied bool) {
 	}
 }
 
+// NeedsFiles is false for a table of volumes beside one of items, which have the files.
+func (p mappingPage) NeedsFiles(sheet *nodepb.ImportSheet) bool {
+	return !sheet.GetVolumes() || !slices.ContainsFunc(p.Sheets, func(other *nodepb.ImportSheet) bool { return !other.GetVolumes() })
+}
+
 // notProposed stands in the form for the proposal once staff have chosen. It is the name of no table.
 const notProposed = "chosen"
 
