@@ -177,8 +177,6 @@ func (b *builder) judge(d *draft) error {
 		d.note(KindChanged, b.unfit(d.row))
 	case len(b.misread(d.row)) > 0:
 		d.note(KindChanged, b.misread(d.row)[0])
-	case len(b.doubts(d)) > 0: // an earlier release has guessed
-		d.note(KindChanged, b.doubts(d)[0])
 	case d.files == 0 && !b.isWithoutFiles(d.row) && d.fingerprint != d.known.Fingerprint:
 		d.state = Missing
 		d.note(KindGone, nil)

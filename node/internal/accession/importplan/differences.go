@@ -50,6 +50,7 @@ func (b *builder) differences(d *draft) (changes []*message.Message, changed boo
 	for _, f := range d.faults { // release 0.4 may have guessed at the value
 		fields = append(fields, f.Params["column"])
 	}
+	changes = b.doubts(d)
 	if d.marked && d.known.Unasked {
 		changes = append(changes, message.New("import_plan.now_marked"))
 	}
