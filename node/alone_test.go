@@ -149,6 +149,8 @@ func reviewedRequests(t *testing.T, method string) (all []proto.Message) {
 			protoreflect.Uint32Kind: protoreflect.ValueOfUint32(1),
 		}[f.Kind()]
 		switch {
+		case f.IsList() && f.Message() != nil:
+			m.Mutable(f).List().AppendMutable()
 		case !ok:
 			t.Fatalf("%s: give the field %s a value here", method, name)
 		case f.IsList():

@@ -344,9 +344,10 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.waits("import", "custodian", "旧馆藏")
 			o.waits("import_question", staff, "旧馆藏")
 		},
-		"import_classified": func(_ *testing.T, o *office) {
-			o.injected = []*nodepb.DueItem{{Kind: "import_classified", Subject: "330000-2026-000001-5", SinceMillis: 1}}
-			o.waits("import_classified", staff, "/records/purge?id=330000-2026-000001-5")
+		"import_classified": func(t *testing.T, o *office) {
+			number := o.RegisteredRecords(t, "涉密页")[0].GetNumber()
+			o.injected = []*nodepb.DueItem{{Kind: "import_classified", Subject: number, SinceMillis: 1}}
+			o.waits("import_classified", staff, "/records/purge?id="+number)
 		},
 		"proposal receipt": func(t *testing.T, o *office) {
 			lost := digest.Of([]byte("lost")).Hex()
