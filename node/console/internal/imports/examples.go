@@ -26,13 +26,13 @@ type examplePage struct {
 
 // examples shows some waiting items beside their first and last pages.
 func examples(r *Request) (Reply, error) {
-	s, err := r.show(r.ID)
-	if err != nil {
-		return Reply{}, err
-	}
 	found, err := r.Imports.Examples(r.Ctx, &nodepb.ImportRequest{Id: r.ID})
 	if err != nil {
 		return r.status(err)
+	}
+	s, err := r.show(r.ID)
+	if err != nil {
+		return Reply{}, err
 	}
 
 	p := examplesPage{Frame: r.frame(0), Import: s}
