@@ -108,7 +108,7 @@ func (c *usedCentre) specialRequests(method string) (all []proto.Message) {
 		all = append(all, &nodepb.ListVersionsRequest{Registrant: usedUnit, Name: "db"})
 	case "Imports/Preview":
 		all = append(all, c.importSettings())
-	case "Imports/KeptOut":
+	case "ImportChecks/KeptOut":
 		all = append(all, &nodepb.KeptOutRequest{Id: c.values["Imports.id"][0], Items: c.values["Imports.item"]})
 	case "OfflineSets/Plan":
 		all = append(all, c.offlineSet())

@@ -362,6 +362,7 @@ func (c *usedCentre) importHoldings() {
 	c.do(custodian.Imports.Limit(ctx, &nodepb.LimitImportRequest{Id: id, Limits: &nodepb.ImportLimits{BytesPerSecond: 1 << 30}}))
 
 	c.note("Imports.id", id)
+	c.note("ImportChecks.id", id)
 	c.note("Imports.item", questions.GetProblems()[1].GetItem(), questions.GetProblems()[2].GetItem())
 	c.note("Imports.path", c.source)
 	c.note("text", "馆藏")

@@ -137,6 +137,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterViewerServer(s, n.services.Viewer)
 	nodepb.RegisterConversionsServer(s, conversion.Server{Service: n.services.Conversion})
 	nodepb.RegisterImportsServer(s, importer.Server{Service: n.services.Imports})
+	nodepb.RegisterImportChecksServer(s, importer.Server{Service: n.services.Imports})
 	nodepb.RegisterRecordsServer(s, n.recordsService())
 	nodepb.RegisterItemSearchServer(s, search.Server{Service: n.services.Search})
 	nodepb.RegisterFullTextServer(s, search.FullTextServer{Service: n.services.Search})

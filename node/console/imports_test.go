@@ -25,7 +25,7 @@ func importNode(role identity.Role, state string) *fakeNode {
 		{Field: "保管期限", Heading: "BGQX", Value: "1", Rows: 3, Unread: true}, {Field: "密级", Heading: "MJ", Value: "0", Rows: 2, Means: "公开", Mapped: true},
 		{Field: "密级", Heading: "MJ", Value: "机密", Rows: 1, Means: "机密", Fixed: true},
 	}}
-	n.replies["Imports/Examples"] = &nodepb.ImportExamples{Examples: []*nodepb.ImportExample{{Title: "<县志>", FirstPath: "1.tif", FirstPage: 1, LastPath: "9.tif"}}}
+	n.replies["ImportChecks/Examples"] = &nodepb.ImportExamples{Examples: []*nodepb.ImportExample{{Title: "<县志>", FirstPath: "1.tif", FirstPage: 1, LastPath: "9.tif"}}}
 	n.replies["Imports/Show"] = &nodepb.ImportStatus{
 		Id: "a1", State: state, Plan: "d1", FreeBytes: 1e12, NeededBytes: 7e12, SecondsLeft: 9 * 86400, Records: 12,
 		Limits: &nodepb.ImportLimits{Hours: "20-6", BytesPerSecond: 5e6, Paused: state == "paused"},
@@ -46,8 +46,8 @@ func importNode(role identity.Role, state string) *fakeNode {
 	n.replies["Imports/Problems"] = &nodepb.ListImportProblemsReply{
 		Problems: []*nodepb.ImportProblem{{Kind: "question", Item: "k1", Code: "J001-1", Path: "甲/1.tif", Page: 2}}, NextPageToken: "more",
 	}
-	n.replies["Imports/KeptOut"] = &nodepb.KeptOutReply{KeptOut: []*nodepb.KeptOut{{Date: "2026-03-05", Rows: []uint32{2}}}}
-	n.replies["Imports/Records"] = &nodepb.ImportRecords{InForce: 3, Changed: []string{"R2"}}
+	n.replies["ImportChecks/KeptOut"] = &nodepb.KeptOutReply{KeptOut: []*nodepb.KeptOut{{Date: "2026-03-05", Rows: []uint32{2}}}}
+	n.replies["ImportChecks/Records"] = &nodepb.ImportRecords{InForce: 3, Changed: []string{"R2"}}
 	n.replies["Imports/Page"] = &nodepb.FilePageReply{Page: 2, Pages: 3}
 	n.replies["Imports/List"] = &nodepb.ListImportsReply{Imports: []*nodepb.ImportStatus{n.replies["Imports/Show"].(*nodepb.ImportStatus)}}
 	n.replies["Reviews/List"] = nil

@@ -2940,7 +2940,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x04date\x18\x02 \x01(\tR\x04date\x12\x12\n" +
 	"\x04rows\x18\x03 \x03(\rR\x04rows\"&\n" +
 	"\fImportReport\x12\x16\n" +
-	"\x06signed\x18\x01 \x01(\fR\x06signed2\xfc\f\n" +
+	"\x06signed\x18\x01 \x01(\fR\x06signed2\xf2\t\n" +
 	"\aImports\x12^\n" +
 	"\x06Browse\x12$.dengbei.node.v1.BrowseImportRequest\x1a\x1d.dengbei.node.v1.ImportFolder\"\x0f\u0083\x1c\b\n" +
 	"\x01\a\x12\x01\x04\x18\x02\x90\x02\x01\x12Y\n" +
@@ -2960,25 +2960,26 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x02\x06\a\x10\x00\x12[\n" +
 	"\x05Limit\x12#.dengbei.node.v1.LimitImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"\x0e\u0083\x1c\n" +
 	"\n" +
-	"\x02\x06\a\x18\x03\"\x02id\x12a\n" +
-	"\bExamples\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1f.dengbei.node.v1.ImportExamples\"\x14\u0083\x1c\r\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x90\x02\x01\x12]\n" +
+	"\x02\x06\a\x18\x03\"\x02id\x12]\n" +
 	"\x04Page\x12\".dengbei.node.v1.ImportPageRequest\x1a\x1e.dengbei.node.v1.FilePageReply\"\x11\u0083\x1c\r\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x12]\n" +
-	"\aKeptOut\x12\x1f.dengbei.node.v1.KeptOutRequest\x1a\x1d.dengbei.node.v1.KeptOutReply\"\x12\u0083\x1c\x0e\n" +
-	"\x02\x06\a\x12\x02\x04\x05\x18\x02\"\x02id\x12\xb4\x01\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x12\xb4\x01\n" +
 	"\x06Answer\x12$.dengbei.node.v1.AnswerImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"e\u0083\x1ca\n" +
 	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2R\n" +
 	"\x02\x06\a\x10\x00\"\bkept_out2@if it lets in an item that was purged or confirmed as classified\x12Z\n" +
 	"\x06Report\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1d.dengbei.node.v1.ImportReport\"\x11\u0083\x1c\r\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id\x12]\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id\x12`\n" +
+	"\aDiscard\x12\x1e.dengbei.node.v1.ImportRequest\x1a#.dengbei.node.v1.DiscardImportReply\"\x10\u0083\x1c\f\n" +
+	"\x01\a\x12\x01\x04\x18\x03\"\x02id2\x98\x03\n" +
+	"\fImportChecks\x12a\n" +
+	"\bExamples\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1f.dengbei.node.v1.ImportExamples\"\x14\u0083\x1c\r\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x90\x02\x01\x12]\n" +
+	"\aKeptOut\x12\x1f.dengbei.node.v1.KeptOutRequest\x1a\x1d.dengbei.node.v1.KeptOutReply\"\x12\u0083\x1c\x0e\n" +
+	"\x02\x06\a\x12\x02\x04\x05\x18\x02\"\x02id\x12]\n" +
 	"\aRecords\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1e.dengbei.node.v1.ImportRecords\"\x12\u0083\x1c\x0e\n" +
 	"\x02\x06\a\x12\x02\x04\x05\x18\x02\"\x02id\x12g\n" +
 	"\x06Cancel\x12$.dengbei.node.v1.CancelImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"\x18\u0083\x1c\x14\n" +
 	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2\x05\n" +
-	"\x01\x06\x10\x00\x12`\n" +
-	"\aDiscard\x12\x1e.dengbei.node.v1.ImportRequest\x1a#.dengbei.node.v1.DiscardImportReply\"\x10\u0083\x1c\f\n" +
-	"\x01\a\x12\x01\x04\x18\x03\"\x02idB\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x01\x06\x10\x00B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_import_proto_rawDescOnce sync.Once
@@ -3076,14 +3077,14 @@ var file_node_nodepb_import_proto_depIdxs = []int32{
 	28, // 38: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
 	19, // 39: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
 	20, // 40: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
-	13, // 41: dengbei.node.v1.Imports.Examples:input_type -> dengbei.node.v1.ImportRequest
-	31, // 42: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
-	33, // 43: dengbei.node.v1.Imports.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
-	32, // 44: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
-	13, // 45: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
-	13, // 46: dengbei.node.v1.Imports.Records:input_type -> dengbei.node.v1.ImportRequest
-	16, // 47: dengbei.node.v1.Imports.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
-	13, // 48: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	31, // 41: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
+	32, // 42: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
+	13, // 43: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
+	13, // 44: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	13, // 45: dengbei.node.v1.ImportChecks.Examples:input_type -> dengbei.node.v1.ImportRequest
+	33, // 46: dengbei.node.v1.ImportChecks.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
+	13, // 47: dengbei.node.v1.ImportChecks.Records:input_type -> dengbei.node.v1.ImportRequest
+	16, // 48: dengbei.node.v1.ImportChecks.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
 	1,  // 49: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
 	9,  // 50: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
 	22, // 51: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
@@ -3092,14 +3093,14 @@ var file_node_nodepb_import_proto_depIdxs = []int32{
 	29, // 54: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
 	22, // 55: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
 	22, // 56: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
-	6,  // 57: dengbei.node.v1.Imports.Examples:output_type -> dengbei.node.v1.ImportExamples
-	38, // 58: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
-	34, // 59: dengbei.node.v1.Imports.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
-	22, // 60: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
-	36, // 61: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
-	15, // 62: dengbei.node.v1.Imports.Records:output_type -> dengbei.node.v1.ImportRecords
-	22, // 63: dengbei.node.v1.Imports.Cancel:output_type -> dengbei.node.v1.ImportStatus
-	14, // 64: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	38, // 57: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
+	22, // 58: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
+	36, // 59: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
+	14, // 60: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	6,  // 61: dengbei.node.v1.ImportChecks.Examples:output_type -> dengbei.node.v1.ImportExamples
+	34, // 62: dengbei.node.v1.ImportChecks.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
+	15, // 63: dengbei.node.v1.ImportChecks.Records:output_type -> dengbei.node.v1.ImportRecords
+	22, // 64: dengbei.node.v1.ImportChecks.Cancel:output_type -> dengbei.node.v1.ImportStatus
 	49, // [49:65] is the sub-list for method output_type
 	33, // [33:49] is the sub-list for method input_type
 	33, // [33:33] is the sub-list for extension type_name
@@ -3123,7 +3124,7 @@ func file_node_nodepb_import_proto_init() {
 			NumEnums:      0,
 			NumMessages:   37,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_node_nodepb_import_proto_goTypes,
 		DependencyIndexes: file_node_nodepb_import_proto_depIdxs,

@@ -29,13 +29,9 @@ const (
 	Imports_Problems_FullMethodName = "/dengbei.node.v1.Imports/Problems"
 	Imports_Start_FullMethodName    = "/dengbei.node.v1.Imports/Start"
 	Imports_Limit_FullMethodName    = "/dengbei.node.v1.Imports/Limit"
-	Imports_Examples_FullMethodName = "/dengbei.node.v1.Imports/Examples"
 	Imports_Page_FullMethodName     = "/dengbei.node.v1.Imports/Page"
-	Imports_KeptOut_FullMethodName  = "/dengbei.node.v1.Imports/KeptOut"
 	Imports_Answer_FullMethodName   = "/dengbei.node.v1.Imports/Answer"
 	Imports_Report_FullMethodName   = "/dengbei.node.v1.Imports/Report"
-	Imports_Records_FullMethodName  = "/dengbei.node.v1.Imports/Records"
-	Imports_Cancel_FullMethodName   = "/dengbei.node.v1.Imports/Cancel"
 	Imports_Discard_FullMethodName  = "/dengbei.node.v1.Imports/Discard"
 )
 
@@ -61,20 +57,12 @@ type ImportsClient interface {
 	Start(ctx context.Context, in *StartImportRequest, opts ...grpc.CallOption) (*ImportStatus, error)
 	// Limit sets the hours and the rate of a run, or pauses it.
 	Limit(ctx context.Context, in *LimitImportRequest, opts ...grpc.CallOption) (*ImportStatus, error)
-	// Examples returns some of the waiting items, so that an officer can compare their first and last pages with their rows.
-	Examples(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportExamples, error)
 	// Page draws a page of an item with an open question, or of an example, from the source.
 	Page(ctx context.Context, in *ImportPageRequest, opts ...grpc.CallOption) (*FilePageReply, error)
-	// KeptOut says which of some items were purged or confirmed as classified. An answer that lets them in has to repeat it.
-	KeptOut(ctx context.Context, in *KeptOutRequest, opts ...grpc.CallOption) (*KeptOutReply, error)
 	// Answer clears the question of an item that is set aside, or confirms that it is classified.
 	Answer(ctx context.Context, in *AnswerImportRequest, opts ...grpc.CallOption) (*ImportStatus, error)
 	// Report reconciles the source with the registry, and signs the result.
 	Report(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportReport, error)
-	// Records says which records a cancellation would end. Its request has to repeat that.
-	Records(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportRecords, error)
-	// Cancel cancels the records of an import, and plans it again so that their items wait. It deletes nothing.
-	Cancel(ctx context.Context, in *CancelImportRequest, opts ...grpc.CallOption) (*ImportStatus, error)
 	// Discard ends an import and deletes its plan. What is registered stays.
 	Discard(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*DiscardImportReply, error)
 }
@@ -167,30 +155,10 @@ func (c *importsClient) Limit(ctx context.Context, in *LimitImportRequest, opts 
 	return out, nil
 }
 
-func (c *importsClient) Examples(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportExamples, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ImportExamples)
-	err := c.cc.Invoke(ctx, Imports_Examples_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 func (c *importsClient) Page(ctx context.Context, in *ImportPageRequest, opts ...grpc.CallOption) (*FilePageReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(FilePageReply)
 	err := c.cc.Invoke(ctx, Imports_Page_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *importsClient) KeptOut(ctx context.Context, in *KeptOutRequest, opts ...grpc.CallOption) (*KeptOutReply, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(KeptOutReply)
-	err := c.cc.Invoke(ctx, Imports_KeptOut_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -211,26 +179,6 @@ func (c *importsClient) Report(ctx context.Context, in *ImportRequest, opts ...g
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ImportReport)
 	err := c.cc.Invoke(ctx, Imports_Report_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *importsClient) Records(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportRecords, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ImportRecords)
-	err := c.cc.Invoke(ctx, Imports_Records_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
-func (c *importsClient) Cancel(ctx context.Context, in *CancelImportRequest, opts ...grpc.CallOption) (*ImportStatus, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(ImportStatus)
-	err := c.cc.Invoke(ctx, Imports_Cancel_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -269,20 +217,12 @@ type ImportsServer interface {
 	Start(context.Context, *StartImportRequest) (*ImportStatus, error)
 	// Limit sets the hours and the rate of a run, or pauses it.
 	Limit(context.Context, *LimitImportRequest) (*ImportStatus, error)
-	// Examples returns some of the waiting items, so that an officer can compare their first and last pages with their rows.
-	Examples(context.Context, *ImportRequest) (*ImportExamples, error)
 	// Page draws a page of an item with an open question, or of an example, from the source.
 	Page(context.Context, *ImportPageRequest) (*FilePageReply, error)
-	// KeptOut says which of some items were purged or confirmed as classified. An answer that lets them in has to repeat it.
-	KeptOut(context.Context, *KeptOutRequest) (*KeptOutReply, error)
 	// Answer clears the question of an item that is set aside, or confirms that it is classified.
 	Answer(context.Context, *AnswerImportRequest) (*ImportStatus, error)
 	// Report reconciles the source with the registry, and signs the result.
 	Report(context.Context, *ImportRequest) (*ImportReport, error)
-	// Records says which records a cancellation would end. Its request has to repeat that.
-	Records(context.Context, *ImportRequest) (*ImportRecords, error)
-	// Cancel cancels the records of an import, and plans it again so that their items wait. It deletes nothing.
-	Cancel(context.Context, *CancelImportRequest) (*ImportStatus, error)
 	// Discard ends an import and deletes its plan. What is registered stays.
 	Discard(context.Context, *ImportRequest) (*DiscardImportReply, error)
 	mustEmbedUnimplementedImportsServer()
@@ -319,26 +259,14 @@ func (UnimplementedImportsServer) Start(context.Context, *StartImportRequest) (*
 func (UnimplementedImportsServer) Limit(context.Context, *LimitImportRequest) (*ImportStatus, error) {
 	return nil, status.Error(codes.Unimplemented, "method Limit not implemented")
 }
-func (UnimplementedImportsServer) Examples(context.Context, *ImportRequest) (*ImportExamples, error) {
-	return nil, status.Error(codes.Unimplemented, "method Examples not implemented")
-}
 func (UnimplementedImportsServer) Page(context.Context, *ImportPageRequest) (*FilePageReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Page not implemented")
-}
-func (UnimplementedImportsServer) KeptOut(context.Context, *KeptOutRequest) (*KeptOutReply, error) {
-	return nil, status.Error(codes.Unimplemented, "method KeptOut not implemented")
 }
 func (UnimplementedImportsServer) Answer(context.Context, *AnswerImportRequest) (*ImportStatus, error) {
 	return nil, status.Error(codes.Unimplemented, "method Answer not implemented")
 }
 func (UnimplementedImportsServer) Report(context.Context, *ImportRequest) (*ImportReport, error) {
 	return nil, status.Error(codes.Unimplemented, "method Report not implemented")
-}
-func (UnimplementedImportsServer) Records(context.Context, *ImportRequest) (*ImportRecords, error) {
-	return nil, status.Error(codes.Unimplemented, "method Records not implemented")
-}
-func (UnimplementedImportsServer) Cancel(context.Context, *CancelImportRequest) (*ImportStatus, error) {
-	return nil, status.Error(codes.Unimplemented, "method Cancel not implemented")
 }
 func (UnimplementedImportsServer) Discard(context.Context, *ImportRequest) (*DiscardImportReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Discard not implemented")
@@ -508,24 +436,6 @@ func _Imports_Limit_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Imports_Examples_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ImportRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ImportsServer).Examples(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Imports_Examples_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ImportsServer).Examples(ctx, req.(*ImportRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 func _Imports_Page_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ImportPageRequest)
 	if err := dec(in); err != nil {
@@ -540,24 +450,6 @@ func _Imports_Page_Handler(srv interface{}, ctx context.Context, dec func(interf
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ImportsServer).Page(ctx, req.(*ImportPageRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _Imports_KeptOut_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(KeptOutRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ImportsServer).KeptOut(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Imports_KeptOut_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ImportsServer).KeptOut(ctx, req.(*KeptOutRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -594,42 +486,6 @@ func _Imports_Report_Handler(srv interface{}, ctx context.Context, dec func(inte
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(ImportsServer).Report(ctx, req.(*ImportRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _Imports_Records_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(ImportRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ImportsServer).Records(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Imports_Records_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ImportsServer).Records(ctx, req.(*ImportRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
-func _Imports_Cancel_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(CancelImportRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(ImportsServer).Cancel(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Imports_Cancel_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(ImportsServer).Cancel(ctx, req.(*CancelImportRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -692,16 +548,8 @@ var Imports_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Imports_Limit_Handler,
 		},
 		{
-			MethodName: "Examples",
-			Handler:    _Imports_Examples_Handler,
-		},
-		{
 			MethodName: "Page",
 			Handler:    _Imports_Page_Handler,
-		},
-		{
-			MethodName: "KeptOut",
-			Handler:    _Imports_KeptOut_Handler,
 		},
 		{
 			MethodName: "Answer",
@@ -712,16 +560,236 @@ var Imports_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Imports_Report_Handler,
 		},
 		{
+			MethodName: "Discard",
+			Handler:    _Imports_Discard_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "node/nodepb/import.proto",
+}
+
+const (
+	ImportChecks_Examples_FullMethodName = "/dengbei.node.v1.ImportChecks/Examples"
+	ImportChecks_KeptOut_FullMethodName  = "/dengbei.node.v1.ImportChecks/KeptOut"
+	ImportChecks_Records_FullMethodName  = "/dengbei.node.v1.ImportChecks/Records"
+	ImportChecks_Cancel_FullMethodName   = "/dengbei.node.v1.ImportChecks/Cancel"
+)
+
+// ImportChecksClient is the client API for ImportChecks service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// ImportChecks lets officers check what an import would register, and take back what it has.
+type ImportChecksClient interface {
+	// Examples returns some of the waiting items, so that an officer can compare their first and last pages with their rows.
+	Examples(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportExamples, error)
+	// KeptOut says which of some items were purged or confirmed as classified. An answer that lets them in has to repeat it.
+	KeptOut(ctx context.Context, in *KeptOutRequest, opts ...grpc.CallOption) (*KeptOutReply, error)
+	// Records says which records a cancellation would end. Its request has to repeat that.
+	Records(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportRecords, error)
+	// Cancel cancels the records of an import, and plans it again so that their items wait. It deletes nothing.
+	Cancel(ctx context.Context, in *CancelImportRequest, opts ...grpc.CallOption) (*ImportStatus, error)
+}
+
+type importChecksClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewImportChecksClient(cc grpc.ClientConnInterface) ImportChecksClient {
+	return &importChecksClient{cc}
+}
+
+func (c *importChecksClient) Examples(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportExamples, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportExamples)
+	err := c.cc.Invoke(ctx, ImportChecks_Examples_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *importChecksClient) KeptOut(ctx context.Context, in *KeptOutRequest, opts ...grpc.CallOption) (*KeptOutReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(KeptOutReply)
+	err := c.cc.Invoke(ctx, ImportChecks_KeptOut_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *importChecksClient) Records(ctx context.Context, in *ImportRequest, opts ...grpc.CallOption) (*ImportRecords, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportRecords)
+	err := c.cc.Invoke(ctx, ImportChecks_Records_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *importChecksClient) Cancel(ctx context.Context, in *CancelImportRequest, opts ...grpc.CallOption) (*ImportStatus, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportStatus)
+	err := c.cc.Invoke(ctx, ImportChecks_Cancel_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ImportChecksServer is the server API for ImportChecks service.
+// All implementations must embed UnimplementedImportChecksServer
+// for forward compatibility.
+//
+// ImportChecks lets officers check what an import would register, and take back what it has.
+type ImportChecksServer interface {
+	// Examples returns some of the waiting items, so that an officer can compare their first and last pages with their rows.
+	Examples(context.Context, *ImportRequest) (*ImportExamples, error)
+	// KeptOut says which of some items were purged or confirmed as classified. An answer that lets them in has to repeat it.
+	KeptOut(context.Context, *KeptOutRequest) (*KeptOutReply, error)
+	// Records says which records a cancellation would end. Its request has to repeat that.
+	Records(context.Context, *ImportRequest) (*ImportRecords, error)
+	// Cancel cancels the records of an import, and plans it again so that their items wait. It deletes nothing.
+	Cancel(context.Context, *CancelImportRequest) (*ImportStatus, error)
+	mustEmbedUnimplementedImportChecksServer()
+}
+
+// UnimplementedImportChecksServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedImportChecksServer struct{}
+
+func (UnimplementedImportChecksServer) Examples(context.Context, *ImportRequest) (*ImportExamples, error) {
+	return nil, status.Error(codes.Unimplemented, "method Examples not implemented")
+}
+func (UnimplementedImportChecksServer) KeptOut(context.Context, *KeptOutRequest) (*KeptOutReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method KeptOut not implemented")
+}
+func (UnimplementedImportChecksServer) Records(context.Context, *ImportRequest) (*ImportRecords, error) {
+	return nil, status.Error(codes.Unimplemented, "method Records not implemented")
+}
+func (UnimplementedImportChecksServer) Cancel(context.Context, *CancelImportRequest) (*ImportStatus, error) {
+	return nil, status.Error(codes.Unimplemented, "method Cancel not implemented")
+}
+func (UnimplementedImportChecksServer) mustEmbedUnimplementedImportChecksServer() {}
+func (UnimplementedImportChecksServer) testEmbeddedByValue()                      {}
+
+// UnsafeImportChecksServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ImportChecksServer will
+// result in compilation errors.
+type UnsafeImportChecksServer interface {
+	mustEmbedUnimplementedImportChecksServer()
+}
+
+func RegisterImportChecksServer(s grpc.ServiceRegistrar, srv ImportChecksServer) {
+	// If the following call panics, it indicates UnimplementedImportChecksServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&ImportChecks_ServiceDesc, srv)
+}
+
+func _ImportChecks_Examples_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImportChecksServer).Examples(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ImportChecks_Examples_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImportChecksServer).Examples(ctx, req.(*ImportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ImportChecks_KeptOut_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(KeptOutRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImportChecksServer).KeptOut(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ImportChecks_KeptOut_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImportChecksServer).KeptOut(ctx, req.(*KeptOutRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ImportChecks_Records_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ImportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImportChecksServer).Records(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ImportChecks_Records_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImportChecksServer).Records(ctx, req.(*ImportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _ImportChecks_Cancel_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(CancelImportRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImportChecksServer).Cancel(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ImportChecks_Cancel_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImportChecksServer).Cancel(ctx, req.(*CancelImportRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// ImportChecks_ServiceDesc is the grpc.ServiceDesc for ImportChecks service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var ImportChecks_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "dengbei.node.v1.ImportChecks",
+	HandlerType: (*ImportChecksServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Examples",
+			Handler:    _ImportChecks_Examples_Handler,
+		},
+		{
+			MethodName: "KeptOut",
+			Handler:    _ImportChecks_KeptOut_Handler,
+		},
+		{
 			MethodName: "Records",
-			Handler:    _Imports_Records_Handler,
+			Handler:    _ImportChecks_Records_Handler,
 		},
 		{
 			MethodName: "Cancel",
-			Handler:    _Imports_Cancel_Handler,
-		},
-		{
-			MethodName: "Discard",
-			Handler:    _Imports_Discard_Handler,
+			Handler:    _ImportChecks_Cancel_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -122,6 +122,7 @@ type Client struct {
 	ItemSearch     nodepb.ItemSearchClient
 	FullText       nodepb.FullTextClient
 	Imports        nodepb.ImportsClient
+	ImportChecks   nodepb.ImportChecksClient
 	Series         nodepb.SeriesClient
 	CAEscrow       nodepb.CAEscrowClient
 
@@ -268,6 +269,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		ItemSearch:     nodepb.NewItemSearchClient(conn),
 		FullText:       nodepb.NewFullTextClient(conn),
 		Imports:        nodepb.NewImportsClient(conn),
+		ImportChecks:   nodepb.NewImportChecksClient(conn),
 		Series:         nodepb.NewSeriesClient(conn),
 		CAEscrow:       nodepb.NewCAEscrowClient(conn),
 		conn:           conn,

@@ -18,7 +18,7 @@ func cancelCommand(a *cli.App) *cobra.Command {
 		Long: `Cancel (注销) the records that an import has registered, once a registrar has approved. Their certificates are revoked. No file is deleted,
 and holds and secrecy answers stay. The import is then planned again, and "dengbei import start" registers its items under new numbers.`,
 	}, func(ctx context.Context, c *rpc.Client, s *nodepb.ImportStatus) error {
-		records, err := c.Imports.Records(ctx, &nodepb.ImportRequest{Id: s.GetId()})
+		records, err := c.ImportChecks.Records(ctx, &nodepb.ImportRequest{Id: s.GetId()})
 		if err != nil {
 			return err
 		}
@@ -29,7 +29,7 @@ and holds and secrecy answers stay. The import is then planned again, and "dengb
 
 		if req.GetRecords() == 0 { // as when the command is repeated after its approval
 			a.Note("no such record of this import is in force, so nothing is left to cancel")
-		} else if s, err = c.Imports.Cancel(ctx, req); err != nil {
+		} else if s, err = c.ImportChecks.Cancel(ctx, req); err != nil {
 			return err
 		}
 		return printStatus(ctx, a, c, s, false)

@@ -114,7 +114,7 @@ Letting in an item that was purged or confirmed as classified needs a second off
 			return term.Usage(message.New("usage.import_answer"))
 		}
 		if req.Id, req.Items, req.Answer = args[0], args[1:], "confirmed"; cleared {
-			keptOut, err := c.Imports.KeptOut(ctx, &nodepb.KeptOutRequest{Id: req.GetId(), Items: req.GetItems()})
+			keptOut, err := c.ImportChecks.KeptOut(ctx, &nodepb.KeptOutRequest{Id: req.GetId(), Items: req.GetItems()})
 			if err != nil && status.Code(err) != codes.Unimplemented { // a node of release 0.4 has no such method
 				return err
 			}

@@ -104,7 +104,7 @@ func examplesCommand(a *cli.App) *cobra.Command {
 	return a.WithClient(cli.AsCustodian, &cobra.Command{
 		Use: "examples ID", Short: "name the first and last pages of some items of a plan, to look at before its approval", Args: cobra.ExactArgs(1),
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
-		reply, err := c.Imports.Examples(ctx, &nodepb.ImportRequest{Id: args[0]})
+		reply, err := c.ImportChecks.Examples(ctx, &nodepb.ImportRequest{Id: args[0]})
 		if err != nil {
 			return err
 		}

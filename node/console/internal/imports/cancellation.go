@@ -21,7 +21,7 @@ func (r *Request) waitingCancellation() (*nodepb.Review, error) {
 
 	reviews, err := r.Reviews.List(r.Ctx, &nodepb.ListReviewsRequest{})
 	for _, x := range reviews.GetReviews() {
-		if x.GetMethod() == "Imports/Cancel" && x.GetState() == "waiting" && strings.Contains(x.GetRequest(), r.ID) {
+		if x.GetMethod() == "ImportChecks/Cancel" && x.GetState() == "waiting" && strings.Contains(x.GetRequest(), r.ID) {
 			return x, nil
 		}
 	}
@@ -40,7 +40,7 @@ func cancel(r *Request) (Reply, error) {
 	if err != nil {
 		return Reply{}, err
 	}
-	records, err := r.Imports.Records(r.Ctx, &nodepb.ImportRequest{Id: r.ID})
+	records, err := r.ImportChecks.Records(r.Ctx, &nodepb.ImportRequest{Id: r.ID})
 	if err != nil {
 		return r.status(err)
 	}
@@ -53,7 +53,7 @@ func cancel(r *Request) (Reply, error) {
 		}
 	}
 
-	_, err = r.Imports.Cancel(r.Ctx, req)
+	_, err = r.ImportChecks.Cancel(r.Ctx, req)
 	reply, err := r.then(err)
 	if reply.Redirect != "" {
 		reply.Redirect += "?" + asked + "=1#cancellation"

@@ -26,7 +26,7 @@ type examplePage struct {
 
 // examples shows some waiting items beside their first and last pages.
 func examples(r *Request) (Reply, error) {
-	found, err := r.Imports.Examples(r.Ctx, &nodepb.ImportRequest{Id: r.ID})
+	found, err := r.ImportChecks.Examples(r.Ctx, &nodepb.ImportRequest{Id: r.ID})
 	if err != nil {
 		return r.status(err)
 	}

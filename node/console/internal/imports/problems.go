@@ -72,7 +72,7 @@ func (r *Request) answer() (bool, error) {
 
 	req := &nodepb.AnswerImportRequest{Id: r.ID, Items: items, Answer: r.value("answer"), Reason: r.value("reason")}
 	if req.GetAnswer() == "cleared" {
-		keptOut, err := r.Imports.KeptOut(r.Ctx, &nodepb.KeptOutRequest{Id: r.ID, Items: items})
+		keptOut, err := r.ImportChecks.KeptOut(r.Ctx, &nodepb.KeptOutRequest{Id: r.ID, Items: items})
 		if err != nil {
 			return false, r.blame("item", err)
 		}

@@ -21,7 +21,7 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// Records implements [nodepb.ImportsServer].
+// Records implements [nodepb.ImportChecksServer].
 func (s Server) Records(ctx context.Context, req *nodepb.ImportRequest) (*nodepb.ImportRecords, error) {
 	t, err := s.find(ctx, req.GetId())
 	if err != nil {
@@ -108,7 +108,7 @@ func (s *Service) toCancel(ctx context.Context, req *nodepb.CancelImportRequest)
 	return t, nil
 }
 
-// Cancel implements [nodepb.ImportsServer]. If it stops halfway, the same request for the remaining records finishes it.
+// Cancel implements [nodepb.ImportChecksServer]. If it stops halfway, the same request for the remaining records finishes it.
 func (s Server) Cancel(ctx context.Context, req *nodepb.CancelImportRequest) (*nodepb.ImportStatus, error) {
 	t, err := s.toCancel(ctx, req)
 	if err != nil {

@@ -15,7 +15,7 @@ import (
 	"dengbei/node/rpc"
 )
 
-// Examples implements [nodepb.ImportsServer]. They serve the approval, so an approved plan has none.
+// Examples implements [nodepb.ImportChecksServer]. They serve the approval, so an approved plan has none.
 func (s Server) Examples(ctx context.Context, req *nodepb.ImportRequest) (*nodepb.ImportExamples, error) {
 	t, plan, err := s.planned(ctx, req.GetId())
 	if err != nil {

@@ -21,7 +21,7 @@ type keptOut struct {
 	row          uint32
 }
 
-// KeptOut implements [nodepb.ImportsServer].
+// KeptOut implements [nodepb.ImportChecksServer].
 func (s Server) KeptOut(ctx context.Context, req *nodepb.KeptOutRequest) (*nodepb.KeptOutReply, error) {
 	_, plan, err := s.planned(ctx, req.GetId())
 	if err != nil {

@@ -26,9 +26,10 @@ import (
 	"dengbei/registry/reconciliation"
 )
 
-// Server is the gRPC service Imports.
+// Server is the gRPC services Imports and ImportChecks.
 type Server struct {
 	nodepb.UnimplementedImportsServer
+	nodepb.UnimplementedImportChecksServer
 	*Service
 }
 
@@ -173,9 +174,9 @@ func (s Server) Problems(ctx context.Context, req *nodepb.ListImportProblemsRequ
 // Preconditions returns the checks of the methods that need two officers.
 func (s *Service) Preconditions() call.Checks {
 	return call.Checks{
-		nodepb.Imports_Start_FullMethodName:  call.CheckOf(s.CheckStart),
-		nodepb.Imports_Answer_FullMethodName: call.CheckOf(s.CheckAnswer),
-		nodepb.Imports_Cancel_FullMethodName: call.CheckOf(s.CheckCancel),
+		nodepb.Imports_Start_FullMethodName:       call.CheckOf(s.CheckStart),
+		nodepb.Imports_Answer_FullMethodName:      call.CheckOf(s.CheckAnswer),
+		nodepb.ImportChecks_Cancel_FullMethodName: call.CheckOf(s.CheckCancel),
 	}
 }
 

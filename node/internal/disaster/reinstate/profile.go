@@ -45,7 +45,8 @@ func signedText(text []byte) []byte { return append([]byte("dengbei/profile/v1\n
 // is not proposed after it. Without a quorum it leaves that to the job.
 func (s *Service) Changed(method string) {
 	service, _, _ := strings.Cut(access.Short(method), "/")
-	services := []string{"Accounts", "Staffing", "Settings", "Statements", "Volumes", "Backups", "Reinstatement", "Imports", "FullText", "Transport"}
+	services := []string{"Accounts", "Staffing", "Settings", "Statements", "Volumes", "Backups", "Reinstatement", "Imports", "ImportChecks", "FullText",
+		"Transport"}
 	if !slices.Contains(services, service) && method != nodepb.Network_AutoApprove_FullMethodName {
 		return
 	}
