@@ -88,7 +88,7 @@ func (n *fakeNode) serve(r *http.Request) *httptest.ResponseRecorder {
 		Operation: nodepb.NewOperationClient(n), Volumes: nodepb.NewVolumesClient(n), Transport: nodepb.NewTransportClient(n),
 		OfflineSets: nodepb.NewOfflineSetsClient(n), Submissions: nodepb.NewSubmissionsClient(n), Viewer: nodepb.NewViewerClient(n),
 		Imports: nodepb.NewImportsClient(n), Reviews: nodepb.NewReviewsClient(n), Seedings: nodepb.NewSeedingsClient(n),
-		Recovery: nodepb.NewRecoveryClient(n),
+		Recovery: nodepb.NewRecoveryClient(n), ImportChecks: nodepb.NewImportChecksClient(n),
 	}
 	w := httptest.NewRecorder()
 	New(client, "/").ServeHTTP(w, r)
