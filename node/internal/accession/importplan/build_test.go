@@ -65,6 +65,13 @@ func TestMatching(t *testing.T) {
 			problems:  []string{"classified 3", "volume 2", "volume 4", "volume 5"},
 		},
 		{
+			name:      "page counts alone, and a mistyped first item",
+			catalogue: "档号,题名,页数\nZ1-1-7-3,甲,2\nZ1-1-7-2,乙,1\nZ1-1-8-1,丙,2\nZ1-1-8-2,丁,1\n",
+			files:     []string{"Z1-1-7/001.jpg", "Z1-1-7/002.jpg", "Z1-1-7/003.jpg", "Z1-1-8/001.jpg", "Z1-1-8/002.jpg", "Z1-1-8/003.jpg"},
+			items:     []string{"丙: Z1-1-8/001.jpg Z1-1-8/002.jpg", "丁: Z1-1-8/003.jpg"},
+			problems:  []string{"volume 2", "volume 3"},
+		},
+		{
 			name:      "items that share a document wait for each other",
 			catalogue: "档号,题名,页号\nZ1-7-1,甲,1\nZ1-7-2,乙（机密）,2\nZ1-8-1,丙,1\nZ1-8-2,丁,2\n",
 			files:     []string{"Z1-7.pdf", "Z1-8.pdf"},

@@ -133,6 +133,8 @@ func (m *matcher) setFirstPages(v *volume, items []volumeItem) *message.Message 
 		switch {
 		case byCounts && (it.count == 0 || next+it.count > maxPage):
 			return message.New("import_plan.volume_no_pages")
+		case byCounts && n == 0 && it.number > 1: // the pages before it are those of other items
+			return message.New("import_plan.volume_first", "n", m.lineOf(*it))
 		case byCounts:
 			it.first, it.last, next = next, next+it.count-1, next+it.count
 		case it.first == 0 || it.unreadPage:
