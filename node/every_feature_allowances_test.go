@@ -17,6 +17,7 @@ func volatile() []allowance {
 		{names: "Logbooks/Read Logbook.entries Logbook.head Logbook.published LowerLogbooks/Read Operation/Metrics Dossier.file"},
 		{leaves: those(func(row *nodepb.DossierRow) bool { return row.GetId() == "log" })},
 		{names: "Record.applied_index MembersReply.applied_index StatusReply.applied_index StatusReply.state_chain"},
+		{names: "MemberHealth.behind"}, // as the leader last sampled it, possibly while an entry was on its way
 
 		// Measurements of the disk and of this process.
 		{names: "Volume.free_bytes Volume.used_bytes SafetyReply.free_bytes OfflineFolder.free_bytes ImportStatus.free_bytes"},
