@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/node/access"
+	"dengbei/node/console/internal/copies"
 	"dengbei/node/console/internal/menu"
 	"dengbei/node/console/internal/picture"
 	"dengbei/node/console/internal/tasks"
@@ -143,7 +144,7 @@ func TestYearsAreDrawnByMonths(t *testing.T) {
 		at := time.Date(2026, 1, 1+i, 0, 0, 0, 0, time.UTC)
 		days = append(days, &nodepb.Day{Day: at.Format(time.DateOnly), SizeBytes: uint64(i), LagSeconds: uint64(40 - at.Day())})
 	}
-	growth, lag := overTime(catalogue()["en"], days)
+	growth, lag := copies.OverTime(catalogue()["en"].span, days)
 	if len(growth.Columns) != 24 || growth.Columns[0].Value != 30 || lag.Columns[0].Value != 39 {
 		t.Fatalf("growth %v\nlag %v", growth, lag)
 	}
@@ -167,7 +168,7 @@ func TestPagesInTrouble(t *testing.T) {
 		data any
 		want string
 	}{
-		{"repository", ownRepository{&nodepb.Repository{}, []verdict.OffsiteCopy{{OffsiteCopy: behind}, {OffsiteCopy: &nodepb.OffsiteCopy{Newest: 1}}}}, "about 5 min left"},
+		{"repository", copies.OwnRepository{Repository: &nodepb.Repository{}, Copies: []verdict.OffsiteCopy{{OffsiteCopy: behind}, {OffsiteCopy: &nodepb.OffsiteCopy{Newest: 1}}}}, "about 5 min left"},
 		{"recovery", recoveryPage{RecoveryProgress: halfway}, "about 4 h left"},
 		{"recovery", recoveryPage{Needed: true}, "has to be recovered"},
 		{"network", networkPage{Status: &nodepb.StatusReply{}, Verdict: verdict.OfNetwork(nil, nil, nil), Members: []member{{MemberStatus: &nodepb.MemberStatus{}}}}, "mood bad"},

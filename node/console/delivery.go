@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"dengbei/node/console/internal/questions"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/fournature"
@@ -56,7 +57,7 @@ func (c *console) showSubmission(v *visit, code int, problem formProblem) error 
 			return err
 		}
 	}
-	p.Questions = newQuestionsPage(v, newQuestionnaire(s, p.Report), problem)
+	p.Questions = newQuestionsPage(v, questions.New(s, p.Report), problem)
 	// A stream goes on after the last step, since its end would tell the reader that the page is outdated.
 	p.Live = !whole || !hasForm && problem.Text == "" && !p.TurnedDown() && p.reached() < stepsDone
 	c.render(v, code, "submission", p)
@@ -211,7 +212,7 @@ type check struct {
 func (p submissionPage) Check(i *fournature.ItemResult) check {
 	c := check{ItemResult: i, Page: p}
 	for _, f := range i.Findings {
-		if x := (question{fournature.Question{Finding: f}}); f.Code == "text_unread" {
+		if x := (question{Question: fournature.Question{Finding: f}}); f.Code == "text_unread" {
 			c.Unread = append(c.Unread, x)
 		} else {
 			c.Found = append(c.Found, x)

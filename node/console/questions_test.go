@@ -16,7 +16,7 @@ func thousands() questionnaire {
 	q := questionnaire{Submission: &nodepb.Submission{Id: "ab", State: "inspected", OpenQuestions: 2999}, Inspected: "1", Statements: []string{"<b>已解密"}}
 	for i := range 3000 {
 		f := fournature.Finding{Path: fmt.Sprintf("%d年/%d.zip", 1990+i%2, i), Params: map[string]string{"member": "c.pdf", "page": "3"}}
-		q.All = append(q.All, question{fournature.Question{ID: fmt.Sprint("q", i), Finding: f}})
+		q.All = append(q.All, question{Question: fournature.Question{ID: fmt.Sprint("q", i), Finding: f}})
 	}
 	q.All[0].Answer = &fournature.Confirmation{Result: fournature.Pass}
 	return q
@@ -48,7 +48,7 @@ func TestAnAnswerIsToTheQuestionsThatWereShown(t *testing.T) {
 	} {
 		form, _ := url.ParseQuery(query)
 		v, _ := visitWith(form)
-		if req, err := thousands().chosen(v); len(req.GetFindings()) != want || req.GetItem() != "" || (err != nil) != (want == 0) {
+		if req, err := chosenAnswer(v, thousands()); len(req.GetFindings()) != want || req.GetItem() != "" || (err != nil) != (want == 0) {
 			t.Errorf("%s answers %d: %v; want %d", query, len(req.GetFindings()), err, want)
 		}
 	}

@@ -36,6 +36,8 @@ type Console interface {
 	Size(bytes uint64) string
 	// Span says how long something takes.
 	Span(seconds float64) string
+	// Jobs returns the jobs of all packages.
+	Jobs() []Job
 	// May reports whether the person may call a method.
 	May(method string) bool
 	// Download has send write a large file to the browser, to the writer that begin returns. An error before begin is shown as any other.
@@ -183,7 +185,7 @@ func href(path, id string) string {
 
 // Links returns links to those of the jobs that the person may do, for the thing with an ID.
 func Links(c Console, id string, paths ...string) (links []Link) {
-	all := Jobs()
+	all := c.Jobs()
 	for _, path := range paths {
 		if slices.ContainsFunc(all, func(j Job) bool { return j.Path == path && c.May(j.Method) }) {
 			links = append(links, Link{Text: c.Text("job." + path), Href: href(path, id)})

@@ -60,9 +60,9 @@ func form(path, method, command string, run func(*Request) error) Job {
 	return Job{Path: path, Method: method, Command: command, Form: true, run: run}
 }
 
-// Jobs returns all pages.
+// Jobs returns the pages of this package.
 func Jobs() []Job {
 	return slices.Concat(memberJobs(), addressJobs(), divisionJobs(), agreementJobs(), unitJobs(), accountJobs(), policyJobs(), escrowJobs(), keyJobs(), settingsJobs(), reinstateJobs(),
 		reportJobs(), recordJobs(), conversionJobs(), purgeJobs(), disposalJobs(), transferJobs(), mediaJobs(), batchJobs(), administrationJobs(), volumeJobs(),
-		offlineJobs(), openingJobs(), guardJobs(), chainJobs(), superiorJobs(), lowerShareJobs(), fullTextJobs(), lostCentreJobs())
+		offlineJobs(), openingJobs(), guardJobs(), chainJobs(), superiorJobs(), lowerShareJobs(), lostCentreJobs())
 }
