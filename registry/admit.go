@@ -106,6 +106,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return s.admitCode(k.PutSm2Key.GetAuthority())
 	case *registrypb.Command_PutTimestamp:
 		return first(s.admitCode(k.PutTimestamp.GetAuthority()), s.admitTimestamp(k.PutTimestamp))
+	case *registrypb.Command_NameFonds:
+		return s.admitCode(k.NameFonds.GetAuthority())
 	case *registrypb.Command_PutUnit:
 		return s.admitUnit(k.PutUnit.GetUnit(), now)
 	case *registrypb.Command_ResealRecord:

@@ -151,6 +151,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.putSM2Key(k.PutSm2Key)
 	case *registrypb.Command_PutTimestamp:
 		return t.putTimestamp(k.PutTimestamp)
+	case *registrypb.Command_NameFonds:
+		return t.nameFonds(k.NameFonds)
 	case *registrypb.Command_PutUnit:
 		return t.putUnit(k.PutUnit)
 	case *registrypb.Command_ResealRecord:

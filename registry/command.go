@@ -119,6 +119,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.PutSm2Key)
 	case *registrypb.Command_PutTimestamp:
 		return unknownIn(k.PutTimestamp)
+	case *registrypb.Command_NameFonds:
+		return unknownIn(k.NameFonds)
 	case *registrypb.Command_PutUnit:
 		u := k.PutUnit.GetUnit()
 		return unknownIn(k.PutUnit, u, u.GetAgreement(), u.GetProposal(), u.GetAgreement().GetRetention(), u.GetProposal().GetRetention())

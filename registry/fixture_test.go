@@ -111,6 +111,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_PutTimestamp{PutTimestamp: k}
 	case *registrypb.Unit:
 		c.Kind = &registrypb.Command_PutUnit{PutUnit: &registrypb.PutUnit{Unit: k}}
+	case *registrypb.NameFonds:
+		c.Kind = &registrypb.Command_NameFonds{NameFonds: k}
 	case *registrypb.DeclareLoss:
 		c.Kind = &registrypb.Command_DeclareLoss{DeclareLoss: k}
 	case *registrypb.ExcludeItems:

@@ -46,6 +46,8 @@ const (
 	keyCreditCode  = '2' // unified credit code → ID of the unit that has it
 	keyReport      = '3' // year, registrant → seq of its annual report that is in force
 
+	keyFondsName = 0x9b // authority, fonds number → NameFonds
+
 	keyAssigned     = 0xe5 // place in the order of assignments → seq of the record
 	keyLastAssigned = 0xe6 // one value: the last such place
 	keyOrigin       = 0xe7 // keeper, 0, registrant of a record that was assigned to it → nothing

@@ -96,6 +96,8 @@ func levelOf(c *registrypb.Command) uint32 {
 		if k.RegisterSubmission.GetConverts() != "" {
 			return conversionLevel
 		}
+	case *registrypb.Command_NameFonds:
+		return fondsLevel
 	case *registrypb.Command_CloseCentre:
 		return closureLevel
 	case *registrypb.Command_ChangeDivisions, *registrypb.Command_ConsentDivisions:

@@ -99,6 +99,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	for _, c := range testPurge(g.t, g.s, started+20, "old", 2) {
 		add(entry(c))
 	}
+	add(entry(cmd(started+20, testFondsName("J001", "某县劳动局"))))
 	add(entry(cmd(started+20, testUnit(ArchiveUnit(shangcheng))),
 		cmd(started+20, testImport("import", shangcheng, 1, max(1, g.next(RepositoryID(shangcheng, "standard", 1)))))))
 	add(entry(cmd(started+20, testTextBackup(g.next(lossRepository), must(g.s.RecordsBySubmission(shangcheng, testImport("import", shangcheng, 1, 1).GetSubmission()))(g.t)[0].GetSeq()))))

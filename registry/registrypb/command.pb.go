@@ -100,6 +100,7 @@ type Command struct {
 	//	*Command_PutSm2Key
 	//	*Command_PutTimestamp
 	//	*Command_PutUnit
+	//	*Command_NameFonds
 	//	*Command_RotateKeys
 	//	*Command_RetireKeys
 	//	*Command_ResealRecord
@@ -420,6 +421,15 @@ func (x *Command) GetPutUnit() *PutUnit {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_PutUnit); ok {
 			return x.PutUnit
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetNameFonds() *NameFonds {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_NameFonds); ok {
+			return x.NameFonds
 		}
 	}
 	return nil
@@ -988,6 +998,10 @@ type Command_PutUnit struct {
 	PutUnit *PutUnit `protobuf:"bytes,64,opt,name=put_unit,json=putUnit,proto3,oneof"`
 }
 
+type Command_NameFonds struct {
+	NameFonds *NameFonds `protobuf:"bytes,270,opt,name=name_fonds,json=nameFonds,proto3,oneof"`
+}
+
 type Command_RotateKeys struct {
 	RotateKeys *RotateKeys `protobuf:"bytes,40,opt,name=rotate_keys,json=rotateKeys,proto3,oneof"`
 }
@@ -1241,6 +1255,8 @@ func (*Command_PutSm2Key) isCommand_Kind() {}
 func (*Command_PutTimestamp) isCommand_Kind() {}
 
 func (*Command_PutUnit) isCommand_Kind() {}
+
+func (*Command_NameFonds) isCommand_Kind() {}
 
 func (*Command_RotateKeys) isCommand_Kind() {}
 
@@ -7382,7 +7398,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x8e,\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xd0,\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -7413,7 +7429,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\rremove_member\x184 \x01(\v2!.dengbei.registry.v1.RemoveMemberH\x00R\fremoveMember\x12@\n" +
 	"\vput_sm2_key\x18< \x01(\v2\x1e.dengbei.registry.v1.PutSM2KeyH\x00R\tputSm2Key\x12E\n" +
 	"\rput_timestamp\x18= \x01(\v2\x1e.dengbei.registry.v1.TimestampH\x00R\fputTimestamp\x129\n" +
-	"\bput_unit\x18@ \x01(\v2\x1c.dengbei.registry.v1.PutUnitH\x00R\aputUnit\x12B\n" +
+	"\bput_unit\x18@ \x01(\v2\x1c.dengbei.registry.v1.PutUnitH\x00R\aputUnit\x12@\n" +
+	"\n" +
+	"name_fonds\x18\x8e\x02 \x01(\v2\x1e.dengbei.registry.v1.NameFondsH\x00R\tnameFonds\x12B\n" +
 	"\vrotate_keys\x18( \x01(\v2\x1f.dengbei.registry.v1.RotateKeysH\x00R\n" +
 	"rotateKeys\x12B\n" +
 	"\vretire_keys\x18, \x01(\v2\x1f.dengbei.registry.v1.RetireKeysH\x00R\n" +
@@ -8156,51 +8174,52 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*AuthorityChain)(nil),      // 69: dengbei.registry.v1.AuthorityChain
 	(*PutPasses)(nil),           // 70: dengbei.registry.v1.PutPasses
 	(*PutUnit)(nil),             // 71: dengbei.registry.v1.PutUnit
-	(*ResealRecord)(nil),        // 72: dengbei.registry.v1.ResealRecord
-	(*Declaration)(nil),         // 73: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 74: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 75: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 76: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 77: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 78: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 79: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 80: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 81: dengbei.registry.v1.Deletion
-	(*GuardStep)(nil),           // 82: dengbei.registry.v1.GuardStep
-	(*GiveUp)(nil),              // 83: dengbei.registry.v1.GiveUp
-	(*ExcludeItems)(nil),        // 84: dengbei.registry.v1.ExcludeItems
-	(*Drill)(nil),               // 85: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 86: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 87: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 88: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 89: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 90: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 91: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 92: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 93: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 94: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 95: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 96: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 97: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 98: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 99: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 100: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 101: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 102: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 103: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 104: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 105: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 106: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 107: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 108: dengbei.registry.v1.Browser
-	(*Lack)(nil),                // 109: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 110: dengbei.registry.v1.ItemRoot
-	(*RecordAssignment)(nil),    // 111: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 112: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 113: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 114: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 115: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 116: dengbei.registry.v1.OrderTerms
+	(*NameFonds)(nil),           // 72: dengbei.registry.v1.NameFonds
+	(*ResealRecord)(nil),        // 73: dengbei.registry.v1.ResealRecord
+	(*Declaration)(nil),         // 74: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 75: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 76: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 77: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 78: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 79: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 80: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 81: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 82: dengbei.registry.v1.Deletion
+	(*GuardStep)(nil),           // 83: dengbei.registry.v1.GuardStep
+	(*GiveUp)(nil),              // 84: dengbei.registry.v1.GiveUp
+	(*ExcludeItems)(nil),        // 85: dengbei.registry.v1.ExcludeItems
+	(*Drill)(nil),               // 86: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 87: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 88: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 89: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 90: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 91: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 92: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 93: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 94: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 95: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 96: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 97: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 98: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 99: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 100: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 101: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 102: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 103: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 104: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 105: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 106: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 107: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 108: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 109: dengbei.registry.v1.Browser
+	(*Lack)(nil),                // 110: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 111: dengbei.registry.v1.ItemRoot
+	(*RecordAssignment)(nil),    // 112: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 113: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 114: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 115: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 116: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 117: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8229,110 +8248,111 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	53,  // 23: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
 	55,  // 24: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
 	71,  // 25: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
-	59,  // 26: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
-	60,  // 27: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
-	72,  // 28: dengbei.registry.v1.Command.reseal_record:type_name -> dengbei.registry.v1.ResealRecord
-	61,  // 29: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	63,  // 30: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	64,  // 31: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
-	36,  // 32: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
-	47,  // 33: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	73,  // 34: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	74,  // 35: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	75,  // 36: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	76,  // 37: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	77,  // 38: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	78,  // 39: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	79,  // 40: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	80,  // 41: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	67,  // 42: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	66,  // 43: dengbei.registry.v1.Command.put_text_backup:type_name -> dengbei.registry.v1.PutTextBackup
-	68,  // 44: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	81,  // 45: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	82,  // 46: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
-	52,  // 47: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
-	28,  // 48: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
-	83,  // 49: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
-	84,  // 50: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
-	85,  // 51: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	86,  // 52: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	87,  // 53: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	88,  // 54: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	89,  // 55: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 56: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	69,  // 57: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	90,  // 58: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	91,  // 59: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	92,  // 60: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	93,  // 61: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	94,  // 62: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	95,  // 63: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 64: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	96,  // 65: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	97,  // 66: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	98,  // 67: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	30,  // 68: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	99,  // 69: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	100, // 70: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	101, // 71: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	102, // 72: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	103, // 73: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	104, // 74: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	105, // 75: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	106, // 76: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 77: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	107, // 78: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 79: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 80: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 81: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	108, // 82: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 83: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 84: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	38,  // 85: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 86: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 87: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 88: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 89: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 90: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	29,  // 91: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 92: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26,  // 93: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	24,  // 94: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 95: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	109, // 96: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	31,  // 97: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	110, // 98: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 99: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	29,  // 100: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	32,  // 101: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	33,  // 102: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	111, // 103: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	26,  // 104: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	79,  // 105: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	112, // 106: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	38,  // 107: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	43,  // 108: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 109: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	49,  // 110: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	48,  // 111: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	61,  // 112: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	50,  // 113: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	49,  // 114: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	51,  // 115: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	62,  // 116: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 117: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 118: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 119: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	113, // 120: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	114, // 121: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 122: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	115, // 123: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	116, // 124: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	125, // [125:125] is the sub-list for method output_type
-	125, // [125:125] is the sub-list for method input_type
-	125, // [125:125] is the sub-list for extension type_name
-	125, // [125:125] is the sub-list for extension extendee
-	0,   // [0:125] is the sub-list for field type_name
+	72,  // 26: dengbei.registry.v1.Command.name_fonds:type_name -> dengbei.registry.v1.NameFonds
+	59,  // 27: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
+	60,  // 28: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
+	73,  // 29: dengbei.registry.v1.Command.reseal_record:type_name -> dengbei.registry.v1.ResealRecord
+	61,  // 30: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	63,  // 31: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	64,  // 32: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	36,  // 33: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
+	47,  // 34: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
+	74,  // 35: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	75,  // 36: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	76,  // 37: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	77,  // 38: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	78,  // 39: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	79,  // 40: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	80,  // 41: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	81,  // 42: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	67,  // 43: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	66,  // 44: dengbei.registry.v1.Command.put_text_backup:type_name -> dengbei.registry.v1.PutTextBackup
+	68,  // 45: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	82,  // 46: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	83,  // 47: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
+	52,  // 48: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
+	28,  // 49: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
+	84,  // 50: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
+	85,  // 51: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
+	86,  // 52: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	87,  // 53: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	88,  // 54: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	89,  // 55: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	90,  // 56: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 57: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	69,  // 58: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	91,  // 59: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	92,  // 60: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	93,  // 61: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	94,  // 62: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	95,  // 63: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	96,  // 64: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 65: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	97,  // 66: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	98,  // 67: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	99,  // 68: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	30,  // 69: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	100, // 70: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	101, // 71: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	102, // 72: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	103, // 73: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	104, // 74: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	105, // 75: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	106, // 76: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	107, // 77: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 78: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	108, // 79: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 80: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 81: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 82: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	109, // 83: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 84: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 85: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	38,  // 86: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 87: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 88: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 89: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 90: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 91: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	29,  // 92: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 93: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26,  // 94: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	24,  // 95: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 96: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	110, // 97: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	31,  // 98: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	111, // 99: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 100: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	29,  // 101: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	32,  // 102: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	33,  // 103: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	112, // 104: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	26,  // 105: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	80,  // 106: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	113, // 107: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	38,  // 108: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	43,  // 109: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 110: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	49,  // 111: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	48,  // 112: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	61,  // 113: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	50,  // 114: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	49,  // 115: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	51,  // 116: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	62,  // 117: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 118: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 119: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 120: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	114, // 121: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	115, // 122: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 123: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	116, // 124: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	117, // 125: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	126, // [126:126] is the sub-list for method output_type
+	126, // [126:126] is the sub-list for method input_type
+	126, // [126:126] is the sub-list for extension type_name
+	126, // [126:126] is the sub-list for extension extendee
+	0,   // [0:126] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8384,6 +8404,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_PutSm2Key)(nil),
 		(*Command_PutTimestamp)(nil),
 		(*Command_PutUnit)(nil),
+		(*Command_NameFonds)(nil),
 		(*Command_RotateKeys)(nil),
 		(*Command_RetireKeys)(nil),
 		(*Command_ResealRecord)(nil),

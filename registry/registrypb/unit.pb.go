@@ -420,6 +420,67 @@ func (x *PutUnit) GetUnit() *Unit {
 	return nil
 }
 
+// NameFonds sets the name under which a centre shows a fonds (全宗名称). It adds no leaf. Level 7.
+type NameFonds struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Fonds         string                 `protobuf:"bytes,2,opt,name=fonds,proto3" json:"fonds,omitempty"` // 全宗号
+	Name          string                 `protobuf:"bytes,3,opt,name=name,proto3" json:"name,omitempty"`   // empty: that of the catalogue, or of the register of units
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *NameFonds) Reset() {
+	*x = NameFonds{}
+	mi := &file_registry_registrypb_unit_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *NameFonds) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*NameFonds) ProtoMessage() {}
+
+func (x *NameFonds) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_unit_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use NameFonds.ProtoReflect.Descriptor instead.
+func (*NameFonds) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_unit_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *NameFonds) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *NameFonds) GetFonds() string {
+	if x != nil {
+		return x.Fonds
+	}
+	return ""
+}
+
+func (x *NameFonds) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 // AssignRecords gives records of an ended unit to a successor, or changes such an assignment.
 type AssignRecords struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -435,7 +496,7 @@ type AssignRecords struct {
 
 func (x *AssignRecords) Reset() {
 	*x = AssignRecords{}
-	mi := &file_registry_registrypb_unit_proto_msgTypes[4]
+	mi := &file_registry_registrypb_unit_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -447,7 +508,7 @@ func (x *AssignRecords) String() string {
 func (*AssignRecords) ProtoMessage() {}
 
 func (x *AssignRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_unit_proto_msgTypes[4]
+	mi := &file_registry_registrypb_unit_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -460,7 +521,7 @@ func (x *AssignRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AssignRecords.ProtoReflect.Descriptor instead.
 func (*AssignRecords) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_unit_proto_rawDescGZIP(), []int{4}
+	return file_registry_registrypb_unit_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *AssignRecords) GetAuthority() string {
@@ -517,7 +578,7 @@ type RecordAssignment struct {
 
 func (x *RecordAssignment) Reset() {
 	*x = RecordAssignment{}
-	mi := &file_registry_registrypb_unit_proto_msgTypes[5]
+	mi := &file_registry_registrypb_unit_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -529,7 +590,7 @@ func (x *RecordAssignment) String() string {
 func (*RecordAssignment) ProtoMessage() {}
 
 func (x *RecordAssignment) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_unit_proto_msgTypes[5]
+	mi := &file_registry_registrypb_unit_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -542,7 +603,7 @@ func (x *RecordAssignment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordAssignment.ProtoReflect.Descriptor instead.
 func (*RecordAssignment) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_unit_proto_rawDescGZIP(), []int{5}
+	return file_registry_registrypb_unit_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *RecordAssignment) GetUnit() string {
@@ -611,7 +672,11 @@ const file_registry_registrypb_unit_proto_rawDesc = "" +
 	"\amonthly\x18\x03 \x01(\rR\amonthly\x12\x16\n" +
 	"\x06yearly\x18\x04 \x01(\rR\x06yearly\"8\n" +
 	"\aPutUnit\x12-\n" +
-	"\x04unit\x18\x01 \x01(\v2\x19.dengbei.registry.v1.UnitR\x04unit\"\xca\x01\n" +
+	"\x04unit\x18\x01 \x01(\v2\x19.dengbei.registry.v1.UnitR\x04unit\"S\n" +
+	"\tNameFonds\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x14\n" +
+	"\x05fonds\x18\x02 \x01(\tR\x05fonds\x12\x12\n" +
+	"\x04name\x18\x03 \x01(\tR\x04name\"\xca\x01\n" +
 	"\rAssignRecords\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12E\n" +
@@ -638,21 +703,22 @@ func file_registry_registrypb_unit_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_unit_proto_rawDescData
 }
 
-var file_registry_registrypb_unit_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
+var file_registry_registrypb_unit_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
 var file_registry_registrypb_unit_proto_goTypes = []any{
 	(*Unit)(nil),             // 0: dengbei.registry.v1.Unit
 	(*UnitAgreement)(nil),    // 1: dengbei.registry.v1.UnitAgreement
 	(*RetentionRule)(nil),    // 2: dengbei.registry.v1.RetentionRule
 	(*PutUnit)(nil),          // 3: dengbei.registry.v1.PutUnit
-	(*AssignRecords)(nil),    // 4: dengbei.registry.v1.AssignRecords
-	(*RecordAssignment)(nil), // 5: dengbei.registry.v1.RecordAssignment
+	(*NameFonds)(nil),        // 4: dengbei.registry.v1.NameFonds
+	(*AssignRecords)(nil),    // 5: dengbei.registry.v1.AssignRecords
+	(*RecordAssignment)(nil), // 6: dengbei.registry.v1.RecordAssignment
 }
 var file_registry_registrypb_unit_proto_depIdxs = []int32{
 	1, // 0: dengbei.registry.v1.Unit.agreement:type_name -> dengbei.registry.v1.UnitAgreement
 	1, // 1: dengbei.registry.v1.Unit.proposal:type_name -> dengbei.registry.v1.UnitAgreement
 	2, // 2: dengbei.registry.v1.UnitAgreement.retention:type_name -> dengbei.registry.v1.RetentionRule
 	0, // 3: dengbei.registry.v1.PutUnit.unit:type_name -> dengbei.registry.v1.Unit
-	5, // 4: dengbei.registry.v1.AssignRecords.assignment:type_name -> dengbei.registry.v1.RecordAssignment
+	6, // 4: dengbei.registry.v1.AssignRecords.assignment:type_name -> dengbei.registry.v1.RecordAssignment
 	5, // [5:5] is the sub-list for method output_type
 	5, // [5:5] is the sub-list for method input_type
 	5, // [5:5] is the sub-list for extension type_name
@@ -671,7 +737,7 @@ func file_registry_registrypb_unit_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_unit_proto_rawDesc), len(file_registry_registrypb_unit_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   6,
+			NumMessages:   7,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -98,6 +98,8 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.PutAgreement.GetBy()
 	case *registrypb.Command_PutArrival:
 		code = k.PutArrival.GetOwner()
+	case *registrypb.Command_NameFonds:
+		code = k.NameFonds.GetAuthority()
 	case *registrypb.Command_PutUnit:
 		code = k.PutUnit.GetUnit().GetAuthority()
 	case *registrypb.Command_MoveCa:
