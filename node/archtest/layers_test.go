@@ -24,7 +24,7 @@ func nodeGroups() []group {
 		{"trust", []string{"signer", "keyring", "approval", "ledger", "chain", "replica"}},
 		{"store", []string{"volumes", "objectstore", "filestore", "storedbag", "storage", "loss", "payload", "guard"}},
 		{"network", []string{"reach", "checkpoint", "cluster", "integrity", "offsite"}},
-		{"holdings", []string{"inspection", "suspect", "scheduling", "recordinfo", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
+		{"holdings", []string{"inspection", "suspect", "scheduling", "visibility", "recordinfo", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "settings"}},
 		{"accession", []string{"importplan", "importreport", "exclusion", "series", "ingest", "conversion", "importer"}},
 		{"access", []string{"verification", "papercheck", "retrieval", "viewer"}},
