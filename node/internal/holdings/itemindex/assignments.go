@@ -59,7 +59,8 @@ func (v visible) kept(table string) string {
 	if len(v.origins) == 0 {
 		return "? IS NOT NULL"
 	}
-	condition := v.condition(keeperOf)
+	fonds := "(SELECT CAST(json AS TEXT) ->> 'fonds' FROM item WHERE id = " + table + ".rowid)"
+	condition := v.condition(keeperOf) + " AND " + v.inParts(keeperOf, fonds)
 	if table == "text_terms" {
 		condition += " AND (" + tradeSecretsOf + " OR (SELECT CAST(json AS TEXT) ->> 'trade_secret' FROM item WHERE id = text_terms.rowid) IS NOT 1)"
 	}

@@ -89,7 +89,7 @@ INSERT INTO text_terms (text_terms, rank) VALUES ('secure-delete', 1), ('pgsz', 
 `
 
 // addedSchemas are those that an index of any version may lack.
-const addedSchemas = assignmentSchema + scanSchema + unsavedSchema + questionSchema + fondsSchema
+const addedSchemas = assignmentSchema + scanSchema + unsavedSchema + questionSchema + fondsSchema + nameSchema
 
 // errEmptied is returned by an operation during which the index was emptied. It may be repeated.
 var errEmptied = fmt.Errorf("the item index was emptied: %w", registry.ErrRebuilding)
@@ -146,7 +146,7 @@ func (x *Index) resume(conn *catalogue.CheckedConn) error {
 }
 
 func (x *Index) create(tx *sql.Tx) error {
-	_, err := tx.Exec(schema+schema2+schema3+schema4+addedSchemas+fondsComplete+
+	_, err := tx.Exec(schema+schema2+schema3+schema4+addedSchemas+fondsComplete+namesComplete+
 		"INSERT INTO progress (format, commits, watermark) VALUES (?, 0, 0)", x.format(schemaVersion))
 	return err
 }

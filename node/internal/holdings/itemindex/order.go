@@ -77,7 +77,7 @@ func (w *writer) sortKeys(statement string, e *entry) {
 // branches returns, as JSON, those that hold the visible items of q's fonds, year and retention term.
 func (v visible) branches(ctx context.Context, tx *sql.Tx, q Query) (string, error) {
 	where, args := "depth = ?", []any{depthAll}
-	if q.Fonds != nil || q.Year != nil || q.Retention != nil {
+	if v.Fonds != nil || q.Fonds != nil || q.Year != nil || q.Retention != nil {
 		where, args = "depth = ? AND year = ifnull(?, year) AND volume = ifnull(?, volume)", []any{depthTerm, q.Year, q.Retention}
 	}
 	if q.Fonds != nil {
@@ -89,7 +89,7 @@ func (v visible) branches(ctx context.Context, tx *sql.Tx, q Query) (string, err
 		where, args = where+" AND fonds IN (SELECT value FROM json_each(?))", append(args, jsonOf(names))
 	}
 	found, err := collect(ctx, tx, func(k *tallyKey) []any { return []any{&k.depth, &k.fonds, &k.year, &k.volume, &k.unit, &k.secrecy} },
-		"SELECT depth, fonds, year, volume, unit, secrecy FROM tally WHERE "+where+" AND secrecy <= ? AND "+v.condition("+unit"),
+		"SELECT depth, fonds, year, volume, unit, secrecy FROM tally WHERE "+where+" AND secrecy <= ? AND "+v.tallied(),
 		append(args, v.secrecy(), v.unitsJSON())...)
 	branches := make([]int64, len(found))
 	for i, k := range found {

@@ -126,6 +126,9 @@ func (x *Index) expression(ctx context.Context, tx *sql.Tx, v visible, q Query, 
 	if v.Unit != nil || q.Unit != "" {
 		all = append(all, anyOf(labels))
 	}
+	if v.Fonds != nil {
+		all = append(all, v.partLabels())
+	}
 	named := false
 	for _, word := range words {
 		var phrases []string

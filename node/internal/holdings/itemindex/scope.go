@@ -13,8 +13,9 @@ import (
 
 // Scope is what a caller may see. Hits, counts, groups and highlights depend on nothing outside it.
 type Scope struct {
-	Unit       func(unit string) bool // asked of each record's keeper; nil: every unit
-	PublicOnly bool                   // no restricted items, and no trade secrets
+	Unit       func(unit string) bool        // asked of each record's keeper; nil: every unit
+	Fonds      func(unit, fonds string) bool // with Unit, asked of each fonds of such a keeper; nil: every fonds
+	PublicOnly bool                          // no restricted items, and no trade secrets
 	Text       TextAccess
 }
 
@@ -32,6 +33,7 @@ const (
 type visible struct {
 	Scope
 	units, origins []string
+	parts          []part // with Fonds
 }
 
 func visibleTo(ctx context.Context, tx *sql.Tx, scope Scope) (visible, error) {
@@ -40,6 +42,9 @@ func visibleTo(ctx context.Context, tx *sql.Tx, scope Scope) (visible, error) {
 	if err == nil && scope.Unit != nil {
 		v.units = slices.DeleteFunc(units, func(unit string) bool { return !scope.Unit(unit) })
 		err = v.readOrigins(ctx, tx)
+	}
+	if err == nil && scope.Fonds != nil {
+		err = v.readParts(ctx, tx)
 	}
 	return v, err
 }
@@ -86,7 +91,7 @@ type Status struct {
 	// Behind is set if the log has more that may matter than Unindexed tells.
 	Behind bool
 
-	// Of the items of records in force whose text the scope may read:
+	// Of the items of records in force whose text the scope may read. They are counted by keeper, and not by fonds:
 	PendingText int // not extracted or not renewed yet
 	WithoutText int // no text, or not all of it
 	PartialText int // those of WithoutText of which a part was read
@@ -119,7 +124,7 @@ func (x *Index) status(ctx context.Context, tx *sql.Tx, v visible) (s Status, er
 	}
 	err = tx.QueryRowContext(ctx, "SELECT ifnull(sum(pending), 0), ifnull(sum(items - pending - texts), 0), ifnull(sum(partial), 0) "+
 		"FROM tally WHERE depth = ? AND secrecy <= ? AND "+v.condition("+unit"),
-		depthAll, v.textSecrecy(), v.unitsJSON()).Scan(&s.PendingText, &s.WithoutText, &s.PartialText)
+		depthAll, v.textSecrecy(), jsonOf(v.keepers())).Scan(&s.PendingText, &s.WithoutText, &s.PartialText)
 	if err != nil {
 		return s, err
 	}

@@ -36,6 +36,7 @@ const (
 	depthVolume
 	depthTerm   // below a year; the column volume has the retention term
 	depthRecord // the column year has the record's position
+	depthName   // below a fonds; the column volume has the name that a catalogue gives it
 )
 
 type tallyKey struct {
@@ -84,6 +85,7 @@ func (w *writer) count(e *entry, sign int) {
 		}
 		w.tallies[k] = t
 	}
+	w.countName(e, sign)
 }
 
 // uncount takes a record's items out of the tallies, and returns how many it has in the index.
@@ -171,9 +173,13 @@ func (x *Index) Browse(ctx context.Context, scope Scope, b Branch) (Groups, erro
 			return out, err
 		}
 		query := fmt.Sprintf(`SELECT %s, sum(items), iif(min(unit) = max(unit), unit, '') FROM tally
-			WHERE %s AND secrecy <= ? AND %s GROUP BY 1 ORDER BY %s LIMIT ? OFFSET ?`, name, where, v.condition("+unit"), order)
-		out.Groups, err = collect(ctx, tx, func(g *Group) []any { return []any{&g.Name, &g.Items, &g.Unit} },
-			query, append(args, v.secrecy(), v.unitsJSON(), b.Limit+1, b.Offset)...)
+			WHERE %s AND secrecy <= ? AND %s GROUP BY 1 ORDER BY %s LIMIT ? OFFSET ?`, name, where, v.tallied(), order)
+		if b.Records != nil && v.Fonds != nil {
+			out.Groups, err = v.countRecords(ctx, tx, b.Records)
+		} else {
+			out.Groups, err = collect(ctx, tx, func(g *Group) []any { return []any{&g.Name, &g.Items, &g.Unit} },
+				query, append(args, v.secrecy(), v.unitsJSON(), b.Limit+1, b.Offset)...)
+		}
 		if err != nil {
 			return out, err
 		}

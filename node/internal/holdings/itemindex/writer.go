@@ -78,7 +78,8 @@ type writer struct {
 	tx           *sql.Tx
 	statements   map[string]*sql.Stmt
 	tallies      map[tallyKey]tally
-	deletedBytes int // of terms
+	deletedBytes int  // of terms
+	namedBelow   *key // see [nameSchema]; nil until it is read
 	err          error
 }
 
