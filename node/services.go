@@ -139,6 +139,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterImportsServer(s, importer.Server{Service: n.services.Imports})
 	nodepb.RegisterImportChecksServer(s, importer.Server{Service: n.services.Imports})
 	nodepb.RegisterRecordsServer(s, n.recordsService())
+	nodepb.RegisterFondsNamesServer(s, search.FondsServer{Service: n.services.Search})
 	nodepb.RegisterItemSearchServer(s, search.Server{Service: n.services.Search})
 	nodepb.RegisterFullTextServer(s, search.FullTextServer{Service: n.services.Search})
 	nodepb.RegisterVerificationsServer(s, verification.VerificationsServer{Service: n.services.Verifications})

@@ -113,6 +113,9 @@ func (p *holdingsPage) nodes(v *visit, node treeNode, path []string, groups []*n
 	}
 	for _, g := range groups {
 		below := treeNode{Text: cmp.Or(g.GetName(), v.l.text("browse.unstated")), Unit: g.GetUnitName(), Items: g.GetItems()}
+		if g.FondsName != nil {
+			below.Unit = g.GetFondsName()
+		}
 		if len(path) == len(treeLevels)-1 {
 			below.Text = v.l.term(below.Text)
 		}

@@ -23,6 +23,58 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type FondsName struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Fonds         string                 `protobuf:"bytes,1,opt,name=fonds,proto3" json:"fonds,omitempty"` // its number
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`   // at most 60 characters; empty: that of the catalogue, or of the register of units
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FondsName) Reset() {
+	*x = FondsName{}
+	mi := &file_node_nodepb_item_search_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FondsName) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FondsName) ProtoMessage() {}
+
+func (x *FondsName) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_item_search_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FondsName.ProtoReflect.Descriptor instead.
+func (*FondsName) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *FondsName) GetFonds() string {
+	if x != nil {
+		return x.Fonds
+	}
+	return ""
+}
+
+func (x *FondsName) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
 // Absent fields select all. An empty fonds or volume, or year 0, selects the items that state none.
 type ListItemsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -50,7 +102,7 @@ type ListItemsRequest struct {
 
 func (x *ListItemsRequest) Reset() {
 	*x = ListItemsRequest{}
-	mi := &file_node_nodepb_item_search_proto_msgTypes[0]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[1]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -62,7 +114,7 @@ func (x *ListItemsRequest) String() string {
 func (*ListItemsRequest) ProtoMessage() {}
 
 func (x *ListItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_search_proto_msgTypes[0]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[1]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -75,7 +127,7 @@ func (x *ListItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListItemsRequest.ProtoReflect.Descriptor instead.
 func (*ListItemsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{0}
+	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{1}
 }
 
 func (x *ListItemsRequest) GetText() string {
@@ -219,7 +271,7 @@ type ListItemsReply struct {
 
 func (x *ListItemsReply) Reset() {
 	*x = ListItemsReply{}
-	mi := &file_node_nodepb_item_search_proto_msgTypes[1]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -231,7 +283,7 @@ func (x *ListItemsReply) String() string {
 func (*ListItemsReply) ProtoMessage() {}
 
 func (x *ListItemsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_search_proto_msgTypes[1]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -244,7 +296,7 @@ func (x *ListItemsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListItemsReply.ProtoReflect.Descriptor instead.
 func (*ListItemsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ListItemsReply) GetHits() []*ItemHit {
@@ -308,7 +360,7 @@ type ItemHit struct {
 
 func (x *ItemHit) Reset() {
 	*x = ItemHit{}
-	mi := &file_node_nodepb_item_search_proto_msgTypes[2]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -320,7 +372,7 @@ func (x *ItemHit) String() string {
 func (*ItemHit) ProtoMessage() {}
 
 func (x *ItemHit) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_search_proto_msgTypes[2]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -333,7 +385,7 @@ func (x *ItemHit) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemHit.ProtoReflect.Descriptor instead.
 func (*ItemHit) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ItemHit) GetItem() *Item {
@@ -377,7 +429,7 @@ type ItemHighlight struct {
 
 func (x *ItemHighlight) Reset() {
 	*x = ItemHighlight{}
-	mi := &file_node_nodepb_item_search_proto_msgTypes[3]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -389,7 +441,7 @@ func (x *ItemHighlight) String() string {
 func (*ItemHighlight) ProtoMessage() {}
 
 func (x *ItemHighlight) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_search_proto_msgTypes[3]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -402,7 +454,7 @@ func (x *ItemHighlight) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemHighlight.ProtoReflect.Descriptor instead.
 func (*ItemHighlight) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ItemHighlight) GetField() string {
@@ -444,7 +496,7 @@ type TextRange struct {
 
 func (x *TextRange) Reset() {
 	*x = TextRange{}
-	mi := &file_node_nodepb_item_search_proto_msgTypes[4]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -456,7 +508,7 @@ func (x *TextRange) String() string {
 func (*TextRange) ProtoMessage() {}
 
 func (x *TextRange) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_search_proto_msgTypes[4]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -469,7 +521,7 @@ func (x *TextRange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TextRange.ProtoReflect.Descriptor instead.
 func (*TextRange) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *TextRange) GetStart() uint32 {
@@ -501,7 +553,7 @@ type ItemCoverage struct {
 
 func (x *ItemCoverage) Reset() {
 	*x = ItemCoverage{}
-	mi := &file_node_nodepb_item_search_proto_msgTypes[5]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -513,7 +565,7 @@ func (x *ItemCoverage) String() string {
 func (*ItemCoverage) ProtoMessage() {}
 
 func (x *ItemCoverage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_search_proto_msgTypes[5]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -526,7 +578,7 @@ func (x *ItemCoverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemCoverage.ProtoReflect.Descriptor instead.
 func (*ItemCoverage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ItemCoverage) GetIncomplete() bool {
@@ -586,7 +638,7 @@ type BrowseItemsRequest struct {
 
 func (x *BrowseItemsRequest) Reset() {
 	*x = BrowseItemsRequest{}
-	mi := &file_node_nodepb_item_search_proto_msgTypes[6]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -598,7 +650,7 @@ func (x *BrowseItemsRequest) String() string {
 func (*BrowseItemsRequest) ProtoMessage() {}
 
 func (x *BrowseItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_search_proto_msgTypes[6]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -611,7 +663,7 @@ func (x *BrowseItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BrowseItemsRequest.ProtoReflect.Descriptor instead.
 func (*BrowseItemsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *BrowseItemsRequest) GetFonds() string {
@@ -674,7 +726,7 @@ type BrowseItemsReply struct {
 
 func (x *BrowseItemsReply) Reset() {
 	*x = BrowseItemsReply{}
-	mi := &file_node_nodepb_item_search_proto_msgTypes[7]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -686,7 +738,7 @@ func (x *BrowseItemsReply) String() string {
 func (*BrowseItemsReply) ProtoMessage() {}
 
 func (x *BrowseItemsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_search_proto_msgTypes[7]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -699,7 +751,7 @@ func (x *BrowseItemsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BrowseItemsReply.ProtoReflect.Descriptor instead.
 func (*BrowseItemsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *BrowseItemsReply) GetGroups() []*ItemGroup {
@@ -725,17 +777,18 @@ func (x *BrowseItemsReply) GetCoverage() *ItemCoverage {
 
 type ItemGroup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                         // fonds, year, volume, retention term or record; empty for the items that state none
-	Items         uint64                 `protobuf:"varint,2,opt,name=items,proto3" json:"items,omitempty"`                      // of records in force
-	UnitName      string                 `protobuf:"bytes,3,opt,name=unit_name,json=unitName,proto3" json:"unit_name,omitempty"` // of a fonds whose items one unit keeps
-	Groups        []*ItemGroup           `protobuf:"bytes,4,rep,name=groups,proto3" json:"groups,omitempty"`                     // in a tree: the level below
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`                                   // fonds, year, volume, retention term or record; empty for the items that state none
+	Items         uint64                 `protobuf:"varint,2,opt,name=items,proto3" json:"items,omitempty"`                                // of records in force
+	UnitName      string                 `protobuf:"bytes,3,opt,name=unit_name,json=unitName,proto3" json:"unit_name,omitempty"`           // of a fonds whose items one unit keeps
+	Groups        []*ItemGroup           `protobuf:"bytes,4,rep,name=groups,proto3" json:"groups,omitempty"`                               // in a tree: the level below
+	FondsName     *string                `protobuf:"bytes,70,opt,name=fonds_name,json=fondsName,proto3,oneof" json:"fonds_name,omitempty"` // of a fonds; empty if none is known. A node of release 0.4 sends none
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ItemGroup) Reset() {
 	*x = ItemGroup{}
-	mi := &file_node_nodepb_item_search_proto_msgTypes[8]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -747,7 +800,7 @@ func (x *ItemGroup) String() string {
 func (*ItemGroup) ProtoMessage() {}
 
 func (x *ItemGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_search_proto_msgTypes[8]
+	mi := &file_node_nodepb_item_search_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -760,7 +813,7 @@ func (x *ItemGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemGroup.ProtoReflect.Descriptor instead.
 func (*ItemGroup) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_item_search_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ItemGroup) GetName() string {
@@ -791,11 +844,21 @@ func (x *ItemGroup) GetGroups() []*ItemGroup {
 	return nil
 }
 
+func (x *ItemGroup) GetFondsName() string {
+	if x != nil && x.FondsName != nil {
+		return *x.FondsName
+	}
+	return ""
+}
+
 var File_node_nodepb_item_search_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_search_proto_rawDesc = "" +
 	"\n" +
-	"\x1dnode/nodepb/item_search.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/account.proto\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/rule.proto\"\x86\x04\n" +
+	"\x1dnode/nodepb/item_search.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/account.proto\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/rule.proto\"5\n" +
+	"\tFondsName\x12\x14\n" +
+	"\x05fonds\x18\x01 \x01(\tR\x05fonds\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\x86\x04\n" +
 	"\x10ListItemsRequest\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
 	"\x04unit\x18\x02 \x01(\tR\x04unit\x12\x19\n" +
@@ -867,12 +930,15 @@ const file_node_nodepb_item_search_proto_rawDesc = "" +
 	"\x06groups\x18\x01 \x03(\v2\x1a.dengbei.node.v1.ItemGroupR\x06groups\x12\x1f\n" +
 	"\vnext_offset\x18\x02 \x01(\rR\n" +
 	"nextOffset\x129\n" +
-	"\bcoverage\x18\x03 \x01(\v2\x1d.dengbei.node.v1.ItemCoverageR\bcoverage\"\x86\x01\n" +
+	"\bcoverage\x18\x03 \x01(\v2\x1d.dengbei.node.v1.ItemCoverageR\bcoverage\"\xb9\x01\n" +
 	"\tItemGroup\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05items\x18\x02 \x01(\x04R\x05items\x12\x1b\n" +
 	"\tunit_name\x18\x03 \x01(\tR\bunitName\x122\n" +
-	"\x06groups\x18\x04 \x03(\v2\x1a.dengbei.node.v1.ItemGroupR\x06groups2\xe2\x01\n" +
+	"\x06groups\x18\x04 \x03(\v2\x1a.dengbei.node.v1.ItemGroupR\x06groups\x12\"\n" +
+	"\n" +
+	"fonds_name\x18F \x01(\tH\x00R\tfondsName\x88\x01\x01B\r\n" +
+	"\v_fonds_name2\xe2\x01\n" +
 	"\n" +
 	"ItemSearch\x12f\n" +
 	"\x04List\x12!.dengbei.node.v1.ListItemsRequest\x1a\x1f.dengbei.node.v1.ListItemsReply\"\x1a\u0083\x1c\x16\n" +
@@ -880,7 +946,11 @@ const file_node_nodepb_item_search_proto_rawDesc = "" +
 	"\v\x12\x03\x02\x03\x05\x18\x02\"\x06centre\x12l\n" +
 	"\x06Browse\x12#.dengbei.node.v1.BrowseItemsRequest\x1a!.dengbei.node.v1.BrowseItemsReply\"\x1a\u0083\x1c\x16\n" +
 	"\x05\x06\a\t\n" +
-	"\v\x12\x03\x02\x03\x05\x18\x02\"\x06centreB\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\v\x12\x03\x02\x03\x05\x18\x02\"\x06centre2^\n" +
+	"\n" +
+	"FondsNames\x12P\n" +
+	"\x03Put\x12\x1a.dengbei.node.v1.FondsName\x1a\x1a.dengbei.node.v1.FondsName\"\x11\u0083\x1c\r\n" +
+	"\x02\x06\a\x18\x03\"\x05fondsB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_item_search_proto_rawDescOnce sync.Once
@@ -894,38 +964,41 @@ func file_node_nodepb_item_search_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_item_search_proto_rawDescData
 }
 
-var file_node_nodepb_item_search_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_node_nodepb_item_search_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_node_nodepb_item_search_proto_goTypes = []any{
-	(*ListItemsRequest)(nil),   // 0: dengbei.node.v1.ListItemsRequest
-	(*ListItemsReply)(nil),     // 1: dengbei.node.v1.ListItemsReply
-	(*ItemHit)(nil),            // 2: dengbei.node.v1.ItemHit
-	(*ItemHighlight)(nil),      // 3: dengbei.node.v1.ItemHighlight
-	(*TextRange)(nil),          // 4: dengbei.node.v1.TextRange
-	(*ItemCoverage)(nil),       // 5: dengbei.node.v1.ItemCoverage
-	(*BrowseItemsRequest)(nil), // 6: dengbei.node.v1.BrowseItemsRequest
-	(*BrowseItemsReply)(nil),   // 7: dengbei.node.v1.BrowseItemsReply
-	(*ItemGroup)(nil),          // 8: dengbei.node.v1.ItemGroup
-	(*Limits)(nil),             // 9: dengbei.node.v1.Limits
-	(*Item)(nil),               // 10: dengbei.node.v1.Item
+	(*FondsName)(nil),          // 0: dengbei.node.v1.FondsName
+	(*ListItemsRequest)(nil),   // 1: dengbei.node.v1.ListItemsRequest
+	(*ListItemsReply)(nil),     // 2: dengbei.node.v1.ListItemsReply
+	(*ItemHit)(nil),            // 3: dengbei.node.v1.ItemHit
+	(*ItemHighlight)(nil),      // 4: dengbei.node.v1.ItemHighlight
+	(*TextRange)(nil),          // 5: dengbei.node.v1.TextRange
+	(*ItemCoverage)(nil),       // 6: dengbei.node.v1.ItemCoverage
+	(*BrowseItemsRequest)(nil), // 7: dengbei.node.v1.BrowseItemsRequest
+	(*BrowseItemsReply)(nil),   // 8: dengbei.node.v1.BrowseItemsReply
+	(*ItemGroup)(nil),          // 9: dengbei.node.v1.ItemGroup
+	(*Limits)(nil),             // 10: dengbei.node.v1.Limits
+	(*Item)(nil),               // 11: dengbei.node.v1.Item
 }
 var file_node_nodepb_item_search_proto_depIdxs = []int32{
-	9,  // 0: dengbei.node.v1.ListItemsRequest.limits:type_name -> dengbei.node.v1.Limits
-	2,  // 1: dengbei.node.v1.ListItemsReply.hits:type_name -> dengbei.node.v1.ItemHit
-	5,  // 2: dengbei.node.v1.ListItemsReply.coverage:type_name -> dengbei.node.v1.ItemCoverage
-	8,  // 3: dengbei.node.v1.ListItemsReply.tree:type_name -> dengbei.node.v1.ItemGroup
-	10, // 4: dengbei.node.v1.ItemHit.item:type_name -> dengbei.node.v1.Item
-	3,  // 5: dengbei.node.v1.ItemHit.highlights:type_name -> dengbei.node.v1.ItemHighlight
-	4,  // 6: dengbei.node.v1.ItemHighlight.ranges:type_name -> dengbei.node.v1.TextRange
-	9,  // 7: dengbei.node.v1.BrowseItemsRequest.limits:type_name -> dengbei.node.v1.Limits
-	8,  // 8: dengbei.node.v1.BrowseItemsReply.groups:type_name -> dengbei.node.v1.ItemGroup
-	5,  // 9: dengbei.node.v1.BrowseItemsReply.coverage:type_name -> dengbei.node.v1.ItemCoverage
-	8,  // 10: dengbei.node.v1.ItemGroup.groups:type_name -> dengbei.node.v1.ItemGroup
-	0,  // 11: dengbei.node.v1.ItemSearch.List:input_type -> dengbei.node.v1.ListItemsRequest
-	6,  // 12: dengbei.node.v1.ItemSearch.Browse:input_type -> dengbei.node.v1.BrowseItemsRequest
-	1,  // 13: dengbei.node.v1.ItemSearch.List:output_type -> dengbei.node.v1.ListItemsReply
-	7,  // 14: dengbei.node.v1.ItemSearch.Browse:output_type -> dengbei.node.v1.BrowseItemsReply
-	13, // [13:15] is the sub-list for method output_type
-	11, // [11:13] is the sub-list for method input_type
+	10, // 0: dengbei.node.v1.ListItemsRequest.limits:type_name -> dengbei.node.v1.Limits
+	3,  // 1: dengbei.node.v1.ListItemsReply.hits:type_name -> dengbei.node.v1.ItemHit
+	6,  // 2: dengbei.node.v1.ListItemsReply.coverage:type_name -> dengbei.node.v1.ItemCoverage
+	9,  // 3: dengbei.node.v1.ListItemsReply.tree:type_name -> dengbei.node.v1.ItemGroup
+	11, // 4: dengbei.node.v1.ItemHit.item:type_name -> dengbei.node.v1.Item
+	4,  // 5: dengbei.node.v1.ItemHit.highlights:type_name -> dengbei.node.v1.ItemHighlight
+	5,  // 6: dengbei.node.v1.ItemHighlight.ranges:type_name -> dengbei.node.v1.TextRange
+	10, // 7: dengbei.node.v1.BrowseItemsRequest.limits:type_name -> dengbei.node.v1.Limits
+	9,  // 8: dengbei.node.v1.BrowseItemsReply.groups:type_name -> dengbei.node.v1.ItemGroup
+	6,  // 9: dengbei.node.v1.BrowseItemsReply.coverage:type_name -> dengbei.node.v1.ItemCoverage
+	9,  // 10: dengbei.node.v1.ItemGroup.groups:type_name -> dengbei.node.v1.ItemGroup
+	1,  // 11: dengbei.node.v1.ItemSearch.List:input_type -> dengbei.node.v1.ListItemsRequest
+	7,  // 12: dengbei.node.v1.ItemSearch.Browse:input_type -> dengbei.node.v1.BrowseItemsRequest
+	0,  // 13: dengbei.node.v1.FondsNames.Put:input_type -> dengbei.node.v1.FondsName
+	2,  // 14: dengbei.node.v1.ItemSearch.List:output_type -> dengbei.node.v1.ListItemsReply
+	8,  // 15: dengbei.node.v1.ItemSearch.Browse:output_type -> dengbei.node.v1.BrowseItemsReply
+	0,  // 16: dengbei.node.v1.FondsNames.Put:output_type -> dengbei.node.v1.FondsName
+	14, // [14:17] is the sub-list for method output_type
+	11, // [11:14] is the sub-list for method input_type
 	11, // [11:11] is the sub-list for extension type_name
 	11, // [11:11] is the sub-list for extension extendee
 	0,  // [0:11] is the sub-list for field type_name
@@ -939,17 +1012,18 @@ func file_node_nodepb_item_search_proto_init() {
 	file_node_nodepb_account_proto_init()
 	file_node_nodepb_item_proto_init()
 	file_node_nodepb_rule_proto_init()
-	file_node_nodepb_item_search_proto_msgTypes[0].OneofWrappers = []any{}
-	file_node_nodepb_item_search_proto_msgTypes[6].OneofWrappers = []any{}
+	file_node_nodepb_item_search_proto_msgTypes[1].OneofWrappers = []any{}
+	file_node_nodepb_item_search_proto_msgTypes[7].OneofWrappers = []any{}
+	file_node_nodepb_item_search_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_item_search_proto_rawDesc), len(file_node_nodepb_item_search_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_node_nodepb_item_search_proto_goTypes,
 		DependencyIndexes: file_node_nodepb_item_search_proto_depIdxs,

@@ -171,3 +171,113 @@ var ItemSearch_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "node/nodepb/item_search.proto",
 }
+
+const (
+	FondsNames_Put_FullMethodName = "/dengbei.node.v1.FondsNames/Put"
+)
+
+// FondsNamesClient is the client API for FondsNames service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// FondsNames edits the names (全宗名称) that ItemSearch gives to this centre's fonds.
+type FondsNamesClient interface {
+	// Put sets the name of a fonds that has items. It is kept in the registry, where every centre can read it. The reply has the name that
+	// the fonds has now.
+	Put(ctx context.Context, in *FondsName, opts ...grpc.CallOption) (*FondsName, error)
+}
+
+type fondsNamesClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewFondsNamesClient(cc grpc.ClientConnInterface) FondsNamesClient {
+	return &fondsNamesClient{cc}
+}
+
+func (c *fondsNamesClient) Put(ctx context.Context, in *FondsName, opts ...grpc.CallOption) (*FondsName, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(FondsName)
+	err := c.cc.Invoke(ctx, FondsNames_Put_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// FondsNamesServer is the server API for FondsNames service.
+// All implementations must embed UnimplementedFondsNamesServer
+// for forward compatibility.
+//
+// FondsNames edits the names (全宗名称) that ItemSearch gives to this centre's fonds.
+type FondsNamesServer interface {
+	// Put sets the name of a fonds that has items. It is kept in the registry, where every centre can read it. The reply has the name that
+	// the fonds has now.
+	Put(context.Context, *FondsName) (*FondsName, error)
+	mustEmbedUnimplementedFondsNamesServer()
+}
+
+// UnimplementedFondsNamesServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedFondsNamesServer struct{}
+
+func (UnimplementedFondsNamesServer) Put(context.Context, *FondsName) (*FondsName, error) {
+	return nil, status.Error(codes.Unimplemented, "method Put not implemented")
+}
+func (UnimplementedFondsNamesServer) mustEmbedUnimplementedFondsNamesServer() {}
+func (UnimplementedFondsNamesServer) testEmbeddedByValue()                    {}
+
+// UnsafeFondsNamesServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to FondsNamesServer will
+// result in compilation errors.
+type UnsafeFondsNamesServer interface {
+	mustEmbedUnimplementedFondsNamesServer()
+}
+
+func RegisterFondsNamesServer(s grpc.ServiceRegistrar, srv FondsNamesServer) {
+	// If the following call panics, it indicates UnimplementedFondsNamesServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&FondsNames_ServiceDesc, srv)
+}
+
+func _FondsNames_Put_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(FondsName)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(FondsNamesServer).Put(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: FondsNames_Put_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(FondsNamesServer).Put(ctx, req.(*FondsName))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// FondsNames_ServiceDesc is the grpc.ServiceDesc for FondsNames service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var FondsNames_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "dengbei.node.v1.FondsNames",
+	HandlerType: (*FondsNamesServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Put",
+			Handler:    _FondsNames_Put_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "node/nodepb/item_search.proto",
+}

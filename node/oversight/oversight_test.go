@@ -154,6 +154,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterFullTextServer(server, nodepb.UnimplementedFullTextServer{})
 	nodepb.RegisterImportsServer(server, nodepb.UnimplementedImportsServer{})
 	nodepb.RegisterImportChecksServer(server, nodepb.UnimplementedImportChecksServer{})
+	nodepb.RegisterFondsNamesServer(server, nodepb.UnimplementedFondsNamesServer{})
 	nodepb.RegisterItemSearchServer(server, nodepb.UnimplementedItemSearchServer{})
 	nodepb.RegisterSuspectVersionsServer(server, nodepb.UnimplementedSuspectVersionsServer{})
 	nodepb.RegisterSeriesServer(server, nodepb.UnimplementedSeriesServer{})

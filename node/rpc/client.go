@@ -119,6 +119,7 @@ type Client struct {
 	OfflineSets    nodepb.OfflineSetsClient
 	Seedings       nodepb.SeedingsClient
 	Openings       nodepb.OpeningsClient
+	FondsNames     nodepb.FondsNamesClient
 	ItemSearch     nodepb.ItemSearchClient
 	FullText       nodepb.FullTextClient
 	Imports        nodepb.ImportsClient
@@ -266,6 +267,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		OfflineSets:    nodepb.NewOfflineSetsClient(conn),
 		Seedings:       nodepb.NewSeedingsClient(conn),
 		Openings:       nodepb.NewOpeningsClient(conn),
+		FondsNames:     nodepb.NewFondsNamesClient(conn),
 		ItemSearch:     nodepb.NewItemSearchClient(conn),
 		FullText:       nodepb.NewFullTextClient(conn),
 		Imports:        nodepb.NewImportsClient(conn),

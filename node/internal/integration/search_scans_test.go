@@ -18,6 +18,7 @@ import (
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/search"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -160,7 +161,7 @@ func TestAMarkOnALaterPageWithholdsItsItem(t *testing.T) {
 		for what, closed := range map[string]bool{
 			"search": hitsFor(t, c, "章程") == 0, "search by code": hitsFor(t, c, "A") == 0, "sorted list": len(sorted.GetHits()) == 1,
 			"count": total == 1, "opening": len(opened.GetItems()) == 1, "public catalogue": !strings.Contains(unzipped(t, file.Bytes(), "rows.js"), "章程"),
-			"viewer": errors.Is(look("A.txt", ""), retrieval.ErrWithheld), "reader": errors.Is(errReader, retrieval.ErrWithheld),
+			"viewer": errors.Is(look("A.txt", ""), visibility.ErrWithheld), "reader": errors.Is(errReader, visibility.ErrWithheld),
 			"inbox": len(due) == 1, "page in question": look("A.txt", id) == nil,
 		} {
 			if closed != withheld {
@@ -185,7 +186,7 @@ func TestAMarkOnALaterPageWithholdsItsItem(t *testing.T) {
 	}
 	must(t, errorOf(ocr.RegisterQuestions(t.Context())))
 	must(t, os.RemoveAll(c.Config.Path("items")))
-	if err := look("A.txt", ""); !errors.Is(err, retrieval.ErrWithheld) {
+	if err := look("A.txt", ""); !errors.Is(err, visibility.ErrWithheld) {
 		t.Errorf("without an index: %v", err)
 	}
 	check("in a new index", true)
@@ -239,7 +240,7 @@ func TestAUnitGetsItsWithheldItemBackAndABlockEndsTheQuestion(t *testing.T) {
 		t.Errorf("the unit's restore lacks %v", got.Missing)
 	}
 	use = c.Approved(t, unit, c.Asks("330000/unit", &nodepb.Selection{Items: []string{servicetest.ItemID(rec, 1)}}))
-	if err := c.Items().Get(&nodepb.GetItemsRequest{Use: use}, &refusedItems{ctx: unit}); !errors.Is(err, retrieval.ErrWithheld) {
+	if err := c.Items().Get(&nodepb.GetItemsRequest{Use: use}, &refusedItems{ctx: unit}); !errors.Is(err, visibility.ErrWithheld) {
 		t.Errorf("the download of the item: %v", err)
 	}
 	c.Block(t, rec.GetNumber())

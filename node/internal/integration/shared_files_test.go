@@ -21,6 +21,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/search"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/render"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -203,7 +204,7 @@ func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
 	wantEqual(t, "the pages of its neighbour", seen("C"), "DENIED DENIED DENIED shared 5/5")
 	wantEqual(t, "the pages for its question", c.pagesSeen(officer, &nodepb.RecordPageRequest{Number: numbers["A"], Path: volumePath, WithheldItem: ids["B"]}, 5),
 		"DENIED DENIED 3/5 DENIED DENIED")
-	if got, err := c.getItems(officer, served.GetId()); !errors.Is(err, retrieval.ErrWithheld) {
+	if got, err := c.getItems(officer, served.GetId()); !errors.Is(err, visibility.ErrWithheld) {
 		t.Errorf("the volume with a withheld item: %.40q, %v", got, err)
 	}
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/access/retrieval"
@@ -64,6 +65,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
 )
@@ -212,6 +214,15 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		return err
 	}
 	s.Info = recordinfo.New(recordinfo.Config{
+		RecordsOfFonds: func(ctx context.Context, numbers []string) (func(uint64) bool, error) {
+			return s.ItemIndex.RecordsOfFonds(ctx, numbers)
+		},
+		Delivered: func(ctx context.Context, id digest.Digest, visit func(int, *item.Item)) error {
+			if st, err := p.Quarantine.Load(id); err != nil || st.Freed || !ingest.Readable(&nodepb.Submission{Inspection: st.Inspection}) {
+				return err
+			}
+			return s.Ingest.EachItem(ctx, id, visit)
+		},
 		Node: c.Config, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos, Quarantine: p.Quarantine,
 		Items: s.Lists,
 	})

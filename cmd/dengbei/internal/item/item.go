@@ -21,6 +21,7 @@ import (
 func Command(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "item", Short: "find, get and prove single items (件) of records"}
 	cmd.AddCommand(listCommand(a), showCommand(a), getCommand(a), serveCommand(a), proofCommand(a), orderCommand(a), openingCommand(a))
+	cmd.AddCommand(fondsCommand(a))
 	return cmd
 }
 

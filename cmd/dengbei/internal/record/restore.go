@@ -369,7 +369,7 @@ func receiveOnce(ctx context.Context, c *rpc.Client, r *restoreOptions, to *reci
 		case *nodepb.RestoreReply_Start:
 			r.req.Restore, v.Restore, total = part.Start.GetRestore(), part.Start.GetRestore(), int64(part.Start.GetSizeBytes())
 			// A request for use may name files too. The node then announces no totals.
-			v.Partial = len(r.req.GetSelection().GetFiles()) > 0 || r.req.GetUse() != "" && part.Start.GetFiles() == 0
+			v.Partial = len(r.req.GetSelection().GetFiles()) > 0 || r.req.GetUse()+r.req.GetSelection().GetFonds() != "" && part.Start.GetFiles() == 0
 			v.Differ = part.Start.GetDifferingConversions()
 			err = began(part.Start.GetRestore())
 		case *nodepb.RestoreReply_End:

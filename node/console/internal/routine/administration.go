@@ -12,6 +12,7 @@ func administrationJobs() []Job {
 	return []Job{
 		form("settings/names", "Administration/ChangeNames", "config check", changeNames),
 		form("statistics/targets", "Administration/PutTarget", "config check", putTarget),
+		form("items/fonds-name", "FondsNames/Put", "item fonds", nameFonds),
 		form("units/code-rule", "Administration/PutCodeRule", "config check", putCodeRule),
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/rpc"
@@ -51,23 +52,30 @@ type labels struct {
 	items   map[string]item.ID // files of the other items, unless those are destroyed
 	gone    map[string]bool    // files of destroyed items
 	err     error              // why the list cannot be read
+
+	limited      bool  // the account's limits go by item
+	undescribed  error // why the caller may not even know the description of some item
+	takesRequest bool  // some item is open to the caller only with a second person
 }
 
-func (s *Service) readLabels(ctx context.Context, by string, rec *registrypb.Record) *labels {
+func (s *Service) readLabels(ctx context.Context, rec *registrypb.Record) *labels {
 	l := &labels{why: map[int]error{}, closed: map[string]error{}, holding: map[string]error{}, items: map[string]item.ID{}, gone: map[string]bool{}}
-	own := registry.ReadsTradeSecrets(by, rec)
+	caller, alone := s.records.Caller(ctx, visibility.Request), s.records.Caller(ctx, visibility.Look)
+	l.limited = caller.DependsOnItems(visibility.In(rec))
 	withheld, err := s.search.Withheld(ctx, rec)
 	if l.err = err; err != nil {
 		return l
 	}
 	l.err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
-		why := withinClearance(ctx, id, it.Restricted)
-		if it.TradeSecret && !own {
-			why = fmt.Errorf("item %s is a trade secret (商业秘密), which is shown to %s alone: %w", id, secretReader(rec), errSecret)
+		facts := visibility.Of(rec, id.Ordinal, it).WithheldIf(withheld.Has(id.Ordinal))
+		facts.AnyFonds = it.Accompanying
+		d := caller.Decide(facts)
+		l.takesRequest = l.takesRequest || !alone.Decide(facts).Allows(d.Level)
+		if !d.WithinLimits() {
+			l.undescribed = d.Require(visibility.Description)
 		}
-		if withheld.Has(id.Ordinal) {
-			why = errWithheld(id)
-		}
+
+		why := d.Require(visibility.Content)
 		if why != nil {
 			l.why[id.Ordinal], l.holding["."] = why, why // also if it has no files
 		}
@@ -103,8 +111,11 @@ func (l *labels) check(name string) error {
 	if why, ok := enclosing(l.closed, name); ok {
 		return why
 	}
-	if why := l.holding[name]; why != nil || errors.Is(l.err, rpc.ErrNotPublished) { // without a list the record's own label counts
+	if why := l.holding[name]; why != nil || errors.Is(l.err, rpc.ErrNotPublished) && !l.limited { // without a list the record's own label counts
 		return why
+	}
+	if _, ofItem := enclosing(l.items, name); !ofItem && l.undescribed != nil { // such as the catalogue
+		return l.undescribed
 	}
 	return l.err
 }

@@ -1,17 +1,19 @@
 package retrieval
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -55,22 +57,26 @@ func (s *Service) itemGrant(ctx context.Context, req *nodepb.GetItemsRequest) (*
 
 // covers returns nil if a grant permits giving out every one of some items.
 func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry) error {
-	selected, err := s.selected(ctx, *g, s.ledger.State().Size())
+	selected, err := s.candidates(ctx, *g, s.ledger.State().Size())
 	if err != nil {
 		return err
 	}
-	sharers := &sharers{service: s, by: g.by}
-	for _, e := range items {
-		if _, ok := slices.BinarySearch(selected.records, e.Record.GetSeq()); !ok || !g.wantsItem(e) {
-			return fmt.Errorf("item %s is not among what was approved: %w", e.ID, rpc.ErrDenied)
-		}
-		if e.Item.TradeSecret && !registry.ReadsTradeSecrets(g.by, e.Record) {
-			return errTradeSecret(e.ID, secretReader(e.Record))
-		}
-		if err := s.NoneWithheld(ctx, e.Record, e.ID.Ordinal); err != nil {
+	if g.check != nil {
+		if err := g.check(slices.Sorted(maps.Keys(selected))); err != nil {
 			return err
 		}
-		if err := sharers.mayLeave(ctx, e, g.names); err != nil {
+	}
+	sharers := &sharers{service: s}
+	for _, e := range items {
+		if _, ok := selected[e.Record.GetSeq()]; !ok || !s.inFonds(e.Record, e.Item.Fonds, g.fonds()) || !g.wantsItem(e) {
+			return fmt.Errorf("item %s is not among what was approved: %w", e.ID, rpc.ErrDenied)
+		}
+		if err := s.mayHave(ctx, e); err != nil {
+			return err
+		}
+		part := sync.OnceValue(func() fondsPart { return s.partOf(ctx, e.Record, g.fonds()) })
+		named := func(other item.ID) bool { return g.names(other) && part().has(other.Ordinal) }
+		if err := sharers.mayLeave(ctx, e, named); err != nil {
 			return err
 		}
 	}
@@ -80,24 +86,12 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry)
 	return s.stillOpened(ctx, g.use, items)
 }
 
-// secretReader says in a refusal who gets a record's trade secrets.
-func secretReader(rec *registrypb.Record) string {
-	if keeper := registry.CurrentUnit(rec); registry.ReadsTradeSecrets(keeper, rec) {
-		return keeper
-	}
-	return "an approved successor (`dengbei registrant assign --trade-secrets`)"
-}
-
-func errTradeSecret(id item.ID, unit string) error {
-	return fmt.Errorf("item %s is a trade secret (商业秘密), which is given out to %s alone: %w", id, unit, rpc.ErrDenied)
-}
-
 // withheld returns the files of a record, by their paths in its bag, that a restore leaves out because of an item's own label or a
 // secrecy mark, and why. The unit that keeps a record gets all of it back.
 // If the record has no list, or the list is lost, the record's own label counts alone.
-func (s *Service) withheld(ctx context.Context, rec *registrypb.Record, g *grant) (map[string]error, error) {
-	unit := secretReader(rec)
-	if registry.ReadsTradeSecrets(g.by, rec) {
+func (s *Service) withheld(ctx context.Context, rec *registrypb.Record) (map[string]error, error) {
+	caller := s.records.Caller(ctx, visibility.Restore)
+	if caller.Decide(visibility.In(rec).Labelled(intake.TradeSecret).WithheldIf(true)).Allows(visibility.Content) {
 		return nil, nil
 	}
 	marked, err := s.search.Withheld(ctx, rec)
@@ -106,11 +100,11 @@ func (s *Service) withheld(ctx context.Context, rec *registrypb.Record, g *grant
 	}
 	files := map[string]error{}
 	err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
-		for _, f := range it.Files {
-			if name := BagPayload + intake.StoredPath(cmp.Or(f.Container, f.Path)); it.TradeSecret {
-				files[name] = errTradeSecret(id, unit)
-			} else if marked.Has(id.Ordinal) {
-				files[name] = errWithheld(id)
+		facts := visibility.Of(rec, id.Ordinal, it).WithheldIf(marked.Has(id.Ordinal))
+		facts.AnyFonds = it.Accompanying
+		if why := caller.Decide(facts).Require(visibility.Content); why != nil {
+			for _, f := range it.Files {
+				files[pathInBag(f)] = why
 			}
 		}
 		return nil

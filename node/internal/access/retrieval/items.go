@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
-	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -42,8 +42,7 @@ func (s *Service) recordWithItems(ctx context.Context, number string) (*registry
 		return nil, err
 	}
 	caller := rpc.CallerOf(ctx).Subject
-	own := caller.Code == s.ledger.State().CentreOf(rec.GetAuthority()) && !caller.Has(identity.Centre) // a node's credential only forwards questions from above
-	if !own && !s.ledger.State().Divisions().Supervises(caller.Code, s.ledger.State().CentreOf(rec.GetAuthority())) {
+	if s.records.Caller(ctx, visibility.Look).Decide(visibility.In(rec)).Reason == visibility.Outsider {
 		return nil, fmt.Errorf("%s may not read the items of centre %s: %w", caller, s.ledger.State().CentreOf(rec.GetAuthority()), rpc.ErrDenied)
 	}
 	return rec, nil
@@ -70,7 +69,7 @@ func (s *Service) entries(ctx context.Context, ids ...string) ([]*itemlist.Entry
 			return nil, err
 		}
 		for _, e := range found {
-			if err := withinClearance(ctx, e.ID, e.Item.Restricted); err != nil {
+			if err := s.mayDescribe(ctx, visibility.Of(rec, e.ID.Ordinal, e.Item)); err != nil {
 				return nil, err
 			}
 		}
@@ -79,12 +78,8 @@ func (s *Service) entries(ctx context.Context, ids ...string) ([]*itemlist.Entry
 	return all, nil
 }
 
-// withinClearance applies an account's limits to an item's own label, which may be stricter than its record's.
-func withinClearance(ctx context.Context, id item.ID, restricted bool) error {
-	if restricted && rpc.CallerOf(ctx).Limits.PublicOnly {
-		return fmt.Errorf("item %s is outside the limits of this account: %w", id, rpc.ErrDenied)
-	}
-	return nil
+func (s *Service) mayDescribe(ctx context.Context, it visibility.Item) error {
+	return s.records.Caller(ctx, visibility.Look).Decide(it).Require(visibility.Description)
 }
 
 // below returns a client of the centre that has an item, with the item, if that is a centre below this one; else nil.
@@ -106,7 +101,8 @@ func (s *Service) below(ctx context.Context, req *nodepb.ShowItemRequest) (nodep
 	if err != nil {
 		return nil, nil, message.New("about.centre", "centre", s.ledger.State().CentreOf(rec.GetAuthority())).Wrap(err)
 	}
-	return client, v, withinClearance(ctx, id, v.GetRestricted())
+	it := &item.Item{Fonds: v.GetFonds(), Restricted: v.GetRestricted(), TradeSecret: v.GetTradeSecret()}
+	return client, v, s.mayDescribe(ctx, visibility.Of(rec, id.Ordinal, it))
 }
 
 // Show returns an item from its record's registered list.

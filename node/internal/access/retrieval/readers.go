@@ -3,6 +3,7 @@ package retrieval
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/message"
@@ -68,14 +70,14 @@ func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.En
 		}
 	}
 	found, err := s.entries(ctx, ids...)
-	sharers := &sharers{service: s, by: call.AskerOf(rpc.CallerOf(ctx).Subject)}
+	sharers := &sharers{service: s}
 	named := func(id item.ID) bool { return slices.Contains(ids, id.String()) }
 	for _, e := range found {
-		switch withheld := s.NoneWithheld(ctx, e.Record, e.ID.Ordinal); {
-		case withheld != nil:
-			return nil, withheld
-		case e.Item.TradeSecret:
+		switch closed := s.mayHave(ctx, e); {
+		case errors.Is(closed, visibility.ErrTradeSecret):
 			return nil, message.New("use.secret_item", "item", e.ID.String()).Wrap(rpc.ErrDenied)
+		case closed != nil:
+			return nil, closed
 		case registry.ItemDestroyedAt(e.Record, e.ID.Ordinal) != 0:
 			return nil, fmt.Errorf("item %s: %w", e.ID, registry.ErrItemDestroyed)
 		case e.Item.IsNotDigitised():
@@ -94,7 +96,7 @@ func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.En
 func (s *Service) areOpened(ctx context.Context, items []*itemlist.Entry) ([]bool, error) {
 	var ordinals map[int]bool
 	var l *labels
-	all, sharers := make([]bool, len(items)), &sharers{service: s, by: call.AskerOf(rpc.CallerOf(ctx).Subject)}
+	all, sharers := make([]bool, len(items)), &sharers{service: s}
 	for i, e := range items {
 		if i == 0 || e.ID.Record != items[i-1].ID.Record {
 			var err error
@@ -102,7 +104,7 @@ func (s *Service) areOpened(ctx context.Context, items []*itemlist.Entry) ([]boo
 				return nil, err
 			}
 			if len(ordinals) > 0 {
-				l = s.readLabels(ctx, sharers.by, e.Record)
+				l = s.readLabels(ctx, e.Record)
 			}
 		}
 		all[i] = ordinals[e.ID.Ordinal] && !slices.ContainsFunc(e.Item.Files, func(f item.File) bool { return l.check(f.FullPath()) != nil }) &&

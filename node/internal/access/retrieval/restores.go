@@ -22,6 +22,7 @@ import (
 	"dengbei/chunkstore/restore"
 	"dengbei/node/dispatch"
 	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/store/filestore"
@@ -124,10 +125,48 @@ type payload struct{ files, sizeBytes uint64 }
 type selection struct {
 	records []uint64 // in the order of the log
 	payload          // of all of them
+	partly  bool     // some of them also have items of another fonds than the one that is meant
 }
 
 // selected returns the records before a position of the log that a grant is about.
 func (s *Service) selected(ctx context.Context, g grant, before uint64) (*selection, error) {
+	in, err := s.candidates(ctx, g, before)
+	if err != nil {
+		return nil, err
+	}
+	partly, err := s.keepFonds(ctx, in, g.fonds())
+	if err != nil {
+		return nil, err
+	}
+	if !rpc.CallerOf(ctx).Limits.None() {
+		within := s.records.RecordsWithin(ctx)
+		for seq := range in {
+			if rec, err := s.ledger.State().RecordBySeq(seq); err != nil {
+				return nil, err
+			} else if !within(rec) {
+				delete(in, seq)
+			}
+		}
+	}
+	if asked := use.Numbers(g.selections[0]); len(in) < len(asked) {
+		return nil, fmt.Errorf("only %d of these %d records are among what was approved and this account may see, leave the others out: %w", len(in), len(asked),
+			rpc.ErrDenied)
+	}
+	out := &selection{records: slices.Sorted(maps.Keys(in)), partly: partly}
+	if err := s.noneBlocked(out.records); err != nil {
+		return nil, err
+	}
+	for _, p := range in {
+		out.files, out.sizeBytes = out.files+p.files, out.sizeBytes+p.sizeBytes
+	}
+	if g.check != nil {
+		return out, g.check(out.records)
+	}
+	return out, nil
+}
+
+// candidates is [Service.selected] without reading item lists, so it may have records of other fonds too.
+func (s *Service) candidates(ctx context.Context, g grant, before uint64) (map[uint64]payload, error) {
 	var in map[uint64]payload
 	for i, sel := range g.selections {
 		found, err := s.selectedBy(ctx, sel, g.unit, before)
@@ -139,30 +178,7 @@ func (s *Service) selected(ctx context.Context, g grant, before uint64) (*select
 		}
 		in = found
 	}
-	if !rpc.CallerOf(ctx).Limits.None() {
-		for seq := range in {
-			if rec, err := s.ledger.State().RecordBySeq(seq); err != nil {
-				return nil, err
-			} else if !s.records.RecordWithin(ctx, rec) {
-				delete(in, seq)
-			}
-		}
-	}
-	if asked := use.Numbers(g.selections[0]); len(in) < len(asked) {
-		return nil, fmt.Errorf("only %d of these %d records are among what was approved and this account may see, leave the others out: %w", len(in), len(asked),
-			rpc.ErrDenied)
-	}
-	out := &selection{records: slices.Sorted(maps.Keys(in))}
-	if err := s.noneBlocked(out.records); err != nil {
-		return nil, err
-	}
-	for _, p := range in {
-		out.files, out.sizeBytes = out.files+p.files, out.sizeBytes+p.sizeBytes
-	}
-	if g.check != nil {
-		return out, g.check(out.records)
-	}
-	return out, nil
+	return in, nil
 }
 
 // noneBlocked refuses a restore that names a blocked record before it is registered: the report of a purge lists who has copies.
@@ -202,22 +218,9 @@ func (s *Service) selectedBy(ctx context.Context, sel *nodepb.Selection, unit st
 		}
 		return out, nil
 	}
-	keeper, byFonds := cmp.Or(sel.GetUnit(), unit), sel.GetFonds() != "" // a record stays in the fonds of its registrant
-	units := []string{keeper}
-	if byFonds {
-		all, err := s.units.Units("")
-		if err != nil {
-			return nil, err
-		}
-		all = slices.DeleteFunc(all, func(u *registrypb.Unit) bool { return u.GetFonds() != sel.GetFonds() })
-		if len(all) == 0 {
-			return nil, fmt.Errorf("no unit of centre %s has fonds number %s: see `dengbei registrant list`: %w", s.cfg.Centre, sel.GetFonds(),
-				rpc.ErrNotFound)
-		}
-		units = units[:0]
-		for _, u := range all {
-			units = append(units, u.GetId())
-		}
+	keeper, mayHaveFonds := cmp.Or(sel.GetUnit(), unit), func(*registrypb.Record) bool { return true }
+	if sel.GetFonds() != "" {
+		mayHaveFonds = s.records.MayHaveFonds(ctx, sel.GetFonds())
 	}
 	if err := s.records.AwaitCatalogue(ctx, before); err != nil {
 		return nil, err
@@ -231,27 +234,25 @@ func (s *Service) selectedBy(ctx context.Context, sel *nodepb.Selection, unit st
 		return nil, fmt.Errorf("the catalogue knows %d of %d entries of the registry yet, try again in a while, or name records by their numbers: %w",
 			seen, before, rpc.ErrState)
 	}
-	for _, id := range units {
-		f := catalogue.Filter{Authorities: s.ledger.State().Kept(s.cfg.Centre), Registrant: id, Formerly: byFonds, Case: sel.GetCase(), ToSeq: &before, Limit: call.MaxPageSize}
-		for {
-			rows, _, err := s.catalogue.List(ctx, f)
+	f := catalogue.Filter{Authorities: s.ledger.State().Kept(s.cfg.Centre), Registrant: keeper, Case: sel.GetCase(), ToSeq: &before, Limit: call.MaxPageSize}
+	for {
+		rows, _, err := s.catalogue.List(ctx, f)
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range rows {
+			rec, err := s.ledger.State().RecordBySeq(row.Seq)
 			if err != nil {
 				return nil, err
 			}
-			for _, row := range rows {
-				rec, err := s.ledger.State().RecordBySeq(row.Seq)
-				if err != nil {
-					return nil, err
-				}
-				meant := (keeper == "" || registry.CurrentUnit(rec) == keeper) && (!byFonds || rec.GetRegistrant() == id)
-				if meant && storage.NotDestroyed(rec) == nil { // what was destroyed by order is not missing
-					out[row.Seq] = payload{row.Files, row.Bytes}
-				}
-				f.BeforeSeq = row.Seq
+			meant := (keeper == "" || registry.CurrentUnit(rec) == keeper) && mayHaveFonds(rec)
+			if meant && storage.NotDestroyed(rec) == nil { // what was destroyed by order is not missing
+				out[row.Seq] = payload{row.Files, row.Bytes}
 			}
-			if len(rows) < call.MaxPageSize || f.BeforeSeq == 0 {
-				break
-			}
+			f.BeforeSeq = row.Seq
+		}
+		if len(rows) < call.MaxPageSize || f.BeforeSeq == 0 {
+			break
 		}
 	}
 	return out, nil
@@ -265,6 +266,9 @@ func (s *selection) of(g *grant) string {
 	}
 	for _, x := range g.selections {
 		fmt.Fprintf(h, "%q", x.GetFiles())
+	}
+	if s.partly {
+		fmt.Fprintf(h, "%q", g.fonds())
 	}
 	return hex.EncodeToString(h.Sum(nil))
 }
@@ -382,7 +386,7 @@ func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_Resto
 		return err
 	}
 	start := &nodepb.RestoreStart{Restore: hex.EncodeToString(r.GetId()), Records: uint64(len(found.records))}
-	if !g.partly() {
+	if !g.partly() && !found.partly {
 		start.Files, start.SizeBytes = found.files, found.sizeBytes
 	}
 	for number, title := range s.titles(found.records, 1) {
@@ -409,7 +413,7 @@ func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_Resto
 		}
 		records = records[at:]
 	}
-	out := &outlet{service: s.Service, stream: stream, whole: !g.partly() && from == nil}
+	out := &outlet{service: s.Service, stream: stream, whole: !g.partly() && !found.partly && from == nil}
 	options := dispatch.Options{Ahead: min((runtime.GOMAXPROCS(0)+1)/2, maxBatchesAhead), SkipSM3: rpc.CallerChecksSM3(ctx),
 		Stream: rpc.CallerDiscards(ctx)}
 	tally, err := options.Send(ctx, s.outgoing(ctx, records, &g, req.GetPayload()), dispatch.Place{Number: from.GetNumber(), Path: from.GetPath(),
@@ -586,15 +590,24 @@ func (s *Service) loader(rec *registrypb.Record) func(context.Context, []byte, [
 func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *grant, payload bool) iter.Seq2[*dispatch.File, error] {
 	return func(yield func(*dispatch.File, error) bool) {
 		bag, sums, err := s.certified(ctx, rec)
-		if err == nil && bag.Hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && !registry.ReadsTradeSecrets(g.by, rec) {
-			err = fmt.Errorf("it is a trade secret (商业秘密), which is given out to %s alone: %w", secretReader(rec), rpc.ErrDenied)
+		if err == nil {
+			all := visibility.In(rec).Labelled(bag.Hidden.Fields[keyring.SealedLabel])
+			err = s.records.Caller(ctx, visibility.Restore).Decide(all).Require(visibility.Content)
+		}
+		if err == nil {
+			err = s.records.WhollyWithin(ctx, rec)
 		}
 		if g.unit != "" && g.unit != registry.CurrentUnit(rec) { // it was assigned during the restore
 			err = rpc.ErrDenied
 		}
 		var withheld map[string]error
 		if err == nil {
-			withheld, err = s.withheld(ctx, rec, g)
+			withheld, err = s.withheld(ctx, rec)
+		}
+		var part fondsPart
+		if err == nil {
+			part = s.partOf(ctx, rec, g.fonds())
+			err = part.unknown
 		}
 		if err != nil {
 			yield(nil, message.New("about.record", "record", rec.GetNumber()).Wrap(err))
@@ -623,10 +636,10 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 			default:
 				listed.seen = true
 				f.SHA256, f.SM3 = listed.sha256, listed.sm3
-				if !g.wants(strings.TrimPrefix(name, BagPayload), f.SHA256, f.SM3) {
+				if !part.wants(name) || !g.wants(strings.TrimPrefix(name, BagPayload), f.SHA256, f.SM3) {
 					return nil
 				}
-				f.Err = withheld[name]
+				f.Err = cmp.Or(withheld[name], part.refusal(name))
 			}
 			for _, id := range node.Content {
 				f.Blobs = append(f.Blobs, id.Digest())
@@ -652,7 +665,7 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 			if destroyed[name] {
 				why = registry.ErrItemDestroyed
 			}
-			if x := sums[name]; !x.seen && g.wants(strings.TrimPrefix(name, BagPayload), x.sha256, x.sm3) &&
+			if x := sums[name]; !x.seen && part.wants(name) && g.wants(strings.TrimPrefix(name, BagPayload), x.sha256, x.sm3) &&
 				!yield(&dispatch.File{Path: name, Err: why}, nil) {
 				return
 			}

@@ -25,7 +25,6 @@ func errNotNamed(other item.ID) error {
 // sharers decides for one caller whether the shared files of items may leave. It reads what it needs of a record once, if at all.
 type sharers struct {
 	service *Service
-	by      string
 	record  uint64
 	labels  func() *labels
 	opened  func() (map[int]bool, error)
@@ -36,7 +35,7 @@ func (s *sharers) mayLeave(ctx context.Context, e *itemlist.Entry, named func(it
 	rec := e.Record
 	if s.labels == nil || s.record != rec.GetSeq() {
 		s.record = rec.GetSeq()
-		s.labels = sync.OnceValue(func() *labels { return s.service.readLabels(ctx, s.by, rec) })
+		s.labels = sync.OnceValue(func() *labels { return s.service.readLabels(ctx, rec) })
 		s.opened = sync.OnceValues(func() (map[int]bool, error) { return s.service.opened(rec) })
 	}
 	sharing, err := s.service.lists.Sharing(ctx, rec)

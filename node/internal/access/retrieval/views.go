@@ -14,6 +14,7 @@ import (
 	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/trust/keyring"
@@ -26,20 +27,17 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// Refusals that a list of files tells apart.
-var (
-	errSecret    = fmt.Errorf("%w", rpc.ErrDenied)
-	errNoRequest = fmt.Errorf("%w", rpc.ErrDenied)
-)
+// errNoRequest is a refusal that a list of files tells from others.
+var errNoRequest = fmt.Errorf("%w", rpc.ErrDenied)
 
 // WhyClosed returns the API's word for an error of a [ViewCheck].
 func WhyClosed(err error) string {
 	switch {
 	case err == nil:
 		return ""
-	case errors.Is(err, errSecret):
+	case errors.Is(err, visibility.ErrTradeSecret):
 		return "trade-secret"
-	case errors.Is(err, ErrWithheld):
+	case errors.Is(err, visibility.ErrWithheld):
 		return "withheld"
 	case errors.Is(err, ErrShared):
 		return "shared"
@@ -81,20 +79,26 @@ func (s *Service) Viewing(ctx context.Context, rec *registrypb.Record, id string
 		sharing:  sync.OnceValues(func() (itemlist.Sharing, error) { return s.lists.Sharing(ctx, rec) }),
 	}
 
-	own := registry.ReadsTradeSecrets(by, rec)
 	hidden, err := s.keys.OpenRecord(rec)
-	if hidden.Fields[keyring.SealedLabel] == intake.TradeSecret && !own {
-		err = fmt.Errorf("record %s is a trade secret (商业秘密), which is shown to %s alone: %w", rec.GetNumber(), secretReader(rec), errSecret)
+	all := visibility.In(rec).Labelled(hidden.Fields[keyring.SealedLabel])
+	if err == nil {
+		d := s.records.Caller(ctx, visibility.Request).Decide(all)
+		if err = d.Require(visibility.Content); d.Reason == visibility.Supervision { // somebody else's request would show it
+			err = v.noRequest()
+		}
 	}
 	if v.failure = err; err != nil {
 		return v
 	}
 
-	if !own || rpc.CallerOf(ctx).Limits.PublicOnly || s.NoneWithheld(ctx, rec) != nil {
-		v.labels = s.readLabels(ctx, by, rec)
+	// A unit that may see all of its record does so also while the list is lost.
+	alone := s.records.Caller(ctx, visibility.Look)
+	seesSecrets := alone.Decide(all.Labelled(intake.TradeSecret)).Allows(visibility.Content)
+	if !seesSecrets || alone.DependsOnItems(all) || s.NoneWithheld(ctx, rec) != nil {
+		v.labels = s.readLabels(ctx, rec)
 	}
 	v.holding = s.isStaff(caller) && s.inCustody(rec)
-	officersKey := s.isArchive(by) && s.accounts.Staffing() == account.Small // one of them enrols it alone
+	officersKey := s.isArchive(by) && (s.accounts.Staffing() == account.Small || v.labels.takesRequest || v.labels.err != nil)
 	v.unitsOwn = s.cfg.Current().UnitsViewOwn && registry.CurrentUnit(rec) == by && !officersKey &&
 		rec.GetTransferredAtMillis() == 0 && rec.GetEnded() == nil
 	return v
@@ -197,6 +201,8 @@ func (s *Service) coversOf(ctx context.Context, rec *registrypb.Record, id strin
 		c := cover{use: hex.EncodeToString(a.GetId()), all: len(sel.GetItems())+len(sel.GetFiles()) == 0, named: sel.GetFiles(), files: map[string]bool{}}
 		if selected && !c.all {
 			err = s.selectFiles(ctx, sel, rec, &c)
+		} else if selected && sel.GetFonds() != "" {
+			s.partOf(ctx, rec, []string{sel.GetFonds()}).narrow(&c)
 		}
 		if err != nil {
 			return nil, err
@@ -246,7 +252,7 @@ func (s *Service) selectFiles(ctx context.Context, sel *nodepb.Selection, rec *r
 	return nil
 }
 
-// selects reports whether [Service.selectedBy] would give a record, without listing all that a unit or a fonds has.
+// selects reports whether [Service.selectedBy] could give a record, without listing all that a unit or a fonds has.
 func (s *Service) selects(ctx context.Context, sel *nodepb.Selection, unit string, rec *registrypb.Record) (bool, error) {
 	owner := registry.CurrentUnit(rec)
 	if unit != "" && unit != owner || sel.GetUnit() != "" && sel.GetUnit() != owner {
@@ -259,9 +265,6 @@ func (s *Service) selects(ctx context.Context, sel *nodepb.Selection, unit strin
 		found, err := s.selectedBy(ctx, sel, unit, rec.GetSeq()+1)
 		_, ok := found[rec.GetSeq()]
 		return ok, err
-	case sel.GetFonds() != "":
-		u, err := s.ledger.State().Unit(rec.GetRegistrant())
-		return err == nil && u.GetFonds() == sel.GetFonds(), err
 	}
-	return sel.GetAll() || sel.GetUnit() != "", nil
+	return sel.GetAll() || sel.GetUnit()+sel.GetFonds() != "", nil
 }

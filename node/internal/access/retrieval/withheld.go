@@ -2,29 +2,31 @@ package retrieval
 
 import (
 	"context"
-	"fmt"
+	"maps"
 	"slices"
 
-	"dengbei/node/message"
-	"dengbei/node/rpc"
-	"dengbei/registry/item"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/registry/registrypb"
 )
 
-// ErrWithheld is returned for an item with a secrecy mark that no officer has cleared.
-var ErrWithheld = fmt.Errorf("%w", rpc.ErrDenied)
-
-func errWithheld(id item.ID) error {
-	return message.New("mark.withheld", "item", id.String()).Wrap(ErrWithheld)
+// mayHave returns nil if the content of an item is not closed to the caller, given an approval.
+func (s *Service) mayHave(ctx context.Context, e *itemlist.Entry) error {
+	withheld, err := s.search.Withheld(ctx, e.Record)
+	if err != nil {
+		return err
+	}
+	facts := visibility.Of(e.Record, e.ID.Ordinal, e.Item).WithheldIf(withheld.Has(e.ID.Ordinal))
+	return s.records.Caller(ctx, visibility.Request).Decide(facts).Require(visibility.Content)
 }
 
-// NoneWithheld returns an error matching [ErrWithheld] if one of some items of a record is withheld; without ordinals, if any is.
-func (s *Service) NoneWithheld(ctx context.Context, rec *registrypb.Record, ordinals ...int) error {
+// NoneWithheld returns an error matching [visibility.ErrWithheld] if a withheld item keeps a record from being exported as a whole.
+func (s *Service) NoneWithheld(ctx context.Context, rec *registrypb.Record) error {
 	withheld, err := s.search.Withheld(ctx, rec)
-	for ordinal := range withheld {
-		if len(ordinals) == 0 || ordinal == 0 || slices.Contains(ordinals, ordinal) {
-			return errWithheld(item.ID{Record: rec.GetNumber(), Ordinal: max(ordinal, 1)})
-		}
+	if len(withheld) == 0 {
+		return err
 	}
-	return err
+	first := visibility.In(rec).WithheldIf(true)
+	first.Ordinal = slices.Min(slices.Collect(maps.Keys(withheld)))
+	return visibility.Anybody(visibility.Export).Decide(first).Require(visibility.Content)
 }

@@ -82,6 +82,9 @@ func (s *Server) listRecord(
 	reference := func(f *file) string { return recordReference(hidden, f.path) }
 	if rec.GetReportPurged() {
 		files, err := s.filesInBag(ctx, rec)
+		if err == nil {
+			files, err = s.describable(ctx, rec, files)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -102,12 +105,15 @@ func (s *Server) listRecord(
 		return nil, err
 	}
 	ordinal := int(rec.GetOrdinal())
-	reply, err := files.ofRecord(ordinal).around(ordinal, req.GetAround()).page(req, reference)
+	if files, err = s.describable(ctx, rec, files.ofRecord(ordinal)); err != nil {
+		return nil, err
+	}
+	reply, err := files.around(ordinal, req.GetAround()).page(req, reference)
 	if err != nil {
 		return nil, err
 	}
 	s.addTitles(ctx, reply.GetFiles(), rec.GetNumber(), func(visit func(int, *item.Item)) error {
-		return s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error { visit(ordinal, it); return nil })
+		return s.eachDescribable(ctx, rec, func(it *item.Item) { visit(ordinal, it) })
 	})
 	return reply, s.markDestroyed(ctx, rec, reply.GetFiles())
 }

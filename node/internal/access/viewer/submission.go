@@ -72,7 +72,7 @@ func (s *Server) SubmissionFiles(ctx context.Context, req *nodepb.SubmissionFile
 	if err != nil {
 		return nil, err
 	}
-	if err := ingest.MaySeeFindings(ctx, sub); err != nil {
+	if err := s.c.Records.MaySeeFindings(ctx, sub); err != nil {
 		return nil, err
 	}
 	files, err := s.filesOf(ctx, id, sub)

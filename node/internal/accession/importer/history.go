@@ -188,7 +188,7 @@ func (s *Service) nameRegistered(ctx context.Context, t *task, problems []*nodep
 		if it, err := v.shownItem(key); err != nil {
 			return err
 		} else if it != nil {
-			nameItem(ctx, p, it)
+			nameItem(p, it)
 		}
 	}
 	return nil
@@ -211,8 +211,8 @@ func (v *standings) shownItem(key importplan.Key) (*item.Item, error) {
 	return list.At(e.ordinal), err
 }
 
-func nameItem(ctx context.Context, p *nodepb.ImportProblem, it *item.Item) {
-	if p.Code = it.Code; recordinfo.TitleWithheld(ctx, it) {
+func nameItem(p *nodepb.ImportProblem, it *item.Item) {
+	if p.Code = it.Code; recordinfo.TitleWithheld(it) {
 		return
 	}
 	p.Title = clip.Bytes(it.Title, 1000)

@@ -44,7 +44,7 @@ func (s *Service) contentsOf(ctx context.Context, id digest.Digest, v *nodepb.Su
 	c := &item.Contents{}
 	add := func(_ int, it *item.Item) {
 		c.Add(it)
-		c.AddRow(it, recordinfo.TitleWithheld(ctx, it))
+		c.AddRow(it, recordinfo.TitleWithheld(it))
 	}
 	if !Readable(v) || s.EachItem(ctx, id, add) != nil {
 		return nil, nil

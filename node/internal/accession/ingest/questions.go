@@ -1,17 +1,12 @@
 package ingest
 
 import (
-	"context"
-	"fmt"
 	"strconv"
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/message"
-	"dengbei/node/nodepb"
-	"dengbei/node/rpc"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 )
@@ -74,15 +69,4 @@ func (d *Pipeline) OverdueQuestions(now time.Time) []error {
 		return nil
 	}
 	return []error{message.New("submission.questions_overdue", "n", strconv.Itoa(len(overdue)), "id", overdue[0].Hex())}
-}
-
-// MaySeeFindings keeps the findings of a submission with an open secrecy question, which quote its files, to the officers who answer it
-// and to the unit that sent it.
-func MaySeeFindings(ctx context.Context, v *nodepb.Submission) error {
-	caller := rpc.CallerOf(ctx).Subject
-	decides := caller.Code == v.GetCentre() && (caller.Has(identity.Registrar) || caller.Has(identity.Custodian))
-	if v.GetOpenQuestions() == 0 || decides || caller.Has(identity.Registrant) {
-		return nil
-	}
-	return fmt.Errorf("%w: %w", message.New("submission.questions_open"), rpc.ErrDenied)
 }

@@ -408,7 +408,7 @@ func (s SubmissionsServer) Report(req *nodepb.ShowSubmissionRequest, stream node
 	if err != nil {
 		return err
 	}
-	if err := MaySeeFindings(stream.Context(), v); err != nil {
+	if err := s.info.MaySeeFindings(stream.Context(), v); err != nil {
 		return err
 	}
 	id, err := call.ParseID(v.GetId())

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/holdings/search"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
@@ -99,7 +100,7 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 	if err == nil {
 		withheld, err = s.c.Search.Withheld(ctx, rec)
 	}
-	if err == nil && label != intake.TradeSecret {
+	if err == nil && visibility.Exportable(visibility.In(rec).Labelled(label)) {
 		err = s.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 			e := entry{held: h, id: id, it: it, due: dueAt(it, rec), state: stateEarly, restricted: it.Restricted || label != intake.SecrecyPublic}
 			if d := decided[id.Ordinal]; d != nil {
@@ -110,7 +111,8 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 			if withheld.Has(id.Ordinal) {
 				e.state = stateWithheld
 			}
-			if !it.Accompanying && !it.TradeSecret && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 && e.state == cmp.Or(state, e.state) {
+			mayOpen := !it.Accompanying && visibility.Exportable(visibility.Of(rec, id.Ordinal, it))
+			if mayOpen && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 && e.state == cmp.Or(state, e.state) {
 				visit(e)
 			}
 			return nil

@@ -271,6 +271,9 @@ func (s InspectionServer) Inspect(req *nodepb.ShowRecordRequest, stream nodepb.R
 	if !s.ledger.State().Keeps(s.cfg.Centre, rec) {
 		return fmt.Errorf("record %s lies at centre %s, have it inspected there: %w", rec.GetNumber(), rec.GetAuthority(), rpc.ErrElsewhere)
 	}
+	if err := s.records.WhollyWithin(ctx, rec); err != nil {
+		return err
+	}
 	o, err := s.reinspect(ctx, rec, call.AccountOf(rpc.CallerOf(ctx).Subject), strings.TrimSpace(req.GetSettle()), time.Now(), nil)
 	if errors.Is(err, rpc.ErrLost) {
 		return fmt.Errorf("%w; %w", err, ledger.LostRemedy())

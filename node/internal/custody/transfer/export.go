@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
@@ -137,7 +138,7 @@ func (e *export) plan(ctx context.Context) (positions []uint64, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		if hidden.Fields[keyring.SealedLabel] == intake.TradeSecret {
+		if !visibility.Exportable(visibility.In(rec).Labelled(hidden.Fields[keyring.SealedLabel])) {
 			e.omitted = append(e.omitted, rec.GetNumber())
 			continue
 		}
@@ -166,12 +167,12 @@ func (e *export) plan(ctx context.Context) (positions []uint64, _ error) {
 // omitted reports an item that is destroyed, is a trade secret, or shares a file with one.
 func omitted(rec *registrypb.Record, sharing itemlist.Sharing, id item.ID, it *item.Item) bool {
 	shared := sharing.MayLeave(id, it.Files, func(_ item.ID, other itemlist.Holder) error {
-		if other.TradeSecret {
+		if !visibility.Exportable(visibility.Item{Restricted: other.Restricted, TradeSecret: other.TradeSecret}) {
 			return rpc.ErrDenied
 		}
 		return nil
 	})
-	return it.TradeSecret || shared != nil || registry.ItemDestroyedAt(rec, id.Ordinal) != 0
+	return !visibility.Exportable(visibility.Of(rec, id.Ordinal, it)) || shared != nil || registry.ItemDestroyedAt(rec, id.Ordinal) != 0
 }
 
 func (e *export) write(ctx context.Context) error {

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/store/storedbag"
@@ -69,7 +70,7 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 	v := &recordView{
 		Number: r.rec.GetNumber(), Title: fields[tlog.FieldTitle.String()], Unit: unit,
 		Registered: texts("").At(call.TimeOf(r.rec.GetRegisteredAtMillis())), Manifest: r.bag.Want.ManifestSHA256.Hex(),
-		tradeSecret: fields[keyring.SealedLabel] == intake.TradeSecret,
+		tradeSecret: !visibility.Exportable(visibility.Item{}.Labelled(fields[keyring.SealedLabel])),
 	}
 	if changes := rpc.LaterOf(recordinfo.StandingOf(r.rec).Events(v.Number)); len(changes) > 0 {
 		for _, lang := range certificate.Languages() {
@@ -87,7 +88,7 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 			target := url.URL{Path: "bag/" + r.names.of(storedbag.PayloadDir+intake.StoredPath(cmp.Or(f.Container, f.Path)))}
 			row.Files = append(row.Files, link{f.FullPath(), target.EscapedPath()})
 		}
-		if v.tradeSecret = v.tradeSecret || it.TradeSecret; !it.Accompanying {
+		if v.tradeSecret = v.tradeSecret || !visibility.Exportable(visibility.Item{}.With(id.Ordinal, it)); !it.Accompanying {
 			v.Items = append(v.Items, row)
 		}
 		return nil

@@ -6,7 +6,7 @@ import (
 	"syscall"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/access/retrieval"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -35,7 +35,7 @@ func omissionOf(err error) string {
 		return "destroyed"
 	case errors.Is(err, errTradeSecret):
 		return "trade_secret"
-	case errors.Is(err, retrieval.ErrWithheld):
+	case errors.Is(err, visibility.ErrWithheld):
 		return "withheld"
 	case errors.Is(err, errTooLarge), errors.Is(err, syscall.EFBIG), errors.Is(err, syscall.ENAMETOOLONG):
 		return "too_large"

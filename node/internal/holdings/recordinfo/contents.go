@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -70,15 +71,23 @@ func (s *Reader) rowsOf(ctx context.Context, rec *registrypb.Record) ([]item.Row
 	if err != nil {
 		return nil, err
 	}
-	if TitleWithheld(ctx, &item.Item{Restricted: true}) {
-		for _, i := range list.Restricted {
-			list.Rows[i].Code, list.Rows[i].Title = "", ""
+
+	caller, all := s.Caller(ctx, visibility.Paper), visibility.In(rec)
+	var rows []item.Row
+	for i, row := range list.Rows {
+		_, restricted := slices.BinarySearch(list.Restricted, i)
+		d := caller.Decide(all.With(0, &item.Item{Fonds: list.fondsOf(i), Restricted: restricted}))
+		if !d.Allows(visibility.Description) {
+			row.Code, row.Title = "", ""
+		}
+		if d.Allows(visibility.Existence) {
+			rows = append(rows, row)
 		}
 	}
-	return list.Rows, nil
+	return rows, nil
 }
 
-// TitleWithheld reports whether lists for the caller leave an item's title out. Papers change hands, so that of a trade secret is in none.
-func TitleWithheld(ctx context.Context, it *item.Item) bool {
-	return it.TradeSecret || it.Restricted && rpc.CallerOf(ctx).Limits.PublicOnly
+// TitleWithheld reports whether a list leaves an item's title out, whoever gets it.
+func TitleWithheld(it *item.Item) bool {
+	return !visibility.Anybody(visibility.Paper).Decide(visibility.Item{}.With(0, it)).Allows(visibility.Description)
 }

@@ -8,6 +8,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"slices"
+	"strings"
 
 	"github.com/klauspost/compress/s2"
 
@@ -55,6 +56,15 @@ func DecryptWith(rec *registrypb.Record, text string) ([]byte, error) {
 type printedList struct {
 	item.Contents
 	Restricted []int // indexes of the rows whose titles not every account may see
+
+	RowFonds []string // of each row; release 0.4 kept none
+}
+
+func (l *printedList) fondsOf(row int) string {
+	if row < len(l.RowFonds) {
+		return l.RowFonds[row]
+	}
+	return strings.Join(l.Fonds, " ") // several match no limit
 }
 
 // KeepLists adds to the sealed values of an order the lists of its records that can be read and fit in so many bytes.
@@ -81,7 +91,10 @@ func (s *Reader) readList(ctx context.Context, rec *registrypb.Record) (*printed
 	return list, s.c.Items.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
 		row := len(list.Rows)
 		list.Add(it)
-		if list.AddRow(it, it.TradeSecret); it.Restricted && len(list.Rows) > row {
+		if list.AddRow(it, TitleWithheld(it)); len(list.Rows) == row {
+			return nil
+		}
+		if list.RowFonds = append(list.RowFonds, it.Fonds); it.Restricted {
 			list.Restricted = append(list.Restricted, row)
 		}
 		return nil

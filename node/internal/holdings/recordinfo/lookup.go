@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/account"
@@ -34,6 +35,12 @@ type Config struct {
 	Repositories *storage.Repositories
 	Quarantine   *intake.Quarantine
 	Items        Items
+
+	// Delivered visits the items of a submission in the quarantine, or none if its inspection does not let them be read.
+	Delivered func(ctx context.Context, id digest.Digest, visit func(record int, it *item.Item)) error
+
+	// RecordsOfFonds asks the item index at which positions records may have items of some fonds.
+	RecordsOfFonds func(ctx context.Context, numbers []string) (func(seq uint64) bool, error)
 }
 
 // Items reads the item list of a record.
@@ -44,6 +51,9 @@ type Items interface {
 // Reader looks records up for callers. It is safe for concurrent use.
 type Reader struct {
 	c Config
+
+	mu    sync.Mutex // guards kinds, held for an instant
+	kinds map[digest.Digest][]itemKind
 }
 
 // New returns the reader.

@@ -130,7 +130,7 @@ func (s *Service) listWithin(ctx context.Context, f catalogue.Filter) (rows []ca
 	if rpc.CallerOf(ctx).Limits.None() && (!searches || len(purges) == 0) && s.AssignmentsCurrent(ctx) == nil {
 		return s.c.Catalogue.List(ctx, f)
 	}
-	want := f.Limit
+	want, within := f.Limit, s.RecordsWithin(ctx)
 	for f.Limit = call.MaxPageSize; ; {
 		more, watermark, err := s.c.Catalogue.List(ctx, f)
 		if err != nil {
@@ -141,7 +141,7 @@ func (s *Service) listWithin(ctx context.Context, f catalogue.Filter) (rows []ca
 			if err != nil {
 				return nil, 0, err
 			}
-			if f.BeforeSeq = row.Seq; len(rows) < want && recordinfo.MayKnowOf(ctx, rec) && s.RecordWithin(ctx, rec) && !(searches && registry.Blocked(rec)) {
+			if f.BeforeSeq = row.Seq; len(rows) < want && recordinfo.MayKnowOf(ctx, rec) && within(rec) && !(searches && registry.Blocked(rec)) {
 				rows = append(rows, row)
 			}
 		}

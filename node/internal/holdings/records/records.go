@@ -46,12 +46,13 @@ func (s RecordsServer) Show(ctx context.Context, req *nodepb.ShowRecordRequest) 
 	lines, earlier, err := s.c.Ledger.History(s.c.Keys, rec, req.GetEventsBefore(), int(min(req.GetEvents(), ledger.MaxEvents)))
 	v.EarlierEvents = &earlier
 	caller := rpc.CallerOf(ctx).Subject
+	closed := registry.Blocked(rec) || s.WhollyWithin(ctx, rec) != nil
 	for _, line := range lines {
 		e, k := line.Event, s.Opener(caller, rec)
 		if caller.Has(identity.Registrant) && e.GetKind() == string(life.Verified) && e.GetRepository() == "" {
 			k = nil // a court may not want the registrant to know that it asks, and why
 		}
-		if registry.Blocked(rec) {
+		if closed {
 			k = nil // a note may name a file
 		}
 		v.Events = append(v.Events, ledger.LineOf(k, line))

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemindex"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
@@ -128,9 +129,10 @@ func (s *Service) MayLook(ctx context.Context, req *nodepb.RecordPageRequest) er
 	if err != nil || rec.GetNumber() != req.GetNumber() || known.ID.Record == "" {
 		return errors.Join(err, refusal)
 	}
+	ifCleared := s.caller(ctx, nil).Decide(visibility.Of(rec, q.Ordinal, &known.Item))
 	for _, m := range q.Marks {
 		isFile := req.GetPath() == m.Path || req.GetPath() == m.Path+"/"+m.Member
-		if isFile && (int(max(req.GetPage(), 1)) == m.Page || !known.Item.TradeSecret && !s.isShared(ctx, rec, m.Path)) {
+		if isFile && (int(max(req.GetPage(), 1)) == m.Page || ifCleared.Allows(visibility.Content) && !s.isShared(ctx, rec, m.Path)) {
 			return nil
 		}
 	}

@@ -31,6 +31,9 @@ func (s *Service) tree(ctx context.Context, scope itemindex.Scope, q itemindex.Q
 		}
 		all = append(all, group)
 	}
+	if err == nil && b.Fonds == nil {
+		err = s.nameFonds(ctx, scope, all)
+	}
 	return all, err
 }
 

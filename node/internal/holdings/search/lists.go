@@ -36,10 +36,11 @@ func (s *Service) IndexLists(ctx context.Context) (done int, err error) {
 	done, err = s.addLists(ctx)
 	renewed, errRenew := s.cfg.Index.Renew(ctx)
 	moved, errFonds := s.cfg.Index.AddFonds(ctx)
-	if purged || renewed || moved {
+	named, errNames := s.cfg.Index.AddNames(ctx)
+	if purged || renewed || moved || named {
 		done++
 	}
-	return done, errors.Join(errPurge, err, errRenew, errFonds)
+	return done, errors.Join(errPurge, err, errRenew, errFonds, errNames)
 }
 
 // withholdBlocked takes blocked records out of the index, and has those indexed again whose block has ended. Blocks that have ended are

@@ -10,11 +10,14 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemindex"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
 )
 
 // maySearch decides whether a caller of the node of one centre may search the items of target. It goes by codes alone, so a refusal
@@ -38,23 +41,35 @@ func maySearch(divisions *registry.DivisionTable, caller identity.Subject, centr
 	return nil
 }
 
-// scope returns what a caller who may search this centre sees. asked narrows it further.
-func (s *Service) scope(ctx context.Context, asked *nodepb.Limits) itemindex.Scope {
-	caller := rpc.CallerOf(ctx)
-	subject, own, narrowed := caller.Subject, caller.Limits, rpc.LimitsOf(asked)
-	scope := itemindex.Scope{PublicOnly: own.PublicOnly || narrowed.PublicOnly}
-	if subject.Has(identity.Registrant) {
-		scope.Text, scope.Unit = itemindex.AllText, func(unit string) bool { return unit == call.RegistrantOf(subject) }
-		return scope
+// caller returns somebody who may search this centre. asked narrows the account's limits further.
+func (s *Service) caller(ctx context.Context, asked *nodepb.Limits) visibility.Caller {
+	return visibility.CallerOf(ctx, s.cfg.Ledger.State(), visibility.Look).Within(rpc.LimitsOf(asked))
+}
+
+// scope puts the decisions about each kind of item into the terms of the index, which cannot ask about every item.
+func (s *Service) scope(ctx context.Context, asked *nodepb.Limits) (scope itemindex.Scope) {
+	caller, peer := s.caller(ctx, asked), rpc.CallerOf(ctx)
+	finds := func(it visibility.Item) bool {
+		it.Authority = s.cfg.Centre
+		return caller.Decide(it).Allows(visibility.Description)
 	}
-	if subject.Code == s.cfg.Centre && (subject.Has(identity.Registrar) || subject.Has(identity.Custodian)) {
+
+	// Labels count alike wherever the caller finds anything, so one keeper stands for all.
+	anywhere := caller.Anywhere()
+	plain := visibility.Item{Authority: s.cfg.Centre, Keeper: call.AskerOf(peer.Subject)}
+	scope.PublicOnly = !anywhere.Decide(plain.With(0, &item.Item{Restricted: true})).Allows(visibility.Description)
+	switch {
+	case anywhere.Decide(plain.Labelled(intake.TradeSecret)).Allows(visibility.Content):
+		scope.Text = itemindex.AllText
+	case anywhere.Decide(plain).Allows(visibility.Content):
 		scope.Text = itemindex.TextWithoutTradeSecrets
 	}
-	if !own.None() || !narrowed.None() {
-		scope.Unit = func(unit string) bool {
-			u, err := s.cfg.Ledger.State().Unit(unit)
-			return (err == nil || errors.Is(err, registry.ErrNotFound)) && own.Cover(unit, u.GetFonds(), true) && narrowed.Cover(unit, u.GetFonds(), true)
-		}
+
+	if !finds(visibility.Item{}) { // whoever finds an item of no unit finds those of all
+		scope.Unit = func(unit string) bool { return finds(visibility.Item{Keeper: unit, AnyFonds: true}) }
+	}
+	if len(caller.Fonds()) > 0 {
+		scope.Fonds = func(unit, fonds string) bool { return finds(visibility.Item{Keeper: unit, Fonds: fonds}) }
 	}
 	return scope
 }

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
@@ -54,14 +55,14 @@ func (s Server) List(ctx context.Context, req *nodepb.ListItemsRequest) (*nodepb
 	if err != nil {
 		return nil, invalidIfQuery(err)
 	}
-	reply, err := s.page(scope, q, result)
+	reply, err := s.page(s.caller(ctx, req.GetLimits()), scope, q, result)
 	if err == nil && req.GetTree() {
 		reply.Tree, err = s.tree(ctx, scope, q, itemindex.Branch{Terms: true, Limit: call.MaxPageSize})
 	}
 	return reply, err
 }
 
-func (s *Service) page(scope itemindex.Scope, q itemindex.Query, result itemindex.Result) (*nodepb.ListItemsReply, error) {
+func (s *Service) page(caller visibility.Caller, scope itemindex.Scope, q itemindex.Query, result itemindex.Result) (*nodepb.ListItemsReply, error) {
 	reply := &nodepb.ListItemsReply{Count: uint32(result.Count), CountCapped: result.Capped, Sorted: result.Sorted}
 	reply.Coverage = coverage(scope, result.Status)
 	sizeBytes := 0
@@ -71,8 +72,9 @@ func (s *Service) page(scope itemindex.Scope, q itemindex.Query, result iteminde
 			return nil, err
 		}
 		// The index may not have seen a notice or an assignment yet. The answer then says that it is incomplete.
-		keeper := registry.CurrentUnit(rec)
-		kept := scope.Unit == nil || scope.Unit(keeper) && !(result.Status.Behind && hit.Item.TradeSecret && !registry.ReadsTradeSecrets(keeper, rec))
+		d := caller.Decide(visibility.Of(rec, hit.ID.Ordinal, hit.Item))
+		mayQuote := result.Status.Behind && scope.Text == itemindex.AllText
+		kept := d.Allows(visibility.Content) || d.Allows(visibility.Description) && !mayQuote
 		if kept && (rec.GetEnded() == nil && !registry.Blocked(rec) || q.Record != nil && storage.NotDestroyed(rec) == nil) {
 			view := hitView(hit)
 			view.Item.UnitName = unitName(s.cfg.Ledger, hit.Unit)
@@ -112,7 +114,7 @@ func coverage(scope itemindex.Scope, status itemindex.Status) *nodepb.ItemCovera
 		Incomplete: !status.Complete(), FullText: scope.Text != itemindex.NoText,
 		PendingText: uint64(status.PendingText), WithoutText: uint64(status.WithoutText), PartialText: uint64(status.PartialText),
 	}
-	if !scope.PublicOnly { // whether a record is public is not known before it is indexed
+	if !scope.PublicOnly && scope.Fonds == nil { // whether a record is public, and of which fonds, is not known before it is indexed
 		c.UnindexedRecords = uint32(status.Unindexed)
 	}
 	return c
@@ -229,7 +231,10 @@ func (s Server) Browse(ctx context.Context, req *nodepb.BrowseItemsRequest) (*no
 	if page.More {
 		reply.NextOffset = req.GetOffset() + uint32(limit)
 	}
-	return reply, nil
+	if req.Fonds == nil {
+		err = s.nameFonds(ctx, scope, reply.GetGroups())
+	}
+	return reply, err
 }
 
 // A search waits for indexing only if that can end soon. Behind a long backlog it would wait in vain, every time.
