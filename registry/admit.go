@@ -84,6 +84,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return first(s.admitCode(k.RelocateSubmission.GetAuthority()), admitID("repository", k.RelocateSubmission.GetManifest().GetRepository()))
 	case *registrypb.Command_PrepareCancellation:
 		return s.admitPreparation(k.PrepareCancellation, now)
+	case *registrypb.Command_ChangeLeftOut:
+		return s.admitLeftOut(k.ChangeLeftOut)
 	case *registrypb.Command_CancelRecord:
 		return s.admitCancellation(k.CancelRecord, now)
 	case *registrypb.Command_PutPasses:

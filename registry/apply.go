@@ -129,6 +129,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.relocateSubmission(k.RelocateSubmission)
 	case *registrypb.Command_PrepareCancellation:
 		return t.prepareCancellation(k.PrepareCancellation)
+	case *registrypb.Command_ChangeLeftOut:
+		return t.changeLeftOut(k.ChangeLeftOut)
 	case *registrypb.Command_CancelRecord:
 		return t.cancelRecord(k.CancelRecord)
 	case *registrypb.Command_PutPasses:

@@ -93,14 +93,19 @@ func (t *tx) assignRecords(c *registrypb.AssignRecords) Result {
 	return Result{Existing: len(changed) == 0}
 }
 
-// assign changes a record, which the caller stores. Places grow with the time, so a registry that was set back does not use one again.
+// assign changes a record, which the caller stores.
 func (t *tx) assign(r *registrypb.Record, a *registrypb.RecordAssignment) {
 	r.Assignments = append(r.Assignments, a)
+	t.set(key(keyOrigin, a.GetTo(), byte(0), r.GetRegistrant()), []byte{})
+	t.noteForIndexes(r)
+}
+
+// noteForIndexes gives a record a place in [Reader.Assigned]. Places grow with the time, so a registry that was set back does not use one again.
+func (t *tx) noteForIndexes(r *registrypb.Record) {
 	last, _ := t.get(key(keyLastAssigned))
 	place := max(decodeCount(last)+1, uint64(t.meta.now)*MaxAssignedRecords)
 	t.set(key(keyLastAssigned), binary.BigEndian.AppendUint64(nil, place))
 	t.set(seqKey(keyAssigned, place), binary.BigEndian.AppendUint64(nil, r.GetSeq()))
-	t.set(key(keyOrigin, a.GetTo(), byte(0), r.GetRegistrant()), []byte{})
 }
 
 // assignToArchive takes a record, which the caller stores, and the versions that it has superseded from the ended unit of a transfer.
@@ -135,6 +140,7 @@ func (s *State) admitAssignment(c *registrypb.AssignRecords) error {
 
 // Assigned lets an index follow assignments, which have no leaf in the log. It returns at most limit records that were assigned after a
 // place (0 = the start), and the place to go on from. That is 0 if this registry never had the given one.
+// Records whose left-out items have changed are among them.
 func (r *Reader) Assigned(after uint64, limit int) (records []*registrypb.Record, next uint64, err error) {
 	err = r.at(func(db keyReader) error {
 		return scan(db, key(keyAssigned), seqKey(keyAssigned, after), func(k, v []byte) (bool, error) {

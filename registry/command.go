@@ -83,7 +83,7 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		for _, r := range k.RegisterSubmission.GetRecords() {
 			n = max(n, unknownIn(r))
 			if a := r.GetAmendment(); a != nil {
-				n = max(n, unknownIn(a))
+				n = max(n, unknownIn(a), unknownInEach(a.GetLeftOut()))
 			}
 		}
 		return n
@@ -99,6 +99,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.RelocateSubmission, k.RelocateSubmission.GetManifest())
 	case *registrypb.Command_PrepareCancellation:
 		return unknownIn(k.PrepareCancellation)
+	case *registrypb.Command_ChangeLeftOut:
+		return max(unknownIn(k.ChangeLeftOut), unknownInEach(k.ChangeLeftOut.GetItems()))
 	case *registrypb.Command_CancelRecord:
 		return unknownIn(k.CancelRecord)
 	case *registrypb.Command_PutPasses:

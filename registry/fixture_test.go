@@ -89,6 +89,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_RelocateSubmission{RelocateSubmission: k}
 	case *registrypb.PrepareCancellation:
 		c.Kind = &registrypb.Command_PrepareCancellation{PrepareCancellation: k}
+	case *registrypb.ChangeLeftOut:
+		c.Kind = &registrypb.Command_ChangeLeftOut{ChangeLeftOut: k}
 	case *registrypb.CancelRecord:
 		c.Kind = &registrypb.Command_CancelRecord{CancelRecord: k}
 	case *registrypb.Event:

@@ -27,6 +27,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if c.GetDeclareLoss() != nil || c.GetGiveUp() != nil {
 		return lossLevel
 	}
+	if usesLeftOut(c) {
+		return leftOutLevel
+	}
 	if usesBreakIns(c) {
 		return breakInLevel
 	}

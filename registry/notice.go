@@ -217,7 +217,7 @@ func (t *tx) amended(c *registrypb.RegisterSubmission, by *registrypb.Registrant
 		if r := mayAmend(old, succeeds(by, old) && t.answersFor(c.GetAuthority(), old)); r.Reject != RejectNone {
 			return nil, r
 		}
-		if seen[a.GetSeq()] || len(a.GetSeed()) != tlog.SeedSize {
+		if seen[a.GetSeq()] || len(a.GetSeed()) != tlog.SeedSize || !mayLeaveOut(old, a.GetLeftOut()) {
 			return nil, refuse(RejectMalformed, "submission %x amends %s", c.GetSubmission(), a.GetNumber())
 		}
 		statement := tlog.SupersessionStatement(t.net.GetOrigin(), a.GetNumber(), a.GetSeq(), submissionField(c.GetSubmission(), uint32(i)))
@@ -239,6 +239,7 @@ func (t *tx) supersede(c *registrypb.RegisterSubmission, amended map[int]*regist
 			old.ReplacedBy = r.Records[i].Number
 			t.set(seqKey(keyRecord, old.GetSeq()), marshal(old))
 		} else if old != nil {
+			old.LeftOut = content.GetAmendment().GetLeftOut()
 			t.end(old, &registrypb.Notice{
 				Kind: uint32(tlog.LeafSupersession), Authority: c.GetAuthority(), Seed: content.GetAmendment().GetSeed(),
 				Signature: content.GetAmendment().GetSignature(), Successor: r.Records[i].Number, Submission: submissionField(c.GetSubmission(), uint32(i)),

@@ -196,6 +196,9 @@ func (g *scribe) kind() proto.Message {
 		}
 		return g.itemRoots(code)
 	}
+	if g.seldom(60) {
+		return testLeftOut(code, g.record(code).Seq, g.seldom(2), 2, 4)
+	}
 	switch dice := g.random.IntN(268); {
 	case dice >= 262:
 		v := testVerification(g.random.IntN(50), g.seldom(2))
@@ -508,6 +511,9 @@ func (g *scribe) submission() *registrypb.RegisterSubmission {
 		c.Records = append(c.Records, r)
 		if old := g.record(code); old.Number != "" && g.seldom(5) {
 			amend(c, i, old)
+			if old.Seq%2 == 0 {
+				r.Amendment.LeftOut = itemRanges(1, 3)
+			}
 		}
 	}
 	if len(c.Records) == 1 && g.seldom(6) {

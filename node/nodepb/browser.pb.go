@@ -460,13 +460,13 @@ const file_node_nodepb_browser_proto_rawDesc = "" +
 	"\vUnitBrowser\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12,\n" +
-	"\x12enrolled_at_millis\x18\x03 \x01(\x03R\x10enrolledAtMillis2\xdf\x03\n" +
-	"\bBrowsers\x12\xb4\x01\n" +
-	"\x06Invite\x12%.dengbei.node.v1.InviteBrowserRequest\x1a\".dengbei.node.v1.BrowserInvitation\"_\u0083\x1c[\n" +
+	"\x12enrolled_at_millis\x18\x03 \x01(\x03R\x10enrolledAtMillis2\xef\x03\n" +
+	"\bBrowsers\x12\xc4\x01\n" +
+	"\x06Invite\x12%.dengbei.node.v1.InviteBrowserRequest\x1a\".dengbei.node.v1.BrowserInvitation\"o\u0083\x1ck\n" +
 	"\x02\x06\n" +
-	"\x12\x01\x04\x18\x03\"\x04unit2J\n" +
+	"\x12\x01\x04\x18\x03\"\x04unit2Z\n" +
 	"\x02\x06\x04\x10\x01\x1a\x04unit\"\n" +
-	"additional20if an officer asks for a unit that has had a key\x12Z\n" +
+	"additional2@if an officer asks for a unit that has had a key, or has records\x12Z\n" +
 	"\x05Enrol\x12$.dengbei.node.v1.EnrolBrowserRequest\x1a\x1d.dengbei.node.v1.UnitBrowsers\"\f\u0083\x1c\b\n" +
 	"\x01\x01\x12\x01\x04\x18\x02\x12`\n" +
 	"\x04List\x12$.dengbei.node.v1.ListBrowsersRequest\x1a\x1d.dengbei.node.v1.UnitBrowsers\"\x13\u0083\x1c\f\n" +

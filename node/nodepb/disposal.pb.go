@@ -202,6 +202,7 @@ type DueRecord struct {
 	State            string                 `protobuf:"bytes,7,opt,name=state,proto3" json:"state,omitempty"`
 	Held             bool                   `protobuf:"varint,8,opt,name=held,proto3" json:"held,omitempty"`
 	UnverifiedImport bool                   `protobuf:"varint,90,opt,name=unverified_import,json=unverifiedImport,proto3" json:"unverified_import,omitempty"` // release 0.4 has imported it, and no later plan has confirmed its terms and files
+	LeftOut          bool                   `protobuf:"varint,75,opt,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`                            // it is superseded, and still has items in the holdings
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -295,6 +296,13 @@ func (x *DueRecord) GetHeld() bool {
 func (x *DueRecord) GetUnverifiedImport() bool {
 	if x != nil {
 		return x.UnverifiedImport
+	}
+	return false
+}
+
+func (x *DueRecord) GetLeftOut() bool {
+	if x != nil {
+		return x.LeftOut
 	}
 	return false
 }
@@ -1626,7 +1634,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\n" +
 	"containers\x18L \x03(\v2\x1e.dengbei.node.v1.KeptContainerR\n" +
 	"containers\x12&\n" +
-	"\x0fnext_after_item\x18M \x01(\rR\rnextAfterItem\"\x94\x02\n" +
+	"\x0fnext_after_item\x18M \x01(\rR\rnextAfterItem\"\xaf\x02\n" +
 	"\tDueRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x1e\n" +
 	"\n" +
@@ -1638,7 +1646,8 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\funtil_millis\x18\x06 \x01(\x03R\vuntilMillis\x12\x14\n" +
 	"\x05state\x18\a \x01(\tR\x05state\x12\x12\n" +
 	"\x04held\x18\b \x01(\bR\x04held\x12+\n" +
-	"\x11unverified_import\x18Z \x01(\bR\x10unverifiedImport\"\x84\x02\n" +
+	"\x11unverified_import\x18Z \x01(\bR\x10unverifiedImport\x12\x19\n" +
+	"\bleft_out\x18K \x01(\bR\aleftOut\"\x84\x02\n" +
 	"\rDueRecordItem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\x06record\x18\x02 \x01(\v2\x1a.dengbei.node.v1.DueRecordR\x06record\x12\x14\n" +

@@ -45,6 +45,7 @@ type Item struct {
 	State               string                 `protobuf:"bytes,18,opt,name=state,proto3" json:"state,omitempty"`                                                           // of its record, as in Record, or "destroyed" for the item alone
 	Restricted          bool                   `protobuf:"varint,20,opt,name=restricted,proto3" json:"restricted,omitempty"`                                                // its secrecy code is not GK, or it is a trade secret
 	DestroyedAtMillis   int64                  `protobuf:"varint,75,opt,name=destroyed_at_millis,json=destroyedAtMillis,proto3" json:"destroyed_at_millis,omitempty"`       // when its files were destroyed by order; 0 = they were not
+	LeftOutBy           string                 `protobuf:"bytes,76,opt,name=left_out_by,json=leftOutBy,proto3" json:"left_out_by,omitempty"`                                // number of the amendment that has left it out: it stays in the holdings, in the superseded record
 	ProofNamesContainer bool                   `protobuf:"varint,21,opt,name=proof_names_container,json=proofNamesContainer,proto3" json:"proof_names_container,omitempty"` // Show and Get only: see ItemProofReply
 	Use                 string                 `protobuf:"bytes,19,opt,name=use,proto3" json:"use,omitempty"`                                                               // Show only: ID of an approved request under which the caller may get it now
 	Converts            string                 `protobuf:"bytes,65,opt,name=converts,proto3" json:"converts,omitempty"`                                                     // Show only: ID of the item that this centre converted it from
@@ -227,6 +228,13 @@ func (x *Item) GetDestroyedAtMillis() int64 {
 		return x.DestroyedAtMillis
 	}
 	return 0
+}
+
+func (x *Item) GetLeftOutBy() string {
+	if x != nil {
+		return x.LeftOutBy
+	}
+	return ""
 }
 
 func (x *Item) GetProofNamesContainer() bool {
@@ -1033,7 +1041,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xab\a\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xcb\a\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1057,7 +1065,8 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
 	"restricted\x18\x14 \x01(\bR\n" +
 	"restricted\x12.\n" +
-	"\x13destroyed_at_millis\x18K \x01(\x03R\x11destroyedAtMillis\x122\n" +
+	"\x13destroyed_at_millis\x18K \x01(\x03R\x11destroyedAtMillis\x12\x1e\n" +
+	"\vleft_out_by\x18L \x01(\tR\tleftOutBy\x122\n" +
 	"\x15proof_names_container\x18\x15 \x01(\bR\x13proofNamesContainer\x12\x10\n" +
 	"\x03use\x18\x13 \x01(\tR\x03use\x12\x1a\n" +
 	"\bconverts\x18A \x01(\tR\bconverts\x12A\n" +

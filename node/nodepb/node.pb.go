@@ -12615,7 +12615,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\fLINEARIZABLE\x10\x022j\n" +
 	"\tEnrolment\x12]\n" +
 	"\x05Enrol\x12\x1d.dengbei.node.v1.EnrolRequest\x1a\x1b.dengbei.node.v1.EnrolReply\"\x18\u0083\x1c\x14\n" +
-	"\x01\x01\x18\x03\"\vmember.code(\x012\x8c\x15\n" +
+	"\x01\x01\x18\x03\"\vmember.code(\x012\xbc\x15\n" +
 	"\aNetwork\x12g\n" +
 	"\x06Invite\x12\x1e.dengbei.node.v1.InviteRequest\x1a\x1c.dengbei.node.v1.InviteReply\"\x1f\u0083\x1c\x1b\n" +
 	"\x01\x03\x18\x03\"\x04code(\x012\f\n" +
@@ -12632,10 +12632,10 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x02\x06\a\x10\x00\x1a\fagreement.id\x12g\n" +
 	"\n" +
 	"Agreements\x12\".dengbei.node.v1.AgreementsRequest\x1a .dengbei.node.v1.AgreementsReply\"\x13\u0083\x1c\f\n" +
-	"\x04\x06\a\t\x03\x12\x02\x02\x03\x18\x01\x90\x02\x01\x12\xbc\x01\n" +
-	"\rAddRegistrant\x12%.dengbei.node.v1.AddRegistrantRequest\x1a#.dengbei.node.v1.AddRegistrantReply\"_\u0083\x1c[\n" +
-	"\x01\x06\x18\x03\"\x02id(\x032N\n" +
-	"\x02\x06\x04\x10\x00\x1a\x02id\"\areplace\"\bsucceeds2/if it replaces a unit's keys or succeeds a unit\x12p\n" +
+	"\x04\x06\a\t\x03\x12\x02\x02\x03\x18\x01\x90\x02\x01\x12\xec\x01\n" +
+	"\rAddRegistrant\x12%.dengbei.node.v1.AddRegistrantRequest\x1a#.dengbei.node.v1.AddRegistrantReply\"\x8e\x01\u0083\x1c\x89\x01\n" +
+	"\x01\x06\x18\x03\"\x02id(\x032|\n" +
+	"\x02\x06\x04\x10\x00\x1a\x02id\"\areplace\"\bsucceeds2]if it replaces a unit's keys, succeeds a unit, or is the first key of a unit that has records\x12p\n" +
 	"\vAutoApprove\x12#.dengbei.node.v1.AutoApproveRequest\x1a!.dengbei.node.v1.AutoApproveReply\"\x19\u0083\x1c\x15\n" +
 	"\x01\x06\x18\x03\"\x04name(\b2\x06\n" +
 	"\x02\x06\x04\x10\x00\x12W\n" +

@@ -1023,13 +1023,14 @@ func (x *ListRestoresReply) GetNextAfter() string {
 
 type RestoreRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Use           string                 `protobuf:"bytes,1,opt,name=use,proto3" json:"use,omitempty"`             // ID of the request that was approved; without one a second officer has to approve
-	Selection     *Selection             `protobuf:"bytes,2,opt,name=selection,proto3" json:"selection,omitempty"` // less than was approved; empty = all of it. Required without a request
-	Drill         bool                   `protobuf:"varint,3,opt,name=drill,proto3" json:"drill,omitempty"`        // to see that it can be restored; the records' events say so
-	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`       // why there is no request
-	Payload       bool                   `protobuf:"varint,5,opt,name=payload,proto3" json:"payload,omitempty"`    // only what was handed in, without the files that make a record a bag
-	Restore       string                 `protobuf:"bytes,6,opt,name=restore,proto3" json:"restore,omitempty"`     // ID of a restore that goes on
-	Behind        *RestorePlace          `protobuf:"bytes,7,opt,name=behind,proto3" json:"behind,omitempty"`       // what the recipient of one that goes on had last
+	Use           string                 `protobuf:"bytes,1,opt,name=use,proto3" json:"use,omitempty"`               // ID of the request that was approved; without one a second officer has to approve
+	Selection     *Selection             `protobuf:"bytes,2,opt,name=selection,proto3" json:"selection,omitempty"`   // less than was approved; empty = all of it. Required without a request
+	Drill         bool                   `protobuf:"varint,3,opt,name=drill,proto3" json:"drill,omitempty"`          // to see that it can be restored; the records' events say so
+	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`         // why there is no request
+	Payload       bool                   `protobuf:"varint,5,opt,name=payload,proto3" json:"payload,omitempty"`      // only what was handed in, without the files that make a record a bag
+	Restore       string                 `protobuf:"bytes,6,opt,name=restore,proto3" json:"restore,omitempty"`       // ID of a restore that goes on
+	Behind        *RestorePlace          `protobuf:"bytes,7,opt,name=behind,proto3" json:"behind,omitempty"`         // what the recipient of one that goes on had last
+	Catalogue     bool                   `protobuf:"varint,75,opt,name=catalogue,proto3" json:"catalogue,omitempty"` // only the files of the items in force, also from inside containers, and then a row for each item
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1111,6 +1112,13 @@ func (x *RestoreRequest) GetBehind() *RestorePlace {
 		return x.Behind
 	}
 	return nil
+}
+
+func (x *RestoreRequest) GetCatalogue() bool {
+	if x != nil {
+		return x.Catalogue
+	}
+	return false
 }
 
 // RestorePlace is a place in the order in which files are given out.
@@ -1291,6 +1299,7 @@ type RestoreReply struct {
 	//	*RestoreReply_Data
 	//	*RestoreReply_Missing
 	//	*RestoreReply_End
+	//	*RestoreReply_Row
 	Part          isRestoreReply_Part `protobuf_oneof:"part"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1378,6 +1387,15 @@ func (x *RestoreReply) GetEnd() *RestoreEnd {
 	return nil
 }
 
+func (x *RestoreReply) GetRow() *RestoredRow {
+	if x != nil {
+		if x, ok := x.Part.(*RestoreReply_Row); ok {
+			return x.Row
+		}
+	}
+	return nil
+}
+
 type isRestoreReply_Part interface {
 	isRestoreReply_Part()
 }
@@ -1402,6 +1420,10 @@ type RestoreReply_End struct {
 	End *RestoreEnd `protobuf:"bytes,5,opt,name=end,proto3,oneof"`
 }
 
+type RestoreReply_Row struct {
+	Row *RestoredRow `protobuf:"bytes,75,opt,name=row,proto3,oneof"`
+}
+
 func (*RestoreReply_Start) isRestoreReply_Part() {}
 
 func (*RestoreReply_File) isRestoreReply_Part() {}
@@ -1412,6 +1434,8 @@ func (*RestoreReply_Missing) isRestoreReply_Part() {}
 
 func (*RestoreReply_End) isRestoreReply_Part() {}
 
+func (*RestoreReply_Row) isRestoreReply_Part() {}
+
 type RestoreStart struct {
 	state                protoimpl.MessageState `protogen:"open.v1"`
 	Restore              string                 `protobuf:"bytes,1,opt,name=restore,proto3" json:"restore,omitempty"` // ID under which it goes on after a break
@@ -1421,6 +1445,7 @@ type RestoreStart struct {
 	DifferingConversions []string               `protobuf:"bytes,5,rep,name=differing_conversions,json=differingConversions,proto3" json:"differing_conversions,omitempty"` // numbers of the records that are conversions and differ from their originals
 	FirstNumber          string                 `protobuf:"bytes,6,opt,name=first_number,json=firstNumber,proto3" json:"first_number,omitempty"`                            // of the first record, to name an archive after
 	FirstTitle           string                 `protobuf:"bytes,7,opt,name=first_title,json=firstTitle,proto3" json:"first_title,omitempty"`
+	Catalogue            bool                   `protobuf:"varint,75,opt,name=catalogue,proto3" json:"catalogue,omitempty"` // as requested; an earlier release ignores that
 	unknownFields        protoimpl.UnknownFields
 	sizeCache            protoimpl.SizeCache
 }
@@ -1502,6 +1527,13 @@ func (x *RestoreStart) GetFirstTitle() string {
 		return x.FirstTitle
 	}
 	return ""
+}
+
+func (x *RestoreStart) GetCatalogue() bool {
+	if x != nil {
+		return x.Catalogue
+	}
+	return false
 }
 
 type RestoredFile struct {
@@ -1604,6 +1636,67 @@ func (x *RestoredFile) GetSm3() []byte {
 	return nil
 }
 
+// RestoredRow is an item's row in the catalogue. All rows come behind the last file, also in a restore that goes on.
+type RestoredRow struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Item          string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"` // ID; a further message with the same one has more of its files
+	Elements      []*ItemElement         `protobuf:"bytes,2,rep,name=elements,proto3" json:"elements,omitempty"`
+	Files         []*RestorePlace        `protobuf:"bytes,3,rep,name=files,proto3" json:"files,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RestoredRow) Reset() {
+	*x = RestoredRow{}
+	mi := &file_node_nodepb_use_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RestoredRow) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RestoredRow) ProtoMessage() {}
+
+func (x *RestoredRow) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_use_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RestoredRow.ProtoReflect.Descriptor instead.
+func (*RestoredRow) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *RestoredRow) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *RestoredRow) GetElements() []*ItemElement {
+	if x != nil {
+		return x.Elements
+	}
+	return nil
+}
+
+func (x *RestoredRow) GetFiles() []*RestorePlace {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
 // MissingFile stands for a file, or a record, that is not given out.
 type MissingFile struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1618,7 +1711,7 @@ type MissingFile struct {
 
 func (x *MissingFile) Reset() {
 	*x = MissingFile{}
-	mi := &file_node_nodepb_use_proto_msgTypes[19]
+	mi := &file_node_nodepb_use_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1630,7 +1723,7 @@ func (x *MissingFile) String() string {
 func (*MissingFile) ProtoMessage() {}
 
 func (x *MissingFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[19]
+	mi := &file_node_nodepb_use_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1643,7 +1736,7 @@ func (x *MissingFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingFile.ProtoReflect.Descriptor instead.
 func (*MissingFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *MissingFile) GetNumber() string {
@@ -1690,7 +1783,7 @@ type RestoreEnd struct {
 
 func (x *RestoreEnd) Reset() {
 	*x = RestoreEnd{}
-	mi := &file_node_nodepb_use_proto_msgTypes[20]
+	mi := &file_node_nodepb_use_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1702,7 +1795,7 @@ func (x *RestoreEnd) String() string {
 func (*RestoreEnd) ProtoMessage() {}
 
 func (x *RestoreEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[20]
+	mi := &file_node_nodepb_use_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1715,7 +1808,7 @@ func (x *RestoreEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreEnd.ProtoReflect.Descriptor instead.
 func (*RestoreEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RestoreEnd) GetHealed() []*Healed {
@@ -1739,7 +1832,7 @@ type ConfirmRestoreRequest struct {
 
 func (x *ConfirmRestoreRequest) Reset() {
 	*x = ConfirmRestoreRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[21]
+	mi := &file_node_nodepb_use_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1751,7 +1844,7 @@ func (x *ConfirmRestoreRequest) String() string {
 func (*ConfirmRestoreRequest) ProtoMessage() {}
 
 func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[21]
+	mi := &file_node_nodepb_use_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1764,7 +1857,7 @@ func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRestoreRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ConfirmRestoreRequest) GetRestore() string {
@@ -1901,7 +1994,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x11ListRestoresReply\x125\n" +
 	"\brestores\x18\x01 \x03(\v2\x19.dengbei.node.v1.RestoredR\brestores\x12\x1d\n" +
 	"\n" +
-	"next_after\x18\x02 \x01(\tR\tnextAfter\"\xf5\x01\n" +
+	"next_after\x18\x02 \x01(\tR\tnextAfter\"\x93\x02\n" +
 	"\x0eRestoreRequest\x12\x10\n" +
 	"\x03use\x18\x01 \x01(\tR\x03use\x128\n" +
 	"\tselection\x18\x02 \x01(\v2\x1a.dengbei.node.v1.SelectionR\tselection\x12\x14\n" +
@@ -1909,7 +2002,8 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x18\n" +
 	"\apayload\x18\x05 \x01(\bR\apayload\x12\x18\n" +
 	"\arestore\x18\x06 \x01(\tR\arestore\x125\n" +
-	"\x06behind\x18\a \x01(\v2\x1d.dengbei.node.v1.RestorePlaceR\x06behind\"R\n" +
+	"\x06behind\x18\a \x01(\v2\x1d.dengbei.node.v1.RestorePlaceR\x06behind\x12\x1c\n" +
+	"\tcatalogue\x18K \x01(\bR\tcatalogue\"R\n" +
 	"\fRestorePlace\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x16\n" +
@@ -1928,14 +2022,15 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x06titles\x18\t \x03(\v2(.dengbei.node.v1.RestorePlan.TitlesEntryR\x06titles\x1a9\n" +
 	"\vTitlesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x83\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb5\x02\n" +
 	"\fRestoreReply\x125\n" +
 	"\x05start\x18\x01 \x01(\v2\x1d.dengbei.node.v1.RestoreStartH\x00R\x05start\x123\n" +
 	"\x04file\x18\x02 \x01(\v2\x1d.dengbei.node.v1.RestoredFileH\x00R\x04file\x12\x14\n" +
 	"\x04data\x18\x03 \x01(\fH\x00R\x04data\x128\n" +
 	"\amissing\x18\x04 \x01(\v2\x1c.dengbei.node.v1.MissingFileH\x00R\amissing\x12/\n" +
-	"\x03end\x18\x05 \x01(\v2\x1b.dengbei.node.v1.RestoreEndH\x00R\x03endB\x06\n" +
-	"\x04part\"\xf0\x01\n" +
+	"\x03end\x18\x05 \x01(\v2\x1b.dengbei.node.v1.RestoreEndH\x00R\x03end\x120\n" +
+	"\x03row\x18K \x01(\v2\x1c.dengbei.node.v1.RestoredRowH\x00R\x03rowB\x06\n" +
+	"\x04part\"\x8e\x02\n" +
 	"\fRestoreStart\x12\x18\n" +
 	"\arestore\x18\x01 \x01(\tR\arestore\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x12\x14\n" +
@@ -1945,7 +2040,8 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x15differing_conversions\x18\x05 \x03(\tR\x14differingConversions\x12!\n" +
 	"\ffirst_number\x18\x06 \x01(\tR\vfirstNumber\x12\x1f\n" +
 	"\vfirst_title\x18\a \x01(\tR\n" +
-	"firstTitle\"\xdd\x01\n" +
+	"firstTitle\x12\x1c\n" +
+	"\tcatalogue\x18K \x01(\bR\tcatalogue\"\xdd\x01\n" +
 	"\fRestoredFile\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x1d\n" +
@@ -1955,7 +2051,11 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x04mode\x18\x05 \x01(\rR\x04mode\x12,\n" +
 	"\x12modified_at_millis\x18\x06 \x01(\x03R\x10modifiedAtMillis\x12\x16\n" +
 	"\x06sha256\x18\a \x01(\fR\x06sha256\x12\x10\n" +
-	"\x03sm3\x18\b \x01(\fR\x03sm3\"u\n" +
+	"\x03sm3\x18\b \x01(\fR\x03sm3\"\x90\x01\n" +
+	"\vRestoredRow\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x128\n" +
+	"\belements\x18\x02 \x03(\v2\x1c.dengbei.node.v1.ItemElementR\belements\x123\n" +
+	"\x05files\x18\x03 \x03(\v2\x1d.dengbei.node.v1.RestorePlaceR\x05files\"u\n" +
 	"\vMissingFile\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x10\n" +
@@ -2017,7 +2117,7 @@ func file_node_nodepb_use_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_use_proto_rawDescData
 }
 
-var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_node_nodepb_use_proto_goTypes = []any{
 	(*CheckReaderRequest)(nil),    // 0: dengbei.node.v1.CheckReaderRequest
 	(*CheckReaderReply)(nil),      // 1: dengbei.node.v1.CheckReaderReply
@@ -2038,56 +2138,61 @@ var file_node_nodepb_use_proto_goTypes = []any{
 	(*RestoreReply)(nil),          // 16: dengbei.node.v1.RestoreReply
 	(*RestoreStart)(nil),          // 17: dengbei.node.v1.RestoreStart
 	(*RestoredFile)(nil),          // 18: dengbei.node.v1.RestoredFile
-	(*MissingFile)(nil),           // 19: dengbei.node.v1.MissingFile
-	(*RestoreEnd)(nil),            // 20: dengbei.node.v1.RestoreEnd
-	(*ConfirmRestoreRequest)(nil), // 21: dengbei.node.v1.ConfirmRestoreRequest
-	nil,                           // 22: dengbei.node.v1.Use.TitlesEntry
-	nil,                           // 23: dengbei.node.v1.RestorePlan.TitlesEntry
-	(*Item)(nil),                  // 24: dengbei.node.v1.Item
-	(*Healed)(nil),                // 25: dengbei.node.v1.Healed
+	(*RestoredRow)(nil),           // 19: dengbei.node.v1.RestoredRow
+	(*MissingFile)(nil),           // 20: dengbei.node.v1.MissingFile
+	(*RestoreEnd)(nil),            // 21: dengbei.node.v1.RestoreEnd
+	(*ConfirmRestoreRequest)(nil), // 22: dengbei.node.v1.ConfirmRestoreRequest
+	nil,                           // 23: dengbei.node.v1.Use.TitlesEntry
+	nil,                           // 24: dengbei.node.v1.RestorePlan.TitlesEntry
+	(*Item)(nil),                  // 25: dengbei.node.v1.Item
+	(*ItemElement)(nil),           // 26: dengbei.node.v1.ItemElement
+	(*Healed)(nil),                // 27: dengbei.node.v1.Healed
 }
 var file_node_nodepb_use_proto_depIdxs = []int32{
-	24, // 0: dengbei.node.v1.CheckReaderReply.items:type_name -> dengbei.node.v1.Item
+	25, // 0: dengbei.node.v1.CheckReaderReply.items:type_name -> dengbei.node.v1.Item
 	3,  // 1: dengbei.node.v1.UseRequest.selection:type_name -> dengbei.node.v1.Selection
 	4,  // 2: dengbei.node.v1.Use.request:type_name -> dengbei.node.v1.UseRequest
 	6,  // 3: dengbei.node.v1.Use.restores:type_name -> dengbei.node.v1.Restored
-	24, // 4: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
-	22, // 5: dengbei.node.v1.Use.titles:type_name -> dengbei.node.v1.Use.TitlesEntry
+	25, // 4: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
+	23, // 5: dengbei.node.v1.Use.titles:type_name -> dengbei.node.v1.Use.TitlesEntry
 	5,  // 6: dengbei.node.v1.ListUsesReply.uses:type_name -> dengbei.node.v1.Use
 	6,  // 7: dengbei.node.v1.ListRestoresReply.restores:type_name -> dengbei.node.v1.Restored
 	3,  // 8: dengbei.node.v1.RestoreRequest.selection:type_name -> dengbei.node.v1.Selection
 	14, // 9: dengbei.node.v1.RestoreRequest.behind:type_name -> dengbei.node.v1.RestorePlace
-	23, // 10: dengbei.node.v1.RestorePlan.titles:type_name -> dengbei.node.v1.RestorePlan.TitlesEntry
+	24, // 10: dengbei.node.v1.RestorePlan.titles:type_name -> dengbei.node.v1.RestorePlan.TitlesEntry
 	17, // 11: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
 	18, // 12: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
-	19, // 13: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
-	20, // 14: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
-	25, // 15: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
-	4,  // 16: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
-	7,  // 17: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
-	8,  // 18: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
-	10, // 19: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
-	11, // 20: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
-	13, // 21: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
-	13, // 22: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
-	21, // 23: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
-	0,  // 24: dengbei.node.v1.Readers.Check:input_type -> dengbei.node.v1.CheckReaderRequest
-	2,  // 25: dengbei.node.v1.Readers.Serve:input_type -> dengbei.node.v1.ServeReaderRequest
-	5,  // 26: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
-	5,  // 27: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
-	9,  // 28: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
-	5,  // 29: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
-	12, // 30: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
-	15, // 31: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
-	16, // 32: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
-	6,  // 33: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
-	1,  // 34: dengbei.node.v1.Readers.Check:output_type -> dengbei.node.v1.CheckReaderReply
-	5,  // 35: dengbei.node.v1.Readers.Serve:output_type -> dengbei.node.v1.Use
-	26, // [26:36] is the sub-list for method output_type
-	16, // [16:26] is the sub-list for method input_type
-	16, // [16:16] is the sub-list for extension type_name
-	16, // [16:16] is the sub-list for extension extendee
-	0,  // [0:16] is the sub-list for field type_name
+	20, // 13: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
+	21, // 14: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
+	19, // 15: dengbei.node.v1.RestoreReply.row:type_name -> dengbei.node.v1.RestoredRow
+	26, // 16: dengbei.node.v1.RestoredRow.elements:type_name -> dengbei.node.v1.ItemElement
+	14, // 17: dengbei.node.v1.RestoredRow.files:type_name -> dengbei.node.v1.RestorePlace
+	27, // 18: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
+	4,  // 19: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
+	7,  // 20: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
+	8,  // 21: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
+	10, // 22: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
+	11, // 23: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
+	13, // 24: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
+	13, // 25: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
+	22, // 26: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
+	0,  // 27: dengbei.node.v1.Readers.Check:input_type -> dengbei.node.v1.CheckReaderRequest
+	2,  // 28: dengbei.node.v1.Readers.Serve:input_type -> dengbei.node.v1.ServeReaderRequest
+	5,  // 29: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
+	5,  // 30: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
+	9,  // 31: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
+	5,  // 32: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
+	12, // 33: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
+	15, // 34: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
+	16, // 35: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
+	6,  // 36: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
+	1,  // 37: dengbei.node.v1.Readers.Check:output_type -> dengbei.node.v1.CheckReaderReply
+	5,  // 38: dengbei.node.v1.Readers.Serve:output_type -> dengbei.node.v1.Use
+	29, // [29:39] is the sub-list for method output_type
+	19, // [19:29] is the sub-list for method input_type
+	19, // [19:19] is the sub-list for extension type_name
+	19, // [19:19] is the sub-list for extension extendee
+	0,  // [0:19] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_use_proto_init() }
@@ -2104,6 +2209,7 @@ func file_node_nodepb_use_proto_init() {
 		(*RestoreReply_Data)(nil),
 		(*RestoreReply_Missing)(nil),
 		(*RestoreReply_End)(nil),
+		(*RestoreReply_Row)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -2111,7 +2217,7 @@ func file_node_nodepb_use_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_use_proto_rawDesc), len(file_node_nodepb_use_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -191,6 +191,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterDisposalsServer(server, nodepb.UnimplementedDisposalsServer{})
 	nodepb.RegisterSuccessionsServer(server, nodepb.UnimplementedSuccessionsServer{})
 	nodepb.RegisterCustodyServer(server, nodepb.UnimplementedCustodyServer{})
+	nodepb.RegisterAmendmentsServer(server, nodepb.UnimplementedAmendmentsServer{})
 	nodepb.RegisterDrillsServer(server, nodepb.UnimplementedDrillsServer{})
 	nodepb.RegisterRecoveryServer(server, nodepb.UnimplementedRecoveryServer{})
 	replicationpb.RegisterTransferServer(server, replicationpb.UnimplementedTransferServer{})

@@ -90,6 +90,7 @@ type Client struct {
 	Supervision   nodepb.SupervisionClient
 	Successions   nodepb.SuccessionsClient
 	Custody       nodepb.CustodyClient
+	Amendments    nodepb.AmendmentsClient
 	Centres       nodepb.CentresClient
 	Dossiers      nodepb.DossiersClient
 	Guards        nodepb.GuardsClient
@@ -238,6 +239,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Supervision:   nodepb.NewSupervisionClient(conn),
 		Successions:   nodepb.NewSuccessionsClient(conn),
 		Custody:       nodepb.NewCustodyClient(conn),
+		Amendments:    nodepb.NewAmendmentsClient(conn),
 		Centres:       nodepb.NewCentresClient(conn),
 		Dossiers:      nodepb.NewDossiersClient(conn),
 		Readers:       nodepb.NewReadersClient(conn),

@@ -65,7 +65,8 @@ const (
 	Transferred Event = "TRANSFERRED"   // 移交进馆: custody passes to the archive
 	Destroy     Event = "DESTROY"       // 销毁: the registered order
 
-	DestroyItems Event = "DESTROY_ITEMS" // 按件销毁: an order has destroyed the files of some of its items
+	DestroyItems  Event = "DESTROY_ITEMS"  // 按件销毁: an order has destroyed the files of some of its items
+	WithdrawItems Event = "WITHDRAW_ITEMS" // 撤出馆藏: two officers have withdrawn items that its amendment left out
 
 	Verified     Event = "VERIFIED"      // 查验: compared with its certificate
 	Restored     Event = "RESTORED"      // 恢复: given out of the backup
@@ -90,7 +91,8 @@ const (
 // Events returns every event in the order above.
 func Events() []Event {
 	return []Event{Announce, Submit, Inspect, Reinspect, Recognise, Accept, Return, Refuse, BackUp, BackUpAgain, Register, Certify, Amend, Prepare, Cancel,
-		Appraise, Hold, Lift, Assigned, Transferred, Destroy, DestroyItems, Verified, Restored, Drilled, FixityOK, FixityFailed, Carried, Audited, AuditFailed, Converted,
+		Appraise, Hold, Lift, Assigned, Transferred, Destroy, DestroyItems, WithdrawItems,
+		Verified, Restored, Drilled, FixityOK, FixityFailed, Carried, Audited, AuditFailed, Converted,
 		TransferInspected, ConversionDiffers, ReloadFailed, VersionConfirmed, OpeningDecided, MarkReviewed}
 }
 
@@ -109,7 +111,8 @@ func (e Event) PREMIS() (eventType, outcome string) {
 		TransferInspected: "validation", ConversionDiffers: "validation", Transferred: "accession",
 		Submit: "transfer", Inspect: "validation", Accept: "accession", BackUp: "replication", Register: "ingestion",
 		Certify: "digital signature generation", Amend: "modification", Cancel: "deaccession", Appraise: "appraisal", Destroy: "deletion",
-		DestroyItems: "deletion", ReloadFailed: "validation", VersionConfirmed: "validation", OpeningDecided: "policy assignment",
+		WithdrawItems: "deaccession",
+		DestroyItems:  "deletion", ReloadFailed: "validation", VersionConfirmed: "validation", OpeningDecided: "policy assignment",
 		MarkReviewed: "policy assignment",
 	}[e]
 	switch {
@@ -219,6 +222,7 @@ var table = []Transition{
 	{inForce, Transferred, None, nil},
 	{stored, Destroy, Destroyed, []Guard{Appraised, Waited, Free}},
 	{stored, DestroyItems, None, []Guard{Appraised, Waited, Free}},
+	{[]State{Superseded}, WithdrawItems, None, nil},
 	{registered, Verified, None, nil},
 	{registered, Restored, None, nil},
 	{registered, Drilled, None, nil},

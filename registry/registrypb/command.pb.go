@@ -89,6 +89,7 @@ type Command struct {
 	//	*Command_RelocateSubmission
 	//	*Command_PrepareCancellation
 	//	*Command_CancelRecord
+	//	*Command_ChangeLeftOut
 	//	*Command_PutEvent
 	//	*Command_PutPasses
 	//	*Command_MoveCa
@@ -322,6 +323,15 @@ func (x *Command) GetCancelRecord() *CancelRecord {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_CancelRecord); ok {
 			return x.CancelRecord
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetChangeLeftOut() *ChangeLeftOut {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ChangeLeftOut); ok {
+			return x.ChangeLeftOut
 		}
 	}
 	return nil
@@ -954,6 +964,10 @@ type Command_CancelRecord struct {
 	CancelRecord *CancelRecord `protobuf:"bytes,33,opt,name=cancel_record,json=cancelRecord,proto3,oneof"`
 }
 
+type Command_ChangeLeftOut struct {
+	ChangeLeftOut *ChangeLeftOut `protobuf:"bytes,275,opt,name=change_left_out,json=changeLeftOut,proto3,oneof"`
+}
+
 type Command_PutEvent struct {
 	PutEvent *Event `protobuf:"bytes,34,opt,name=put_event,json=putEvent,proto3,oneof"`
 }
@@ -1233,6 +1247,8 @@ func (*Command_RelocateSubmission) isCommand_Kind() {}
 func (*Command_PrepareCancellation) isCommand_Kind() {}
 
 func (*Command_CancelRecord) isCommand_Kind() {}
+
+func (*Command_ChangeLeftOut) isCommand_Kind() {}
 
 func (*Command_PutEvent) isCommand_Kind() {}
 
@@ -3976,9 +3992,10 @@ func (x *PutItemRoots) GetManifest() *Manifest {
 type Amendment struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
-	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`            // position of the record with that number
-	Seed          []byte                 `protobuf:"bytes,3,opt,name=seed,proto3" json:"seed,omitempty"`           // 32 bytes: salts the notice
-	Signature     string                 `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"` // base64 of the authority's signature over the notice statement
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`                        // position of the record with that number
+	Seed          []byte                 `protobuf:"bytes,3,opt,name=seed,proto3" json:"seed,omitempty"`                       // 32 bytes: salts the notice
+	Signature     string                 `protobuf:"bytes,4,opt,name=signature,proto3" json:"signature,omitempty"`             // base64 of the authority's signature over the notice statement
+	LeftOut       []*ItemRange           `protobuf:"bytes,75,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // items of that record which stay in force; level 7
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -4039,6 +4056,13 @@ func (x *Amendment) GetSignature() string {
 		return x.Signature
 	}
 	return ""
+}
+
+func (x *Amendment) GetLeftOut() []*ItemRange {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
 }
 
 // Notice is the leaf of the log that ends a registered record. Nothing of the record is erased.
@@ -4593,6 +4617,8 @@ type Record struct {
 	FirstSealed         []byte                 `protobuf:"bytes,17,opt,name=first_sealed,json=firstSealed,proto3" json:"first_sealed,omitempty"`                            // content.sealed as it was registered, once a ResealRecord has replaced that
 	ResealedFor         uint64                 `protobuf:"varint,18,opt,name=resealed_for,json=resealedFor,proto3" json:"resealed_for,omitempty"`                           // serial of the member that had the record then
 	Ended               *Notice                `protobuf:"bytes,24,opt,name=ended,proto3" json:"ended,omitempty"`                                                           // absent: it is in force
+	LeftOut             []*ItemRange           `protobuf:"bytes,76,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"`                                        // items that its amendment has left out, and that are not withdrawn: they stay in force
+	WithdrawnAtMillis   int64                  `protobuf:"varint,77,opt,name=withdrawn_at_millis,json=withdrawnAtMillis,proto3" json:"withdrawn_at_millis,omitempty"`       // when officers last withdrew such items; 0 = never
 	Cancellation        *PrepareCancellation   `protobuf:"bytes,25,opt,name=cancellation,proto3" json:"cancellation,omitempty"`                                             // the newest that was prepared
 	SealedCase          []byte                 `protobuf:"bytes,90,opt,name=sealed_case,json=sealedCase,proto3" json:"sealed_case,omitempty"`                               // as in its registration
 	BlockedAtMillis     int64                  `protobuf:"varint,70,opt,name=blocked_at_millis,json=blockedAtMillis,proto3" json:"blocked_at_millis,omitempty"`             // since when nobody has access, as it may be classified; 0 = it is not blocked
@@ -4778,6 +4804,20 @@ func (x *Record) GetEnded() *Notice {
 		return x.Ended
 	}
 	return nil
+}
+
+func (x *Record) GetLeftOut() []*ItemRange {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
+}
+
+func (x *Record) GetWithdrawnAtMillis() int64 {
+	if x != nil {
+		return x.WithdrawnAtMillis
+	}
+	return 0
 }
 
 func (x *Record) GetCancellation() *PrepareCancellation {
@@ -7398,7 +7438,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xd0,\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x9f-\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -7416,7 +7456,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"put_escrow\x18\x1b \x01(\v2\x1e.dengbei.registry.v1.PutEscrowH\x00R\tputEscrow\x12Z\n" +
 	"\x13relocate_submission\x18\x1c \x01(\v2'.dengbei.registry.v1.RelocateSubmissionH\x00R\x12relocateSubmission\x12]\n" +
 	"\x14prepare_cancellation\x18  \x01(\v2(.dengbei.registry.v1.PrepareCancellationH\x00R\x13prepareCancellation\x12H\n" +
-	"\rcancel_record\x18! \x01(\v2!.dengbei.registry.v1.CancelRecordH\x00R\fcancelRecord\x129\n" +
+	"\rcancel_record\x18! \x01(\v2!.dengbei.registry.v1.CancelRecordH\x00R\fcancelRecord\x12M\n" +
+	"\x0fchange_left_out\x18\x93\x02 \x01(\v2\".dengbei.registry.v1.ChangeLeftOutH\x00R\rchangeLeftOut\x129\n" +
 	"\tput_event\x18\" \x01(\v2\x1a.dengbei.registry.v1.EventH\x00R\bputEvent\x12?\n" +
 	"\n" +
 	"put_passes\x18$ \x01(\v2\x1e.dengbei.registry.v1.PutPassesH\x00R\tputPasses\x126\n" +
@@ -7756,12 +7797,13 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\fPutItemRoots\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x123\n" +
 	"\x05roots\x18\x02 \x03(\v2\x1d.dengbei.registry.v1.ItemRootR\x05roots\x129\n" +
-	"\bmanifest\x18\x03 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\"g\n" +
+	"\bmanifest\x18\x03 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\"\xa2\x01\n" +
 	"\tAmendment\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04seed\x18\x03 \x01(\fR\x04seed\x12\x1c\n" +
-	"\tsignature\x18\x04 \x01(\tR\tsignature\"\x89\x02\n" +
+	"\tsignature\x18\x04 \x01(\tR\tsignature\x129\n" +
+	"\bleft_out\x18K \x03(\v2\x1e.dengbei.registry.v1.ItemRangeR\aleftOut\"\x89\x02\n" +
 	"\x06Notice\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\rR\x04kind\x12\x1b\n" +
@@ -7817,7 +7859,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06answer\x18\x04 \x01(\fR\x06answer\x12\x18\n" +
 	"\arecords\x18\x05 \x03(\x04R\arecords\x12&\n" +
 	"\x0fasked_at_millis\x18\x06 \x01(\x03R\raskedAtMillis\x12,\n" +
-	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xb3\f\n" +
+	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\x9e\r\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x1c\n" +
@@ -7844,7 +7886,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x13relocated_at_millis\x18\x10 \x01(\x03R\x11relocatedAtMillis\x12!\n" +
 	"\ffirst_sealed\x18\x11 \x01(\fR\vfirstSealed\x12!\n" +
 	"\fresealed_for\x18\x12 \x01(\x04R\vresealedFor\x121\n" +
-	"\x05ended\x18\x18 \x01(\v2\x1b.dengbei.registry.v1.NoticeR\x05ended\x12L\n" +
+	"\x05ended\x18\x18 \x01(\v2\x1b.dengbei.registry.v1.NoticeR\x05ended\x129\n" +
+	"\bleft_out\x18L \x03(\v2\x1e.dengbei.registry.v1.ItemRangeR\aleftOut\x12.\n" +
+	"\x13withdrawn_at_millis\x18M \x01(\x03R\x11withdrawnAtMillis\x12L\n" +
 	"\fcancellation\x18\x19 \x01(\v2(.dengbei.registry.v1.PrepareCancellationR\fcancellation\x12\x1f\n" +
 	"\vsealed_case\x18Z \x01(\fR\n" +
 	"sealedCase\x12*\n" +
@@ -8172,54 +8216,56 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*RewriteBackup)(nil),       // 67: dengbei.registry.v1.RewriteBackup
 	(*ReleaseRecords)(nil),      // 68: dengbei.registry.v1.ReleaseRecords
 	(*AuthorityChain)(nil),      // 69: dengbei.registry.v1.AuthorityChain
-	(*PutPasses)(nil),           // 70: dengbei.registry.v1.PutPasses
-	(*PutUnit)(nil),             // 71: dengbei.registry.v1.PutUnit
-	(*NameFonds)(nil),           // 72: dengbei.registry.v1.NameFonds
-	(*ResealRecord)(nil),        // 73: dengbei.registry.v1.ResealRecord
-	(*Declaration)(nil),         // 74: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 75: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 76: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 77: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 78: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 79: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 80: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 81: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 82: dengbei.registry.v1.Deletion
-	(*GuardStep)(nil),           // 83: dengbei.registry.v1.GuardStep
-	(*GiveUp)(nil),              // 84: dengbei.registry.v1.GiveUp
-	(*ExcludeItems)(nil),        // 85: dengbei.registry.v1.ExcludeItems
-	(*Drill)(nil),               // 86: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 87: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 88: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 89: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 90: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 91: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 92: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 93: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 94: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 95: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 96: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 97: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 98: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 99: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 100: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 101: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 102: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 103: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 104: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 105: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 106: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 107: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 108: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 109: dengbei.registry.v1.Browser
-	(*Lack)(nil),                // 110: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 111: dengbei.registry.v1.ItemRoot
-	(*RecordAssignment)(nil),    // 112: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 113: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 114: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 115: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 116: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 117: dengbei.registry.v1.OrderTerms
+	(*ChangeLeftOut)(nil),       // 70: dengbei.registry.v1.ChangeLeftOut
+	(*PutPasses)(nil),           // 71: dengbei.registry.v1.PutPasses
+	(*PutUnit)(nil),             // 72: dengbei.registry.v1.PutUnit
+	(*NameFonds)(nil),           // 73: dengbei.registry.v1.NameFonds
+	(*ResealRecord)(nil),        // 74: dengbei.registry.v1.ResealRecord
+	(*Declaration)(nil),         // 75: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 76: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 77: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 78: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 79: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 80: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 81: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 82: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 83: dengbei.registry.v1.Deletion
+	(*GuardStep)(nil),           // 84: dengbei.registry.v1.GuardStep
+	(*GiveUp)(nil),              // 85: dengbei.registry.v1.GiveUp
+	(*ExcludeItems)(nil),        // 86: dengbei.registry.v1.ExcludeItems
+	(*Drill)(nil),               // 87: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 88: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 89: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 90: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 91: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 92: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 93: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 94: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 95: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 96: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 97: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 98: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 99: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 100: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 101: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 102: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 103: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 104: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 105: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 106: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 107: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 108: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 109: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 110: dengbei.registry.v1.Browser
+	(*Lack)(nil),                // 111: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 112: dengbei.registry.v1.ItemRoot
+	(*ItemRange)(nil),           // 113: dengbei.registry.v1.ItemRange
+	(*RecordAssignment)(nil),    // 114: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 115: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 116: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 117: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 118: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 119: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8237,122 +8283,125 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	27,  // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
 	33,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
 	34,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
-	35,  // 15: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
-	70,  // 16: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
-	46,  // 17: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
-	8,   // 18: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
-	9,   // 19: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
-	10,  // 20: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
-	11,  // 21: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	12,  // 22: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
-	53,  // 23: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
-	55,  // 24: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	71,  // 25: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
-	72,  // 26: dengbei.registry.v1.Command.name_fonds:type_name -> dengbei.registry.v1.NameFonds
-	59,  // 27: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
-	60,  // 28: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
-	73,  // 29: dengbei.registry.v1.Command.reseal_record:type_name -> dengbei.registry.v1.ResealRecord
-	61,  // 30: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	63,  // 31: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	64,  // 32: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
-	36,  // 33: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
-	47,  // 34: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	74,  // 35: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	75,  // 36: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	76,  // 37: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	77,  // 38: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	78,  // 39: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	79,  // 40: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	80,  // 41: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	81,  // 42: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	67,  // 43: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	66,  // 44: dengbei.registry.v1.Command.put_text_backup:type_name -> dengbei.registry.v1.PutTextBackup
-	68,  // 45: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	82,  // 46: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	83,  // 47: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
-	52,  // 48: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
-	28,  // 49: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
-	84,  // 50: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
-	85,  // 51: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
-	86,  // 52: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	87,  // 53: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	88,  // 54: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	89,  // 55: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	90,  // 56: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 57: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	69,  // 58: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	91,  // 59: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	92,  // 60: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	93,  // 61: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	94,  // 62: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	95,  // 63: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	96,  // 64: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 65: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	97,  // 66: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	98,  // 67: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	99,  // 68: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	30,  // 69: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	100, // 70: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	101, // 71: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	102, // 72: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	103, // 73: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	104, // 74: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	105, // 75: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	106, // 76: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	107, // 77: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 78: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	108, // 79: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 80: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 81: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 82: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	109, // 83: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 84: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 85: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	38,  // 86: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 87: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 88: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 89: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 90: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 91: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	29,  // 92: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 93: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26,  // 94: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	24,  // 95: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 96: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	110, // 97: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	31,  // 98: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	111, // 99: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 100: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	29,  // 101: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	32,  // 102: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	33,  // 103: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	112, // 104: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	26,  // 105: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	80,  // 106: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	113, // 107: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	38,  // 108: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	43,  // 109: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 110: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	49,  // 111: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	48,  // 112: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	61,  // 113: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	50,  // 114: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	49,  // 115: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	51,  // 116: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	62,  // 117: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 118: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 119: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 120: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	114, // 121: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	115, // 122: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 123: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	116, // 124: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	117, // 125: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	126, // [126:126] is the sub-list for method output_type
-	126, // [126:126] is the sub-list for method input_type
-	126, // [126:126] is the sub-list for extension type_name
-	126, // [126:126] is the sub-list for extension extendee
-	0,   // [0:126] is the sub-list for field type_name
+	70,  // 15: dengbei.registry.v1.Command.change_left_out:type_name -> dengbei.registry.v1.ChangeLeftOut
+	35,  // 16: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
+	71,  // 17: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
+	46,  // 18: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
+	8,   // 19: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
+	9,   // 20: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
+	10,  // 21: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
+	11,  // 22: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	12,  // 23: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
+	53,  // 24: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
+	55,  // 25: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
+	72,  // 26: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	73,  // 27: dengbei.registry.v1.Command.name_fonds:type_name -> dengbei.registry.v1.NameFonds
+	59,  // 28: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
+	60,  // 29: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
+	74,  // 30: dengbei.registry.v1.Command.reseal_record:type_name -> dengbei.registry.v1.ResealRecord
+	61,  // 31: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	63,  // 32: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	64,  // 33: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	36,  // 34: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
+	47,  // 35: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
+	75,  // 36: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	76,  // 37: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	77,  // 38: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	78,  // 39: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	79,  // 40: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	80,  // 41: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	81,  // 42: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	82,  // 43: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	67,  // 44: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	66,  // 45: dengbei.registry.v1.Command.put_text_backup:type_name -> dengbei.registry.v1.PutTextBackup
+	68,  // 46: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	83,  // 47: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	84,  // 48: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
+	52,  // 49: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
+	28,  // 50: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
+	85,  // 51: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
+	86,  // 52: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
+	87,  // 53: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	88,  // 54: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	89,  // 55: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	90,  // 56: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	91,  // 57: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 58: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	69,  // 59: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	92,  // 60: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	93,  // 61: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	94,  // 62: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	95,  // 63: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	96,  // 64: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	97,  // 65: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 66: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	98,  // 67: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	99,  // 68: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	100, // 69: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	30,  // 70: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	101, // 71: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	102, // 72: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	103, // 73: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	104, // 74: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	105, // 75: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	106, // 76: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	107, // 77: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	108, // 78: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 79: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	109, // 80: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 81: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 82: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 83: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	110, // 84: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 85: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 86: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	38,  // 87: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 88: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 89: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 90: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 91: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 92: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	29,  // 93: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 94: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	26,  // 95: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	24,  // 96: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 97: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	111, // 98: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	31,  // 99: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	112, // 100: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 101: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	113, // 102: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
+	29,  // 103: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	32,  // 104: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	113, // 105: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
+	33,  // 106: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	114, // 107: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	26,  // 108: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	81,  // 109: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	115, // 110: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	38,  // 111: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	43,  // 112: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 113: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	49,  // 114: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	48,  // 115: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	61,  // 116: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	50,  // 117: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	49,  // 118: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	51,  // 119: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	62,  // 120: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 121: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 122: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 123: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	116, // 124: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	117, // 125: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 126: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	118, // 127: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	119, // 128: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	129, // [129:129] is the sub-list for method output_type
+	129, // [129:129] is the sub-list for method input_type
+	129, // [129:129] is the sub-list for extension type_name
+	129, // [129:129] is the sub-list for extension extendee
+	0,   // [0:129] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8393,6 +8442,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_RelocateSubmission)(nil),
 		(*Command_PrepareCancellation)(nil),
 		(*Command_CancelRecord)(nil),
+		(*Command_ChangeLeftOut)(nil),
 		(*Command_PutEvent)(nil),
 		(*Command_PutPasses)(nil),
 		(*Command_MoveCa)(nil),

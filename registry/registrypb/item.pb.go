@@ -124,6 +124,153 @@ func (x *ItemRoot) GetRegisteredAtMillis() int64 {
 	return 0
 }
 
+// ItemRange is items of one record that follow each other. Lists of them are ascending and do not overlap.
+type ItemRange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	First         uint32                 `protobuf:"varint,1,opt,name=first,proto3" json:"first,omitempty"` // ordinal, from 1
+	Last          uint32                 `protobuf:"varint,2,opt,name=last,proto3" json:"last,omitempty"`   // included; 2^32 - 1 = to the end of the list
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ItemRange) Reset() {
+	*x = ItemRange{}
+	mi := &file_registry_registrypb_item_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemRange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemRange) ProtoMessage() {}
+
+func (x *ItemRange) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_item_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemRange.ProtoReflect.Descriptor instead.
+func (*ItemRange) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_item_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ItemRange) GetFirst() uint32 {
+	if x != nil {
+		return x.First
+	}
+	return 0
+}
+
+func (x *ItemRange) GetLast() uint32 {
+	if x != nil {
+		return x.Last
+	}
+	return 0
+}
+
+// ChangeLeftOut withdraws items that an amendment has left out. Without withdraw it names them, once, for an amendment that was registered
+// beside a member of an earlier release. It adds no leaf. Level 7.
+type ChangeLeftOut struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`    // 16 random bytes
+	Seq           uint64                 `protobuf:"varint,3,opt,name=seq,proto3" json:"seq,omitempty"` // position of the superseded record
+	Items         []*ItemRange           `protobuf:"bytes,4,rep,name=items,proto3" json:"items,omitempty"`
+	Withdraw      bool                   `protobuf:"varint,5,opt,name=withdraw,proto3" json:"withdraw,omitempty"`
+	Sealed        []byte                 `protobuf:"bytes,6,opt,name=sealed,proto3" json:"sealed,omitempty"`       // as in the Event that a withdrawal adds
+	Signature     string                 `protobuf:"bytes,7,opt,name=signature,proto3" json:"signature,omitempty"` // base64 of the authority's signature over the left-out statement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeLeftOut) Reset() {
+	*x = ChangeLeftOut{}
+	mi := &file_registry_registrypb_item_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeLeftOut) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeLeftOut) ProtoMessage() {}
+
+func (x *ChangeLeftOut) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_item_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeLeftOut.ProtoReflect.Descriptor instead.
+func (*ChangeLeftOut) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_item_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ChangeLeftOut) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *ChangeLeftOut) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *ChangeLeftOut) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *ChangeLeftOut) GetItems() []*ItemRange {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *ChangeLeftOut) GetWithdraw() bool {
+	if x != nil {
+		return x.Withdraw
+	}
+	return false
+}
+
+func (x *ChangeLeftOut) GetSealed() []byte {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
+func (x *ChangeLeftOut) GetSignature() string {
+	if x != nil {
+		return x.Signature
+	}
+	return ""
+}
+
 var File_registry_registrypb_item_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_item_proto_rawDesc = "" +
@@ -139,7 +286,18 @@ const file_registry_registrypb_item_proto_rawDesc = "" +
 	"repository\x12\x1a\n" +
 	"\bsnapshot\x18\x06 \x01(\tR\bsnapshot\x12\x10\n" +
 	"\x03seq\x18\a \x01(\x04R\x03seq\x120\n" +
-	"\x14registered_at_millis\x18\b \x01(\x03R\x12registeredAtMillisB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\x14registered_at_millis\x18\b \x01(\x03R\x12registeredAtMillis\"5\n" +
+	"\tItemRange\x12\x14\n" +
+	"\x05first\x18\x01 \x01(\rR\x05first\x12\x12\n" +
+	"\x04last\x18\x02 \x01(\rR\x04last\"\xd7\x01\n" +
+	"\rChangeLeftOut\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x0e\n" +
+	"\x02id\x18\x02 \x01(\fR\x02id\x12\x10\n" +
+	"\x03seq\x18\x03 \x01(\x04R\x03seq\x124\n" +
+	"\x05items\x18\x04 \x03(\v2\x1e.dengbei.registry.v1.ItemRangeR\x05items\x12\x1a\n" +
+	"\bwithdraw\x18\x05 \x01(\bR\bwithdraw\x12\x16\n" +
+	"\x06sealed\x18\x06 \x01(\fR\x06sealed\x12\x1c\n" +
+	"\tsignature\x18\a \x01(\tR\tsignatureB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_item_proto_rawDescOnce sync.Once
@@ -153,16 +311,19 @@ func file_registry_registrypb_item_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_item_proto_rawDescData
 }
 
-var file_registry_registrypb_item_proto_msgTypes = make([]protoimpl.MessageInfo, 1)
+var file_registry_registrypb_item_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
 var file_registry_registrypb_item_proto_goTypes = []any{
-	(*ItemRoot)(nil), // 0: dengbei.registry.v1.ItemRoot
+	(*ItemRoot)(nil),      // 0: dengbei.registry.v1.ItemRoot
+	(*ItemRange)(nil),     // 1: dengbei.registry.v1.ItemRange
+	(*ChangeLeftOut)(nil), // 2: dengbei.registry.v1.ChangeLeftOut
 }
 var file_registry_registrypb_item_proto_depIdxs = []int32{
-	0, // [0:0] is the sub-list for method output_type
-	0, // [0:0] is the sub-list for method input_type
-	0, // [0:0] is the sub-list for extension type_name
-	0, // [0:0] is the sub-list for extension extendee
-	0, // [0:0] is the sub-list for field type_name
+	1, // 0: dengbei.registry.v1.ChangeLeftOut.items:type_name -> dengbei.registry.v1.ItemRange
+	1, // [1:1] is the sub-list for method output_type
+	1, // [1:1] is the sub-list for method input_type
+	1, // [1:1] is the sub-list for extension type_name
+	1, // [1:1] is the sub-list for extension extendee
+	0, // [0:1] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_item_proto_init() }
@@ -176,7 +337,7 @@ func file_registry_registrypb_item_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_item_proto_rawDesc), len(file_registry_registrypb_item_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   1,
+			NumMessages:   3,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

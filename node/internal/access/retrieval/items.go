@@ -159,6 +159,7 @@ func (s *Service) itemView(e *itemlist.Entry) (*nodepb.Item, error) {
 	v.Unit, v.State = e.Record.GetRegistrant(), recordinfo.StateName(e.Record, state.Published(e.Record.GetSeq()))
 	v.ProofNamesContainer = e.ProofNamesContainer()
 	itemlist.MarkDestroyed(v, e.Record, e.ID.Ordinal)
+	itemlist.MarkLeftOut(v, e.Record, e.ID.Ordinal)
 	v.Lost = registry.Lost(e.Record)
 	unit, err := state.Submitter(v.GetUnit())
 	if err == nil {

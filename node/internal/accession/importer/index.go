@@ -309,7 +309,7 @@ func (x *index) addFingerprints(ctx context.Context) error {
 			items = append(items, listedItem{key, fingerprint, append(specific, sizes)})
 			return nil
 		})
-		if err != nil && rec.GetEnded() != nil { // none of its items could be registered twice
+		if err != nil && rec.GetEnded() != nil && !registry.MayHaveItemsInForce(rec) { // none of its items could be registered twice
 			continue
 		} else if err != nil {
 			return errBehind(rec, err)

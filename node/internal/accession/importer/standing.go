@@ -9,7 +9,6 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -76,7 +75,7 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 			return st, err
 		}
 		switch {
-		case !recordinfo.ItemStanding(rec, e.ordinal).InForce():
+		case !registry.ItemInForce(rec, e.ordinal):
 			ended = rec
 		case v.c.Losses.Has(rec.GetNumber()): // it was decided on, and only the same submission is taken
 			return standing{Known: importplan.Known{Standing: importplan.Cleared}, lost: rec}, nil

@@ -11,7 +11,6 @@ import (
 
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/clip"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -151,7 +150,7 @@ func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, num
 		} else if err != nil {
 			return err
 		}
-		if standing := recordinfo.StandingOf(rec); !standing.InForce() || standing.Gone() {
+		if !registry.MayHaveItemsInForce(rec) {
 			continue
 		}
 		for _, name := range s.approversOf(rec) {
@@ -195,7 +194,7 @@ func (s Signer) countItems(ctx context.Context, rec *registrypb.Record, outdated
 				c.Files, c.SizeBytes, counted[f.Path] = c.Files+1, c.SizeBytes+f.SizeBytes, true
 			}
 		}
-		if it.Accompanying || registry.ItemDestroyedAt(rec, id.Ordinal) != 0 {
+		if it.Accompanying || !registry.ItemInForce(rec, id.Ordinal) {
 			return nil
 		}
 		var p part

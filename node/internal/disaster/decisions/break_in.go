@@ -25,7 +25,7 @@ const (
 func eventKinds() map[life.Event]string {
 	return map[life.Event]string{
 		life.MarkReviewed: "mark", life.OpeningDecided: "opening", life.Lift: "lift", life.Appraise: "appraisal", life.Prepare: "cancellation",
-		life.Assigned: "assignment", life.Transferred: "transfer", life.VersionConfirmed: "version",
+		life.Assigned: "assignment", life.Transferred: "transfer", life.VersionConfirmed: "version", life.WithdrawItems: "withdrawal",
 	}
 }
 

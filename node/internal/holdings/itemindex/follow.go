@@ -147,6 +147,11 @@ func (x *Index) note(w *writer, s span) error {
 			}
 		}
 	}
+	for _, r := range s.assigned {
+		if err := w.keepLeftOut(r); err != nil {
+			return err
+		}
+	}
 	w.exec("INSERT OR IGNORE INTO assigned_place VALUES (?)", s.place)
 	for _, root := range s.roots { // those of other centres match no row
 		if err := w.discard(root.GetRecord()); err != nil {
@@ -180,7 +185,10 @@ func (w *writer) end(r *registrypb.Record) (err error) {
 		_, err = w.uncount(r.GetSeq())
 	}
 	w.exec("INSERT OR IGNORE INTO ended VALUES (?)", r.GetSeq())
-	return err
+	if err != nil {
+		return err
+	}
+	return w.keepLeftOut(r)
 }
 
 // Destroy is for a record that was superseded or cancelled before its destruction, of which the log has no second notice.

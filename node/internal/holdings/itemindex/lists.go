@@ -72,7 +72,7 @@ func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, 
 				w.exec("INSERT OR IGNORE INTO date_year VALUES (?)", year)
 			}
 			e.key, e.item, e.pending = keyOf(list.Record, id.Ordinal), *it, len(it.Files) > 0
-			e.counted = inForce && !slices.Contains(withheld, e.key)
+			e.counted = (inForce || w.isLeftOut(e.key)) && !slices.Contains(withheld, e.key)
 			return errors.Join(w.insert(&e), ctx.Err())
 		})
 		w.exec("DELETE FROM waiting WHERE seq = ?", list.Record)

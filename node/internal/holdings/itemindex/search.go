@@ -131,7 +131,7 @@ func (m match) shown(column string) string {
 	if m.ended {
 		return shown
 	}
-	return shown + " AND " + seq + " NOT IN ended"
+	return shown + " AND " + notEnded(column)
 }
 
 // keys returns the first keys that match.

@@ -44,7 +44,7 @@ type entry struct {
 var selectEntry = fmt.Sprintf(`SELECT i.id, r.number, r.unit, `+keeperOf+`, `+tradeSecretsOf+`, i.json, i.stale, i.outdated, i.sortable,
 	EXISTS (SELECT 1 FROM partial WHERE id = i.id),
 	EXISTS (SELECT 1 FROM pending WHERE id = i.id), EXISTS (SELECT 1 FROM text WHERE id = i.id),
-	NOT EXISTS (SELECT 1 FROM ended WHERE seq = r.seq) AND NOT EXISTS (SELECT 1 FROM purging WHERE seq = r.seq)
+	`+notEnded("i.id")+` AND NOT EXISTS (SELECT 1 FROM purging WHERE seq = r.seq)
 		AND NOT EXISTS (SELECT 1 FROM question WHERE id = i.id)
 	FROM item i CROSS JOIN record r ON r.seq = %d - (i.id >> %d) WHERE `, maxSeq, ordinalBits)
 

@@ -29,6 +29,13 @@ func MarkDestroyed(v *nodepb.Item, rec *registrypb.Record, ordinal int) bool {
 	return true
 }
 
+// MarkLeftOut says in the view of an item that it is in force in a superseded record, if it is.
+func MarkLeftOut(v *nodepb.Item, rec *registrypb.Record, ordinal int) {
+	if registry.ItemInForce(rec, ordinal) {
+		v.LeftOutBy = rec.GetEnded().GetSuccessor()
+	}
+}
+
 // ViewFile returns a file of an item as the API shows it.
 func ViewFile(f item.File) *nodepb.ItemFile {
 	return &nodepb.ItemFile{Path: f.FullPath(), SizeBytes: uint64(f.SizeBytes), Sha256: f.SHA256, Sm3: f.SM3}

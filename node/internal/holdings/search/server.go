@@ -75,11 +75,13 @@ func (s *Service) page(caller visibility.Caller, scope itemindex.Scope, q itemin
 		d := caller.Decide(visibility.Of(rec, hit.ID.Ordinal, hit.Item))
 		mayQuote := result.Status.Behind && scope.Text == itemindex.AllText
 		kept := d.Allows(visibility.Content) || d.Allows(visibility.Description) && !mayQuote
-		if kept && (rec.GetEnded() == nil && !registry.Blocked(rec) || q.Record != nil && storage.NotDestroyed(rec) == nil) {
+		listed := rec.GetEnded() == nil || registry.ItemLeftOut(rec, hit.ID.Ordinal) && rec.GetDestroyedAtMillis() == 0
+		if kept && (listed && !registry.Blocked(rec) || q.Record != nil && storage.NotDestroyed(rec) == nil) {
 			view := hitView(hit)
 			view.Item.UnitName = unitName(s.cfg.Ledger, hit.Unit)
 			view.Item.State = recordinfo.StateName(rec, s.cfg.Ledger.State().Published(rec.GetSeq()))
 			markDestroyed(view, rec, hit.ID.Ordinal)
+			itemlist.MarkLeftOut(view.Item, rec, hit.ID.Ordinal)
 			view.Item.Lost = registry.Lost(rec)
 			if view.Item.ConversionDiffers, err = recordinfo.ConversionDiffers(s.cfg.Ledger.State(), rec.GetSeq()); err != nil {
 				return nil, err

@@ -32,6 +32,8 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.RelocateSubmission.GetAuthority()
 	case *registrypb.Command_PrepareCancellation:
 		code = k.PrepareCancellation.GetAuthority()
+	case *registrypb.Command_ChangeLeftOut:
+		code = k.ChangeLeftOut.GetAuthority()
 	case *registrypb.Command_CancelRecord:
 		code = k.CancelRecord.GetAuthority()
 	case *registrypb.Command_PutPasses:
