@@ -20,6 +20,7 @@ import (
 func (n *Node) guard() rpc.ServerConfig {
 	return rpc.ServerConfig{
 		Current: n.members.Current, Roles: n.rolesOf, Admit: n.admit, Review: n.dualControl.Review, Oversee: n.oversee, Logger: n.log,
+		AlsoReview: n.services.Units.AsksForKeyToRecords,
 	}
 }
 

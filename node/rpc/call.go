@@ -42,7 +42,7 @@ func (g guard) begin(ctx context.Context, method string, req any, refused error)
 	if g.cfg.Oversee != nil {
 		end, err = g.cfg.Oversee(c, refused)
 	}
-	if err != nil || req == nil || !access.Of(method).Reviewed(req) { // without a request the call is over
+	if err != nil || req == nil || !g.needsReview(c) { // without a request the call is over
 		return end, err
 	}
 	if g.cfg.Review == nil {
@@ -59,6 +59,11 @@ func (g guard) begin(ctx context.Context, method string, req any, refused error)
 		ended(err)
 		return end(reply, err)
 	}, nil
+}
+
+func (g guard) needsReview(c Call) bool {
+	right := access.Of(c.Method)
+	return right.Reviewed(c.Request) || right.Review != nil && g.cfg.AlsoReview != nil && g.cfg.AlsoReview(c)
 }
 
 // overseen is a stream whose call begins with its first message: that says what the call is about.

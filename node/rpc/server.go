@@ -35,6 +35,8 @@ type ServerConfig struct {
 	// Review is asked about calls that need a second person. Unless it refuses, or answers with a [Stored] reply, it is told how the call
 	// ended. Without it they are refused.
 	Review func(Call) (ended func(error), err error)
+	// AlsoReview, if set, reports that a call needs its method's review for a reason that its request does not show.
+	AlsoReview func(Call) bool
 	// Oversee, if set, is told of every call before it is handled, with refused set if it will not be, and returns that or why else not. What
 	// it returns is told of the answer before the caller gets it, and may put an error in its place.
 	Oversee func(c Call, refused error) (end End, err error)

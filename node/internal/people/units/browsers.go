@@ -43,7 +43,7 @@ func (s *Service) browserUnit(ctx context.Context, asked string) (id, short stri
 }
 
 // CheckBrowserInvitation checks a request for [BrowsersServer.Invite], and changes nothing. Whoever has a code can act as the unit, so an
-// officer alone makes one only for a unit that has never had a key.
+// officer alone makes one only for a unit that has never had a key, and has no records.
 func (s *Service) CheckBrowserInvitation(ctx context.Context, req *nodepb.InviteBrowserRequest) error {
 	id, short, err := s.browserUnit(ctx, req.GetUnit())
 	if err != nil {
@@ -95,7 +95,8 @@ func (s BrowsersServer) Invite(ctx context.Context, req *nodepb.InviteBrowserReq
 	}
 	reply := &nodepb.BrowserInvitation{Unit: id, Secret: browserkey.NewCode(short), UntilMillis: time.Now().Add(browserkey.CodeLife).UnixMilli()}
 	_, sum, _ := browserkey.ParseCode(reply.GetSecret())
-	code := &registrypb.BrowserCode{Sha256: sum, UntilMillis: reply.GetUntilMillis(), First: caller.Officer() && !req.GetAdditional()}
+	alone := caller.Officer() && !req.GetAdditional() && !s.hasRecordsWithoutKey(id)
+	code := &registrypb.BrowserCode{Sha256: sum, UntilMillis: reply.GetUntilMillis(), First: alone}
 	if err := s.changeBrowsers(ctx, &registrypb.ChangeBrowsers{Registrant: id, Code: code}); err != nil {
 		return nil, err
 	}
@@ -125,6 +126,9 @@ func (s BrowsersServer) Enrol(ctx context.Context, req *nodepb.EnrolBrowserReque
 		return nil, err
 	}
 	if !bytes.Equal(code.GetSha256(), sum) || code.GetUntilMillis() <= time.Now().UnixMilli() {
+		return nil, registry.ErrInvitation
+	}
+	if code.GetFirst() && s.hasRecordsWithoutKey(id) { // they came after one officer had made the code
 		return nil, registry.ErrInvitation
 	}
 	if err := s.c.Asks.Ask(id, time.Now()); err != nil {
