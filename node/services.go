@@ -10,6 +10,7 @@ import (
 	"dengbei/node/internal/accession/conversion"
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/admin/centres"
 	"dengbei/node/internal/admin/setup"
 	"dengbei/node/internal/custody/opening"
@@ -136,8 +137,10 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterSuspectVersionsServer(s, preservation.SuspectsServer{Service: n.services.Preservation})
 	nodepb.RegisterViewerServer(s, n.services.Viewer)
 	nodepb.RegisterConversionsServer(s, conversion.Server{Service: n.services.Conversion})
+	nodepb.RegisterItemScansServer(s, rescan.Server{Service: n.services.Rescan})
 	nodepb.RegisterImportsServer(s, importer.Server{Service: n.services.Imports})
 	nodepb.RegisterImportChecksServer(s, importer.Server{Service: n.services.Imports})
+	nodepb.RegisterImportChangesServer(s, importer.Server{Service: n.services.Imports})
 	nodepb.RegisterRecordsServer(s, n.recordsService())
 	nodepb.RegisterFondsNamesServer(s, search.FondsServer{Service: n.services.Search})
 	nodepb.RegisterItemSearchServer(s, search.Server{Service: n.services.Search})

@@ -89,6 +89,10 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 	if refused := t.mayConvert(c); refused.Reject != RejectNone {
 		return refused
 	}
+	scanned, refused := t.scanned(c)
+	if refused.Reject != RejectNone {
+		return refused
+	}
 	repository, ok := load(t, key(keyRepository, c.GetManifest().GetRepository()), &registrypb.Repository{})
 	if !ok || repository.GetOwner() != c.GetAuthority() {
 		return refuse(RejectUnknownRepository, "submission %x: repository %q", c.GetSubmission(), c.GetManifest().GetRepository())
@@ -114,14 +118,18 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 		inCustodySince = t.meta.now
 	}
 	for i, content := range c.GetRecords() {
-		t.addRecord(&registrypb.Record{
+		rec := &registrypb.Record{
 			Seq: r.Records[i].Seq, Number: r.Records[i].Number, Authority: c.GetAuthority(), Registrant: c.GetRegistrant(),
 			Submission: c.GetSubmission(), Ordinal: uint32(i), RegisteredAtMillis: t.meta.now,
 			ReceivedAtMillis: c.GetReceivedAtMillis(), Class: c.GetClass(), Content: content,
 			Repository: repository.GetId(), ManifestSequence: sequence, Snapshot: manifest.GetSnapshot(), SealedCase: c.GetSealedCase(),
 			Series: c.GetSeries(), Version: t.addVersion(c, r.Records[i].Seq), Assignments: t.assignmentsOf(c.GetConverts()),
 			Import: c.GetImport(), TransferredAtMillis: inCustodySince,
-		}, o.number(uint32(i)))
+		}
+		if scanned != nil {
+			t.linkScans(rec, scanned, c.GetScanOf())
+		}
+		t.addRecord(rec, o.number(uint32(i)))
 	}
 	t.supersede(c, amended, r)
 	t.set(done, o.encode())

@@ -79,7 +79,7 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		r := k.PutRepository.GetRepository()
 		return max(unknownIn(k.PutRepository, r, r.GetSeries()), unknownInEach(r.GetFiles()))
 	case *registrypb.Command_RegisterSubmission:
-		n := unknownIn(k.RegisterSubmission, k.RegisterSubmission.GetManifest(), k.RegisterSubmission.GetImport())
+		n := unknownIn(k.RegisterSubmission, k.RegisterSubmission.GetManifest(), k.RegisterSubmission.GetImport(), k.RegisterSubmission.GetScanOf())
 		for _, r := range k.RegisterSubmission.GetRecords() {
 			n = max(n, unknownIn(r))
 			if a := r.GetAmendment(); a != nil {

@@ -90,6 +90,9 @@ func levelOf(c *registrypb.Command) uint32 {
 			return seriesLevel
 		}
 	case *registrypb.Command_RegisterSubmission:
+		if k.RegisterSubmission.GetScanOf() != nil {
+			return scanLevel
+		}
 		if k.RegisterSubmission.GetImport() != nil {
 			return importLevel
 		}

@@ -40,7 +40,7 @@ func (c Code) Label(lang string) string {
 	return cmp.Or(catalogue()[lang][string(c)], string(c[strings.LastIndex(string(c), ".")+1:]))
 }
 
-var labelCode = regexp.MustCompile(`^(import\.(state|kind|advice)|gone)\.`)
+var labelCode = regexp.MustCompile(`^(import\.(state|kind|advice)|gone|left)\.`)
 
 // Params has the values of placeholders by name.
 type Params map[string]string

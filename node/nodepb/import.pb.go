@@ -23,6 +23,228 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+// TakeOverRequest repeats what its officer has seen.
+type TakeOverRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	Name          string                 `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`    // as in the settings
+	Plan          string                 `protobuf:"bytes,3,opt,name=plan,proto3" json:"plan,omitempty"`    // digest
+	Items         uint64                 `protobuf:"varint,4,opt,name=items,proto3" json:"items,omitempty"` // that the plan lists as changed
+	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
+	ToConfirm     []string               `protobuf:"bytes,6,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"` // as in ImportStatus
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TakeOverRequest) Reset() {
+	*x = TakeOverRequest{}
+	mi := &file_node_nodepb_import_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TakeOverRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TakeOverRequest) ProtoMessage() {}
+
+func (x *TakeOverRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TakeOverRequest.ProtoReflect.Descriptor instead.
+func (*TakeOverRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{0}
+}
+
+func (x *TakeOverRequest) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *TakeOverRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *TakeOverRequest) GetPlan() string {
+	if x != nil {
+		return x.Plan
+	}
+	return ""
+}
+
+func (x *TakeOverRequest) GetItems() uint64 {
+	if x != nil {
+		return x.Items
+	}
+	return 0
+}
+
+func (x *TakeOverRequest) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *TakeOverRequest) GetToConfirm() []string {
+	if x != nil {
+		return x.ToConfirm
+	}
+	return nil
+}
+
+// ImportTakeOver is what came of the last take-over of changed items.
+type ImportTakeOver struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Running       bool                   `protobuf:"varint,1,opt,name=running,proto3" json:"running,omitempty"`
+	Corrected     uint64                 `protobuf:"varint,2,opt,name=corrected,proto3" json:"corrected,omitempty"`                 // items
+	Scanned       uint64                 `protobuf:"varint,3,opt,name=scanned,proto3" json:"scanned,omitempty"`                     // items with a new scan
+	Left          uint64                 `protobuf:"varint,4,opt,name=left,proto3" json:"left,omitempty"`                           // items that were not taken over, or only in part
+	FirstLeft     []*ImportLeft          `protobuf:"bytes,5,rep,name=first_left,json=firstLeft,proto3" json:"first_left,omitempty"` // up to 100 of them
+	Outdated      bool                   `protobuf:"varint,6,opt,name=outdated,proto3" json:"outdated,omitempty"`                   // it has stopped, since the source was no longer that of the plan
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportTakeOver) Reset() {
+	*x = ImportTakeOver{}
+	mi := &file_node_nodepb_import_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportTakeOver) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportTakeOver) ProtoMessage() {}
+
+func (x *ImportTakeOver) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportTakeOver.ProtoReflect.Descriptor instead.
+func (*ImportTakeOver) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ImportTakeOver) GetRunning() bool {
+	if x != nil {
+		return x.Running
+	}
+	return false
+}
+
+func (x *ImportTakeOver) GetCorrected() uint64 {
+	if x != nil {
+		return x.Corrected
+	}
+	return 0
+}
+
+func (x *ImportTakeOver) GetScanned() uint64 {
+	if x != nil {
+		return x.Scanned
+	}
+	return 0
+}
+
+func (x *ImportTakeOver) GetLeft() uint64 {
+	if x != nil {
+		return x.Left
+	}
+	return 0
+}
+
+func (x *ImportTakeOver) GetFirstLeft() []*ImportLeft {
+	if x != nil {
+		return x.FirstLeft
+	}
+	return nil
+}
+
+func (x *ImportTakeOver) GetOutdated() bool {
+	if x != nil {
+		return x.Outdated
+	}
+	return false
+}
+
+type ImportLeft struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Item          string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`     // ID
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // row, code, shared, description, files or desk
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportLeft) Reset() {
+	*x = ImportLeft{}
+	mi := &file_node_nodepb_import_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportLeft) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportLeft) ProtoMessage() {}
+
+func (x *ImportLeft) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportLeft.ProtoReflect.Descriptor instead.
+func (*ImportLeft) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ImportLeft) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *ImportLeft) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
 type BrowseImportRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Path          string                 `protobuf:"bytes,1,opt,name=path,proto3" json:"path,omitempty"` // empty = list the allowed folders
@@ -32,7 +254,7 @@ type BrowseImportRequest struct {
 
 func (x *BrowseImportRequest) Reset() {
 	*x = BrowseImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[0]
+	mi := &file_node_nodepb_import_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -44,7 +266,7 @@ func (x *BrowseImportRequest) String() string {
 func (*BrowseImportRequest) ProtoMessage() {}
 
 func (x *BrowseImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[0]
+	mi := &file_node_nodepb_import_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -57,7 +279,7 @@ func (x *BrowseImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BrowseImportRequest.ProtoReflect.Descriptor instead.
 func (*BrowseImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{0}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *BrowseImportRequest) GetPath() string {
@@ -80,7 +302,7 @@ type ImportFolder struct {
 
 func (x *ImportFolder) Reset() {
 	*x = ImportFolder{}
-	mi := &file_node_nodepb_import_proto_msgTypes[1]
+	mi := &file_node_nodepb_import_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -92,7 +314,7 @@ func (x *ImportFolder) String() string {
 func (*ImportFolder) ProtoMessage() {}
 
 func (x *ImportFolder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[1]
+	mi := &file_node_nodepb_import_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -105,7 +327,7 @@ func (x *ImportFolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportFolder.ProtoReflect.Descriptor instead.
 func (*ImportFolder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ImportFolder) GetPath() string {
@@ -167,7 +389,7 @@ type ImportSettings struct {
 
 func (x *ImportSettings) Reset() {
 	*x = ImportSettings{}
-	mi := &file_node_nodepb_import_proto_msgTypes[2]
+	mi := &file_node_nodepb_import_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -179,7 +401,7 @@ func (x *ImportSettings) String() string {
 func (*ImportSettings) ProtoMessage() {}
 
 func (x *ImportSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[2]
+	mi := &file_node_nodepb_import_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -192,7 +414,7 @@ func (x *ImportSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSettings.ProtoReflect.Descriptor instead.
 func (*ImportSettings) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ImportSettings) GetName() string {
@@ -319,7 +541,7 @@ type ImportValue struct {
 
 func (x *ImportValue) Reset() {
 	*x = ImportValue{}
-	mi := &file_node_nodepb_import_proto_msgTypes[3]
+	mi := &file_node_nodepb_import_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -331,7 +553,7 @@ func (x *ImportValue) String() string {
 func (*ImportValue) ProtoMessage() {}
 
 func (x *ImportValue) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[3]
+	mi := &file_node_nodepb_import_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -344,7 +566,7 @@ func (x *ImportValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportValue.ProtoReflect.Descriptor instead.
 func (*ImportValue) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ImportValue) GetHeading() string {
@@ -380,7 +602,7 @@ type ImportReadings struct {
 
 func (x *ImportReadings) Reset() {
 	*x = ImportReadings{}
-	mi := &file_node_nodepb_import_proto_msgTypes[4]
+	mi := &file_node_nodepb_import_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -392,7 +614,7 @@ func (x *ImportReadings) String() string {
 func (*ImportReadings) ProtoMessage() {}
 
 func (x *ImportReadings) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[4]
+	mi := &file_node_nodepb_import_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -405,7 +627,7 @@ func (x *ImportReadings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReadings.ProtoReflect.Descriptor instead.
 func (*ImportReadings) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ImportReadings) GetValues() []*ImportReading {
@@ -445,7 +667,7 @@ type ImportReading struct {
 
 func (x *ImportReading) Reset() {
 	*x = ImportReading{}
-	mi := &file_node_nodepb_import_proto_msgTypes[5]
+	mi := &file_node_nodepb_import_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -457,7 +679,7 @@ func (x *ImportReading) String() string {
 func (*ImportReading) ProtoMessage() {}
 
 func (x *ImportReading) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[5]
+	mi := &file_node_nodepb_import_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -470,7 +692,7 @@ func (x *ImportReading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReading.ProtoReflect.Descriptor instead.
 func (*ImportReading) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ImportReading) GetField() string {
@@ -538,7 +760,7 @@ type ImportExamples struct {
 
 func (x *ImportExamples) Reset() {
 	*x = ImportExamples{}
-	mi := &file_node_nodepb_import_proto_msgTypes[6]
+	mi := &file_node_nodepb_import_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -550,7 +772,7 @@ func (x *ImportExamples) String() string {
 func (*ImportExamples) ProtoMessage() {}
 
 func (x *ImportExamples) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[6]
+	mi := &file_node_nodepb_import_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -563,7 +785,7 @@ func (x *ImportExamples) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportExamples.ProtoReflect.Descriptor instead.
 func (*ImportExamples) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ImportExamples) GetExamples() []*ImportExample {
@@ -589,7 +811,7 @@ type ImportExample struct {
 
 func (x *ImportExample) Reset() {
 	*x = ImportExample{}
-	mi := &file_node_nodepb_import_proto_msgTypes[7]
+	mi := &file_node_nodepb_import_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -601,7 +823,7 @@ func (x *ImportExample) String() string {
 func (*ImportExample) ProtoMessage() {}
 
 func (x *ImportExample) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[7]
+	mi := &file_node_nodepb_import_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -614,7 +836,7 @@ func (x *ImportExample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportExample.ProtoReflect.Descriptor instead.
 func (*ImportExample) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ImportExample) GetItem() string {
@@ -683,7 +905,7 @@ type ImportColumn struct {
 
 func (x *ImportColumn) Reset() {
 	*x = ImportColumn{}
-	mi := &file_node_nodepb_import_proto_msgTypes[8]
+	mi := &file_node_nodepb_import_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -695,7 +917,7 @@ func (x *ImportColumn) String() string {
 func (*ImportColumn) ProtoMessage() {}
 
 func (x *ImportColumn) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[8]
+	mi := &file_node_nodepb_import_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -708,7 +930,7 @@ func (x *ImportColumn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportColumn.ProtoReflect.Descriptor instead.
 func (*ImportColumn) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ImportColumn) GetHeading() string {
@@ -737,7 +959,7 @@ type ImportPreview struct {
 
 func (x *ImportPreview) Reset() {
 	*x = ImportPreview{}
-	mi := &file_node_nodepb_import_proto_msgTypes[9]
+	mi := &file_node_nodepb_import_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -749,7 +971,7 @@ func (x *ImportPreview) String() string {
 func (*ImportPreview) ProtoMessage() {}
 
 func (x *ImportPreview) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[9]
+	mi := &file_node_nodepb_import_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -762,7 +984,7 @@ func (x *ImportPreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportPreview.ProtoReflect.Descriptor instead.
 func (*ImportPreview) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ImportPreview) GetSheets() []*ImportSheet {
@@ -809,7 +1031,7 @@ type ImportSheet struct {
 
 func (x *ImportSheet) Reset() {
 	*x = ImportSheet{}
-	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	mi := &file_node_nodepb_import_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -821,7 +1043,7 @@ func (x *ImportSheet) String() string {
 func (*ImportSheet) ProtoMessage() {}
 
 func (x *ImportSheet) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	mi := &file_node_nodepb_import_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -834,7 +1056,7 @@ func (x *ImportSheet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSheet.ProtoReflect.Descriptor instead.
 func (*ImportSheet) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ImportSheet) GetCatalogue() string {
@@ -904,7 +1126,7 @@ type ImportSample struct {
 
 func (x *ImportSample) Reset() {
 	*x = ImportSample{}
-	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	mi := &file_node_nodepb_import_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -916,7 +1138,7 @@ func (x *ImportSample) String() string {
 func (*ImportSample) ProtoMessage() {}
 
 func (x *ImportSample) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	mi := &file_node_nodepb_import_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -929,7 +1151,7 @@ func (x *ImportSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSample.ProtoReflect.Descriptor instead.
 func (*ImportSample) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ImportSample) GetRow() uint32 {
@@ -963,7 +1185,7 @@ type PlanImportRequest struct {
 
 func (x *PlanImportRequest) Reset() {
 	*x = PlanImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[12]
+	mi := &file_node_nodepb_import_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -975,7 +1197,7 @@ func (x *PlanImportRequest) String() string {
 func (*PlanImportRequest) ProtoMessage() {}
 
 func (x *PlanImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[12]
+	mi := &file_node_nodepb_import_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -988,7 +1210,7 @@ func (x *PlanImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanImportRequest.ProtoReflect.Descriptor instead.
 func (*PlanImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PlanImportRequest) GetId() string {
@@ -1014,7 +1236,7 @@ type ImportRequest struct {
 
 func (x *ImportRequest) Reset() {
 	*x = ImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[13]
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1026,7 +1248,7 @@ func (x *ImportRequest) String() string {
 func (*ImportRequest) ProtoMessage() {}
 
 func (x *ImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[13]
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1039,7 +1261,7 @@ func (x *ImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRequest.ProtoReflect.Descriptor instead.
 func (*ImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ImportRequest) GetId() string {
@@ -1057,7 +1279,7 @@ type DiscardImportReply struct {
 
 func (x *DiscardImportReply) Reset() {
 	*x = DiscardImportReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[14]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1069,7 +1291,7 @@ func (x *DiscardImportReply) String() string {
 func (*DiscardImportReply) ProtoMessage() {}
 
 func (x *DiscardImportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[14]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1082,7 +1304,7 @@ func (x *DiscardImportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardImportReply.ProtoReflect.Descriptor instead.
 func (*DiscardImportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
 }
 
 type ImportRecords struct {
@@ -1095,7 +1317,7 @@ type ImportRecords struct {
 
 func (x *ImportRecords) Reset() {
 	*x = ImportRecords{}
-	mi := &file_node_nodepb_import_proto_msgTypes[15]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1107,7 +1329,7 @@ func (x *ImportRecords) String() string {
 func (*ImportRecords) ProtoMessage() {}
 
 func (x *ImportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[15]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1120,7 +1342,7 @@ func (x *ImportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRecords.ProtoReflect.Descriptor instead.
 func (*ImportRecords) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ImportRecords) GetInForce() uint64 {
@@ -1150,7 +1372,7 @@ type CancelImportRequest struct {
 
 func (x *CancelImportRequest) Reset() {
 	*x = CancelImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1162,7 +1384,7 @@ func (x *CancelImportRequest) String() string {
 func (*CancelImportRequest) ProtoMessage() {}
 
 func (x *CancelImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1175,7 +1397,7 @@ func (x *CancelImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelImportRequest.ProtoReflect.Descriptor instead.
 func (*CancelImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CancelImportRequest) GetId() string {
@@ -1221,7 +1443,7 @@ type ListImportsRequest struct {
 
 func (x *ListImportsRequest) Reset() {
 	*x = ListImportsRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1233,7 +1455,7 @@ func (x *ListImportsRequest) String() string {
 func (*ListImportsRequest) ProtoMessage() {}
 
 func (x *ListImportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1246,7 +1468,7 @@ func (x *ListImportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportsRequest.ProtoReflect.Descriptor instead.
 func (*ListImportsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
 }
 
 type ListImportsReply struct {
@@ -1258,7 +1480,7 @@ type ListImportsReply struct {
 
 func (x *ListImportsReply) Reset() {
 	*x = ListImportsReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1270,7 +1492,7 @@ func (x *ListImportsReply) String() string {
 func (*ListImportsReply) ProtoMessage() {}
 
 func (x *ListImportsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1283,7 +1505,7 @@ func (x *ListImportsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportsReply.ProtoReflect.Descriptor instead.
 func (*ListImportsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ListImportsReply) GetImports() []*ImportStatus {
@@ -1310,7 +1532,7 @@ type StartImportRequest struct {
 
 func (x *StartImportRequest) Reset() {
 	*x = StartImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1322,7 +1544,7 @@ func (x *StartImportRequest) String() string {
 func (*StartImportRequest) ProtoMessage() {}
 
 func (x *StartImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1335,7 +1557,7 @@ func (x *StartImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartImportRequest.ProtoReflect.Descriptor instead.
 func (*StartImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *StartImportRequest) GetId() string {
@@ -1404,7 +1626,7 @@ type LimitImportRequest struct {
 
 func (x *LimitImportRequest) Reset() {
 	*x = LimitImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1416,7 +1638,7 @@ func (x *LimitImportRequest) String() string {
 func (*LimitImportRequest) ProtoMessage() {}
 
 func (x *LimitImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1429,7 +1651,7 @@ func (x *LimitImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitImportRequest.ProtoReflect.Descriptor instead.
 func (*LimitImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *LimitImportRequest) GetId() string {
@@ -1457,7 +1679,7 @@ type ImportLimits struct {
 
 func (x *ImportLimits) Reset() {
 	*x = ImportLimits{}
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1469,7 +1691,7 @@ func (x *ImportLimits) String() string {
 func (*ImportLimits) ProtoMessage() {}
 
 func (x *ImportLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1482,7 +1704,7 @@ func (x *ImportLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportLimits.ProtoReflect.Descriptor instead.
 func (*ImportLimits) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ImportLimits) GetHours() string {
@@ -1534,13 +1756,14 @@ type ImportStatus struct {
 	Readings        *ImportReadings       `protobuf:"bytes,40,opt,name=readings,proto3" json:"readings,omitempty"`                     // likewise
 	ToConfirm       []string              `protobuf:"bytes,41,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"`  // the mappings that let rows in or open them, as HEADING:VALUE=MEANS; the second officer confirms each
 	NeedsPlan       bool                  `protobuf:"varint,50,opt,name=needs_plan,json=needsPlan,proto3" json:"needs_plan,omitempty"` // release 0.4 has made its plan, which cannot be started or run
+	TakeOver        *ImportTakeOver       `protobuf:"bytes,65,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`     // absent if there was none. While it runs, the state is planning
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *ImportStatus) Reset() {
 	*x = ImportStatus{}
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1552,7 +1775,7 @@ func (x *ImportStatus) String() string {
 func (*ImportStatus) ProtoMessage() {}
 
 func (x *ImportStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1565,7 +1788,7 @@ func (x *ImportStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportStatus.ProtoReflect.Descriptor instead.
 func (*ImportStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ImportStatus) GetId() string {
@@ -1743,6 +1966,13 @@ func (x *ImportStatus) GetNeedsPlan() bool {
 	return false
 }
 
+func (x *ImportStatus) GetTakeOver() *ImportTakeOver {
+	if x != nil {
+		return x.TakeOver
+	}
+	return nil
+}
+
 // ImportRule says how a plan has found the files of all rows. The formats are image, tiff, pdf, document and text.
 type ImportRule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1756,7 +1986,7 @@ type ImportRule struct {
 
 func (x *ImportRule) Reset() {
 	*x = ImportRule{}
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1768,7 +1998,7 @@ func (x *ImportRule) String() string {
 func (*ImportRule) ProtoMessage() {}
 
 func (x *ImportRule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1781,7 +2011,7 @@ func (x *ImportRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRule.ProtoReflect.Descriptor instead.
 func (*ImportRule) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ImportRule) GetMatch() string {
@@ -1826,7 +2056,7 @@ type ImportSums struct {
 
 func (x *ImportSums) Reset() {
 	*x = ImportSums{}
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1838,7 +2068,7 @@ func (x *ImportSums) String() string {
 func (*ImportSums) ProtoMessage() {}
 
 func (x *ImportSums) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1851,7 +2081,7 @@ func (x *ImportSums) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSums.ProtoReflect.Descriptor instead.
 func (*ImportSums) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ImportSums) GetTotal() *ImportCount {
@@ -1901,7 +2131,7 @@ type ImportCount struct {
 
 func (x *ImportCount) Reset() {
 	*x = ImportCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1913,7 +2143,7 @@ func (x *ImportCount) String() string {
 func (*ImportCount) ProtoMessage() {}
 
 func (x *ImportCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1926,7 +2156,7 @@ func (x *ImportCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportCount.ProtoReflect.Descriptor instead.
 func (*ImportCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ImportCount) GetRows() uint64 {
@@ -1972,7 +2202,7 @@ type ImportGroup struct {
 
 func (x *ImportGroup) Reset() {
 	*x = ImportGroup{}
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1984,7 +2214,7 @@ func (x *ImportGroup) String() string {
 func (*ImportGroup) ProtoMessage() {}
 
 func (x *ImportGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1997,7 +2227,7 @@ func (x *ImportGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportGroup.ProtoReflect.Descriptor instead.
 func (*ImportGroup) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ImportGroup) GetFonds() string {
@@ -2052,7 +2282,7 @@ type ImportProblemCount struct {
 
 func (x *ImportProblemCount) Reset() {
 	*x = ImportProblemCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2064,7 +2294,7 @@ func (x *ImportProblemCount) String() string {
 func (*ImportProblemCount) ProtoMessage() {}
 
 func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2077,7 +2307,7 @@ func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblemCount.ProtoReflect.Descriptor instead.
 func (*ImportProblemCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ImportProblemCount) GetKind() string {
@@ -2107,7 +2337,7 @@ type ListImportProblemsRequest struct {
 
 func (x *ListImportProblemsRequest) Reset() {
 	*x = ListImportProblemsRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2119,7 +2349,7 @@ func (x *ListImportProblemsRequest) String() string {
 func (*ListImportProblemsRequest) ProtoMessage() {}
 
 func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2132,7 +2362,7 @@ func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsRequest.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ListImportProblemsRequest) GetId() string {
@@ -2180,7 +2410,7 @@ type ListImportProblemsReply struct {
 
 func (x *ListImportProblemsReply) Reset() {
 	*x = ListImportProblemsReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[29]
+	mi := &file_node_nodepb_import_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2192,7 +2422,7 @@ func (x *ListImportProblemsReply) String() string {
 func (*ListImportProblemsReply) ProtoMessage() {}
 
 func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[29]
+	mi := &file_node_nodepb_import_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2205,7 +2435,7 @@ func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsReply.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{29}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ListImportProblemsReply) GetProblems() []*ImportProblem {
@@ -2245,7 +2475,7 @@ type ImportProblem struct {
 
 func (x *ImportProblem) Reset() {
 	*x = ImportProblem{}
-	mi := &file_node_nodepb_import_proto_msgTypes[30]
+	mi := &file_node_nodepb_import_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2257,7 +2487,7 @@ func (x *ImportProblem) String() string {
 func (*ImportProblem) ProtoMessage() {}
 
 func (x *ImportProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[30]
+	mi := &file_node_nodepb_import_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2270,7 +2500,7 @@ func (x *ImportProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblem.ProtoReflect.Descriptor instead.
 func (*ImportProblem) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{30}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ImportProblem) GetKind() string {
@@ -2370,7 +2600,7 @@ type ImportPageRequest struct {
 
 func (x *ImportPageRequest) Reset() {
 	*x = ImportPageRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[31]
+	mi := &file_node_nodepb_import_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2382,7 +2612,7 @@ func (x *ImportPageRequest) String() string {
 func (*ImportPageRequest) ProtoMessage() {}
 
 func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[31]
+	mi := &file_node_nodepb_import_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2395,7 +2625,7 @@ func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportPageRequest.ProtoReflect.Descriptor instead.
 func (*ImportPageRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{31}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ImportPageRequest) GetId() string {
@@ -2446,7 +2676,7 @@ type AnswerImportRequest struct {
 
 func (x *AnswerImportRequest) Reset() {
 	*x = AnswerImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[32]
+	mi := &file_node_nodepb_import_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2458,7 +2688,7 @@ func (x *AnswerImportRequest) String() string {
 func (*AnswerImportRequest) ProtoMessage() {}
 
 func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[32]
+	mi := &file_node_nodepb_import_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2471,7 +2701,7 @@ func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerImportRequest.ProtoReflect.Descriptor instead.
 func (*AnswerImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{32}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *AnswerImportRequest) GetId() string {
@@ -2519,7 +2749,7 @@ type KeptOutRequest struct {
 
 func (x *KeptOutRequest) Reset() {
 	*x = KeptOutRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[33]
+	mi := &file_node_nodepb_import_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2531,7 +2761,7 @@ func (x *KeptOutRequest) String() string {
 func (*KeptOutRequest) ProtoMessage() {}
 
 func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[33]
+	mi := &file_node_nodepb_import_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2544,7 +2774,7 @@ func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutRequest.ProtoReflect.Descriptor instead.
 func (*KeptOutRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{33}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *KeptOutRequest) GetId() string {
@@ -2570,7 +2800,7 @@ type KeptOutReply struct {
 
 func (x *KeptOutReply) Reset() {
 	*x = KeptOutReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[34]
+	mi := &file_node_nodepb_import_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2582,7 +2812,7 @@ func (x *KeptOutReply) String() string {
 func (*KeptOutReply) ProtoMessage() {}
 
 func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[34]
+	mi := &file_node_nodepb_import_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2595,7 +2825,7 @@ func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutReply.ProtoReflect.Descriptor instead.
 func (*KeptOutReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{34}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *KeptOutReply) GetKeptOut() []*KeptOut {
@@ -2617,7 +2847,7 @@ type KeptOut struct {
 
 func (x *KeptOut) Reset() {
 	*x = KeptOut{}
-	mi := &file_node_nodepb_import_proto_msgTypes[35]
+	mi := &file_node_nodepb_import_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2629,7 +2859,7 @@ func (x *KeptOut) String() string {
 func (*KeptOut) ProtoMessage() {}
 
 func (x *KeptOut) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[35]
+	mi := &file_node_nodepb_import_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2642,7 +2872,7 @@ func (x *KeptOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOut.ProtoReflect.Descriptor instead.
 func (*KeptOut) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{35}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *KeptOut) GetRecord() string {
@@ -2675,7 +2905,7 @@ type ImportReport struct {
 
 func (x *ImportReport) Reset() {
 	*x = ImportReport{}
-	mi := &file_node_nodepb_import_proto_msgTypes[36]
+	mi := &file_node_nodepb_import_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2687,7 +2917,7 @@ func (x *ImportReport) String() string {
 func (*ImportReport) ProtoMessage() {}
 
 func (x *ImportReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[36]
+	mi := &file_node_nodepb_import_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2700,7 +2930,7 @@ func (x *ImportReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReport.ProtoReflect.Descriptor instead.
 func (*ImportReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{36}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *ImportReport) GetSigned() []byte {
@@ -2714,7 +2944,27 @@ var File_node_nodepb_import_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
-	"\x18node/nodepb/import.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\x1a\x18node/nodepb/viewer.proto\")\n" +
+	"\x18node/nodepb/import.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\x1a\x18node/nodepb/viewer.proto\"\x96\x01\n" +
+	"\x0fTakeOverRequest\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04plan\x18\x03 \x01(\tR\x04plan\x12\x14\n" +
+	"\x05items\x18\x04 \x01(\x04R\x05items\x12\x16\n" +
+	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1d\n" +
+	"\n" +
+	"to_confirm\x18\x06 \x03(\tR\ttoConfirm\"\xce\x01\n" +
+	"\x0eImportTakeOver\x12\x18\n" +
+	"\arunning\x18\x01 \x01(\bR\arunning\x12\x1c\n" +
+	"\tcorrected\x18\x02 \x01(\x04R\tcorrected\x12\x18\n" +
+	"\ascanned\x18\x03 \x01(\x04R\ascanned\x12\x12\n" +
+	"\x04left\x18\x04 \x01(\x04R\x04left\x12:\n" +
+	"\n" +
+	"first_left\x18\x05 \x03(\v2\x1b.dengbei.node.v1.ImportLeftR\tfirstLeft\x12\x1a\n" +
+	"\boutdated\x18\x06 \x01(\bR\boutdated\"8\n" +
+	"\n" +
+	"ImportLeft\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\")\n" +
 	"\x13BrowseImportRequest\x12\x12\n" +
 	"\x04path\x18\x01 \x01(\tR\x04path\"\x8a\x01\n" +
 	"\fImportFolder\x12\x12\n" +
@@ -2831,7 +3081,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\fImportLimits\x12\x14\n" +
 	"\x05hours\x18\x01 \x01(\tR\x05hours\x12(\n" +
 	"\x10bytes_per_second\x18\x02 \x01(\x03R\x0ebytesPerSecond\x12\x16\n" +
-	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xe7\a\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xa5\b\n" +
 	"\fImportStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12;\n" +
@@ -2862,7 +3112,8 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
 	"to_confirm\x18) \x03(\tR\ttoConfirm\x12\x1d\n" +
 	"\n" +
-	"needs_plan\x182 \x01(\bR\tneedsPlan\"\x8d\x01\n" +
+	"needs_plan\x182 \x01(\bR\tneedsPlan\x12<\n" +
+	"\ttake_over\x18A \x01(\v2\x1f.dengbei.node.v1.ImportTakeOverR\btakeOver\"\x8d\x01\n" +
 	"\n" +
 	"ImportRule\x12\x14\n" +
 	"\x05match\x18\x01 \x01(\tR\x05match\x12!\n" +
@@ -2979,7 +3230,11 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x02\x06\a\x12\x02\x04\x05\x18\x02\"\x02id\x12g\n" +
 	"\x06Cancel\x12$.dengbei.node.v1.CancelImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"\x18\u0083\x1c\x14\n" +
 	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2\x05\n" +
-	"\x01\x06\x10\x00B\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x01\x06\x10\x002w\n" +
+	"\rImportChanges\x12f\n" +
+	"\bTakeOver\x12 .dengbei.node.v1.TakeOverRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"\x19\u0083\x1c\x15\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2\x06\n" +
+	"\x02\x06\a\x10\x00B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_import_proto_rawDescOnce sync.Once
@@ -2993,119 +3248,126 @@ func file_node_nodepb_import_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_import_proto_rawDescData
 }
 
-var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
+var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_node_nodepb_import_proto_goTypes = []any{
-	(*BrowseImportRequest)(nil),       // 0: dengbei.node.v1.BrowseImportRequest
-	(*ImportFolder)(nil),              // 1: dengbei.node.v1.ImportFolder
-	(*ImportSettings)(nil),            // 2: dengbei.node.v1.ImportSettings
-	(*ImportValue)(nil),               // 3: dengbei.node.v1.ImportValue
-	(*ImportReadings)(nil),            // 4: dengbei.node.v1.ImportReadings
-	(*ImportReading)(nil),             // 5: dengbei.node.v1.ImportReading
-	(*ImportExamples)(nil),            // 6: dengbei.node.v1.ImportExamples
-	(*ImportExample)(nil),             // 7: dengbei.node.v1.ImportExample
-	(*ImportColumn)(nil),              // 8: dengbei.node.v1.ImportColumn
-	(*ImportPreview)(nil),             // 9: dengbei.node.v1.ImportPreview
-	(*ImportSheet)(nil),               // 10: dengbei.node.v1.ImportSheet
-	(*ImportSample)(nil),              // 11: dengbei.node.v1.ImportSample
-	(*PlanImportRequest)(nil),         // 12: dengbei.node.v1.PlanImportRequest
-	(*ImportRequest)(nil),             // 13: dengbei.node.v1.ImportRequest
-	(*DiscardImportReply)(nil),        // 14: dengbei.node.v1.DiscardImportReply
-	(*ImportRecords)(nil),             // 15: dengbei.node.v1.ImportRecords
-	(*CancelImportRequest)(nil),       // 16: dengbei.node.v1.CancelImportRequest
-	(*ListImportsRequest)(nil),        // 17: dengbei.node.v1.ListImportsRequest
-	(*ListImportsReply)(nil),          // 18: dengbei.node.v1.ListImportsReply
-	(*StartImportRequest)(nil),        // 19: dengbei.node.v1.StartImportRequest
-	(*LimitImportRequest)(nil),        // 20: dengbei.node.v1.LimitImportRequest
-	(*ImportLimits)(nil),              // 21: dengbei.node.v1.ImportLimits
-	(*ImportStatus)(nil),              // 22: dengbei.node.v1.ImportStatus
-	(*ImportRule)(nil),                // 23: dengbei.node.v1.ImportRule
-	(*ImportSums)(nil),                // 24: dengbei.node.v1.ImportSums
-	(*ImportCount)(nil),               // 25: dengbei.node.v1.ImportCount
-	(*ImportGroup)(nil),               // 26: dengbei.node.v1.ImportGroup
-	(*ImportProblemCount)(nil),        // 27: dengbei.node.v1.ImportProblemCount
-	(*ListImportProblemsRequest)(nil), // 28: dengbei.node.v1.ListImportProblemsRequest
-	(*ListImportProblemsReply)(nil),   // 29: dengbei.node.v1.ListImportProblemsReply
-	(*ImportProblem)(nil),             // 30: dengbei.node.v1.ImportProblem
-	(*ImportPageRequest)(nil),         // 31: dengbei.node.v1.ImportPageRequest
-	(*AnswerImportRequest)(nil),       // 32: dengbei.node.v1.AnswerImportRequest
-	(*KeptOutRequest)(nil),            // 33: dengbei.node.v1.KeptOutRequest
-	(*KeptOutReply)(nil),              // 34: dengbei.node.v1.KeptOutReply
-	(*KeptOut)(nil),                   // 35: dengbei.node.v1.KeptOut
-	(*ImportReport)(nil),              // 36: dengbei.node.v1.ImportReport
-	(*MessagePart)(nil),               // 37: dengbei.node.v1.MessagePart
-	(*FilePageReply)(nil),             // 38: dengbei.node.v1.FilePageReply
+	(*TakeOverRequest)(nil),           // 0: dengbei.node.v1.TakeOverRequest
+	(*ImportTakeOver)(nil),            // 1: dengbei.node.v1.ImportTakeOver
+	(*ImportLeft)(nil),                // 2: dengbei.node.v1.ImportLeft
+	(*BrowseImportRequest)(nil),       // 3: dengbei.node.v1.BrowseImportRequest
+	(*ImportFolder)(nil),              // 4: dengbei.node.v1.ImportFolder
+	(*ImportSettings)(nil),            // 5: dengbei.node.v1.ImportSettings
+	(*ImportValue)(nil),               // 6: dengbei.node.v1.ImportValue
+	(*ImportReadings)(nil),            // 7: dengbei.node.v1.ImportReadings
+	(*ImportReading)(nil),             // 8: dengbei.node.v1.ImportReading
+	(*ImportExamples)(nil),            // 9: dengbei.node.v1.ImportExamples
+	(*ImportExample)(nil),             // 10: dengbei.node.v1.ImportExample
+	(*ImportColumn)(nil),              // 11: dengbei.node.v1.ImportColumn
+	(*ImportPreview)(nil),             // 12: dengbei.node.v1.ImportPreview
+	(*ImportSheet)(nil),               // 13: dengbei.node.v1.ImportSheet
+	(*ImportSample)(nil),              // 14: dengbei.node.v1.ImportSample
+	(*PlanImportRequest)(nil),         // 15: dengbei.node.v1.PlanImportRequest
+	(*ImportRequest)(nil),             // 16: dengbei.node.v1.ImportRequest
+	(*DiscardImportReply)(nil),        // 17: dengbei.node.v1.DiscardImportReply
+	(*ImportRecords)(nil),             // 18: dengbei.node.v1.ImportRecords
+	(*CancelImportRequest)(nil),       // 19: dengbei.node.v1.CancelImportRequest
+	(*ListImportsRequest)(nil),        // 20: dengbei.node.v1.ListImportsRequest
+	(*ListImportsReply)(nil),          // 21: dengbei.node.v1.ListImportsReply
+	(*StartImportRequest)(nil),        // 22: dengbei.node.v1.StartImportRequest
+	(*LimitImportRequest)(nil),        // 23: dengbei.node.v1.LimitImportRequest
+	(*ImportLimits)(nil),              // 24: dengbei.node.v1.ImportLimits
+	(*ImportStatus)(nil),              // 25: dengbei.node.v1.ImportStatus
+	(*ImportRule)(nil),                // 26: dengbei.node.v1.ImportRule
+	(*ImportSums)(nil),                // 27: dengbei.node.v1.ImportSums
+	(*ImportCount)(nil),               // 28: dengbei.node.v1.ImportCount
+	(*ImportGroup)(nil),               // 29: dengbei.node.v1.ImportGroup
+	(*ImportProblemCount)(nil),        // 30: dengbei.node.v1.ImportProblemCount
+	(*ListImportProblemsRequest)(nil), // 31: dengbei.node.v1.ListImportProblemsRequest
+	(*ListImportProblemsReply)(nil),   // 32: dengbei.node.v1.ListImportProblemsReply
+	(*ImportProblem)(nil),             // 33: dengbei.node.v1.ImportProblem
+	(*ImportPageRequest)(nil),         // 34: dengbei.node.v1.ImportPageRequest
+	(*AnswerImportRequest)(nil),       // 35: dengbei.node.v1.AnswerImportRequest
+	(*KeptOutRequest)(nil),            // 36: dengbei.node.v1.KeptOutRequest
+	(*KeptOutReply)(nil),              // 37: dengbei.node.v1.KeptOutReply
+	(*KeptOut)(nil),                   // 38: dengbei.node.v1.KeptOut
+	(*ImportReport)(nil),              // 39: dengbei.node.v1.ImportReport
+	(*MessagePart)(nil),               // 40: dengbei.node.v1.MessagePart
+	(*FilePageReply)(nil),             // 41: dengbei.node.v1.FilePageReply
 }
 var file_node_nodepb_import_proto_depIdxs = []int32{
-	8,  // 0: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
-	3,  // 1: dengbei.node.v1.ImportSettings.values:type_name -> dengbei.node.v1.ImportValue
-	5,  // 2: dengbei.node.v1.ImportReadings.values:type_name -> dengbei.node.v1.ImportReading
-	7,  // 3: dengbei.node.v1.ImportExamples.examples:type_name -> dengbei.node.v1.ImportExample
-	10, // 4: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
-	4,  // 5: dengbei.node.v1.ImportPreview.readings:type_name -> dengbei.node.v1.ImportReadings
-	8,  // 6: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
-	11, // 7: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
-	37, // 8: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
-	2,  // 9: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
-	22, // 10: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
-	21, // 11: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	24, // 12: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
-	4,  // 13: dengbei.node.v1.StartImportRequest.readings:type_name -> dengbei.node.v1.ImportReadings
-	21, // 14: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	2,  // 15: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
-	21, // 16: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
-	24, // 17: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
-	26, // 18: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
-	27, // 19: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
-	37, // 20: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
-	23, // 21: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
-	4,  // 22: dengbei.node.v1.ImportStatus.readings:type_name -> dengbei.node.v1.ImportReadings
-	25, // 23: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
-	25, // 24: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
-	25, // 25: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
-	25, // 26: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
-	25, // 27: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
-	25, // 28: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
-	30, // 29: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
-	37, // 30: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
-	35, // 31: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
-	35, // 32: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
-	0,  // 33: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
-	2,  // 34: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
-	12, // 35: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
-	17, // 36: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
-	13, // 37: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
-	28, // 38: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
-	19, // 39: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
-	20, // 40: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
-	31, // 41: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
-	32, // 42: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
-	13, // 43: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
-	13, // 44: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
-	13, // 45: dengbei.node.v1.ImportChecks.Examples:input_type -> dengbei.node.v1.ImportRequest
-	33, // 46: dengbei.node.v1.ImportChecks.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
-	13, // 47: dengbei.node.v1.ImportChecks.Records:input_type -> dengbei.node.v1.ImportRequest
-	16, // 48: dengbei.node.v1.ImportChecks.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
-	1,  // 49: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
-	9,  // 50: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
-	22, // 51: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
-	18, // 52: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
-	22, // 53: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
-	29, // 54: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
-	22, // 55: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
-	22, // 56: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
-	38, // 57: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
-	22, // 58: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
-	36, // 59: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
-	14, // 60: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
-	6,  // 61: dengbei.node.v1.ImportChecks.Examples:output_type -> dengbei.node.v1.ImportExamples
-	34, // 62: dengbei.node.v1.ImportChecks.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
-	15, // 63: dengbei.node.v1.ImportChecks.Records:output_type -> dengbei.node.v1.ImportRecords
-	22, // 64: dengbei.node.v1.ImportChecks.Cancel:output_type -> dengbei.node.v1.ImportStatus
-	49, // [49:65] is the sub-list for method output_type
-	33, // [33:49] is the sub-list for method input_type
-	33, // [33:33] is the sub-list for extension type_name
-	33, // [33:33] is the sub-list for extension extendee
-	0,  // [0:33] is the sub-list for field type_name
+	2,  // 0: dengbei.node.v1.ImportTakeOver.first_left:type_name -> dengbei.node.v1.ImportLeft
+	11, // 1: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
+	6,  // 2: dengbei.node.v1.ImportSettings.values:type_name -> dengbei.node.v1.ImportValue
+	8,  // 3: dengbei.node.v1.ImportReadings.values:type_name -> dengbei.node.v1.ImportReading
+	10, // 4: dengbei.node.v1.ImportExamples.examples:type_name -> dengbei.node.v1.ImportExample
+	13, // 5: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
+	7,  // 6: dengbei.node.v1.ImportPreview.readings:type_name -> dengbei.node.v1.ImportReadings
+	11, // 7: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
+	14, // 8: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
+	40, // 9: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
+	5,  // 10: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
+	25, // 11: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
+	24, // 12: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	27, // 13: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
+	7,  // 14: dengbei.node.v1.StartImportRequest.readings:type_name -> dengbei.node.v1.ImportReadings
+	24, // 15: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	5,  // 16: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
+	24, // 17: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
+	27, // 18: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
+	29, // 19: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
+	30, // 20: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
+	40, // 21: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
+	26, // 22: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
+	7,  // 23: dengbei.node.v1.ImportStatus.readings:type_name -> dengbei.node.v1.ImportReadings
+	1,  // 24: dengbei.node.v1.ImportStatus.take_over:type_name -> dengbei.node.v1.ImportTakeOver
+	28, // 25: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
+	28, // 26: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
+	28, // 27: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
+	28, // 28: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
+	28, // 29: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
+	28, // 30: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
+	33, // 31: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
+	40, // 32: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
+	38, // 33: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
+	38, // 34: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
+	3,  // 35: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
+	5,  // 36: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
+	15, // 37: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
+	20, // 38: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
+	16, // 39: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
+	31, // 40: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
+	22, // 41: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
+	23, // 42: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
+	34, // 43: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
+	35, // 44: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
+	16, // 45: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
+	16, // 46: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	16, // 47: dengbei.node.v1.ImportChecks.Examples:input_type -> dengbei.node.v1.ImportRequest
+	36, // 48: dengbei.node.v1.ImportChecks.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
+	16, // 49: dengbei.node.v1.ImportChecks.Records:input_type -> dengbei.node.v1.ImportRequest
+	19, // 50: dengbei.node.v1.ImportChecks.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
+	0,  // 51: dengbei.node.v1.ImportChanges.TakeOver:input_type -> dengbei.node.v1.TakeOverRequest
+	4,  // 52: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
+	12, // 53: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
+	25, // 54: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
+	21, // 55: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
+	25, // 56: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
+	32, // 57: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
+	25, // 58: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
+	25, // 59: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
+	41, // 60: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
+	25, // 61: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
+	39, // 62: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
+	17, // 63: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	9,  // 64: dengbei.node.v1.ImportChecks.Examples:output_type -> dengbei.node.v1.ImportExamples
+	37, // 65: dengbei.node.v1.ImportChecks.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
+	18, // 66: dengbei.node.v1.ImportChecks.Records:output_type -> dengbei.node.v1.ImportRecords
+	25, // 67: dengbei.node.v1.ImportChecks.Cancel:output_type -> dengbei.node.v1.ImportStatus
+	25, // 68: dengbei.node.v1.ImportChanges.TakeOver:output_type -> dengbei.node.v1.ImportStatus
+	52, // [52:69] is the sub-list for method output_type
+	35, // [35:52] is the sub-list for method input_type
+	35, // [35:35] is the sub-list for extension type_name
+	35, // [35:35] is the sub-list for extension extendee
+	0,  // [0:35] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_import_proto_init() }
@@ -3122,9 +3384,9 @@ func file_node_nodepb_import_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_import_proto_rawDesc), len(file_node_nodepb_import_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   37,
+			NumMessages:   40,
 			NumExtensions: 0,
-			NumServices:   2,
+			NumServices:   3,
 		},
 		GoTypes:           file_node_nodepb_import_proto_goTypes,
 		DependencyIndexes: file_node_nodepb_import_proto_depIdxs,

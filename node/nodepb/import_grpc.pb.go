@@ -795,3 +795,111 @@ var ImportChecks_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "node/nodepb/import.proto",
 }
+
+const (
+	ImportChanges_TakeOver_FullMethodName = "/dengbei.node.v1.ImportChanges/TakeOver"
+)
+
+// ImportChangesClient is the client API for ImportChanges service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// ImportChanges brings registered items up to date with their source.
+type ImportChangesClient interface {
+	// TakeOver registers what the plan lists as changed, in the background: rows as corrections, and files as new scans. It then plans again.
+	TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*ImportStatus, error)
+}
+
+type importChangesClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewImportChangesClient(cc grpc.ClientConnInterface) ImportChangesClient {
+	return &importChangesClient{cc}
+}
+
+func (c *importChangesClient) TakeOver(ctx context.Context, in *TakeOverRequest, opts ...grpc.CallOption) (*ImportStatus, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ImportStatus)
+	err := c.cc.Invoke(ctx, ImportChanges_TakeOver_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// ImportChangesServer is the server API for ImportChanges service.
+// All implementations must embed UnimplementedImportChangesServer
+// for forward compatibility.
+//
+// ImportChanges brings registered items up to date with their source.
+type ImportChangesServer interface {
+	// TakeOver registers what the plan lists as changed, in the background: rows as corrections, and files as new scans. It then plans again.
+	TakeOver(context.Context, *TakeOverRequest) (*ImportStatus, error)
+	mustEmbedUnimplementedImportChangesServer()
+}
+
+// UnimplementedImportChangesServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedImportChangesServer struct{}
+
+func (UnimplementedImportChangesServer) TakeOver(context.Context, *TakeOverRequest) (*ImportStatus, error) {
+	return nil, status.Error(codes.Unimplemented, "method TakeOver not implemented")
+}
+func (UnimplementedImportChangesServer) mustEmbedUnimplementedImportChangesServer() {}
+func (UnimplementedImportChangesServer) testEmbeddedByValue()                       {}
+
+// UnsafeImportChangesServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to ImportChangesServer will
+// result in compilation errors.
+type UnsafeImportChangesServer interface {
+	mustEmbedUnimplementedImportChangesServer()
+}
+
+func RegisterImportChangesServer(s grpc.ServiceRegistrar, srv ImportChangesServer) {
+	// If the following call panics, it indicates UnimplementedImportChangesServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&ImportChanges_ServiceDesc, srv)
+}
+
+func _ImportChanges_TakeOver_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(TakeOverRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ImportChangesServer).TakeOver(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: ImportChanges_TakeOver_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ImportChangesServer).TakeOver(ctx, req.(*TakeOverRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// ImportChanges_ServiceDesc is the grpc.ServiceDesc for ImportChanges service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var ImportChanges_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "dengbei.node.v1.ImportChanges",
+	HandlerType: (*ImportChangesServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "TakeOver",
+			Handler:    _ImportChanges_TakeOver_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "node/nodepb/import.proto",
+}

@@ -50,6 +50,8 @@ type Item struct {
 	Use                 string                 `protobuf:"bytes,19,opt,name=use,proto3" json:"use,omitempty"`                                                               // Show only: ID of an approved request under which the caller may get it now
 	Converts            string                 `protobuf:"bytes,65,opt,name=converts,proto3" json:"converts,omitempty"`                                                     // Show only: ID of the item that this centre converted it from
 	Conversions         []*ItemConversion      `protobuf:"bytes,66,rep,name=conversions,proto3" json:"conversions,omitempty"`                                               // Show only: the records in force that this centre converted it to
+	Scans               []*ItemScan            `protobuf:"bytes,68,rep,name=scans,proto3" json:"scans,omitempty"`                                                           // Show only: its new scans in force, oldest first. files stays what was first registered
+	ScanOf              string                 `protobuf:"bytes,69,opt,name=scan_of,json=scanOf,proto3" json:"scan_of,omitempty"`                                           // Show and Get only: ID of the item that it is a new scan of
 	ConversionDiffers   bool                   `protobuf:"varint,67,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"`         // as in Record
 	Lost                bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                           // its record is registered as lost
 	Closed              string                 `protobuf:"bytes,22,opt,name=closed,proto3" json:"closed,omitempty"`                                                         // Show only: why the caller cannot view all its files now, as in ListedFile
@@ -265,6 +267,20 @@ func (x *Item) GetConversions() []*ItemConversion {
 	return nil
 }
 
+func (x *Item) GetScans() []*ItemScan {
+	if x != nil {
+		return x.Scans
+	}
+	return nil
+}
+
+func (x *Item) GetScanOf() string {
+	if x != nil {
+		return x.ScanOf
+	}
+	return ""
+}
+
 func (x *Item) GetConversionDiffers() bool {
 	if x != nil {
 		return x.ConversionDiffers
@@ -307,6 +323,106 @@ func (x *Item) GetSharesWith() []string {
 	return nil
 }
 
+type ItemScan struct {
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Id                 string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`              // as an item of its own record
+	Record             string                 `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"`      // registration number
+	Replaces           bool                   `protobuf:"varint,3,opt,name=replaces,proto3" json:"replaces,omitempty"` // it takes the place of all earlier files, and else follows them
+	Reason             string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	Files              []*ItemFile            `protobuf:"bytes,5,rep,name=files,proto3" json:"files,omitempty"`
+	RegisteredAtMillis int64                  `protobuf:"varint,6,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"`
+	Opened             bool                   `protobuf:"varint,7,opt,name=opened,proto3" json:"opened,omitempty"` // the opening review has opened both it and its item
+	Closed             string                 `protobuf:"bytes,8,opt,name=closed,proto3" json:"closed,omitempty"`  // as in Item
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *ItemScan) Reset() {
+	*x = ItemScan{}
+	mi := &file_node_nodepb_item_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemScan) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemScan) ProtoMessage() {}
+
+func (x *ItemScan) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_item_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemScan.ProtoReflect.Descriptor instead.
+func (*ItemScan) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ItemScan) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *ItemScan) GetRecord() string {
+	if x != nil {
+		return x.Record
+	}
+	return ""
+}
+
+func (x *ItemScan) GetReplaces() bool {
+	if x != nil {
+		return x.Replaces
+	}
+	return false
+}
+
+func (x *ItemScan) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ItemScan) GetFiles() []*ItemFile {
+	if x != nil {
+		return x.Files
+	}
+	return nil
+}
+
+func (x *ItemScan) GetRegisteredAtMillis() int64 {
+	if x != nil {
+		return x.RegisteredAtMillis
+	}
+	return 0
+}
+
+func (x *ItemScan) GetOpened() bool {
+	if x != nil {
+		return x.Opened
+	}
+	return false
+}
+
+func (x *ItemScan) GetClosed() string {
+	if x != nil {
+		return x.Closed
+	}
+	return ""
+}
+
 type ItemConversion struct {
 	state              protoimpl.MessageState `protogen:"open.v1"`
 	Record             string                 `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"` // registration number; each of its files is an item
@@ -320,7 +436,7 @@ type ItemConversion struct {
 
 func (x *ItemConversion) Reset() {
 	*x = ItemConversion{}
-	mi := &file_node_nodepb_item_proto_msgTypes[1]
+	mi := &file_node_nodepb_item_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -332,7 +448,7 @@ func (x *ItemConversion) String() string {
 func (*ItemConversion) ProtoMessage() {}
 
 func (x *ItemConversion) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[1]
+	mi := &file_node_nodepb_item_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -345,7 +461,7 @@ func (x *ItemConversion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemConversion.ProtoReflect.Descriptor instead.
 func (*ItemConversion) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ItemConversion) GetRecord() string {
@@ -395,7 +511,7 @@ type ItemFile struct {
 
 func (x *ItemFile) Reset() {
 	*x = ItemFile{}
-	mi := &file_node_nodepb_item_proto_msgTypes[2]
+	mi := &file_node_nodepb_item_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -407,7 +523,7 @@ func (x *ItemFile) String() string {
 func (*ItemFile) ProtoMessage() {}
 
 func (x *ItemFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[2]
+	mi := &file_node_nodepb_item_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -420,7 +536,7 @@ func (x *ItemFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemFile.ProtoReflect.Descriptor instead.
 func (*ItemFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ItemFile) GetPath() string {
@@ -461,7 +577,7 @@ type ItemElement struct {
 
 func (x *ItemElement) Reset() {
 	*x = ItemElement{}
-	mi := &file_node_nodepb_item_proto_msgTypes[3]
+	mi := &file_node_nodepb_item_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -473,7 +589,7 @@ func (x *ItemElement) String() string {
 func (*ItemElement) ProtoMessage() {}
 
 func (x *ItemElement) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[3]
+	mi := &file_node_nodepb_item_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -486,7 +602,7 @@ func (x *ItemElement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemElement.ProtoReflect.Descriptor instead.
 func (*ItemElement) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ItemElement) GetName() string {
@@ -512,7 +628,7 @@ type ShowItemRequest struct {
 
 func (x *ShowItemRequest) Reset() {
 	*x = ShowItemRequest{}
-	mi := &file_node_nodepb_item_proto_msgTypes[4]
+	mi := &file_node_nodepb_item_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -524,7 +640,7 @@ func (x *ShowItemRequest) String() string {
 func (*ShowItemRequest) ProtoMessage() {}
 
 func (x *ShowItemRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[4]
+	mi := &file_node_nodepb_item_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -537,7 +653,7 @@ func (x *ShowItemRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowItemRequest.ProtoReflect.Descriptor instead.
 func (*ShowItemRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ShowItemRequest) GetId() string {
@@ -564,7 +680,7 @@ type ItemProofReply struct {
 
 func (x *ItemProofReply) Reset() {
 	*x = ItemProofReply{}
-	mi := &file_node_nodepb_item_proto_msgTypes[5]
+	mi := &file_node_nodepb_item_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -576,7 +692,7 @@ func (x *ItemProofReply) String() string {
 func (*ItemProofReply) ProtoMessage() {}
 
 func (x *ItemProofReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[5]
+	mi := &file_node_nodepb_item_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -589,7 +705,7 @@ func (x *ItemProofReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemProofReply.ProtoReflect.Descriptor instead.
 func (*ItemProofReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ItemProofReply) GetConversionDiffers() bool {
@@ -664,7 +780,7 @@ type ItemOrderRequest struct {
 
 func (x *ItemOrderRequest) Reset() {
 	*x = ItemOrderRequest{}
-	mi := &file_node_nodepb_item_proto_msgTypes[6]
+	mi := &file_node_nodepb_item_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -676,7 +792,7 @@ func (x *ItemOrderRequest) String() string {
 func (*ItemOrderRequest) ProtoMessage() {}
 
 func (x *ItemOrderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[6]
+	mi := &file_node_nodepb_item_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -689,7 +805,7 @@ func (x *ItemOrderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemOrderRequest.ProtoReflect.Descriptor instead.
 func (*ItemOrderRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ItemOrderRequest) GetNumber() string {
@@ -709,7 +825,7 @@ type ItemOrderReply struct {
 
 func (x *ItemOrderReply) Reset() {
 	*x = ItemOrderReply{}
-	mi := &file_node_nodepb_item_proto_msgTypes[7]
+	mi := &file_node_nodepb_item_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -721,7 +837,7 @@ func (x *ItemOrderReply) String() string {
 func (*ItemOrderReply) ProtoMessage() {}
 
 func (x *ItemOrderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[7]
+	mi := &file_node_nodepb_item_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -734,7 +850,7 @@ func (x *ItemOrderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemOrderReply.ProtoReflect.Descriptor instead.
 func (*ItemOrderReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ItemOrderReply) GetOrder() []byte {
@@ -753,16 +869,17 @@ func (x *ItemOrderReply) GetFiles() uint64 {
 
 type GetItemsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Ids           []string               `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`       // empty = all that the request names
-	Use           string                 `protobuf:"bytes,2,opt,name=use,proto3" json:"use,omitempty"`       // ID of the request that was approved; without one a second officer has to approve
-	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"` // why there is no request
+	Ids           []string               `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`                                // empty = all that the request names
+	Use           string                 `protobuf:"bytes,2,opt,name=use,proto3" json:"use,omitempty"`                                // ID of the request that was approved; without one a second officer has to approve
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`                          // why there is no request
+	WithScans     bool                   `protobuf:"varint,65,opt,name=with_scans,json=withScans,proto3" json:"with_scans,omitempty"` // also their new scans, as far as the request covers them, each as an item with scan_of
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *GetItemsRequest) Reset() {
 	*x = GetItemsRequest{}
-	mi := &file_node_nodepb_item_proto_msgTypes[8]
+	mi := &file_node_nodepb_item_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -774,7 +891,7 @@ func (x *GetItemsRequest) String() string {
 func (*GetItemsRequest) ProtoMessage() {}
 
 func (x *GetItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[8]
+	mi := &file_node_nodepb_item_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -787,7 +904,7 @@ func (x *GetItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetItemsRequest.ProtoReflect.Descriptor instead.
 func (*GetItemsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *GetItemsRequest) GetIds() []string {
@@ -811,6 +928,13 @@ func (x *GetItemsRequest) GetReason() string {
 	return ""
 }
 
+func (x *GetItemsRequest) GetWithScans() bool {
+	if x != nil {
+		return x.WithScans
+	}
+	return false
+}
+
 type GetItemsReply struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// Types that are valid to be assigned to Part:
@@ -826,7 +950,7 @@ type GetItemsReply struct {
 
 func (x *GetItemsReply) Reset() {
 	*x = GetItemsReply{}
-	mi := &file_node_nodepb_item_proto_msgTypes[9]
+	mi := &file_node_nodepb_item_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -838,7 +962,7 @@ func (x *GetItemsReply) String() string {
 func (*GetItemsReply) ProtoMessage() {}
 
 func (x *GetItemsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[9]
+	mi := &file_node_nodepb_item_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -851,7 +975,7 @@ func (x *GetItemsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetItemsReply.ProtoReflect.Descriptor instead.
 func (*GetItemsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetItemsReply) GetPart() isGetItemsReply_Part {
@@ -936,7 +1060,7 @@ type ItemsStart struct {
 
 func (x *ItemsStart) Reset() {
 	*x = ItemsStart{}
-	mi := &file_node_nodepb_item_proto_msgTypes[10]
+	mi := &file_node_nodepb_item_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -948,7 +1072,7 @@ func (x *ItemsStart) String() string {
 func (*ItemsStart) ProtoMessage() {}
 
 func (x *ItemsStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[10]
+	mi := &file_node_nodepb_item_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -961,7 +1085,7 @@ func (x *ItemsStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemsStart.ProtoReflect.Descriptor instead.
 func (*ItemsStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ItemsStart) GetRestore() string {
@@ -995,7 +1119,7 @@ type ItemStart struct {
 
 func (x *ItemStart) Reset() {
 	*x = ItemStart{}
-	mi := &file_node_nodepb_item_proto_msgTypes[11]
+	mi := &file_node_nodepb_item_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1007,7 +1131,7 @@ func (x *ItemStart) String() string {
 func (*ItemStart) ProtoMessage() {}
 
 func (x *ItemStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[11]
+	mi := &file_node_nodepb_item_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1020,7 +1144,7 @@ func (x *ItemStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemStart.ProtoReflect.Descriptor instead.
 func (*ItemStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ItemStart) GetItem() *Item {
@@ -1041,7 +1165,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xcb\a\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\x95\b\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1070,14 +1194,25 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x15proof_names_container\x18\x15 \x01(\bR\x13proofNamesContainer\x12\x10\n" +
 	"\x03use\x18\x13 \x01(\tR\x03use\x12\x1a\n" +
 	"\bconverts\x18A \x01(\tR\bconverts\x12A\n" +
-	"\vconversions\x18B \x03(\v2\x1f.dengbei.node.v1.ItemConversionR\vconversions\x12-\n" +
+	"\vconversions\x18B \x03(\v2\x1f.dengbei.node.v1.ItemConversionR\vconversions\x12/\n" +
+	"\x05scans\x18D \x03(\v2\x19.dengbei.node.v1.ItemScanR\x05scans\x12\x17\n" +
+	"\ascan_of\x18E \x01(\tR\x06scanOf\x12-\n" +
 	"\x12conversion_differs\x18C \x01(\bR\x11conversionDiffers\x12\x13\n" +
 	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12\x16\n" +
 	"\x06closed\x18\x16 \x01(\tR\x06closed\x12\x16\n" +
 	"\x06opened\x18\x17 \x01(\bR\x06opened\x12#\n" +
 	"\rnot_digitised\x18\x18 \x01(\bR\fnotDigitised\x12\x1f\n" +
 	"\vshares_with\x18\x19 \x03(\tR\n" +
-	"sharesWith\"\xbe\x01\n" +
+	"sharesWith\"\xf9\x01\n" +
+	"\bItemScan\x12\x0e\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
+	"\x06record\x18\x02 \x01(\tR\x06record\x12\x1a\n" +
+	"\breplaces\x18\x03 \x01(\bR\breplaces\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12/\n" +
+	"\x05files\x18\x05 \x03(\v2\x19.dengbei.node.v1.ItemFileR\x05files\x120\n" +
+	"\x14registered_at_millis\x18\x06 \x01(\x03R\x12registeredAtMillis\x12\x16\n" +
+	"\x06opened\x18\a \x01(\bR\x06opened\x12\x16\n" +
+	"\x06closed\x18\b \x01(\tR\x06closed\"\xbe\x01\n" +
 	"\x0eItemConversion\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\tR\x06record\x12\x14\n" +
 	"\x05files\x18\x02 \x01(\x04R\x05files\x12\x1d\n" +
@@ -1110,11 +1245,13 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\tR\x06number\"<\n" +
 	"\x0eItemOrderReply\x12\x14\n" +
 	"\x05order\x18\x01 \x01(\fR\x05order\x12\x14\n" +
-	"\x05files\x18\x02 \x01(\x04R\x05files\"M\n" +
+	"\x05files\x18\x02 \x01(\x04R\x05files\"l\n" +
 	"\x0fGetItemsRequest\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\x12\x10\n" +
 	"\x03use\x18\x02 \x01(\tR\x03use\x12\x16\n" +
-	"\x06reason\x18\x03 \x01(\tR\x06reason\"\xc5\x01\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1d\n" +
+	"\n" +
+	"with_scans\x18A \x01(\bR\twithScans\"\xc5\x01\n" +
 	"\rGetItemsReply\x123\n" +
 	"\x05start\x18\x01 \x01(\v2\x1b.dengbei.node.v1.ItemsStartH\x00R\x05start\x120\n" +
 	"\x04item\x18\x02 \x01(\v2\x1a.dengbei.node.v1.ItemStartH\x00R\x04item\x12/\n" +
@@ -1159,46 +1296,49 @@ func file_node_nodepb_item_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_item_proto_rawDescData
 }
 
-var file_node_nodepb_item_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_node_nodepb_item_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
 var file_node_nodepb_item_proto_goTypes = []any{
 	(*Item)(nil),             // 0: dengbei.node.v1.Item
-	(*ItemConversion)(nil),   // 1: dengbei.node.v1.ItemConversion
-	(*ItemFile)(nil),         // 2: dengbei.node.v1.ItemFile
-	(*ItemElement)(nil),      // 3: dengbei.node.v1.ItemElement
-	(*ShowItemRequest)(nil),  // 4: dengbei.node.v1.ShowItemRequest
-	(*ItemProofReply)(nil),   // 5: dengbei.node.v1.ItemProofReply
-	(*ItemOrderRequest)(nil), // 6: dengbei.node.v1.ItemOrderRequest
-	(*ItemOrderReply)(nil),   // 7: dengbei.node.v1.ItemOrderReply
-	(*GetItemsRequest)(nil),  // 8: dengbei.node.v1.GetItemsRequest
-	(*GetItemsReply)(nil),    // 9: dengbei.node.v1.GetItemsReply
-	(*ItemsStart)(nil),       // 10: dengbei.node.v1.ItemsStart
-	(*ItemStart)(nil),        // 11: dengbei.node.v1.ItemStart
-	(*PaperCheck)(nil),       // 12: dengbei.node.v1.PaperCheck
-	(*LaterEvent)(nil),       // 13: dengbei.node.v1.LaterEvent
+	(*ItemScan)(nil),         // 1: dengbei.node.v1.ItemScan
+	(*ItemConversion)(nil),   // 2: dengbei.node.v1.ItemConversion
+	(*ItemFile)(nil),         // 3: dengbei.node.v1.ItemFile
+	(*ItemElement)(nil),      // 4: dengbei.node.v1.ItemElement
+	(*ShowItemRequest)(nil),  // 5: dengbei.node.v1.ShowItemRequest
+	(*ItemProofReply)(nil),   // 6: dengbei.node.v1.ItemProofReply
+	(*ItemOrderRequest)(nil), // 7: dengbei.node.v1.ItemOrderRequest
+	(*ItemOrderReply)(nil),   // 8: dengbei.node.v1.ItemOrderReply
+	(*GetItemsRequest)(nil),  // 9: dengbei.node.v1.GetItemsRequest
+	(*GetItemsReply)(nil),    // 10: dengbei.node.v1.GetItemsReply
+	(*ItemsStart)(nil),       // 11: dengbei.node.v1.ItemsStart
+	(*ItemStart)(nil),        // 12: dengbei.node.v1.ItemStart
+	(*PaperCheck)(nil),       // 13: dengbei.node.v1.PaperCheck
+	(*LaterEvent)(nil),       // 14: dengbei.node.v1.LaterEvent
 }
 var file_node_nodepb_item_proto_depIdxs = []int32{
-	2,  // 0: dengbei.node.v1.Item.files:type_name -> dengbei.node.v1.ItemFile
-	3,  // 1: dengbei.node.v1.Item.metadata:type_name -> dengbei.node.v1.ItemElement
-	1,  // 2: dengbei.node.v1.Item.conversions:type_name -> dengbei.node.v1.ItemConversion
-	12, // 3: dengbei.node.v1.ItemProofReply.check:type_name -> dengbei.node.v1.PaperCheck
-	13, // 4: dengbei.node.v1.ItemProofReply.changes:type_name -> dengbei.node.v1.LaterEvent
-	10, // 5: dengbei.node.v1.GetItemsReply.start:type_name -> dengbei.node.v1.ItemsStart
-	11, // 6: dengbei.node.v1.GetItemsReply.item:type_name -> dengbei.node.v1.ItemStart
-	2,  // 7: dengbei.node.v1.GetItemsReply.file:type_name -> dengbei.node.v1.ItemFile
-	0,  // 8: dengbei.node.v1.ItemStart.item:type_name -> dengbei.node.v1.Item
-	4,  // 9: dengbei.node.v1.Items.Show:input_type -> dengbei.node.v1.ShowItemRequest
-	4,  // 10: dengbei.node.v1.Items.Proof:input_type -> dengbei.node.v1.ShowItemRequest
-	8,  // 11: dengbei.node.v1.Items.Get:input_type -> dengbei.node.v1.GetItemsRequest
-	6,  // 12: dengbei.node.v1.ItemOrders.Order:input_type -> dengbei.node.v1.ItemOrderRequest
-	0,  // 13: dengbei.node.v1.Items.Show:output_type -> dengbei.node.v1.Item
-	5,  // 14: dengbei.node.v1.Items.Proof:output_type -> dengbei.node.v1.ItemProofReply
-	9,  // 15: dengbei.node.v1.Items.Get:output_type -> dengbei.node.v1.GetItemsReply
-	7,  // 16: dengbei.node.v1.ItemOrders.Order:output_type -> dengbei.node.v1.ItemOrderReply
-	13, // [13:17] is the sub-list for method output_type
-	9,  // [9:13] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	3,  // 0: dengbei.node.v1.Item.files:type_name -> dengbei.node.v1.ItemFile
+	4,  // 1: dengbei.node.v1.Item.metadata:type_name -> dengbei.node.v1.ItemElement
+	2,  // 2: dengbei.node.v1.Item.conversions:type_name -> dengbei.node.v1.ItemConversion
+	1,  // 3: dengbei.node.v1.Item.scans:type_name -> dengbei.node.v1.ItemScan
+	3,  // 4: dengbei.node.v1.ItemScan.files:type_name -> dengbei.node.v1.ItemFile
+	13, // 5: dengbei.node.v1.ItemProofReply.check:type_name -> dengbei.node.v1.PaperCheck
+	14, // 6: dengbei.node.v1.ItemProofReply.changes:type_name -> dengbei.node.v1.LaterEvent
+	11, // 7: dengbei.node.v1.GetItemsReply.start:type_name -> dengbei.node.v1.ItemsStart
+	12, // 8: dengbei.node.v1.GetItemsReply.item:type_name -> dengbei.node.v1.ItemStart
+	3,  // 9: dengbei.node.v1.GetItemsReply.file:type_name -> dengbei.node.v1.ItemFile
+	0,  // 10: dengbei.node.v1.ItemStart.item:type_name -> dengbei.node.v1.Item
+	5,  // 11: dengbei.node.v1.Items.Show:input_type -> dengbei.node.v1.ShowItemRequest
+	5,  // 12: dengbei.node.v1.Items.Proof:input_type -> dengbei.node.v1.ShowItemRequest
+	9,  // 13: dengbei.node.v1.Items.Get:input_type -> dengbei.node.v1.GetItemsRequest
+	7,  // 14: dengbei.node.v1.ItemOrders.Order:input_type -> dengbei.node.v1.ItemOrderRequest
+	0,  // 15: dengbei.node.v1.Items.Show:output_type -> dengbei.node.v1.Item
+	6,  // 16: dengbei.node.v1.Items.Proof:output_type -> dengbei.node.v1.ItemProofReply
+	10, // 17: dengbei.node.v1.Items.Get:output_type -> dengbei.node.v1.GetItemsReply
+	8,  // 18: dengbei.node.v1.ItemOrders.Order:output_type -> dengbei.node.v1.ItemOrderReply
+	15, // [15:19] is the sub-list for method output_type
+	11, // [11:15] is the sub-list for method input_type
+	11, // [11:11] is the sub-list for extension type_name
+	11, // [11:11] is the sub-list for extension extendee
+	0,  // [0:11] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_item_proto_init() }
@@ -1209,7 +1349,7 @@ func file_node_nodepb_item_proto_init() {
 	file_node_nodepb_message_proto_init()
 	file_node_nodepb_paper_proto_init()
 	file_node_nodepb_rule_proto_init()
-	file_node_nodepb_item_proto_msgTypes[9].OneofWrappers = []any{
+	file_node_nodepb_item_proto_msgTypes[10].OneofWrappers = []any{
 		(*GetItemsReply_Start)(nil),
 		(*GetItemsReply_Item)(nil),
 		(*GetItemsReply_File)(nil),
@@ -1221,7 +1361,7 @@ func file_node_nodepb_item_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_item_proto_rawDesc), len(file_node_nodepb_item_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   13,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

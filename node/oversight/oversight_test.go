@@ -155,6 +155,8 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterImportsServer(server, nodepb.UnimplementedImportsServer{})
 	nodepb.RegisterImportChecksServer(server, nodepb.UnimplementedImportChecksServer{})
 	nodepb.RegisterFondsNamesServer(server, nodepb.UnimplementedFondsNamesServer{})
+	nodepb.RegisterImportChangesServer(server, nodepb.UnimplementedImportChangesServer{})
+	nodepb.RegisterItemScansServer(server, nodepb.UnimplementedItemScansServer{})
 	nodepb.RegisterItemSearchServer(server, nodepb.UnimplementedItemSearchServer{})
 	nodepb.RegisterSuspectVersionsServer(server, nodepb.UnimplementedSuspectVersionsServer{})
 	nodepb.RegisterSeriesServer(server, nodepb.UnimplementedSeriesServer{})

@@ -125,6 +125,8 @@ type Client struct {
 	FullText       nodepb.FullTextClient
 	Imports        nodepb.ImportsClient
 	ImportChecks   nodepb.ImportChecksClient
+	ImportChanges  nodepb.ImportChangesClient
+	ItemScans      nodepb.ItemScansClient
 	Series         nodepb.SeriesClient
 	CAEscrow       nodepb.CAEscrowClient
 
@@ -274,6 +276,8 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		FullText:       nodepb.NewFullTextClient(conn),
 		Imports:        nodepb.NewImportsClient(conn),
 		ImportChecks:   nodepb.NewImportChecksClient(conn),
+		ImportChanges:  nodepb.NewImportChangesClient(conn),
+		ItemScans:      nodepb.NewItemScansClient(conn),
 		Series:         nodepb.NewSeriesClient(conn),
 		CAEscrow:       nodepb.NewCAEscrowClient(conn),
 		conn:           conn,

@@ -3435,7 +3435,10 @@ type RegisterSubmission struct {
 	Converts string `protobuf:"bytes,65,opt,name=converts,proto3" json:"converts,omitempty"`
 	// The authority made the only record itself, of its archive's holdings. registrant is the archive's own unit, and registrant_signature that of
 	// the authority's receipt key over the import statement. Level 6.
-	Import        *Import `protobuf:"bytes,66,opt,name=import,proto3" json:"import,omitempty"`
+	Import *Import `protobuf:"bytes,66,opt,name=import,proto3" json:"import,omitempty"`
+	// The authority made the only record itself, of new scans of items in its archive's custody. registrant_signature is that of the authority's
+	// receipt key over the scan statement. Level 7.
+	ScanOf        *ScanOf `protobuf:"bytes,67,opt,name=scan_of,json=scanOf,proto3" json:"scan_of,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3561,6 +3564,66 @@ func (x *RegisterSubmission) GetImport() *Import {
 	return nil
 }
 
+func (x *RegisterSubmission) GetScanOf() *ScanOf {
+	if x != nil {
+		return x.ScanOf
+	}
+	return nil
+}
+
+// ScanOf links a record of new scans to their items: its n-th item is a scan of the item with the n-th ordinal.
+type ScanOf struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`                  // of the items' record
+	Ordinals      []uint32               `protobuf:"varint,2,rep,packed,name=ordinals,proto3" json:"ordinals,omitempty"` // ascending, from 1
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ScanOf) Reset() {
+	*x = ScanOf{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ScanOf) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ScanOf) ProtoMessage() {}
+
+func (x *ScanOf) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ScanOf.ProtoReflect.Descriptor instead.
+func (*ScanOf) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{26}
+}
+
+func (x *ScanOf) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *ScanOf) GetOrdinals() []uint32 {
+	if x != nil {
+		return x.Ordinals
+	}
+	return nil
+}
+
 // Import marks a record of the holdings that an archive already had (存量导入). It outlives a purge, so it holds no text.
 type Import struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -3572,7 +3635,7 @@ type Import struct {
 
 func (x *Import) Reset() {
 	*x = Import{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	mi := &file_registry_registrypb_command_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3584,7 +3647,7 @@ func (x *Import) String() string {
 func (*Import) ProtoMessage() {}
 
 func (x *Import) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[26]
+	mi := &file_registry_registrypb_command_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3597,7 +3660,7 @@ func (x *Import) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Import.ProtoReflect.Descriptor instead.
 func (*Import) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{26}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Import) GetPlan() []byte {
@@ -3628,7 +3691,7 @@ type RelocateSubmission struct {
 
 func (x *RelocateSubmission) Reset() {
 	*x = RelocateSubmission{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[27]
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3640,7 +3703,7 @@ func (x *RelocateSubmission) String() string {
 func (*RelocateSubmission) ProtoMessage() {}
 
 func (x *RelocateSubmission) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[27]
+	mi := &file_registry_registrypb_command_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3653,7 +3716,7 @@ func (x *RelocateSubmission) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RelocateSubmission.ProtoReflect.Descriptor instead.
 func (*RelocateSubmission) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{27}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *RelocateSubmission) GetSubmission() []byte {
@@ -3705,7 +3768,7 @@ type DeclareLoss struct {
 
 func (x *DeclareLoss) Reset() {
 	*x = DeclareLoss{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3717,7 +3780,7 @@ func (x *DeclareLoss) String() string {
 func (*DeclareLoss) ProtoMessage() {}
 
 func (x *DeclareLoss) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[28]
+	mi := &file_registry_registrypb_command_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3730,7 +3793,7 @@ func (x *DeclareLoss) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeclareLoss.ProtoReflect.Descriptor instead.
 func (*DeclareLoss) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{28}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *DeclareLoss) GetAuthority() string {
@@ -3822,7 +3885,7 @@ type NewRecord struct {
 
 func (x *NewRecord) Reset() {
 	*x = NewRecord{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3834,7 +3897,7 @@ func (x *NewRecord) String() string {
 func (*NewRecord) ProtoMessage() {}
 
 func (x *NewRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[29]
+	mi := &file_registry_registrypb_command_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3847,7 +3910,7 @@ func (x *NewRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NewRecord.ProtoReflect.Descriptor instead.
 func (*NewRecord) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{29}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *NewRecord) GetOpenSeed() []byte {
@@ -3939,7 +4002,7 @@ type PutItemRoots struct {
 
 func (x *PutItemRoots) Reset() {
 	*x = PutItemRoots{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3951,7 +4014,7 @@ func (x *PutItemRoots) String() string {
 func (*PutItemRoots) ProtoMessage() {}
 
 func (x *PutItemRoots) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[30]
+	mi := &file_registry_registrypb_command_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3964,7 +4027,7 @@ func (x *PutItemRoots) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutItemRoots.ProtoReflect.Descriptor instead.
 func (*PutItemRoots) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{30}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *PutItemRoots) GetAuthority() string {
@@ -4002,7 +4065,7 @@ type Amendment struct {
 
 func (x *Amendment) Reset() {
 	*x = Amendment{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4014,7 +4077,7 @@ func (x *Amendment) String() string {
 func (*Amendment) ProtoMessage() {}
 
 func (x *Amendment) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[31]
+	mi := &file_registry_registrypb_command_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4027,7 +4090,7 @@ func (x *Amendment) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Amendment.ProtoReflect.Descriptor instead.
 func (*Amendment) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{31}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Amendment) GetNumber() string {
@@ -4084,7 +4147,7 @@ type Notice struct {
 
 func (x *Notice) Reset() {
 	*x = Notice{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4096,7 +4159,7 @@ func (x *Notice) String() string {
 func (*Notice) ProtoMessage() {}
 
 func (x *Notice) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[32]
+	mi := &file_registry_registrypb_command_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4109,7 +4172,7 @@ func (x *Notice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Notice.ProtoReflect.Descriptor instead.
 func (*Notice) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{32}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Notice) GetSeq() uint64 {
@@ -4200,7 +4263,7 @@ type PrepareCancellation struct {
 
 func (x *PrepareCancellation) Reset() {
 	*x = PrepareCancellation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4212,7 +4275,7 @@ func (x *PrepareCancellation) String() string {
 func (*PrepareCancellation) ProtoMessage() {}
 
 func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[33]
+	mi := &file_registry_registrypb_command_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4225,7 +4288,7 @@ func (x *PrepareCancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellation.ProtoReflect.Descriptor instead.
 func (*PrepareCancellation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{33}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *PrepareCancellation) GetAuthority() string {
@@ -4307,7 +4370,7 @@ type CancelRecord struct {
 
 func (x *CancelRecord) Reset() {
 	*x = CancelRecord{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4319,7 +4382,7 @@ func (x *CancelRecord) String() string {
 func (*CancelRecord) ProtoMessage() {}
 
 func (x *CancelRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[34]
+	mi := &file_registry_registrypb_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4332,7 +4395,7 @@ func (x *CancelRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRecord.ProtoReflect.Descriptor instead.
 func (*CancelRecord) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{34}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *CancelRecord) GetAuthority() string {
@@ -4403,7 +4466,7 @@ type Event struct {
 
 func (x *Event) Reset() {
 	*x = Event{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4415,7 +4478,7 @@ func (x *Event) String() string {
 func (*Event) ProtoMessage() {}
 
 func (x *Event) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[35]
+	mi := &file_registry_registrypb_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4428,7 +4491,7 @@ func (x *Event) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Event.ProtoReflect.Descriptor instead.
 func (*Event) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{35}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Event) GetId() []byte {
@@ -4518,7 +4581,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4530,7 +4593,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[36]
+	mi := &file_registry_registrypb_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4543,7 +4606,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{36}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Verification) GetId() []byte {
@@ -4629,6 +4692,8 @@ type Record struct {
 	Transfer            []byte                 `protobuf:"bytes,60,opt,name=transfer,proto3" json:"transfer,omitempty"`                                                     // ID of the transfer to the archive that it is or was in; empty = none
 	TransferredAtMillis int64                  `protobuf:"varint,61,opt,name=transferred_at_millis,json=transferredAtMillis,proto3" json:"transferred_at_millis,omitempty"` // since when the archive has custody; 0 = its unit has
 	Import              *Import                `protobuf:"bytes,66,opt,name=import,proto3" json:"import,omitempty"`                                                         // as in its registration; the archive has had custody since then, without a transfer
+	ScanOf              *ScanOf                `protobuf:"bytes,67,opt,name=scan_of,json=scanOf,proto3" json:"scan_of,omitempty"`                                           // as in its registration; the archive has had custody since then
+	Scans               []uint64               `protobuf:"varint,68,rep,packed,name=scans,proto3" json:"scans,omitempty"`                                                   // positions of the records with new scans of its items, oldest first
 	Disposal            []byte                 `protobuf:"bytes,96,opt,name=disposal,proto3" json:"disposal,omitempty"`                                                     // of the appraisal or order by which its content was destroyed; empty = it was not
 	Expired             bool                   `protobuf:"varint,100,opt,name=expired,proto3" json:"expired,omitempty"`                                                     // its content went by the retention rule of its series
 	DestroyedAtMillis   int64                  `protobuf:"varint,97,opt,name=destroyed_at_millis,json=destroyedAtMillis,proto3" json:"destroyed_at_millis,omitempty"`
@@ -4645,7 +4710,7 @@ type Record struct {
 
 func (x *Record) Reset() {
 	*x = Record{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4657,7 +4722,7 @@ func (x *Record) String() string {
 func (*Record) ProtoMessage() {}
 
 func (x *Record) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[37]
+	mi := &file_registry_registrypb_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4670,7 +4735,7 @@ func (x *Record) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Record.ProtoReflect.Descriptor instead.
 func (*Record) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{37}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Record) GetSeq() uint64 {
@@ -4890,6 +4955,20 @@ func (x *Record) GetImport() *Import {
 	return nil
 }
 
+func (x *Record) GetScanOf() *ScanOf {
+	if x != nil {
+		return x.ScanOf
+	}
+	return nil
+}
+
+func (x *Record) GetScans() []uint64 {
+	if x != nil {
+		return x.Scans
+	}
+	return nil
+}
+
 func (x *Record) GetDisposal() []byte {
 	if x != nil {
 		return x.Disposal
@@ -4980,7 +5059,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4992,7 +5071,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[38]
+	mi := &file_registry_registrypb_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5005,7 +5084,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{38}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Receipt) GetRepository() string {
@@ -5094,7 +5173,7 @@ type PutReceipt struct {
 
 func (x *PutReceipt) Reset() {
 	*x = PutReceipt{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5106,7 +5185,7 @@ func (x *PutReceipt) String() string {
 func (*PutReceipt) ProtoMessage() {}
 
 func (x *PutReceipt) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[39]
+	mi := &file_registry_registrypb_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5119,7 +5198,7 @@ func (x *PutReceipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutReceipt.ProtoReflect.Descriptor instead.
 func (*PutReceipt) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{39}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PutReceipt) GetReceipt() *Receipt {
@@ -5141,7 +5220,7 @@ type PublishCheckpoint struct {
 
 func (x *PublishCheckpoint) Reset() {
 	*x = PublishCheckpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5153,7 +5232,7 @@ func (x *PublishCheckpoint) String() string {
 func (*PublishCheckpoint) ProtoMessage() {}
 
 func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[40]
+	mi := &file_registry_registrypb_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5166,7 +5245,7 @@ func (x *PublishCheckpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PublishCheckpoint.ProtoReflect.Descriptor instead.
 func (*PublishCheckpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{40}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *PublishCheckpoint) GetSize() uint64 {
@@ -5204,7 +5283,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5216,7 +5295,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[41]
+	mi := &file_registry_registrypb_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5229,7 +5308,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{41}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Checkpoint) GetSize() uint64 {
@@ -5279,7 +5358,7 @@ type SignStatement struct {
 
 func (x *SignStatement) Reset() {
 	*x = SignStatement{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5291,7 +5370,7 @@ func (x *SignStatement) String() string {
 func (*SignStatement) ProtoMessage() {}
 
 func (x *SignStatement) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[42]
+	mi := &file_registry_registrypb_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5304,7 +5383,7 @@ func (x *SignStatement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignStatement.ProtoReflect.Descriptor instead.
 func (*SignStatement) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{42}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *SignStatement) GetAuthority() string {
@@ -5338,7 +5417,7 @@ type StatementSignature struct {
 
 func (x *StatementSignature) Reset() {
 	*x = StatementSignature{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5350,7 +5429,7 @@ func (x *StatementSignature) String() string {
 func (*StatementSignature) ProtoMessage() {}
 
 func (x *StatementSignature) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[43]
+	mi := &file_registry_registrypb_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5363,7 +5442,7 @@ func (x *StatementSignature) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatementSignature.ProtoReflect.Descriptor instead.
 func (*StatementSignature) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{43}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *StatementSignature) GetSeq() uint64 {
@@ -5396,7 +5475,7 @@ type PutEscrow struct {
 
 func (x *PutEscrow) Reset() {
 	*x = PutEscrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5408,7 +5487,7 @@ func (x *PutEscrow) String() string {
 func (*PutEscrow) ProtoMessage() {}
 
 func (x *PutEscrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[44]
+	mi := &file_registry_registrypb_command_proto_msgTypes[45]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5421,7 +5500,7 @@ func (x *PutEscrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutEscrow.ProtoReflect.Descriptor instead.
 func (*PutEscrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{44}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
 }
 
 func (x *PutEscrow) GetCode() string {
@@ -5482,7 +5561,7 @@ type Escrow struct {
 
 func (x *Escrow) Reset() {
 	*x = Escrow{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5494,7 +5573,7 @@ func (x *Escrow) String() string {
 func (*Escrow) ProtoMessage() {}
 
 func (x *Escrow) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[45]
+	mi := &file_registry_registrypb_command_proto_msgTypes[46]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5507,7 +5586,7 @@ func (x *Escrow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Escrow.ProtoReflect.Descriptor instead.
 func (*Escrow) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{45}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
 }
 
 func (x *Escrow) GetCode() string {
@@ -5578,7 +5657,7 @@ type MoveCA struct {
 
 func (x *MoveCA) Reset() {
 	*x = MoveCA{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5590,7 +5669,7 @@ func (x *MoveCA) String() string {
 func (*MoveCA) ProtoMessage() {}
 
 func (x *MoveCA) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[46]
+	mi := &file_registry_registrypb_command_proto_msgTypes[47]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5603,7 +5682,7 @@ func (x *MoveCA) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MoveCA.ProtoReflect.Descriptor instead.
 func (*MoveCA) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{46}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
 }
 
 func (x *MoveCA) GetCode() string {
@@ -5644,7 +5723,7 @@ type RecoverNetwork struct {
 
 func (x *RecoverNetwork) Reset() {
 	*x = RecoverNetwork{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5656,7 +5735,7 @@ func (x *RecoverNetwork) String() string {
 func (*RecoverNetwork) ProtoMessage() {}
 
 func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[47]
+	mi := &file_registry_registrypb_command_proto_msgTypes[48]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5669,7 +5748,7 @@ func (x *RecoverNetwork) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverNetwork.ProtoReflect.Descriptor instead.
 func (*RecoverNetwork) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{47}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
 }
 
 func (x *RecoverNetwork) GetSurvivor() string {
@@ -5734,7 +5813,7 @@ type LossNotice struct {
 
 func (x *LossNotice) Reset() {
 	*x = LossNotice{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5746,7 +5825,7 @@ func (x *LossNotice) String() string {
 func (*LossNotice) ProtoMessage() {}
 
 func (x *LossNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[48]
+	mi := &file_registry_registrypb_command_proto_msgTypes[49]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5759,7 +5838,7 @@ func (x *LossNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LossNotice.ProtoReflect.Descriptor instead.
 func (*LossNotice) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{48}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
 }
 
 func (x *LossNotice) GetLost() []string {
@@ -5804,7 +5883,7 @@ type Continuation struct {
 
 func (x *Continuation) Reset() {
 	*x = Continuation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5816,7 +5895,7 @@ func (x *Continuation) String() string {
 func (*Continuation) ProtoMessage() {}
 
 func (x *Continuation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[49]
+	mi := &file_registry_registrypb_command_proto_msgTypes[50]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5829,7 +5908,7 @@ func (x *Continuation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Continuation.ProtoReflect.Descriptor instead.
 func (*Continuation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{49}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
 }
 
 func (x *Continuation) GetNotice() *LossNotice {
@@ -5880,7 +5959,7 @@ type SerialJump struct {
 
 func (x *SerialJump) Reset() {
 	*x = SerialJump{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5892,7 +5971,7 @@ func (x *SerialJump) String() string {
 func (*SerialJump) ProtoMessage() {}
 
 func (x *SerialJump) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[50]
+	mi := &file_registry_registrypb_command_proto_msgTypes[51]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5905,7 +5984,7 @@ func (x *SerialJump) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SerialJump.ProtoReflect.Descriptor instead.
 func (*SerialJump) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{50}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
 }
 
 func (x *SerialJump) GetYear() uint32 {
@@ -5948,7 +6027,7 @@ type NetworkRecovery struct {
 
 func (x *NetworkRecovery) Reset() {
 	*x = NetworkRecovery{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5960,7 +6039,7 @@ func (x *NetworkRecovery) String() string {
 func (*NetworkRecovery) ProtoMessage() {}
 
 func (x *NetworkRecovery) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[51]
+	mi := &file_registry_registrypb_command_proto_msgTypes[52]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5973,7 +6052,7 @@ func (x *NetworkRecovery) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NetworkRecovery.ProtoReflect.Descriptor instead.
 func (*NetworkRecovery) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{51}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
 }
 
 func (x *NetworkRecovery) GetContinuation() *Continuation {
@@ -6011,7 +6090,7 @@ type ConfirmDecisions struct {
 
 func (x *ConfirmDecisions) Reset() {
 	*x = ConfirmDecisions{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6023,7 +6102,7 @@ func (x *ConfirmDecisions) String() string {
 func (*ConfirmDecisions) ProtoMessage() {}
 
 func (x *ConfirmDecisions) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[52]
+	mi := &file_registry_registrypb_command_proto_msgTypes[53]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6036,7 +6115,7 @@ func (x *ConfirmDecisions) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmDecisions.ProtoReflect.Descriptor instead.
 func (*ConfirmDecisions) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{52}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
 }
 
 func (x *ConfirmDecisions) GetCode() string {
@@ -6087,7 +6166,7 @@ type PutSM2Key struct {
 
 func (x *PutSM2Key) Reset() {
 	*x = PutSM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6099,7 +6178,7 @@ func (x *PutSM2Key) String() string {
 func (*PutSM2Key) ProtoMessage() {}
 
 func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[53]
+	mi := &file_registry_registrypb_command_proto_msgTypes[54]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6112,7 +6191,7 @@ func (x *PutSM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutSM2Key.ProtoReflect.Descriptor instead.
 func (*PutSM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{53}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
 }
 
 func (x *PutSM2Key) GetAuthority() string {
@@ -6154,7 +6233,7 @@ type SM2Key struct {
 
 func (x *SM2Key) Reset() {
 	*x = SM2Key{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6166,7 +6245,7 @@ func (x *SM2Key) String() string {
 func (*SM2Key) ProtoMessage() {}
 
 func (x *SM2Key) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[54]
+	mi := &file_registry_registrypb_command_proto_msgTypes[55]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6179,7 +6258,7 @@ func (x *SM2Key) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SM2Key.ProtoReflect.Descriptor instead.
 func (*SM2Key) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{54}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
 }
 
 func (x *SM2Key) GetVkey() string {
@@ -6216,7 +6295,7 @@ type Timestamp struct {
 
 func (x *Timestamp) Reset() {
 	*x = Timestamp{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6228,7 +6307,7 @@ func (x *Timestamp) String() string {
 func (*Timestamp) ProtoMessage() {}
 
 func (x *Timestamp) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[55]
+	mi := &file_registry_registrypb_command_proto_msgTypes[56]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6241,7 +6320,7 @@ func (x *Timestamp) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Timestamp.ProtoReflect.Descriptor instead.
 func (*Timestamp) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{55}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
 }
 
 func (x *Timestamp) GetAuthority() string {
@@ -6343,7 +6422,7 @@ type Network struct {
 
 func (x *Network) Reset() {
 	*x = Network{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6355,7 +6434,7 @@ func (x *Network) String() string {
 func (*Network) ProtoMessage() {}
 
 func (x *Network) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[56]
+	mi := &file_registry_registrypb_command_proto_msgTypes[57]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6368,7 +6447,7 @@ func (x *Network) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Network.ProtoReflect.Descriptor instead.
 func (*Network) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{56}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
 }
 
 func (x *Network) GetName() string {
@@ -6527,7 +6606,7 @@ type PolicyNote struct {
 
 func (x *PolicyNote) Reset() {
 	*x = PolicyNote{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6539,7 +6618,7 @@ func (x *PolicyNote) String() string {
 func (*PolicyNote) ProtoMessage() {}
 
 func (x *PolicyNote) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[57]
+	mi := &file_registry_registrypb_command_proto_msgTypes[58]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6552,7 +6631,7 @@ func (x *PolicyNote) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PolicyNote.ProtoReflect.Descriptor instead.
 func (*PolicyNote) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{57}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
 }
 
 func (x *PolicyNote) GetSeq() uint64 {
@@ -6616,7 +6695,7 @@ type AuthorityKey struct {
 
 func (x *AuthorityKey) Reset() {
 	*x = AuthorityKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6628,7 +6707,7 @@ func (x *AuthorityKey) String() string {
 func (*AuthorityKey) ProtoMessage() {}
 
 func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[58]
+	mi := &file_registry_registrypb_command_proto_msgTypes[59]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6641,7 +6720,7 @@ func (x *AuthorityKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityKey.ProtoReflect.Descriptor instead.
 func (*AuthorityKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{58}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{59}
 }
 
 func (x *AuthorityKey) GetCode() string {
@@ -6680,7 +6759,7 @@ type RotateKeys struct {
 
 func (x *RotateKeys) Reset() {
 	*x = RotateKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[59]
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6692,7 +6771,7 @@ func (x *RotateKeys) String() string {
 func (*RotateKeys) ProtoMessage() {}
 
 func (x *RotateKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[59]
+	mi := &file_registry_registrypb_command_proto_msgTypes[60]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6705,7 +6784,7 @@ func (x *RotateKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateKeys.ProtoReflect.Descriptor instead.
 func (*RotateKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{59}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{60}
 }
 
 func (x *RotateKeys) GetCode() string {
@@ -6764,7 +6843,7 @@ type RetireKeys struct {
 
 func (x *RetireKeys) Reset() {
 	*x = RetireKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	mi := &file_registry_registrypb_command_proto_msgTypes[61]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6776,7 +6855,7 @@ func (x *RetireKeys) String() string {
 func (*RetireKeys) ProtoMessage() {}
 
 func (x *RetireKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[60]
+	mi := &file_registry_registrypb_command_proto_msgTypes[61]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6789,7 +6868,7 @@ func (x *RetireKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RetireKeys.ProtoReflect.Descriptor instead.
 func (*RetireKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{60}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{61}
 }
 
 func (x *RetireKeys) GetCode() string {
@@ -6839,7 +6918,7 @@ type RotateLogKey struct {
 
 func (x *RotateLogKey) Reset() {
 	*x = RotateLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[61]
+	mi := &file_registry_registrypb_command_proto_msgTypes[62]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6851,7 +6930,7 @@ func (x *RotateLogKey) String() string {
 func (*RotateLogKey) ProtoMessage() {}
 
 func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[61]
+	mi := &file_registry_registrypb_command_proto_msgTypes[62]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6864,7 +6943,7 @@ func (x *RotateLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RotateLogKey.ProtoReflect.Descriptor instead.
 func (*RotateLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{61}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{62}
 }
 
 func (x *RotateLogKey) GetVkey() string {
@@ -6899,7 +6978,7 @@ type LogKeyCopy struct {
 
 func (x *LogKeyCopy) Reset() {
 	*x = LogKeyCopy{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[62]
+	mi := &file_registry_registrypb_command_proto_msgTypes[63]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6911,7 +6990,7 @@ func (x *LogKeyCopy) String() string {
 func (*LogKeyCopy) ProtoMessage() {}
 
 func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[62]
+	mi := &file_registry_registrypb_command_proto_msgTypes[63]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6924,7 +7003,7 @@ func (x *LogKeyCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogKeyCopy.ProtoReflect.Descriptor instead.
 func (*LogKeyCopy) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{62}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{63}
 }
 
 func (x *LogKeyCopy) GetCode() string {
@@ -6961,7 +7040,7 @@ type ConfirmLogKey struct {
 
 func (x *ConfirmLogKey) Reset() {
 	*x = ConfirmLogKey{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[63]
+	mi := &file_registry_registrypb_command_proto_msgTypes[64]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6973,7 +7052,7 @@ func (x *ConfirmLogKey) String() string {
 func (*ConfirmLogKey) ProtoMessage() {}
 
 func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[63]
+	mi := &file_registry_registrypb_command_proto_msgTypes[64]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6986,7 +7065,7 @@ func (x *ConfirmLogKey) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmLogKey.ProtoReflect.Descriptor instead.
 func (*ConfirmLogKey) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{63}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{64}
 }
 
 func (x *ConfirmLogKey) GetCode() string {
@@ -7026,7 +7105,7 @@ type NoteKeys struct {
 
 func (x *NoteKeys) Reset() {
 	*x = NoteKeys{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[64]
+	mi := &file_registry_registrypb_command_proto_msgTypes[65]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7038,7 +7117,7 @@ func (x *NoteKeys) String() string {
 func (*NoteKeys) ProtoMessage() {}
 
 func (x *NoteKeys) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[64]
+	mi := &file_registry_registrypb_command_proto_msgTypes[65]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7051,7 +7130,7 @@ func (x *NoteKeys) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NoteKeys.ProtoReflect.Descriptor instead.
 func (*NoteKeys) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{64}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{65}
 }
 
 // Invitation is a token that was given out.
@@ -7065,7 +7144,7 @@ type Invitation struct {
 
 func (x *Invitation) Reset() {
 	*x = Invitation{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[65]
+	mi := &file_registry_registrypb_command_proto_msgTypes[66]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7077,7 +7156,7 @@ func (x *Invitation) String() string {
 func (*Invitation) ProtoMessage() {}
 
 func (x *Invitation) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[65]
+	mi := &file_registry_registrypb_command_proto_msgTypes[66]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7090,7 +7169,7 @@ func (x *Invitation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Invitation.ProtoReflect.Descriptor instead.
 func (*Invitation) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{65}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{66}
 }
 
 func (x *Invitation) GetInvite() *InviteMember {
@@ -7119,7 +7198,7 @@ type PutTextBackup struct {
 
 func (x *PutTextBackup) Reset() {
 	*x = PutTextBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[66]
+	mi := &file_registry_registrypb_command_proto_msgTypes[67]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7131,7 +7210,7 @@ func (x *PutTextBackup) String() string {
 func (*PutTextBackup) ProtoMessage() {}
 
 func (x *PutTextBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[66]
+	mi := &file_registry_registrypb_command_proto_msgTypes[67]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7144,7 +7223,7 @@ func (x *PutTextBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTextBackup.ProtoReflect.Descriptor instead.
 func (*PutTextBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{66}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{67}
 }
 
 func (x *PutTextBackup) GetAuthority() string {
@@ -7181,7 +7260,7 @@ type RewriteBackup struct {
 
 func (x *RewriteBackup) Reset() {
 	*x = RewriteBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[67]
+	mi := &file_registry_registrypb_command_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7193,7 +7272,7 @@ func (x *RewriteBackup) String() string {
 func (*RewriteBackup) ProtoMessage() {}
 
 func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[67]
+	mi := &file_registry_registrypb_command_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7206,7 +7285,7 @@ func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewriteBackup.ProtoReflect.Descriptor instead.
 func (*RewriteBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{67}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *RewriteBackup) GetAuthority() string {
@@ -7258,7 +7337,7 @@ type ReleaseRecords struct {
 
 func (x *ReleaseRecords) Reset() {
 	*x = ReleaseRecords{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[68]
+	mi := &file_registry_registrypb_command_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7270,7 +7349,7 @@ func (x *ReleaseRecords) String() string {
 func (*ReleaseRecords) ProtoMessage() {}
 
 func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[68]
+	mi := &file_registry_registrypb_command_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7283,7 +7362,7 @@ func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRecords.ProtoReflect.Descriptor instead.
 func (*ReleaseRecords) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{68}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *ReleaseRecords) GetAuthority() string {
@@ -7376,7 +7455,7 @@ type AuthorityChain struct {
 
 func (x *AuthorityChain) Reset() {
 	*x = AuthorityChain{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[69]
+	mi := &file_registry_registrypb_command_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7388,7 +7467,7 @@ func (x *AuthorityChain) String() string {
 func (*AuthorityChain) ProtoMessage() {}
 
 func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[69]
+	mi := &file_registry_registrypb_command_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7401,7 +7480,7 @@ func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityChain.ProtoReflect.Descriptor instead.
 func (*AuthorityChain) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{69}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *AuthorityChain) GetAuthority() string {
@@ -7735,7 +7814,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vbytes_added\x18\v \x01(\x04R\n" +
 	"bytesAdded\x12\x14\n" +
 	"\x05scope\x18P \x01(\tR\x05scope\x12\x1a\n" +
-	"\bdisposal\x18` \x01(\fR\bdisposal\"\xfc\x03\n" +
+	"\bdisposal\x18` \x01(\fR\bdisposal\"\xb2\x04\n" +
 	"\x12RegisterSubmission\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\fR\n" +
@@ -7754,7 +7833,11 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"sealedCase\x12\x16\n" +
 	"\x06series\x18n \x01(\tR\x06series\x12\x1a\n" +
 	"\bconverts\x18A \x01(\tR\bconverts\x123\n" +
-	"\x06import\x18B \x01(\v2\x1b.dengbei.registry.v1.ImportR\x06import\"2\n" +
+	"\x06import\x18B \x01(\v2\x1b.dengbei.registry.v1.ImportR\x06import\x124\n" +
+	"\ascan_of\x18C \x01(\v2\x1b.dengbei.registry.v1.ScanOfR\x06scanOf\"6\n" +
+	"\x06ScanOf\x12\x10\n" +
+	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x1a\n" +
+	"\bordinals\x18\x02 \x03(\rR\bordinals\"2\n" +
 	"\x06Import\x12\x12\n" +
 	"\x04plan\x18\x01 \x01(\fR\x04plan\x12\x14\n" +
 	"\x05group\x18\x02 \x01(\fR\x05group\"\xb2\x01\n" +
@@ -7859,7 +7942,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06answer\x18\x04 \x01(\fR\x06answer\x12\x18\n" +
 	"\arecords\x18\x05 \x03(\x04R\arecords\x12&\n" +
 	"\x0fasked_at_millis\x18\x06 \x01(\x03R\raskedAtMillis\x12,\n" +
-	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\x9e\r\n" +
+	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xea\r\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x1c\n" +
@@ -7900,7 +7983,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vassignments\x18\xc3\x01 \x03(\v2%.dengbei.registry.v1.RecordAssignmentR\vassignments\x12\x1a\n" +
 	"\btransfer\x18< \x01(\fR\btransfer\x122\n" +
 	"\x15transferred_at_millis\x18= \x01(\x03R\x13transferredAtMillis\x123\n" +
-	"\x06import\x18B \x01(\v2\x1b.dengbei.registry.v1.ImportR\x06import\x12\x1a\n" +
+	"\x06import\x18B \x01(\v2\x1b.dengbei.registry.v1.ImportR\x06import\x124\n" +
+	"\ascan_of\x18C \x01(\v2\x1b.dengbei.registry.v1.ScanOfR\x06scanOf\x12\x14\n" +
+	"\x05scans\x18D \x03(\x04R\x05scans\x12\x1a\n" +
 	"\bdisposal\x18` \x01(\fR\bdisposal\x12\x18\n" +
 	"\aexpired\x18d \x01(\bR\aexpired\x12.\n" +
 	"\x13destroyed_at_millis\x18a \x01(\x03R\x11destroyedAtMillis\x12*\n" +
@@ -8144,7 +8229,7 @@ func file_registry_registrypb_command_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_command_proto_rawDescData
 }
 
-var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 70)
+var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
 var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Entry)(nil),               // 0: dengbei.registry.v1.Entry
 	(*Command)(nil),             // 1: dengbei.registry.v1.Command
@@ -8172,100 +8257,101 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*PutRepository)(nil),       // 23: dengbei.registry.v1.PutRepository
 	(*Manifest)(nil),            // 24: dengbei.registry.v1.Manifest
 	(*RegisterSubmission)(nil),  // 25: dengbei.registry.v1.RegisterSubmission
-	(*Import)(nil),              // 26: dengbei.registry.v1.Import
-	(*RelocateSubmission)(nil),  // 27: dengbei.registry.v1.RelocateSubmission
-	(*DeclareLoss)(nil),         // 28: dengbei.registry.v1.DeclareLoss
-	(*NewRecord)(nil),           // 29: dengbei.registry.v1.NewRecord
-	(*PutItemRoots)(nil),        // 30: dengbei.registry.v1.PutItemRoots
-	(*Amendment)(nil),           // 31: dengbei.registry.v1.Amendment
-	(*Notice)(nil),              // 32: dengbei.registry.v1.Notice
-	(*PrepareCancellation)(nil), // 33: dengbei.registry.v1.PrepareCancellation
-	(*CancelRecord)(nil),        // 34: dengbei.registry.v1.CancelRecord
-	(*Event)(nil),               // 35: dengbei.registry.v1.Event
-	(*Verification)(nil),        // 36: dengbei.registry.v1.Verification
-	(*Record)(nil),              // 37: dengbei.registry.v1.Record
-	(*Receipt)(nil),             // 38: dengbei.registry.v1.Receipt
-	(*PutReceipt)(nil),          // 39: dengbei.registry.v1.PutReceipt
-	(*PublishCheckpoint)(nil),   // 40: dengbei.registry.v1.PublishCheckpoint
-	(*Checkpoint)(nil),          // 41: dengbei.registry.v1.Checkpoint
-	(*SignStatement)(nil),       // 42: dengbei.registry.v1.SignStatement
-	(*StatementSignature)(nil),  // 43: dengbei.registry.v1.StatementSignature
-	(*PutEscrow)(nil),           // 44: dengbei.registry.v1.PutEscrow
-	(*Escrow)(nil),              // 45: dengbei.registry.v1.Escrow
-	(*MoveCA)(nil),              // 46: dengbei.registry.v1.MoveCA
-	(*RecoverNetwork)(nil),      // 47: dengbei.registry.v1.RecoverNetwork
-	(*LossNotice)(nil),          // 48: dengbei.registry.v1.LossNotice
-	(*Continuation)(nil),        // 49: dengbei.registry.v1.Continuation
-	(*SerialJump)(nil),          // 50: dengbei.registry.v1.SerialJump
-	(*NetworkRecovery)(nil),     // 51: dengbei.registry.v1.NetworkRecovery
-	(*ConfirmDecisions)(nil),    // 52: dengbei.registry.v1.ConfirmDecisions
-	(*PutSM2Key)(nil),           // 53: dengbei.registry.v1.PutSM2Key
-	(*SM2Key)(nil),              // 54: dengbei.registry.v1.SM2Key
-	(*Timestamp)(nil),           // 55: dengbei.registry.v1.Timestamp
-	(*Network)(nil),             // 56: dengbei.registry.v1.Network
-	(*PolicyNote)(nil),          // 57: dengbei.registry.v1.PolicyNote
-	(*AuthorityKey)(nil),        // 58: dengbei.registry.v1.AuthorityKey
-	(*RotateKeys)(nil),          // 59: dengbei.registry.v1.RotateKeys
-	(*RetireKeys)(nil),          // 60: dengbei.registry.v1.RetireKeys
-	(*RotateLogKey)(nil),        // 61: dengbei.registry.v1.RotateLogKey
-	(*LogKeyCopy)(nil),          // 62: dengbei.registry.v1.LogKeyCopy
-	(*ConfirmLogKey)(nil),       // 63: dengbei.registry.v1.ConfirmLogKey
-	(*NoteKeys)(nil),            // 64: dengbei.registry.v1.NoteKeys
-	(*Invitation)(nil),          // 65: dengbei.registry.v1.Invitation
-	(*PutTextBackup)(nil),       // 66: dengbei.registry.v1.PutTextBackup
-	(*RewriteBackup)(nil),       // 67: dengbei.registry.v1.RewriteBackup
-	(*ReleaseRecords)(nil),      // 68: dengbei.registry.v1.ReleaseRecords
-	(*AuthorityChain)(nil),      // 69: dengbei.registry.v1.AuthorityChain
-	(*ChangeLeftOut)(nil),       // 70: dengbei.registry.v1.ChangeLeftOut
-	(*PutPasses)(nil),           // 71: dengbei.registry.v1.PutPasses
-	(*PutUnit)(nil),             // 72: dengbei.registry.v1.PutUnit
-	(*NameFonds)(nil),           // 73: dengbei.registry.v1.NameFonds
-	(*ResealRecord)(nil),        // 74: dengbei.registry.v1.ResealRecord
-	(*Declaration)(nil),         // 75: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 76: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 77: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 78: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 79: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 80: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 81: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 82: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 83: dengbei.registry.v1.Deletion
-	(*GuardStep)(nil),           // 84: dengbei.registry.v1.GuardStep
-	(*GiveUp)(nil),              // 85: dengbei.registry.v1.GiveUp
-	(*ExcludeItems)(nil),        // 86: dengbei.registry.v1.ExcludeItems
-	(*Drill)(nil),               // 87: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 88: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 89: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 90: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 91: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 92: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 93: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 94: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 95: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 96: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 97: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 98: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 99: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 100: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 101: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 102: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 103: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 104: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 105: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 106: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 107: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 108: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 109: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 110: dengbei.registry.v1.Browser
-	(*Lack)(nil),                // 111: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 112: dengbei.registry.v1.ItemRoot
-	(*ItemRange)(nil),           // 113: dengbei.registry.v1.ItemRange
-	(*RecordAssignment)(nil),    // 114: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 115: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 116: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 117: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 118: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 119: dengbei.registry.v1.OrderTerms
+	(*ScanOf)(nil),              // 26: dengbei.registry.v1.ScanOf
+	(*Import)(nil),              // 27: dengbei.registry.v1.Import
+	(*RelocateSubmission)(nil),  // 28: dengbei.registry.v1.RelocateSubmission
+	(*DeclareLoss)(nil),         // 29: dengbei.registry.v1.DeclareLoss
+	(*NewRecord)(nil),           // 30: dengbei.registry.v1.NewRecord
+	(*PutItemRoots)(nil),        // 31: dengbei.registry.v1.PutItemRoots
+	(*Amendment)(nil),           // 32: dengbei.registry.v1.Amendment
+	(*Notice)(nil),              // 33: dengbei.registry.v1.Notice
+	(*PrepareCancellation)(nil), // 34: dengbei.registry.v1.PrepareCancellation
+	(*CancelRecord)(nil),        // 35: dengbei.registry.v1.CancelRecord
+	(*Event)(nil),               // 36: dengbei.registry.v1.Event
+	(*Verification)(nil),        // 37: dengbei.registry.v1.Verification
+	(*Record)(nil),              // 38: dengbei.registry.v1.Record
+	(*Receipt)(nil),             // 39: dengbei.registry.v1.Receipt
+	(*PutReceipt)(nil),          // 40: dengbei.registry.v1.PutReceipt
+	(*PublishCheckpoint)(nil),   // 41: dengbei.registry.v1.PublishCheckpoint
+	(*Checkpoint)(nil),          // 42: dengbei.registry.v1.Checkpoint
+	(*SignStatement)(nil),       // 43: dengbei.registry.v1.SignStatement
+	(*StatementSignature)(nil),  // 44: dengbei.registry.v1.StatementSignature
+	(*PutEscrow)(nil),           // 45: dengbei.registry.v1.PutEscrow
+	(*Escrow)(nil),              // 46: dengbei.registry.v1.Escrow
+	(*MoveCA)(nil),              // 47: dengbei.registry.v1.MoveCA
+	(*RecoverNetwork)(nil),      // 48: dengbei.registry.v1.RecoverNetwork
+	(*LossNotice)(nil),          // 49: dengbei.registry.v1.LossNotice
+	(*Continuation)(nil),        // 50: dengbei.registry.v1.Continuation
+	(*SerialJump)(nil),          // 51: dengbei.registry.v1.SerialJump
+	(*NetworkRecovery)(nil),     // 52: dengbei.registry.v1.NetworkRecovery
+	(*ConfirmDecisions)(nil),    // 53: dengbei.registry.v1.ConfirmDecisions
+	(*PutSM2Key)(nil),           // 54: dengbei.registry.v1.PutSM2Key
+	(*SM2Key)(nil),              // 55: dengbei.registry.v1.SM2Key
+	(*Timestamp)(nil),           // 56: dengbei.registry.v1.Timestamp
+	(*Network)(nil),             // 57: dengbei.registry.v1.Network
+	(*PolicyNote)(nil),          // 58: dengbei.registry.v1.PolicyNote
+	(*AuthorityKey)(nil),        // 59: dengbei.registry.v1.AuthorityKey
+	(*RotateKeys)(nil),          // 60: dengbei.registry.v1.RotateKeys
+	(*RetireKeys)(nil),          // 61: dengbei.registry.v1.RetireKeys
+	(*RotateLogKey)(nil),        // 62: dengbei.registry.v1.RotateLogKey
+	(*LogKeyCopy)(nil),          // 63: dengbei.registry.v1.LogKeyCopy
+	(*ConfirmLogKey)(nil),       // 64: dengbei.registry.v1.ConfirmLogKey
+	(*NoteKeys)(nil),            // 65: dengbei.registry.v1.NoteKeys
+	(*Invitation)(nil),          // 66: dengbei.registry.v1.Invitation
+	(*PutTextBackup)(nil),       // 67: dengbei.registry.v1.PutTextBackup
+	(*RewriteBackup)(nil),       // 68: dengbei.registry.v1.RewriteBackup
+	(*ReleaseRecords)(nil),      // 69: dengbei.registry.v1.ReleaseRecords
+	(*AuthorityChain)(nil),      // 70: dengbei.registry.v1.AuthorityChain
+	(*ChangeLeftOut)(nil),       // 71: dengbei.registry.v1.ChangeLeftOut
+	(*PutPasses)(nil),           // 72: dengbei.registry.v1.PutPasses
+	(*PutUnit)(nil),             // 73: dengbei.registry.v1.PutUnit
+	(*NameFonds)(nil),           // 74: dengbei.registry.v1.NameFonds
+	(*ResealRecord)(nil),        // 75: dengbei.registry.v1.ResealRecord
+	(*Declaration)(nil),         // 76: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 77: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 78: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 79: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 80: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 81: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 82: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 83: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 84: dengbei.registry.v1.Deletion
+	(*GuardStep)(nil),           // 85: dengbei.registry.v1.GuardStep
+	(*GiveUp)(nil),              // 86: dengbei.registry.v1.GiveUp
+	(*ExcludeItems)(nil),        // 87: dengbei.registry.v1.ExcludeItems
+	(*Drill)(nil),               // 88: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 89: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 90: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 91: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 92: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 93: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 94: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 95: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 96: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 97: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 98: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 99: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 100: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 101: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 102: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 103: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 104: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 105: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 106: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 107: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 108: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 109: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 110: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 111: dengbei.registry.v1.Browser
+	(*Lack)(nil),                // 112: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 113: dengbei.registry.v1.ItemRoot
+	(*ItemRange)(nil),           // 114: dengbei.registry.v1.ItemRange
+	(*RecordAssignment)(nil),    // 115: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 116: dengbei.registry.v1.ItemVerdict
+	(OrderReason)(0),            // 117: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 118: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 119: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 120: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8276,132 +8362,134 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	18,  // 5: dengbei.registry.v1.Command.put_agreement:type_name -> dengbei.registry.v1.PutAgreement
 	23,  // 6: dengbei.registry.v1.Command.put_repository:type_name -> dengbei.registry.v1.PutRepository
 	25,  // 7: dengbei.registry.v1.Command.register_submission:type_name -> dengbei.registry.v1.RegisterSubmission
-	39,  // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
-	40,  // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
-	42,  // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
-	44,  // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
-	27,  // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
-	33,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	34,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
-	70,  // 15: dengbei.registry.v1.Command.change_left_out:type_name -> dengbei.registry.v1.ChangeLeftOut
-	35,  // 16: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
-	71,  // 17: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
-	46,  // 18: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
+	40,  // 8: dengbei.registry.v1.Command.put_receipt:type_name -> dengbei.registry.v1.PutReceipt
+	41,  // 9: dengbei.registry.v1.Command.publish_checkpoint:type_name -> dengbei.registry.v1.PublishCheckpoint
+	43,  // 10: dengbei.registry.v1.Command.sign_statement:type_name -> dengbei.registry.v1.SignStatement
+	45,  // 11: dengbei.registry.v1.Command.put_escrow:type_name -> dengbei.registry.v1.PutEscrow
+	28,  // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
+	34,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	35,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
+	71,  // 15: dengbei.registry.v1.Command.change_left_out:type_name -> dengbei.registry.v1.ChangeLeftOut
+	36,  // 16: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
+	72,  // 17: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
+	47,  // 18: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
 	8,   // 19: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
 	9,   // 20: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
 	10,  // 21: dengbei.registry.v1.Command.drain_member:type_name -> dengbei.registry.v1.DrainMember
 	11,  // 22: dengbei.registry.v1.Command.prepare_removal:type_name -> dengbei.registry.v1.PrepareRemoval
 	12,  // 23: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
-	53,  // 24: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
-	55,  // 25: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	72,  // 26: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
-	73,  // 27: dengbei.registry.v1.Command.name_fonds:type_name -> dengbei.registry.v1.NameFonds
-	59,  // 28: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
-	60,  // 29: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
-	74,  // 30: dengbei.registry.v1.Command.reseal_record:type_name -> dengbei.registry.v1.ResealRecord
-	61,  // 31: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	63,  // 32: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
-	64,  // 33: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
-	36,  // 34: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
-	47,  // 35: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	75,  // 36: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	76,  // 37: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	77,  // 38: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	78,  // 39: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	79,  // 40: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	80,  // 41: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	81,  // 42: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	82,  // 43: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	67,  // 44: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	66,  // 45: dengbei.registry.v1.Command.put_text_backup:type_name -> dengbei.registry.v1.PutTextBackup
-	68,  // 46: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	83,  // 47: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	84,  // 48: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
-	52,  // 49: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
-	28,  // 50: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
-	85,  // 51: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
-	86,  // 52: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
-	87,  // 53: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	88,  // 54: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	89,  // 55: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	90,  // 56: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	91,  // 57: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	54,  // 24: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
+	56,  // 25: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
+	73,  // 26: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	74,  // 27: dengbei.registry.v1.Command.name_fonds:type_name -> dengbei.registry.v1.NameFonds
+	60,  // 28: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
+	61,  // 29: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
+	75,  // 30: dengbei.registry.v1.Command.reseal_record:type_name -> dengbei.registry.v1.ResealRecord
+	62,  // 31: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	64,  // 32: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
+	65,  // 33: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
+	37,  // 34: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
+	48,  // 35: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
+	76,  // 36: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	77,  // 37: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	78,  // 38: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	79,  // 39: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	80,  // 40: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	81,  // 41: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	82,  // 42: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	83,  // 43: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	68,  // 44: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	67,  // 45: dengbei.registry.v1.Command.put_text_backup:type_name -> dengbei.registry.v1.PutTextBackup
+	69,  // 46: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	84,  // 47: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	85,  // 48: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
+	53,  // 49: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
+	29,  // 50: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
+	86,  // 51: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
+	87,  // 52: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
+	88,  // 53: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	89,  // 54: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	90,  // 55: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	91,  // 56: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	92,  // 57: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
 	4,   // 58: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	69,  // 59: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	92,  // 60: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	93,  // 61: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	94,  // 62: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	95,  // 63: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	96,  // 64: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	97,  // 65: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	70,  // 59: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	93,  // 60: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	94,  // 61: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	95,  // 62: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	96,  // 63: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	97,  // 64: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	98,  // 65: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
 	17,  // 66: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	98,  // 67: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	99,  // 68: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	100, // 69: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	30,  // 70: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	101, // 71: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	102, // 72: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	103, // 73: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	104, // 74: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	105, // 75: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	106, // 76: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	107, // 77: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	108, // 78: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	99,  // 67: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	100, // 68: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	101, // 69: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	31,  // 70: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	102, // 71: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	103, // 72: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	104, // 73: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	105, // 74: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	106, // 75: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	107, // 76: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	108, // 77: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	109, // 78: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
 	3,   // 79: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	109, // 80: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	110, // 80: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
 	5,   // 81: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
 	11,  // 82: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
 	3,   // 83: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	110, // 84: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	111, // 84: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
 	13,  // 85: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
 	16,  // 86: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	38,  // 87: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	39,  // 87: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
 	15,  // 88: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
 	22,  // 89: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
 	20,  // 90: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
 	20,  // 91: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
 	19,  // 92: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	29,  // 93: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	30,  // 93: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
 	24,  // 94: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	26,  // 95: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	24,  // 96: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 97: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	111, // 98: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	31,  // 99: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	112, // 100: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 101: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	113, // 102: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
-	29,  // 103: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	32,  // 104: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	113, // 105: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
-	33,  // 106: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	114, // 107: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	26,  // 108: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	81,  // 109: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	115, // 110: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	38,  // 111: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	43,  // 112: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 113: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	49,  // 114: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	48,  // 115: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	61,  // 116: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	50,  // 117: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	49,  // 118: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	51,  // 119: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	62,  // 120: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 121: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 122: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 123: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	116, // 124: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	117, // 125: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 126: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	118, // 127: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	119, // 128: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	129, // [129:129] is the sub-list for method output_type
-	129, // [129:129] is the sub-list for method input_type
-	129, // [129:129] is the sub-list for extension type_name
-	129, // [129:129] is the sub-list for extension extendee
-	0,   // [0:129] is the sub-list for field type_name
+	27,  // 95: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	26,  // 96: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	24,  // 97: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 98: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	112, // 99: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	32,  // 100: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	113, // 101: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 102: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	114, // 103: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
+	30,  // 104: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	33,  // 105: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	114, // 106: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
+	34,  // 107: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	115, // 108: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	27,  // 109: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	26,  // 110: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	82,  // 111: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	116, // 112: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	39,  // 113: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	44,  // 114: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 115: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	50,  // 116: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	49,  // 117: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	62,  // 118: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	51,  // 119: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	50,  // 120: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	52,  // 121: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	63,  // 122: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 123: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 124: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 125: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	117, // 126: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	118, // 127: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 128: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	119, // 129: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	120, // 130: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	131, // [131:131] is the sub-list for method output_type
+	131, // [131:131] is the sub-list for method input_type
+	131, // [131:131] is the sub-list for extension type_name
+	131, // [131:131] is the sub-list for extension extendee
+	0,   // [0:131] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8513,7 +8601,7 @@ func file_registry_registrypb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_command_proto_rawDesc), len(file_registry_registrypb_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   70,
+			NumMessages:   71,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

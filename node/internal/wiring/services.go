@@ -15,6 +15,7 @@ import (
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/accession/series"
 	"dengbei/node/internal/admin/dossier"
 	"dengbei/node/internal/admin/setup"
@@ -270,6 +271,10 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	if err != nil {
 		return err
 	}
+	s.Rescan = rescan.New(rescan.Config{
+		Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Lists: s.Lists, Search: s.Search, Units: s.Units, Quarantine: p.Quarantine,
+		Pipeline: s.Pipeline, Ingest: s.Ingest,
+	})
 	s.Imports, err = importer.Open(importer.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Losses: p.Losses,
 		Repositories: l.Repos, Lists: s.Lists, Records: s.Records, Search: s.Search, Units: s.Units, Ingest: s.Ingest, Viewer: s.Viewer,

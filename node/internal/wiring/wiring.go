@@ -18,6 +18,7 @@ import (
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/admin/dossier"
 	"dengbei/node/internal/admin/setup"
 	"dengbei/node/internal/custody/opening"
@@ -155,6 +156,7 @@ type Services struct {
 	Series         ingest.SeriesServer
 	Viewer         *viewer.Server
 	Conversion     *conversion.Service
+	Rescan         *rescan.Service
 	Imports        *importer.Service
 	Rollbacks      *rollback.Service
 	Preservation   *preservation.Service

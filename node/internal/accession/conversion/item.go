@@ -122,7 +122,7 @@ func (s *Service) convert(ctx context.Context, rec *registrypb.Record, c *candid
 	sub := &intake.Submission{
 		Registrant: rec.GetRegistrant(), Authority: rec.GetAuthority(), Class: rec.GetClass(), Batch: recordinfo.ConversionBatch(c.id), Records: []intake.Record{record},
 	}
-	return s.c.Ingest.SubmitConversion(ctx, sub, func(name string) (io.ReadCloser, error) { return os.Open(results[name]) })
+	return s.c.Ingest.SubmitDerived(ctx, sub, func(name string) (io.ReadCloser, error) { return os.Open(results[name]) })
 }
 
 // resultName returns a name for the PDF of a file that is not among those taken.

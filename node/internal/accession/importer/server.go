@@ -30,6 +30,7 @@ import (
 type Server struct {
 	nodepb.UnimplementedImportsServer
 	nodepb.UnimplementedImportChecksServer
+	nodepb.UnimplementedImportChangesServer
 	*Service
 }
 

@@ -39,6 +39,9 @@ func (d *Pipeline) mayLetIn(id digest.Digest, officer identity.Subject) error {
 	if err != nil {
 		return err
 	}
+	if err := recordinfo.NotOwnScan(sub, officer); err != nil {
+		return err
+	}
 
 	ctx, cancel := context.WithTimeout(context.Background(), d.timeFor(sub))
 	defer cancel()

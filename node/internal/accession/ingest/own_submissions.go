@@ -17,12 +17,17 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// What the centre converts or imports itself takes the way of every submission, under a unit's name. It is known by its batch, which no
+// What the centre converts, scans or imports itself takes the way of every submission, under a unit's name. It is known by its batch, which no
 // unit may use, and the centre signs it in the unit's place.
 
 // MayConvert refuses while the centre cannot register its own conversions.
 func (s *Service) MayConvert() error {
 	return s.maySubmitOwn(&registrypb.RegisterSubmission{Converts: "any"})
+}
+
+// MayScan refuses while the centre cannot register new scans.
+func (s *Service) MayScan() error {
+	return s.maySubmitOwn(&registrypb.RegisterSubmission{ScanOf: &registrypb.ScanOf{}})
 }
 
 // maySubmitOwn refuses while the centre cannot register a submission of its own that is like c.
@@ -37,8 +42,8 @@ func (s *Service) maySubmitOwn(c *registrypb.RegisterSubmission) error {
 	return state.AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_RegisterSubmission{RegisterSubmission: c}})
 }
 
-// SubmitConversion puts the conversion of one item into the quarantine: all of it durably, or nothing.
-func (s *Service) SubmitConversion(ctx context.Context, sub *intake.Submission, open func(path string) (io.ReadCloser, error)) (digest.Digest, error) {
+// SubmitDerived puts a conversion, or new scans, into the quarantine: all of it durably, or nothing.
+func (s *Service) SubmitDerived(ctx context.Context, sub *intake.Submission, open func(path string) (io.ReadCloser, error)) (digest.Digest, error) {
 	id, err := intake.ID(sub)
 	if err != nil {
 		return id, err
@@ -87,6 +92,8 @@ func (d *Pipeline) signOwn(c *registrypb.RegisterSubmission, batch string) error
 		c.Converts, statement = original.Record, registry.ConversionStatement(c.GetSubmission(), original.Record)
 	} else if _, x := recordinfo.ImportOf(batch); x != nil {
 		c.Import, statement = x, registry.ImportStatement(c.GetSubmission(), x)
+	} else if x := c.GetScanOf(); x != nil {
+		statement = registry.ScanStatement(c.GetSubmission(), x)
 	} else {
 		return nil
 	}
@@ -99,7 +106,7 @@ func (d *Pipeline) signOwn(c *registrypb.RegisterSubmission, batch string) error
 }
 
 func isOwn(sub *intake.Submission) bool {
-	return isOwnConversion(sub) || recordinfo.IsImport(sub.Batch)
+	return isOwnConversion(sub) || recordinfo.IsImport(sub.Batch) || recordinfo.IsScan(sub.Batch)
 }
 
 func isOwnConversion(sub *intake.Submission) bool {

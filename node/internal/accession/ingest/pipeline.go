@@ -619,7 +619,7 @@ var errChanged = errors.New("the submission has changed meanwhile")
 
 // DecideByPolicy accepts an inspected submission if the auto-approval policy covers it.
 func (d *Pipeline) DecideByPolicy(id digest.Digest, sub *intake.Submission, state intake.State) error {
-	if state.OfficerOnly || d.isRestricted() || recordinfo.IsImport(sub.Batch) {
+	if state.OfficerOnly || d.isRestricted() || isOwn(sub) {
 		return nil
 	}
 	keys, err := d.keys.Deciding()

@@ -97,6 +97,9 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 		ReceivedAtMillis: a.State.ReceivedAt.UnixMilli(), Class: own.Class, RegistrantSignature: a.Signature, Vkey: a.keys.VKey,
 		Series: a.Sub.Series,
 	}
+	if command.ScanOf, err = recordinfo.ScanOf(state, a.Sub); err != nil {
+		return nil, err
+	}
 	var bags []storage.Bag
 	if command.SealedCase, err = recordinfo.SealCase(state, a.Sub); err != nil {
 		return nil, err

@@ -139,7 +139,7 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 // dueRecord returns a record whose term ends before the horizon, or with withoutTerm one that has no term; nil if it is none.
 func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time, withoutTerm bool) (*nodepb.DueRecord, error) {
 	rec, err := s.ledger.State().RecordBySeq(seq)
-	if err != nil || storage.NotDestroyed(rec) != nil {
+	if err != nil || storage.NotDestroyed(rec) != nil || rec.GetScanOf() != nil {
 		return nil, err
 	}
 	until, known, err := s.termOf(ctx, rec)
@@ -164,7 +164,7 @@ func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time, 
 	}
 	return &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: title, Formed: uint32(t.Formed),
 		RetentionYears: int32(t.Retention), UnverifiedImport: s.unverifiedImport(ctx, rec),
-		UntilMillis: call.MillisOf(until), State: recordinfo.PhaseName(registry.StateOf(rec)), Held: registry.Held(rec)}, nil
+		UntilMillis: call.MillisOf(until), State: recordinfo.PhaseName(registry.StateOf(rec)), Held: s.isHeld(rec)}, nil
 }
 
 // doomed returns the positions of records that some appraisal, which nobody has stopped, has on its list.
@@ -205,6 +205,9 @@ func (s DisposalsServer) Appraise(ctx context.Context, req *nodepb.AppraiseReque
 		}
 		a.Records = append(a.Records, x)
 	}
+	if err := s.addScans(a); err != nil {
+		return nil, err
+	}
 	slices.SortFunc(a.Records, func(x, y *registrypb.Appraised) int { return cmp.Compare(x.GetSeq(), y.GetSeq()) })
 	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
 	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{hiddenReport: req.GetReport(), keyring.HiddenPreparedBy: by}}
@@ -236,6 +239,9 @@ func (s *Service) Appraised(ctx context.Context, v appraisal.Verdict) (*registry
 	if err != nil {
 		return nil, err
 	}
+	if err := notScans(rec); err != nil {
+		return nil, err
+	}
 	x := &registrypb.Appraised{Seq: rec.GetSeq()}
 	switch v.KeepUntil {
 	case appraisal.Permanent:
@@ -254,6 +260,9 @@ func (s *Service) Appraised(ctx context.Context, v appraisal.Verdict) (*registry
 
 // mayGo returns why a record has to stay. It is asked again before the order: a term may have been given, or a conversion made, since the appraisal.
 func (s *Service) mayGo(ctx context.Context, rec *registrypb.Record) error {
+	if rec.GetScanOf() != nil {
+		return s.scansMayGo(rec)
+	}
 	switch until, known, err := s.termOf(ctx, rec); {
 	case err != nil:
 		return err
@@ -423,6 +432,9 @@ func (s DisposalsServer) Release(ctx context.Context, req *nodepb.ReleaseDisposa
 	case time.Now().UnixMilli() < until:
 		return nil, fmt.Errorf("appraisal %.12s, until %s: %w", req.GetId(), registry.FormatTime(until), registry.ErrDisposalWaits)
 	}
+	if err := s.checkScans(d.GetAppraisal()); err != nil {
+		return nil, err
+	}
 	x := &Destruction{Service: s.Service, ID: d.GetAppraisal().GetId()}
 	if x.Order, err = s.Witnessed(ctx, req.GetWitnesses()); err != nil {
 		return nil, err
@@ -438,7 +450,7 @@ func (s DisposalsServer) Release(ctx context.Context, req *nodepb.ReleaseDisposa
 		}
 		switch {
 		case v.GetKeepUntilMillis() != 0 || storage.NotDestroyed(rec) != nil:
-		case registry.Held(rec):
+		case s.isHeld(rec):
 			held++
 		default:
 			if err := s.mayGo(ctx, rec); err != nil {
@@ -610,7 +622,7 @@ func (s *Service) view(ctx context.Context, d *registrypb.Disposal) (*nodepb.Dis
 			return nil, err
 		}
 		r := &nodepb.DisposedRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), KeepUntilMillis: x.GetKeepUntilMillis(),
-			Held: registry.Held(rec), UnverifiedImport: s.unverifiedImport(ctx, rec)}
+			Held: s.isHeld(rec), UnverifiedImport: s.unverifiedImport(ctx, rec)}
 		if bytes.Equal(rec.GetDisposal(), d.GetAppraisal().GetId()) {
 			r.DestroyedAtMillis = rec.GetDestroyedAtMillis()
 		}

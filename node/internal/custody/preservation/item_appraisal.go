@@ -52,6 +52,9 @@ func (s *Service) appraisedItemsOf(ctx context.Context, number string, byVerdict
 	if err != nil {
 		return nil, err
 	}
+	if err := notScans(rec); err != nil {
+		return nil, err
+	}
 	if rec.GetSeries() != "" {
 		return nil, fmt.Errorf("record %s is a version of a series, and is appraised as a whole: %w", number, rpc.ErrInvalid)
 	}
@@ -123,6 +126,9 @@ func itemsMayEnd(items []*keptItem, year int) error {
 
 // itemsMayGo is [Service.mayGo] for items. Each must lose a file, or the certificate of destruction would say what is not so.
 func (s *Service) itemsMayGo(rec *registrypb.Record, items keptItems, ordinals []uint32) error {
+	if rec.GetScanOf() != nil {
+		return s.scansMayGo(rec)
+	}
 	named, err := items.named(rec, ordinals)
 	if err != nil {
 		return err
@@ -153,7 +159,7 @@ func (s *Service) itemsToRelease(a *registrypb.Appraisal) (free []*registrypb.Ap
 		case err != nil:
 			return nil, 0, err
 		case len(registry.ItemsToDestroy(rec, x)) == 0:
-		case registry.Held(rec):
+		case s.isHeld(rec):
 			held++
 		default:
 			free = append(free, x)
@@ -260,7 +266,7 @@ func (s *Service) itemViews(ctx context.Context, a *registrypb.Appraisal) (views
 		staying, unverified := items.staying(among(x.GetOrdinals())), s.unverifiedImport(ctx, rec)
 		for _, ordinal := range x.GetOrdinals() {
 			id := item.ID{Record: rec.GetNumber(), Ordinal: int(ordinal)}
-			v := &nodepb.DisposedRecord{Number: id.String(), Registrant: rec.GetRegistrant(), KeepUntilMillis: x.GetKeepUntilMillis(), Held: registry.Held(rec),
+			v := &nodepb.DisposedRecord{Number: id.String(), Registrant: rec.GetRegistrant(), KeepUntilMillis: x.GetKeepUntilMillis(), Held: s.isHeld(rec),
 				UnverifiedImport: unverified}
 			if x.GetKeepUntilMillis() == 0 {
 				v.DestroyedAtMillis = cmp.Or(registry.ItemDestroyedAt(rec, id.Ordinal), rec.GetDestroyedAtMillis())

@@ -50,7 +50,7 @@ func (s *Service) firstEnds(rec *registrypb.Record, items keptItems) catalogue.I
 
 // itemsIfDue returns the items of a record if some may be due before the horizon, and others not; else nil.
 func (s *Service) itemsIfDue(ctx context.Context, rec *registrypb.Record, horizon time.Time) (keptItems, error) {
-	if !s.ledger.State().Keeps(s.cfg.Centre, rec) || storage.NotDestroyed(rec) != nil {
+	if !s.ledger.State().Keeps(s.cfg.Centre, rec) || storage.NotDestroyed(rec) != nil || rec.GetScanOf() != nil {
 		return nil, nil
 	}
 	if hidden, err := s.keys.OpenHidden(rec.GetContent().GetSealed()); err != nil || !mayMixTerms(rec, hidden) {
@@ -122,7 +122,7 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 	}
 	title, _, _ := hidden.Title()
 	of := &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: clip(title), State: recordinfo.PhaseName(registry.StateOf(rec)),
-		Held: registry.Held(rec), UnverifiedImport: s.unverifiedImport(ctx, rec)}
+		Held: s.isHeld(rec), UnverifiedImport: s.unverifiedImport(ctx, rec)}
 	isListed := among(p.listed[seq])
 	isDue := func(x *keptItem) bool { return x.hasContent() && x.end.before(p.horizon) && !isListed(x) }
 	staying := items.staying(isDue)

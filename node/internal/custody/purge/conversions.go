@@ -16,7 +16,7 @@ import (
 )
 
 // What the centre has converted from a record has that record's titles and content, and nothing else. So every step of a purge is taken for
-// these conversions too. Each has a purge of its own, whose ID follows from that of the original.
+// these conversions too, and for new scans of its items. Each has a purge of its own, whose ID follows from that of the original.
 
 func conversionBlockID(original *registrypb.Purge, seq uint64) []byte {
 	id := sha256.Sum256(fmt.Appendf(nil, "dengbei/purge-conversion/v1 %x %d", original.GetBlock().GetId(), seq))
@@ -30,28 +30,55 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 		return err
 	}
 	behind := s.c.Records.CatalogueCurrent(ctx)
-	rows, err := s.c.Records.ConversionsOf(ctx, rec)
+	derived, err := s.derivedFrom(ctx, rec)
 	if err := errors.Join(behind, err); err != nil {
 		return fmt.Errorf("record %s is blocked, and its conversions are not: repeat this: %w", rec.GetNumber(), err)
 	}
+
 	var commands []*registrypb.Command
-	for _, row := range rows {
-		converted, err := s.c.Ledger.State().RecordBySeq(row.Seq)
+	for _, other := range derived {
+		reason := fmt.Sprintf("原件 %s 的转换件 (converted from %[1]s)", rec.GetNumber())
+		if other.GetScanOf() != nil {
+			reason = fmt.Sprintf("原件 %s 的新扫描件 (new scans of %[1]s)", rec.GetNumber())
+		}
+		c, err := s.block(ctx, other, reason)
 		if err != nil {
 			return err
 		}
-		hidden, _ := s.c.Keys.OpenHidden(converted.GetContent().GetSealed()) // it has nothing sealed if it is blocked already
-		if _, own := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); !own {
-			continue
-		}
-		c, err := s.block(ctx, converted, fmt.Sprintf("原件 %s 的转换件 (converted from %[1]s)", rec.GetNumber()))
-		if err != nil {
-			return err
-		}
-		c.Id = conversionBlockID(p, row.Seq)
+		c.Id = conversionBlockID(p, other.GetSeq())
 		commands = append(commands, &registrypb.Command{Kind: &registrypb.Command_BlockRecord{BlockRecord: c}})
 	}
 	return s.proposeAll(ctx, commands)
+}
+
+// derivedFrom returns a record's new scans, and the centre's conversions of it and of those, as far as they are not blocked yet.
+func (s *Service) derivedFrom(ctx context.Context, rec *registrypb.Record) (derived []*registrypb.Record, _ error) {
+	scans, err := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, original := range append(scans, rec) {
+		if original != rec && !registry.Blocked(original) {
+			derived = append(derived, original)
+		}
+		rows, err := s.c.Records.ConversionsOf(ctx, original)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, row := range rows {
+			converted, err := s.c.Ledger.State().RecordBySeq(row.Seq)
+			if err != nil {
+				return nil, err
+			}
+			hidden, _ := s.c.Keys.OpenHidden(converted.GetContent().GetSealed()) // it has nothing sealed if it is blocked already
+			if _, own := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); own {
+				derived = append(derived, converted)
+			}
+		}
+	}
+	return derived, nil
 }
 
 // decideConversions approves the purges of a record's conversions, or with a reason ends their blocks. One under a hold stays blocked.

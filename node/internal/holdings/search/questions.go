@@ -148,7 +148,7 @@ type Withheld map[int]bool
 // Has reports whether an item is withheld.
 func (w Withheld) Has(ordinal int) bool { return w[ordinal] || w[0] }
 
-// Withheld returns those of a record of this centre. A conversion is withheld with its original.
+// Withheld returns those of a record of this centre. A conversion or a new scan is withheld with its original.
 func (s *Service) Withheld(ctx context.Context, rec *registrypb.Record) (Withheld, error) {
 	if storage.NotDestroyed(rec) != nil {
 		return nil, nil
@@ -167,6 +167,9 @@ func (s *Service) Withheld(ctx context.Context, rec *registrypb.Record) (Withhel
 			withheld[ordinal] = true
 		}
 	}
+	if x := rec.GetScanOf(); x != nil {
+		return withheld, s.withholdScans(ctx, x, withheld)
+	}
 	hidden, _ := s.cfg.Keys.OpenHidden(rec.GetContent().GetSealed()) // without its batch it is no conversion
 	if id, converted := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); converted {
 		if original, unknown := s.cfg.Ledger.State().RecordByNumber(id.Record); unknown == nil && original.GetSeq() < rec.GetSeq() {
@@ -177,6 +180,22 @@ func (s *Service) Withheld(ctx context.Context, rec *registrypb.Record) (Withhel
 		}
 	}
 	return withheld, err
+}
+
+// withholdScans adds the scans whose items are withheld or blocked.
+func (s *Service) withholdScans(ctx context.Context, x *registrypb.ScanOf, withheld Withheld) error {
+	original, err := s.cfg.Ledger.State().RecordBySeq(x.GetSeq())
+	if err != nil {
+		return err
+	}
+
+	its, err := s.Withheld(ctx, original)
+	for i, ordinal := range x.GetOrdinals() {
+		if its.Has(int(ordinal)) || original.GetBlockedAtMillis() != 0 {
+			withheld[i+1] = true
+		}
+	}
+	return err
 }
 
 // ask withholds an item for the marks on some pages of its file, unless an officer has cleared them.

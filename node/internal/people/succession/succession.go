@@ -193,7 +193,7 @@ func (s *Service) eachKept(ctx context.Context, unit string, f func(*registrypb.
 	}
 }
 
-// eachRelated visits records with their amendments, conversions and series. Those share content, so a division keeps them together.
+// eachRelated visits records with their amendments, conversions, new scans and series. Those share content, so a division keeps them together.
 func (s *Service) eachRelated(ctx context.Context, numbers []string, f func(*registrypb.Record) error) error {
 	state, seen, seenSeries := s.c.Ledger.State(), map[string]bool{"": true}, map[[2]string]bool{}
 	for queue := slices.Clone(numbers); len(queue) > 0; queue = queue[1:] {
@@ -214,6 +214,17 @@ func (s *Service) eachRelated(ctx context.Context, numbers []string, f func(*reg
 		}
 		for _, row := range conversions {
 			queue = append(queue, row.Number)
+		}
+		linked := rec.GetScans()
+		if x := rec.GetScanOf(); x != nil {
+			linked = []uint64{x.GetSeq()}
+		}
+		for _, seq := range linked {
+			other, err := state.RecordBySeq(seq)
+			if err != nil {
+				return err
+			}
+			queue = append(queue, other.GetNumber())
 		}
 		hidden, _ := s.c.Keys.OpenHidden(rec.GetContent().GetSealed()) // a purged record has none
 		queue = append(queue, hidden.Fields[keyring.SealedConverts], rec.GetContent().GetAmendment().GetNumber(), rec.GetEnded().GetSuccessor(), rec.GetReplacedBy())

@@ -1,0 +1,83 @@
+package rescan
+
+import (
+	"errors"
+	"fmt"
+	"io"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+)
+
+// Server is the gRPC service ItemScans.
+type Server struct {
+	nodepb.UnimplementedItemScansServer
+	*Service
+}
+
+// Add implements [nodepb.ItemScansServer].
+func (s Server) Add(stream nodepb.ItemScans_AddServer) error {
+	ctx := stream.Context()
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return err
+	}
+	first, err := stream.Recv()
+	if err != nil && err != io.EOF {
+		return err
+	}
+
+	req := first.GetScan()
+	id, err := item.ParseID(req.GetItem())
+	if err != nil {
+		return fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
+	}
+	scan, sizes := Scan{Ordinal: id.Ordinal, Replaces: req.GetReplaces()}, map[string]int64{}
+	for i, f := range req.GetFiles() {
+		sha256, err1 := digest.Parse(f.GetSha256())
+		sm3, err2 := digest.Parse(digest.SM3.String() + ":" + f.GetSm3())
+		if err := errors.Join(err1, err2); err != nil {
+			return fmt.Errorf("file %d: %w: %w", i+1, rpc.ErrInvalid, err)
+		}
+		if i > 0 && f.GetPath() <= scan.Files[i-1].Path {
+			return errRequest
+		}
+		sizes[f.GetPath()] = int64(f.GetSizeBytes())
+		scan.Files = append(scan.Files, intake.File{Path: f.GetPath(), SizeBytes: sizes[f.GetPath()], SHA256: sha256, SM3: sm3})
+	}
+
+	data := &dataReader{stream: stream}
+	submission, err := s.Submit(ctx, Batch{
+		Record: id.Record, Scans: []Scan{scan}, Reason: req.GetReason(), By: rpc.CallerOf(ctx).Subject,
+		Open: func(path string) (io.ReadCloser, error) { return io.NopCloser(io.LimitReader(data, sizes[path])), nil },
+	})
+	if err != nil {
+		return err
+	}
+	return stream.Send(&nodepb.AddScanReply{Submission: submission.Hex()})
+}
+
+// dataReader reads the bytes that follow the first message.
+type dataReader struct {
+	stream nodepb.ItemScans_AddServer
+	rest   []byte
+}
+
+func (r *dataReader) Read(p []byte) (int, error) {
+	if len(r.rest) == 0 {
+		next, err := r.stream.Recv()
+		if err != nil {
+			return 0, err
+		}
+		if r.rest = next.GetData(); len(r.rest) == 0 {
+			return 0, fmt.Errorf("a message without data among the files of a scan: %w", rpc.ErrInvalid)
+		}
+	}
+
+	n := copy(p, r.rest)
+	r.rest = r.rest[n:]
+	return n, nil
+}

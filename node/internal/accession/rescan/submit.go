@@ -1,0 +1,196 @@
+package rescan
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/search"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/message"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+const (
+	maxFiles       = 5000 // of one scan
+	maxReasonRunes = 300
+)
+
+// Batch is new scans for some items of one record. It becomes one record.
+type Batch struct {
+	Record string // number
+	Scans  []Scan // by ascending ordinal
+	Reason string
+	By     identity.Subject
+	// Open is called at most once for each file, in the byte order of the paths.
+	Open func(path string) (io.ReadCloser, error)
+}
+
+// Scan is the new files of one item.
+type Scan struct {
+	Ordinal  int
+	Replaces bool
+	Files    []intake.File // with sizes and both digests
+}
+
+// Refusal is an error that is due to an item or its files, and not to the node.
+type Refusal struct{ error }
+
+// Unwrap returns the cause.
+func (r Refusal) Unwrap() error { return r.error }
+
+func refuse(why *message.Message) error { return Refusal{why.Wrap(rpc.ErrState)} }
+
+var errRequest = Refusal{message.New("scan.request", "n", strconv.Itoa(maxFiles)).Wrap(rpc.ErrInvalid)}
+
+// Submit puts a batch into the quarantine: all of it durably, or nothing. For one that waits there already, it only returns the ID.
+func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ error) {
+	b.Reason = strings.Join(strings.Fields(b.Reason), " ")
+	badCount := func(scan Scan) bool { return len(scan.Files) == 0 || len(scan.Files) > maxFiles }
+	if b.Reason == "" || utf8.RuneCountInString(b.Reason) > maxReasonRunes || slices.ContainsFunc(b.Scans, badCount) {
+		return id, errRequest
+	}
+	if err := s.c.Ingest.MayScan(); err != nil {
+		return id, err
+	}
+
+	items, err := s.itemsOf(ctx, b)
+	if err != nil {
+		return id, err
+	}
+	sub, catalogue, err := describe(ctx, b, items)
+	if err != nil {
+		return id, err
+	}
+	if sub.Authority != s.c.Node.Centre { // the units of a closed centre get no more records
+		sub.Authority, sub.Registrant = s.c.Node.Centre, registry.ArchiveUnit(s.c.Node.Centre)
+		if err := s.c.Units.EnterArchive(ctx); err != nil {
+			return id, err
+		}
+	}
+
+	id, err = s.c.Ingest.SubmitDerived(ctx, sub, func(path string) (io.ReadCloser, error) {
+		if path == cataloguePath {
+			return io.NopCloser(bytes.NewReader(catalogue)), nil
+		}
+		return b.Open(path)
+	})
+	if _, waits := errors.AsType[*intake.ExistsError](err); waits {
+		return id, nil
+	} else if errors.Is(err, intake.ErrRule) {
+		return id, Refusal{err}
+	}
+	return id, err
+}
+
+// scannedItem is an item that may get a scan.
+type scannedItem struct {
+	*itemlist.Entry
+	earlier int // scans that it has had, also those that have ended
+}
+
+// itemsOf returns the items of a batch, in its order.
+func (s *Service) itemsOf(ctx context.Context, b Batch) (items []scannedItem, _ error) {
+	rec, err := s.c.Ledger.State().RecordByNumber(b.Record)
+	if err != nil {
+		return nil, err
+	}
+	var ordinals []int
+	for _, scan := range b.Scans {
+		ordinals = append(ordinals, scan.Ordinal)
+	}
+	if err := s.checkRecord(rec, item.ID{Record: b.Record, Ordinal: ordinals[0]}.String()); err != nil {
+		return nil, err
+	}
+
+	found, err := s.c.Lists.Find(ctx, rec, ordinals...)
+	if err != nil {
+		return nil, err
+	}
+	scans, err := s.c.Lists.Scans(ctx, rec, ordinals...)
+	if err != nil {
+		return nil, err
+	}
+	earlier, inQuestion, err := s.pastOf(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+
+	ofClosedUnit := rec.GetAuthority() != s.c.Node.Centre && rec.GetImport() == nil
+	for i, e := range found {
+		switch id, n := e.ID.String(), e.ID.Ordinal; {
+		case e.Item.Accompanying || registry.ItemDestroyedAt(rec, n) != 0:
+			return nil, refuse(message.New("scan.not_held", "item", id))
+		case inQuestion.Has(n):
+			return nil, refuse(message.New("scan.in_question", "item", id))
+		case e.Item.TradeSecret && ofClosedUnit: // the archive's own unit could read the scan
+			return nil, refuse(message.New("scan.inherited_secret", "item", id))
+		case changesNothing(b.Scans[i], scans[n].Current(e)):
+			return nil, refuse(message.New("scan.same", "item", id))
+		}
+		items = append(items, scannedItem{e, earlier[e.ID.Ordinal]})
+	}
+	return items, nil
+}
+
+// checkRecord refuses a record whose items get no scans. id is one of them.
+func (s *Service) checkRecord(rec *registrypb.Record, id string) error {
+	_, unit, isUnit := strings.Cut(registry.CurrentUnit(rec), "/")
+	inCustody := rec.GetTransferredAtMillis() != 0 || !isUnit || unit == recordinfo.ArchiveUnit
+	if !inCustody || !s.c.Ledger.State().Keeps(s.c.Node.Centre, rec) || !registry.Convertible(rec) {
+		return refuse(message.New("scan.not_held", "item", id))
+	}
+
+	hidden, err := s.c.Keys.OpenRecord(rec)
+	if _, converted := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); converted || rec.GetScanOf() != nil {
+		return refuse(message.New("scan.derived", "item", id))
+	}
+	return err
+}
+
+// pastOf counts the scans of a record's items, and returns the items that are withheld, or have a scan that is withheld or blocked.
+// No exclusion keeps those files out yet.
+func (s *Service) pastOf(ctx context.Context, rec *registrypb.Record) (earlier map[int]int, inQuestion search.Withheld, _ error) {
+	inQuestion, err := s.c.Search.Withheld(ctx, rec)
+	if err != nil {
+		return nil, nil, err
+	}
+	records, err := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
+	if err != nil {
+		return nil, nil, err
+	}
+
+	earlier = map[int]int{}
+	for _, scans := range records {
+		withheld, err := s.c.Search.Withheld(ctx, scans)
+		if err != nil {
+			return nil, nil, err
+		}
+		for i, ordinal := range scans.GetScanOf().GetOrdinals() {
+			earlier[int(ordinal)]++
+			if withheld.Has(i+1) || registry.Blocked(scans) && scans.GetPurgedAtMillis() == 0 {
+				inQuestion[int(ordinal)] = true
+			}
+		}
+	}
+	return earlier, inQuestion, nil
+}
+
+// changesNothing reports a scan with the files that its item consists of, or ends with, as when a command is repeated.
+func changesNothing(scan Scan, parts []*itemlist.Entry) bool {
+	same := func(a intake.File, b item.File) bool { return a.Path == b.Path && a.SHA256.Hex() == b.SHA256 }
+	return (!scan.Replaces || len(parts) == 1) && slices.EqualFunc(scan.Files, parts[len(parts)-1].Item.Files, same)
+}

@@ -1,0 +1,118 @@
+package preservation
+
+import (
+	"cmp"
+	"slices"
+
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/message"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// A new scan has no term of its own: it is on no due list, no report names it, and it is destroyed with its item.
+
+func notScans(rec *registrypb.Record) error {
+	if rec.GetScanOf() != nil {
+		return message.New("scan.with_item", "record", rec.GetNumber()).Wrap(rpc.ErrState)
+	}
+	return nil
+}
+
+// doomedScans are those of one record whose items an appraisal destroys.
+type doomedScans struct {
+	record   *registrypb.Record
+	ordinals []uint32
+}
+
+// scansOf returns the scans that are left of what an appraisal destroys.
+func (s *Service) scansOf(a *registrypb.Appraisal) (all []doomedScans, _ error) {
+	losing := slices.Clone(a.GetItems())
+	for _, x := range a.GetRecords() { // without ordinals, for all its items
+		losing = append(losing, &registrypb.AppraisedItems{Seq: x.GetSeq(), KeepUntilMillis: x.GetKeepUntilMillis()})
+	}
+
+	for _, x := range losing {
+		if x.GetKeepUntilMillis() != 0 {
+			continue
+		}
+		rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
+		if err != nil {
+			return nil, err
+		}
+		records, err := recordinfo.ScanRecords(s.ledger.State(), rec)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, scans := range records {
+			d := doomedScans{record: scans}
+			for i, ordinal := range scans.GetScanOf().GetOrdinals() {
+				if registry.ItemDestroyedAt(scans, i+1) == 0 && (len(x.GetOrdinals()) == 0 || slices.Contains(x.GetOrdinals(), ordinal)) {
+					d.ordinals = append(d.ordinals, uint32(i+1))
+				}
+			}
+			if len(d.ordinals) == 0 || scans.GetPurgedAtMillis() != 0 || scans.GetDestroyedAtMillis() != 0 {
+				continue
+			}
+			if err := storage.NotDestroyed(scans); err != nil { // its block may end, and it would then outlive its item
+				return nil, err
+			}
+			all = append(all, d)
+		}
+	}
+	return all, nil
+}
+
+// addScans puts on a new appraisal the scans of what it destroys.
+func (s *Service) addScans(a *registrypb.Appraisal) error {
+	all, err := s.scansOf(a)
+	if err != nil {
+		return err
+	}
+
+	for _, d := range all {
+		seq := d.record.GetSeq()
+		if len(d.ordinals)+len(registry.DestroyedItems(d.record)) == len(d.record.GetScanOf().GetOrdinals()) {
+			a.Records = append(a.Records, &registrypb.Appraised{Seq: seq})
+			continue
+		}
+		root, err := s.ledger.State().ItemRootOf(seq)
+		if err != nil {
+			return err
+		}
+		a.Items = append(a.Items, &registrypb.AppraisedItems{Seq: seq, Root: root.GetSeq(), Ordinals: d.ordinals})
+	}
+	slices.SortStableFunc(a.Items, func(x, y *registrypb.AppraisedItems) int { return cmp.Compare(x.GetSeq(), y.GetSeq()) })
+	return nil
+}
+
+// checkScans refuses an appraisal that would leave a scan without its item.
+func (s *Service) checkScans(a *registrypb.Appraisal) error {
+	all, err := s.scansOf(a)
+	for _, d := range all {
+		whole := slices.ContainsFunc(a.GetRecords(), func(x *registrypb.Appraised) bool { return x.GetSeq() == d.record.GetSeq() })
+		partly := slices.ContainsFunc(a.GetItems(), func(x *registrypb.AppraisedItems) bool { return x.GetSeq() == d.record.GetSeq() })
+		if !whole && !partly {
+			return message.New("scan.since_appraisal", "record", d.record.GetNumber()).Wrap(rpc.ErrState)
+		}
+	}
+	return err
+}
+
+// isHeld reports a hold on a record, its scans or their items. One that cannot be ruled out counts.
+func (s *Service) isHeld(rec *registrypb.Record) bool {
+	held, err := recordinfo.HeldWithScans(s.ledger.State(), rec)
+	return held || err != nil
+}
+
+// scansMayGo is [Service.mayGo] for scans. The same order checks the terms of their items, unless it passes these over as blocked.
+func (s *Service) scansMayGo(scans *registrypb.Record) error {
+	original, err := s.ledger.State().RecordBySeq(scans.GetScanOf().GetSeq())
+	if err == nil && registry.Blocked(original) {
+		return storage.NotDestroyed(original)
+	}
+	return err
+}

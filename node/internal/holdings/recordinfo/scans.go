@@ -1,0 +1,93 @@
+package recordinfo
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/message"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/intake"
+	"dengbei/registry/registrypb"
+)
+
+// scanBatch begins the batch of a submission of new scans. The number of their items' record follows.
+const scanBatch = "dengbei/scan/"
+
+// Elements of such a submission's record.
+const (
+	scannedElement = "原件序号"
+	scannerElement = "扫描件提交人"
+)
+
+// MarkScans makes a submission of one record that of an officer's new scans, for some items of another record.
+func MarkScans(sub *intake.Submission, number string, ordinals []int, by identity.Subject) {
+	var texts []string
+	for _, ordinal := range ordinals {
+		texts = append(texts, strconv.Itoa(ordinal))
+	}
+
+	sub.Batch = scanBatch + number
+	sub.Records[0].Metadata = append(sub.Records[0].Metadata,
+		intake.Element{Name: scannedElement, Value: strings.Join(texts, "、")}, intake.Element{Name: scannerElement, Value: call.AccountOf(by)})
+}
+
+// IsScan reports whether a batch is that of new scans.
+func IsScan(batch string) bool { return strings.HasPrefix(batch, scanBatch) }
+
+// ScanOf returns what [MarkScans] has noted as the registry keeps it, or nil for any other submission.
+func ScanOf(state *registry.State, sub *intake.Submission) (*registrypb.ScanOf, error) {
+	number, ok := strings.CutPrefix(sub.Batch, scanBatch)
+	at := slices.IndexFunc(sub.Records[0].Metadata, func(e intake.Element) bool { return e.Name == scannedElement })
+	if !ok || at < 0 {
+		return nil, nil
+	}
+	original, err := state.RecordByNumber(number)
+	if err != nil {
+		return nil, err
+	}
+
+	x := &registrypb.ScanOf{Seq: original.GetSeq()}
+	for text := range strings.SplitSeq(sub.Records[0].Metadata[at].Value, "、") {
+		ordinal, err := strconv.ParseUint(text, 10, 31)
+		if err != nil {
+			return nil, err
+		}
+		x.Ordinals = append(x.Ordinals, uint32(ordinal))
+	}
+	return x, nil
+}
+
+// NotOwnScan refuses the officer who has submitted new scans: their acceptance is the word of the second.
+func NotOwnScan(sub *intake.Submission, officer identity.Subject) error {
+	if IsScan(sub.Batch) && slices.Contains(sub.Records[0].Metadata, intake.Element{Name: scannerElement, Value: call.AccountOf(officer)}) {
+		return message.New("scan.alone").Wrap(rpc.ErrState)
+	}
+	return nil
+}
+
+// ScanRecords returns the records with new scans of a record's items, oldest first, also those that have ended.
+func ScanRecords(state *registry.State, rec *registrypb.Record) (all []*registrypb.Record, _ error) {
+	for _, seq := range rec.GetScans() {
+		scans, err := state.RecordBySeq(seq)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, scans)
+	}
+	return all, nil
+}
+
+// HeldWithScans reports a hold on a record or on one that scans link it to: items and their scans are held together.
+func HeldWithScans(state *registry.State, rec *registrypb.Record) (_ bool, err error) {
+	if x := rec.GetScanOf(); x != nil {
+		if rec, err = state.RecordBySeq(x.GetSeq()); err != nil {
+			return false, err
+		}
+	}
+	scans, err := ScanRecords(state, rec)
+	return registry.Held(rec) || slices.ContainsFunc(scans, registry.Held), err
+}
