@@ -112,6 +112,7 @@ func (c *console) getItems(v *visit) error {
 // sendItems answers with the file if there is only one, and else with a ZIP file. What fails once that has begun ends the connection, so that the
 // browser keeps no part for the whole.
 func (c *console) sendItems(v *visit, req *nodepb.GetItemsRequest) error {
+	req.WithScans = true
 	stream, err := c.Items.Get(v.ctx, req)
 	if err != nil {
 		return err

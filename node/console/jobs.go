@@ -46,7 +46,7 @@ func (c *console) runJob(v *visit, j routine.Job) error {
 	r := &routine.Request{Client: c.Client, Console: jobConsole{c, v}, Ctx: v.ctx, Repeat: v.r.Context(), Me: c.me, Lang: v.l.lang,
 		Post: v.r.Method == http.MethodPost, Values: v.r.Form}
 	if media, _, _ := mime.ParseMediaType(v.r.Header.Get("Content-Type")); r.Post && media == "multipart/form-data" {
-		parts, err := v.upload(maxJobUpload)
+		parts, err := v.upload(max(maxJobUpload, j.UploadBytes))
 		if err != nil {
 			return err
 		}

@@ -102,7 +102,11 @@ func (v *visit) upload(most int64) (map[string]part, error) {
 		} else if err == nil {
 			x := part{name: p.FileName()}
 			x.content, err = io.ReadAll(p)
-			all[p.FormName()] = x
+			name := p.FormName()
+			if _, several := all[name]; several && x.name != "" { // see widget.Form.Files
+				name += "/" + strconv.Itoa(len(all))
+			}
+			all[name] = x
 		}
 	}
 	return nil, invalid("%w", message.New("input.too_large", "size", size(uint64(most)), "cause", fmt.Sprint(err)))

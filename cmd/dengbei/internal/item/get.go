@@ -39,7 +39,7 @@ func getCommand(a *cli.App) *cobra.Command {
 		Use:   "get ID --target DIR",
 		Short: "get the files of one item",
 		Long: `Write the files of an item, and nothing else, to a new directory DIR. Exit status 0 says that each was read back from DIR and has its
-registered digests. "dengbei item proof" writes the proof that goes with them.
+registered digests. "dengbei item proof" writes the proof that goes with them. Each new scan of the item gets a folder in DIR, with its proof.
 
 It takes an approved access request (利用申请) for the item or its record: "dengbei use request ID --purpose TEXT". Your own is found by itself;
 --use names another. A custodian can do without, once a second officer has approved ("dengbei review"): say why with --reason.`,
@@ -102,6 +102,7 @@ func (w *folder) receive(c *rpc.Client, req *nodepb.GetItemsRequest, dir string)
 		return err
 	}
 	defer w.root.Close()
+	req.WithScans = true
 	stream, err := c.Items.Get(w.ctx, req)
 	if err != nil {
 		return err
@@ -117,7 +118,7 @@ func (w *folder) Start(start *nodepb.ItemsStart) error {
 
 // Item implements [recipient.ItemWriter].
 func (w *folder) Item(start *nodepb.ItemStart) error {
-	if w.several {
+	if w.several || start.GetItem().GetScanOf() == w.got.ID {
 		return w.beginItem(start)
 	}
 	if id := start.GetItem().GetId(); id != w.got.ID {

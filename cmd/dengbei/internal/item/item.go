@@ -20,7 +20,7 @@ import (
 // Command returns the command "item".
 func Command(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "item", Short: "find, get and prove single items (件) of records"}
-	cmd.AddCommand(listCommand(a), showCommand(a), getCommand(a), serveCommand(a), proofCommand(a), orderCommand(a), openingCommand(a))
+	cmd.AddCommand(listCommand(a), showCommand(a), getCommand(a), scanCommand(a), serveCommand(a), proofCommand(a), orderCommand(a), openingCommand(a))
 	cmd.AddCommand(fondsCommand(a))
 	return cmd
 }
@@ -49,6 +49,8 @@ type itemView struct {
 	Converts       string         `json:"converts,omitempty"`    // ID of the item that the centre converted it from
 	Conversions    []string       `json:"conversions,omitempty"` // numbers of the records that the centre converted it to
 	Differs        bool           `json:"conversion_differs,omitempty"`
+	Scans          []scanView     `json:"scans,omitempty"`
+	ScanOf         string         `json:"scan_of,omitempty"` // ID of the item that it is a new scan of
 	NotDigitised   bool           `json:"not_digitised,omitempty"`
 	SharesWith     []string       `json:"shares_with,omitempty"` // IDs of the items that have one of its files too
 }
@@ -68,6 +70,7 @@ func viewOf(x *nodepb.Item) itemView {
 		Destroyed: term.Instant(x.GetDestroyedAtMillis()),
 	}
 	v.Converts, v.Differs = x.GetConverts(), x.GetConversionDiffers()
+	v.Scans, v.ScanOf = scansOf(x), x.GetScanOf()
 	v.NotDigitised, v.SharesWith = x.GetNotDigitised(), x.GetSharesWith()
 	for _, c := range x.GetConversions() {
 		v.Conversions = append(v.Conversions, c.GetRecord())
@@ -87,7 +90,7 @@ func (v itemView) text(w io.Writer) {
 		state = "which stays; the files of this item were destroyed by order on " + v.Destroyed
 	}
 	fmt.Fprintf(w, "item\t%s\ntitle\t%s\nrecord\t%s, %s\nunit\t%s %s\n", v.ID, term.Safe(rpc.MarkTitle(v.Title, v.Differs)), v.Record, state, term.Safe(v.Unit), term.Safe(v.UnitName))
-	for _, row := range [][2]string{{"code", v.Code}, {"retention", v.Retention}, {"opening", v.Opening},
+	for _, row := range [][2]string{{"code", v.Code}, {"retention", v.Retention}, {"opening", v.Opening}, {"new scan of", v.ScanOf},
 		{"converted from", v.Converts}, {"converted to", strings.Join(v.Conversions, ", ")}, {"shares files with", strings.Join(v.SharesWith, ", ")}} {
 		if row[1] != "" {
 			fmt.Fprintf(w, "%s\t%s\n", row[0], term.Safe(row[1]))
@@ -104,6 +107,9 @@ func (v itemView) text(w io.Writer) {
 	}
 	for _, f := range v.Files {
 		fmt.Fprintf(w, "file\t%s, %d bytes, SHA-256 %s\n", term.Safe(f.Path), f.SizeBytes, f.SHA256)
+	}
+	for _, scan := range v.Scans {
+		scan.text(w)
 	}
 }
 

@@ -27,6 +27,8 @@ type Job struct {
 	Command string // that does the same
 	Form    bool   // it takes a POST
 
+	UploadBytes int64 // that its form may have, if that is more than usual
+
 	run     func(*Request) error
 	collect func(r *Request, call []byte) error // nil unless the result is a secret, which its preparer collects after the approval
 }

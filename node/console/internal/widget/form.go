@@ -32,6 +32,7 @@ type Field struct {
 	Name, Label, Hint string
 	Value             string
 	Required, Checked bool
+	Multiple          bool // it takes several files
 	Choices           []Choice
 	Problem           string
 }
@@ -243,6 +244,18 @@ func (f *Form) File(name string, n Need) File {
 	x.Required, f.Upload = bool(n), true
 	f.Mark(x, len(file.Content) > 0 || n == Optional, "form.file")
 	return file
+}
+
+// Files is an upload of one or more, in any order. All but the first come under the field's name, a slash and a number.
+func (f *Form) Files(name string) []File {
+	files := []File{f.File(name, Required)}
+	f.Fields[len(f.Fields)-1].Multiple = true
+	for key, file := range f.in.Files {
+		if strings.HasPrefix(key, name+"/") {
+			files = append(files, file)
+		}
+	}
+	return files
 }
 
 // Signature has the browser sign a statement with the unit's key, and returns the signature in base64.

@@ -25,10 +25,14 @@ func (s *Service) isArchive(keeper string) bool {
 	return (!isUnit || unit == recordinfo.ArchiveUnit) && s.ledger.State().CentreOf(code) == s.cfg.Centre
 }
 
-// inCustody reports whether a record of this centre is among the archive's holdings. A conversion is held with its original.
+// inCustody reports whether a record of this centre is among the archive's holdings. A conversion or a new scan is held with its original.
 func (s *Service) inCustody(rec *registrypb.Record) bool {
 	if storage.NotDestroyed(rec) != nil || registry.StateOf(rec) == life.Cancelled {
 		return false
+	}
+	if x := rec.GetScanOf(); x != nil {
+		original, err := s.ledger.State().RecordBySeq(x.GetSeq())
+		return err == nil && s.inCustody(original)
 	}
 	if rec.GetTransferredAtMillis() != 0 || s.isArchive(registry.CurrentUnit(rec)) {
 		return true

@@ -135,6 +135,9 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 		return nil, err
 	}
 	v.Opened = opened[e.ID.Ordinal]
+	if err := s.addScans(ctx, e, v); err != nil {
+		return nil, err
+	}
 	check := s.Viewing(ctx, e.Record, "", nodepb.ReadLevel_LOCAL)
 	for _, f := range e.Item.Files {
 		if _, err := check.File(f.FullPath(), e.ID.Ordinal); err != nil {
@@ -164,6 +167,9 @@ func (s *Service) itemView(e *itemlist.Entry) (*nodepb.Item, error) {
 	unit, err := state.Submitter(v.GetUnit())
 	if err == nil {
 		v.UnitName, err = s.keys.NameOf(state, unit)
+	}
+	if err == nil {
+		v.ScanOf, err = itemlist.ScannedItem(state, e.Record, e.ID.Ordinal)
 	}
 	if err == nil {
 		v.ConversionDiffers, err = recordinfo.ConversionDiffers(state, e.Record.GetSeq())

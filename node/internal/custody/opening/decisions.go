@@ -51,6 +51,9 @@ func (s *Service) Opened(rec *registrypb.Record) (map[int]bool, error) {
 			opened[ordinal] = true
 		}
 	}
+	if x := rec.GetScanOf(); x != nil && err == nil {
+		err = s.closeWithItems(x, opened)
+	}
 	return opened, err
 }
 

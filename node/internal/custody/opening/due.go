@@ -36,7 +36,7 @@ func (s *Service) findDue(ctx context.Context) error {
 	if err := datadir.LoadProgress(s.c.Node, s.c.Log, datadir.Openings, "", &quiet); err != nil {
 		return err
 	}
-	all, err := s.holdings()
+	all, err := s.reviewable()
 	if err != nil {
 		return err
 	}

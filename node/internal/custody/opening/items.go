@@ -133,7 +133,7 @@ func (s *Service) find(ctx context.Context, req *nodepb.ListOpeningsRequest) (fo
 	if err != nil && req.GetAfter() != "" || len(req.GetIds()) > batchSize || !slices.Contains([]string{"", stateDue, stateEarly, stateOpened, stateClosed}, req.GetState()) {
 		return nil, fmt.Errorf("want a state of due, early, opened or closed, and at most %d IDs of items: %w", batchSize, rpc.ErrInvalid)
 	}
-	all, err := s.holdings()
+	all, err := s.reviewable()
 	all = all[max(0, slices.IndexFunc(all, func(h held) bool { return h.GetNumber() == after.Record })):]
 	named := func(matches func(string) bool) bool {
 		return len(req.GetIds()) == 0 || slices.ContainsFunc(req.GetIds(), matches)
