@@ -142,6 +142,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return s.admitHold(k.HoldRecord.GetCentre(), k.HoldRecord.GetSeq(), k.HoldRecord.GetSealed())
 	case *registrypb.Command_LiftHold:
 		return s.admitHold(k.LiftHold.GetCentre(), k.LiftHold.GetSeq(), k.LiftHold.GetSealed())
+	case *registrypb.Command_CorrectItems:
+		return s.admitCorrections(k.CorrectItems)
 	case *registrypb.Command_PutTextBackup:
 		return s.admitTextBackup(k.PutTextBackup)
 	case *registrypb.Command_RewriteBackup:

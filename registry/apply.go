@@ -195,6 +195,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.holdRecord(k.HoldRecord)
 	case *registrypb.Command_LiftHold:
 		return t.liftHold(k.LiftHold)
+	case *registrypb.Command_CorrectItems:
+		return t.correctItems(k.CorrectItems)
 	case *registrypb.Command_PutTextBackup:
 		return t.putTextBackup(k.PutTextBackup)
 	case *registrypb.Command_RewriteBackup:

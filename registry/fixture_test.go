@@ -147,6 +147,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_DecideProtection{DecideProtection: k}
 	case *registrypb.NoteSilence:
 		c.Kind = &registrypb.Command_NoteSilence{NoteSilence: k}
+	case *registrypb.CorrectItems:
+		c.Kind = &registrypb.Command_CorrectItems{CorrectItems: k}
 	case *registrypb.PutTextBackup:
 		c.Kind = &registrypb.Command_PutTextBackup{PutTextBackup: k}
 	case *registrypb.PutItemRoots:

@@ -171,10 +171,14 @@ func (r *Reader) ItemRoots(seq uint64, limit int) (out []*registrypb.ItemRoot, e
 	return out, nil
 }
 
-// ItemsLeaf returns the leaf that the item root at a position gives, or an error matching [ErrNotFound] if none stands there.
+// ItemsLeaf returns the leaf that the item root or the corrections at a position give, or an error matching [ErrNotFound] if none stands there.
 func (r *Reader) ItemsLeaf(origin string, seq uint64) (leaf []byte, err error) {
 	err = r.at(func(db keyReader) error {
 		x, err := itemRootAt(db, seq)
+		if errors.Is(err, ErrNotFound) {
+			leaf, err = correctionsLeafAt(db, origin, seq)
+			return err
+		}
 		if err != nil {
 			return err
 		}

@@ -107,8 +107,9 @@ const (
 
 	keyStep = 0x85 // centre, ID of a matter, number → Step
 
-	keyItemRoot   = 0x87 // seq → ItemRoot whose leaf stands there
-	keyItemRootOf = 0x88 // seq of a record → seq of its newest ItemRoot
+	keyItemRoot    = 0x87 // seq → ItemRoot whose leaf stands there
+	keyItemRootOf  = 0x88 // seq of a record → seq of its newest ItemRoot
+	keyCorrections = 0x89 // seq → Corrections whose leaf stands there
 
 	keyTextBackup = 0xf6 // seq of a record, digest of a manifest with its recognised text → nothing
 	keyTextAfter  = 0xf7 // digest of such a manifest → sequence of the last one before it that is of another kind

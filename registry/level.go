@@ -81,6 +81,8 @@ func levelOf(c *registrypb.Command) uint32 {
 		return 3
 	case *registrypb.Command_ExcludeItems:
 		return exclusionLevel
+	case *registrypb.Command_CorrectItems:
+		return correctionLevel
 	case *registrypb.Command_PutTextBackup:
 		return textLevel
 	case *registrypb.Command_PutItemRoots:

@@ -26,19 +26,7 @@ func (s *State) admitTextBackup(c *registrypb.PutTextBackup) error {
 }
 
 func (t *tx) putTextBackup(c *registrypb.PutTextBackup) Result {
-	m := c.GetManifest()
-	if _, ok := t.member(c.GetAuthority()); !ok {
-		return refuse(RejectNotMember, "recognised text of %q", c.GetAuthority())
-	}
-	if !validManifest(m) || !validID(m.GetRepository()) || m.GetSequence() != 0 || len(c.GetRecords()) == 0 {
-		return refuse(RejectMalformed, "recognised text of %s", c.GetAuthority())
-	}
-	repository, ok := load(t, key(keyRepository, m.GetRepository()), &registrypb.Repository{})
-	if !ok || repository.GetOwner() != c.GetAuthority() {
-		return refuse(RejectUnknownRepository, "recognised text of %s: repository %q", c.GetAuthority(), m.GetRepository())
-	}
-
-	m, refused := t.manifest(repository, m)
+	m, refused := t.derivedBackup("recognised text", c.GetAuthority(), c.GetManifest(), len(c.GetRecords()))
 	if refused.Reject != RejectNone {
 		return refused
 	}
@@ -46,17 +34,12 @@ func (t *tx) putTextBackup(c *registrypb.PutTextBackup) Result {
 		return Result{Existing: true, Sequence: m.GetSequence()}
 	}
 
-	// No later order would take the text out of another repository, or after the record's own order.
 	for i, seq := range c.GetRecords() {
 		if i > 0 && seq <= c.GetRecords()[i-1] {
 			return refuse(RejectMalformed, "recognised text of %s: position %d twice, or out of order", c.GetAuthority(), seq)
 		}
-		r, ok := t.findRecord(seq)
-		if !ok || r.GetRepository() != repository.GetId() {
-			return refuse(RejectUnknownRecord, "recognised text of position %d in repository %s", seq, repository.GetId())
-		}
-		if Blocked(r) || r.GetDestroyedAtMillis() != 0 {
-			return refuse(RejectDestroyed, "recognised text of record %s, which is blocked or destroyed", r.GetNumber())
+		if _, refused := t.derivedFrom("recognised text", seq, m); refused.Reject != RejectNone {
+			return refused
 		}
 	}
 
@@ -107,18 +90,13 @@ func (r *Reader) TextBackups(record uint64) ([]*registrypb.Manifest, error) {
 
 	var all []*registrypb.Manifest
 	for _, digest := range digests {
-		m, err := r.ManifestByDigest([]byte(digest))
+		m, err := r.DerivedBackup([]byte(digest))
 		if errors.Is(err, ErrNotFound) {
 			continue
-		}
-		place := &registrypb.Record{Repository: m.GetRepository(), Snapshot: m.GetSnapshot()}
-		if err == nil {
-			err = r.reading(func() error { return track(place, func(k []byte) ([]byte, error) { return read(r.db, k) }) })
 		}
 		if err != nil {
 			return nil, fmt.Errorf("recognised text of the record at %d: %w", record, err)
 		}
-		m.Snapshot = place.GetSnapshot()
 		all = append(all, m)
 	}
 	return all, nil

@@ -52,6 +52,9 @@ func (o *options) itemLine(out outcome) string {
 	if out.under.links > 0 {
 		text += o.texts.Text("verify.followed", "links", strconv.Itoa(out.under.links))
 	}
+	if v.Correction != nil {
+		text += " " + o.texts.CorrectionText(v)
+	}
 	return text
 }
 
@@ -61,8 +64,11 @@ type provenItem struct {
 	ListedAt string `json:"listed_at"`
 	Seq      uint64 `json:"seq"` // of the list's root
 	*item.Item
+
+	Corrected *certificate.VerifiedCorrection `json:"corrected,omitempty"`
 }
 
 func newProvenItem(v *certificate.VerifiedItem) *provenItem {
-	return &provenItem{ID: v.ID.String(), ListedAt: v.ListedAt.Format("2006-01-02T15:04:05.000-07:00"), Seq: v.Seq, Item: v.Item}
+	return &provenItem{ID: v.ID.String(), ListedAt: v.ListedAt.Format("2006-01-02T15:04:05.000-07:00"), Seq: v.Seq, Item: v.Item,
+		Corrected: v.Correction}
 }

@@ -45,7 +45,7 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 	if err != nil {
 		return err
 	}
-	it, record := v.Item, v.Record
+	it, record := v.described(), v.Record
 	data := itemPage{
 		Style: pageCSS, Lang: t.Lang(), Title: t.Text("item.title"), ID: v.ID.String(), Authority: cmp.Or(page.Authority, record.Authority),
 		Date: v.ListedAt.Format(time.DateOnly), T: func(key string) string { return t.Text(key) },
@@ -58,7 +58,10 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 	if data.Box, err = page.Check.words(t, data.ID).box(); err != nil {
 		return err
 	}
-	data.Facts = t.ItemRows(it, page.Unit)
+	data.Facts = t.ProvedRows(v, page.Unit)
+	if v.Correction != nil {
+		data.Date = max(data.Date, v.Correction.ListedAt.Format(time.DateOnly))
+	}
 	data.Rows = withValue([]Row{
 		{Name: t.Text("certificate.position"), Value: t.Text("item.position", "seq", strconv.FormatUint(v.Seq, 10),
 			"size", strconv.FormatUint(record.TreeSize, 10), "origin", record.Origin, "cosigners", strconv.Itoa(len(record.Cosigned)))},
@@ -82,10 +85,12 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 }
 
 // ItemRows returns what the printed proof says about an item. unit may be empty.
-func (t *Texts) ItemRows(it *item.Item, unit string) []Row {
+func (t *Texts) ItemRows(it *item.Item, unit string) []Row { return withValue(t.itemFields(it, unit)) }
+
+func (t *Texts) itemFields(it *item.Item, unit string) []Row {
 	var c item.Contents
 	c.Add(it)
-	return withValue([]Row{
+	return []Row{
 		{Name: t.Field(tlog.FieldRegistrant), Value: shorten(unit)},
 		{Name: t.Field(tlog.FieldTitle), Value: shorten(it.Title)},
 		{Name: t.Text("item.code"), Value: shorten(it.Code)},
@@ -96,7 +101,7 @@ func (t *Texts) ItemRows(it *item.Item, unit string) []Row {
 		{Name: t.Text("item.date"), Value: shorten(it.Date)},
 		{Name: t.Text("item.retention"), Value: retentionText(t, it.Retention)},
 		{Name: t.Text("contents.files"), Value: strconv.Itoa(len(it.Files))},
-	})
+	}
 }
 
 func retentionText(t *Texts, retention string) string {

@@ -33,21 +33,27 @@ type ItemProof struct {
 	Hashes     []tlog.Hash // its inclusion proof
 	Checkpoint []byte      // countersigned note
 	Times      []TimeStamp // see [Certificate]
+
+	Correction *CorrectionProof // nil for an item as it was registered
 }
 
 // VerifiedItem is what the proof of an item proved under a policy.
 type VerifiedItem struct {
 	ID       item.ID
-	Item     *item.Item
-	ListedAt time.Time // when the list was registered; for a record that is older than item lists, long after the record
-	Seq      uint64    // position of the list's root in the log
+	Item     *item.Item // as it was registered
+	ListedAt time.Time  // when the list was registered; for a record that is older than item lists, long after the record
+	Seq      uint64     // position of the list's root in the log
 
 	// Record has the record's number, time, authority and position, and the checkpoint and time-stamps of this proof. It has no fields.
 	Record *Verified
+
+	Correction *VerifiedCorrection // nil if the proof shows none
 }
 
 // IsItemProof reports whether a file is meant to be the proof of an item.
-func IsItemProof(raw []byte) bool { return bytes.HasPrefix(raw, []byte(itemProofFormat+"\n")) }
+func IsItemProof(raw []byte) bool {
+	return bytes.HasPrefix(raw, []byte(itemProofFormat+"\n")) || isCorrectedProof(raw)
+}
 
 // Encode returns the proof file. It returns only what [VerifyItem] accepts under policy.
 func (p *ItemProof) Encode(policy *tlog.Policy) ([]byte, error) {
@@ -105,7 +111,14 @@ func VerifyItem(raw []byte, policy *tlog.Policy) (*VerifiedItem, error) {
 	if record.Times, err = stamped.checkTimes(origin, policy); err != nil {
 		return nil, refuse(RuleTime, err)
 	}
-	return &VerifiedItem{ID: item.ID{Record: p.Number, Ordinal: p.Path.Ordinal}, Item: it, ListedAt: listedAt, Seq: p.Index, Record: record}, nil
+
+	v := &VerifiedItem{ID: item.ID{Record: p.Number, Ordinal: p.Path.Ordinal}, Item: it, ListedAt: listedAt, Seq: p.Index, Record: record}
+	if p.Correction != nil {
+		if v.Correction, err = p.verifyCorrection(it, signed.Checkpoint, policy); err != nil {
+			return nil, err
+		}
+	}
+	return v, nil
 }
 
 // authorityOf returns the code that a registration number begins with.
@@ -146,12 +159,17 @@ func (p *ItemProof) encode() []byte {
 	b = appendQuoted(append(b, `],"signature":`...), p.Signature)
 	extra := append(appendTimes(b, p.Times), '}')
 	proof := tlog.FormatProof(tlog.ProofFile{Extra: extra, Index: p.Index, Hashes: p.Hashes, Checkpoint: p.Checkpoint})
-	return bytes.Join([][]byte{[]byte(itemProofFormat), p.Line, proof}, []byte("\n"))
+	return append(p.Correction.encode(), bytes.Join([][]byte{[]byte(itemProofFormat), p.Line, proof}, []byte("\n"))...)
 }
 
 // parseItemProof reads a proof and refuses every spelling but the one that encode writes.
 func parseItemProof(raw []byte) (*ItemProof, error) {
-	parts := bytes.SplitN(raw, []byte("\n"), 3)
+	correction, registered, err := cutCorrection(raw)
+	if err != nil {
+		return nil, err
+	}
+
+	parts := bytes.SplitN(registered, []byte("\n"), 3)
 	if len(raw) > MaxItemProofSize || !IsItemProof(raw) || len(parts) != 3 {
 		return nil, fmt.Errorf("want the line %s, the item and its proof, in at most %d bytes: %w", itemProofFormat, MaxItemProofSize, tlog.ErrMalformed)
 	}
@@ -169,7 +187,7 @@ func parseItemProof(raw []byte) (*ItemProof, error) {
 	p := &ItemProof{
 		Line: parts[1], Path: item.Path{Ordinal: x.Ordinal, Count: x.Count, Hashes: make([]tlog.Hash, len(x.Path))},
 		Number: x.Number, Position: x.Position, RegisteredAt: x.RegisteredAt, ListedAt: x.ListedAt, Signature: x.Signature,
-		Index: file.Index, Hashes: file.Hashes, Checkpoint: file.Checkpoint,
+		Index: file.Index, Hashes: file.Hashes, Checkpoint: file.Checkpoint, Correction: correction,
 	}
 	copy(p.Path.Hash[:], x.Hash) // one of another length is written differently below
 	for i, h := range x.Path {
@@ -202,6 +220,9 @@ func ItemPosition(raw []byte) uint64 {
 	p, err := parseItemProof(raw)
 	if err != nil {
 		return 0
+	}
+	if p.Correction != nil {
+		return max(p.Index, p.Correction.Index)
 	}
 	return p.Index
 }

@@ -85,22 +85,32 @@ func VerifyOrder(raw []byte, policy *tlog.Policy, v *Verified) (*VerifiedOrder, 
 	if o.Origin != v.Origin || o.Number != v.Number || o.Position != v.Seq || o.ManifestSHA256 != manifest {
 		return nil, refuse(RuleOrder, fmt.Errorf("the order is about other files: record %.60q of log %.100q", o.Number, o.Origin))
 	}
-	signer := v.Authority
-	signed := func(statement []byte, signature string) bool {
-		return slices.ContainsFunc(policy.AuthorityKeys(signer, math.MaxUint64), func(key tlog.AuthorityKey) bool {
-			return key.Verify(math.MaxUint64, statement, signature) == nil
-		})
+	signer, err := successorOf(policy, v.Origin, v.Authority, o.Handovers, math.MaxUint64)
+	if err != nil {
+		return nil, refuse(RuleOrder, err)
 	}
-	for i, h := range o.Handovers {
-		if i == maxHandovers || !signed(tlog.ClosureStatement(v.Origin, signer, h.Successor, h.Terms), h.Signature) {
-			return nil, refuse(RuleOrder, fmt.Errorf("authority %s has not passed its records to %.12q: %w", signer, h.Successor, tlog.ErrSignature))
-		}
-		signer = h.Successor
-	}
-	if policy.Origin() != v.Origin || !signed(o.Statement(), string(parts[2])) {
+	if policy.Origin() != v.Origin || !signedAt(policy, signer, math.MaxUint64, o.Statement(), string(parts[2])) {
 		return nil, refuse(RuleOrder, fmt.Errorf("no present key of authority %s in the policy signed the order: %w", signer, tlog.ErrSignature))
 	}
 	return &VerifiedOrder{record: v, lines: o.Lines}, nil
+}
+
+// signedAt reports whether a statement is signed with a key that an authority has at a position of the log.
+func signedAt(policy *tlog.Policy, authority string, seq uint64, statement []byte, signature string) bool {
+	return slices.ContainsFunc(policy.AuthorityKeys(authority, seq), func(key tlog.AuthorityKey) bool {
+		return key.Verify(seq, statement, signature) == nil
+	})
+}
+
+// successorOf follows handovers from an authority to the one that has its records at a position of the log.
+func successorOf(policy *tlog.Policy, origin, authority string, handovers []Handover, seq uint64) (string, error) {
+	for i, h := range handovers {
+		if i == maxHandovers || !signedAt(policy, authority, seq, tlog.ClosureStatement(origin, authority, h.Successor, h.Terms), h.Signature) {
+			return "", fmt.Errorf("authority %s has not passed its records to %.12q: %w", authority, h.Successor, tlog.ErrSignature)
+		}
+		authority = h.Successor
+	}
+	return authority, nil
 }
 
 // VerifyFiles is [VerifyFiles], or with partial [VerifySomeFiles], for the order's record. Files of the order that are not there are listed in

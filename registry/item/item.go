@@ -41,6 +41,8 @@ type Item struct {
 
 	Metadata []Element `json:"metadata,omitempty"` // all that the delivery says of it, in its order
 	Files    []File    `json:"files,omitempty"`    // none: a catalogue row that was submitted without its files
+
+	Correction *Correction `json:"correction,omitempty"` // nil: it is described as it was registered
 }
 
 // Element is one metadata element, by its name in DA/T 46.

@@ -145,6 +145,7 @@ type Command struct {
 	//	*Command_PutStep
 	//	*Command_PutDoubt
 	//	*Command_PutItemRoots
+	//	*Command_CorrectItems
 	//	*Command_PutTransferStep
 	//	*Command_AssignRecords
 	//	*Command_ChangeDivisions
@@ -832,6 +833,15 @@ func (x *Command) GetPutItemRoots() *PutItemRoots {
 	return nil
 }
 
+func (x *Command) GetCorrectItems() *CorrectItems {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_CorrectItems); ok {
+			return x.CorrectItems
+		}
+	}
+	return nil
+}
+
 func (x *Command) GetPutTransferStep() *TransferStep {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_PutTransferStep); ok {
@@ -1188,6 +1198,10 @@ type Command_PutItemRoots struct {
 	PutItemRoots *PutItemRoots `protobuf:"bytes,144,opt,name=put_item_roots,json=putItemRoots,proto3,oneof"`
 }
 
+type Command_CorrectItems struct {
+	CorrectItems *CorrectItems `protobuf:"bytes,260,opt,name=correct_items,json=correctItems,proto3,oneof"`
+}
+
 type Command_PutTransferStep struct {
 	PutTransferStep *TransferStep `protobuf:"bytes,160,opt,name=put_transfer_step,json=putTransferStep,proto3,oneof"`
 }
@@ -1359,6 +1373,8 @@ func (*Command_PutStep) isCommand_Kind() {}
 func (*Command_PutDoubt) isCommand_Kind() {}
 
 func (*Command_PutItemRoots) isCommand_Kind() {}
+
+func (*Command_CorrectItems) isCommand_Kind() {}
 
 func (*Command_PutTransferStep) isCommand_Kind() {}
 
@@ -4700,6 +4716,7 @@ type Record struct {
 	KeepUntilMillis     int64                  `protobuf:"varint,98,opt,name=keep_until_millis,json=keepUntilMillis,proto3" json:"keep_until_millis,omitempty"`    // end of the term that an appraisal gave it; -1 = for ever; 0 = that of its registration
 	Holds               []*HoldRecord          `protobuf:"bytes,99,rep,name=holds,proto3" json:"holds,omitempty"`                                                  // also those that were lifted
 	ItemVerdicts        []*ItemVerdict         `protobuf:"bytes,75,rep,name=item_verdicts,json=itemVerdicts,proto3" json:"item_verdicts,omitempty"`                // oldest first
+	Corrections         uint64                 `protobuf:"varint,62,opt,name=corrections,proto3" json:"corrections,omitempty"`                                     // position of its newest Corrections; 0 = no item was corrected
 	Series              string                 `protobuf:"bytes,110,opt,name=series,proto3" json:"series,omitempty"`                                               // name of the registrant's series that it is a version of; empty = it is none
 	Version             uint64                 `protobuf:"varint,111,opt,name=version,proto3" json:"version,omitempty"`                                            // in that series, from 1 in the order of registration
 	LostAtMillis        int64                  `protobuf:"varint,120,opt,name=lost_at_millis,json=lostAtMillis,proto3" json:"lost_at_millis,omitempty"`            // since when no centre has all of its files; 0 = it is not known to be lost
@@ -5009,6 +5026,13 @@ func (x *Record) GetItemVerdicts() []*ItemVerdict {
 		return x.ItemVerdicts
 	}
 	return nil
+}
+
+func (x *Record) GetCorrections() uint64 {
+	if x != nil {
+		return x.Corrections
+	}
+	return 0
 }
 
 func (x *Record) GetSeries() string {
@@ -7186,6 +7210,67 @@ func (x *Invitation) GetUsedBySerial() uint64 {
 	return 0
 }
 
+// CorrectItems adds a backup with corrected descriptions of items, and a leaf for each of their records.
+type CorrectItems struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Manifest      *Manifest              `protobuf:"bytes,2,opt,name=manifest,proto3" json:"manifest,omitempty"`
+	Lists         []*Corrections         `protobuf:"bytes,3,rep,name=lists,proto3" json:"lists,omitempty"` // by position of the record, each once; all records in the manifest's repository
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CorrectItems) Reset() {
+	*x = CorrectItems{}
+	mi := &file_registry_registrypb_command_proto_msgTypes[67]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CorrectItems) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CorrectItems) ProtoMessage() {}
+
+func (x *CorrectItems) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_command_proto_msgTypes[67]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CorrectItems.ProtoReflect.Descriptor instead.
+func (*CorrectItems) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{67}
+}
+
+func (x *CorrectItems) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *CorrectItems) GetManifest() *Manifest {
+	if x != nil {
+		return x.Manifest
+	}
+	return nil
+}
+
+func (x *CorrectItems) GetLists() []*Corrections {
+	if x != nil {
+		return x.Lists
+	}
+	return nil
+}
+
 // PutTextBackup adds a backup with text that OCR has read in the scans of records. It adds no leaf.
 type PutTextBackup struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -7198,7 +7283,7 @@ type PutTextBackup struct {
 
 func (x *PutTextBackup) Reset() {
 	*x = PutTextBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[67]
+	mi := &file_registry_registrypb_command_proto_msgTypes[68]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7210,7 +7295,7 @@ func (x *PutTextBackup) String() string {
 func (*PutTextBackup) ProtoMessage() {}
 
 func (x *PutTextBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[67]
+	mi := &file_registry_registrypb_command_proto_msgTypes[68]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7223,7 +7308,7 @@ func (x *PutTextBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutTextBackup.ProtoReflect.Descriptor instead.
 func (*PutTextBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{67}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{68}
 }
 
 func (x *PutTextBackup) GetAuthority() string {
@@ -7260,7 +7345,7 @@ type RewriteBackup struct {
 
 func (x *RewriteBackup) Reset() {
 	*x = RewriteBackup{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[68]
+	mi := &file_registry_registrypb_command_proto_msgTypes[69]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7272,7 +7357,7 @@ func (x *RewriteBackup) String() string {
 func (*RewriteBackup) ProtoMessage() {}
 
 func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[68]
+	mi := &file_registry_registrypb_command_proto_msgTypes[69]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7285,7 +7370,7 @@ func (x *RewriteBackup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RewriteBackup.ProtoReflect.Descriptor instead.
 func (*RewriteBackup) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{68}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{69}
 }
 
 func (x *RewriteBackup) GetAuthority() string {
@@ -7337,7 +7422,7 @@ type ReleaseRecords struct {
 
 func (x *ReleaseRecords) Reset() {
 	*x = ReleaseRecords{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[69]
+	mi := &file_registry_registrypb_command_proto_msgTypes[70]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7349,7 +7434,7 @@ func (x *ReleaseRecords) String() string {
 func (*ReleaseRecords) ProtoMessage() {}
 
 func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[69]
+	mi := &file_registry_registrypb_command_proto_msgTypes[70]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7362,7 +7447,7 @@ func (x *ReleaseRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseRecords.ProtoReflect.Descriptor instead.
 func (*ReleaseRecords) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{69}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{70}
 }
 
 func (x *ReleaseRecords) GetAuthority() string {
@@ -7455,7 +7540,7 @@ type AuthorityChain struct {
 
 func (x *AuthorityChain) Reset() {
 	*x = AuthorityChain{}
-	mi := &file_registry_registrypb_command_proto_msgTypes[70]
+	mi := &file_registry_registrypb_command_proto_msgTypes[71]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7467,7 +7552,7 @@ func (x *AuthorityChain) String() string {
 func (*AuthorityChain) ProtoMessage() {}
 
 func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
-	mi := &file_registry_registrypb_command_proto_msgTypes[70]
+	mi := &file_registry_registrypb_command_proto_msgTypes[71]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7480,7 +7565,7 @@ func (x *AuthorityChain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AuthorityChain.ProtoReflect.Descriptor instead.
 func (*AuthorityChain) Descriptor() ([]byte, []int) {
-	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{70}
+	return file_registry_registrypb_command_proto_rawDescGZIP(), []int{71}
 }
 
 func (x *AuthorityChain) GetAuthority() string {
@@ -7517,7 +7602,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\x9f-\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xea-\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -7602,7 +7687,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x0fchange_browsers\x18\x84\x01 \x01(\v2#.dengbei.registry.v1.ChangeBrowsersH\x00R\x0echangeBrowsers\x127\n" +
 	"\bput_step\x18\x88\x01 \x01(\v2\x19.dengbei.registry.v1.StepH\x00R\aputStep\x12:\n" +
 	"\tput_doubt\x18\x89\x01 \x01(\v2\x1a.dengbei.registry.v1.DoubtH\x00R\bputDoubt\x12J\n" +
-	"\x0eput_item_roots\x18\x90\x01 \x01(\v2!.dengbei.registry.v1.PutItemRootsH\x00R\fputItemRoots\x12P\n" +
+	"\x0eput_item_roots\x18\x90\x01 \x01(\v2!.dengbei.registry.v1.PutItemRootsH\x00R\fputItemRoots\x12I\n" +
+	"\rcorrect_items\x18\x84\x02 \x01(\v2!.dengbei.registry.v1.CorrectItemsH\x00R\fcorrectItems\x12P\n" +
 	"\x11put_transfer_step\x18\xa0\x01 \x01(\v2!.dengbei.registry.v1.TransferStepH\x00R\x0fputTransferStep\x12L\n" +
 	"\x0eassign_records\x18\xc3\x01 \x01(\v2\".dengbei.registry.v1.AssignRecordsH\x00R\rassignRecords\x12R\n" +
 	"\x10change_divisions\x18\x98\x01 \x01(\v2$.dengbei.registry.v1.ChangeDivisionsH\x00R\x0fchangeDivisions\x12U\n" +
@@ -7942,7 +8028,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06answer\x18\x04 \x01(\fR\x06answer\x12\x18\n" +
 	"\arecords\x18\x05 \x03(\x04R\arecords\x12&\n" +
 	"\x0fasked_at_millis\x18\x06 \x01(\x03R\raskedAtMillis\x12,\n" +
-	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\xea\r\n" +
+	"\x12answered_at_millis\x18\a \x01(\x03R\x10answeredAtMillis\"\x8c\x0e\n" +
 	"\x06Record\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x1c\n" +
@@ -7991,7 +8077,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x13destroyed_at_millis\x18a \x01(\x03R\x11destroyedAtMillis\x12*\n" +
 	"\x11keep_until_millis\x18b \x01(\x03R\x0fkeepUntilMillis\x125\n" +
 	"\x05holds\x18c \x03(\v2\x1f.dengbei.registry.v1.HoldRecordR\x05holds\x12E\n" +
-	"\ritem_verdicts\x18K \x03(\v2 .dengbei.registry.v1.ItemVerdictR\fitemVerdicts\x12\x16\n" +
+	"\ritem_verdicts\x18K \x03(\v2 .dengbei.registry.v1.ItemVerdictR\fitemVerdicts\x12 \n" +
+	"\vcorrections\x18> \x01(\x04R\vcorrections\x12\x16\n" +
 	"\x06series\x18n \x01(\tR\x06series\x12\x18\n" +
 	"\aversion\x18o \x01(\x04R\aversion\x12$\n" +
 	"\x0elost_at_millis\x18x \x01(\x03R\flostAtMillis\x12+\n" +
@@ -8188,7 +8275,11 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"Invitation\x129\n" +
 	"\x06invite\x18\x01 \x01(\v2!.dengbei.registry.v1.InviteMemberR\x06invite\x12$\n" +
-	"\x0eused_by_serial\x18\x02 \x01(\x04R\fusedBySerial\"\x82\x01\n" +
+	"\x0eused_by_serial\x18\x02 \x01(\x04R\fusedBySerial\"\x9f\x01\n" +
+	"\fCorrectItems\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x129\n" +
+	"\bmanifest\x18\x02 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\x126\n" +
+	"\x05lists\x18\x03 \x03(\v2 .dengbei.registry.v1.CorrectionsR\x05lists\"\x82\x01\n" +
 	"\rPutTextBackup\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x129\n" +
 	"\bmanifest\x18\x02 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\x12\x18\n" +
@@ -8229,7 +8320,7 @@ func file_registry_registrypb_command_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_command_proto_rawDescData
 }
 
-var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 71)
+var file_registry_registrypb_command_proto_msgTypes = make([]protoimpl.MessageInfo, 72)
 var file_registry_registrypb_command_proto_goTypes = []any{
 	(*Entry)(nil),               // 0: dengbei.registry.v1.Entry
 	(*Command)(nil),             // 1: dengbei.registry.v1.Command
@@ -8298,60 +8389,62 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*ConfirmLogKey)(nil),       // 64: dengbei.registry.v1.ConfirmLogKey
 	(*NoteKeys)(nil),            // 65: dengbei.registry.v1.NoteKeys
 	(*Invitation)(nil),          // 66: dengbei.registry.v1.Invitation
-	(*PutTextBackup)(nil),       // 67: dengbei.registry.v1.PutTextBackup
-	(*RewriteBackup)(nil),       // 68: dengbei.registry.v1.RewriteBackup
-	(*ReleaseRecords)(nil),      // 69: dengbei.registry.v1.ReleaseRecords
-	(*AuthorityChain)(nil),      // 70: dengbei.registry.v1.AuthorityChain
-	(*ChangeLeftOut)(nil),       // 71: dengbei.registry.v1.ChangeLeftOut
-	(*PutPasses)(nil),           // 72: dengbei.registry.v1.PutPasses
-	(*PutUnit)(nil),             // 73: dengbei.registry.v1.PutUnit
-	(*NameFonds)(nil),           // 74: dengbei.registry.v1.NameFonds
-	(*ResealRecord)(nil),        // 75: dengbei.registry.v1.ResealRecord
-	(*Declaration)(nil),         // 76: dengbei.registry.v1.Declaration
-	(*PrepareProtection)(nil),   // 77: dengbei.registry.v1.PrepareProtection
-	(*DecideProtection)(nil),    // 78: dengbei.registry.v1.DecideProtection
-	(*NoteSilence)(nil),         // 79: dengbei.registry.v1.NoteSilence
-	(*Appraisal)(nil),           // 80: dengbei.registry.v1.Appraisal
-	(*DecideAppraisal)(nil),     // 81: dengbei.registry.v1.DecideAppraisal
-	(*HoldRecord)(nil),          // 82: dengbei.registry.v1.HoldRecord
-	(*LiftHold)(nil),            // 83: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 84: dengbei.registry.v1.Deletion
-	(*GuardStep)(nil),           // 85: dengbei.registry.v1.GuardStep
-	(*GiveUp)(nil),              // 86: dengbei.registry.v1.GiveUp
-	(*ExcludeItems)(nil),        // 87: dengbei.registry.v1.ExcludeItems
-	(*Drill)(nil),               // 88: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 89: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 90: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 91: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 92: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 93: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 94: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 95: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 96: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 97: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 98: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 99: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 100: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 101: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 102: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 103: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 104: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 105: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 106: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 107: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 108: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 109: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 110: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 111: dengbei.registry.v1.Browser
-	(*Lack)(nil),                // 112: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 113: dengbei.registry.v1.ItemRoot
-	(*ItemRange)(nil),           // 114: dengbei.registry.v1.ItemRange
-	(*RecordAssignment)(nil),    // 115: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 116: dengbei.registry.v1.ItemVerdict
-	(OrderReason)(0),            // 117: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 118: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 119: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 120: dengbei.registry.v1.OrderTerms
+	(*CorrectItems)(nil),        // 67: dengbei.registry.v1.CorrectItems
+	(*PutTextBackup)(nil),       // 68: dengbei.registry.v1.PutTextBackup
+	(*RewriteBackup)(nil),       // 69: dengbei.registry.v1.RewriteBackup
+	(*ReleaseRecords)(nil),      // 70: dengbei.registry.v1.ReleaseRecords
+	(*AuthorityChain)(nil),      // 71: dengbei.registry.v1.AuthorityChain
+	(*ChangeLeftOut)(nil),       // 72: dengbei.registry.v1.ChangeLeftOut
+	(*PutPasses)(nil),           // 73: dengbei.registry.v1.PutPasses
+	(*PutUnit)(nil),             // 74: dengbei.registry.v1.PutUnit
+	(*NameFonds)(nil),           // 75: dengbei.registry.v1.NameFonds
+	(*ResealRecord)(nil),        // 76: dengbei.registry.v1.ResealRecord
+	(*Declaration)(nil),         // 77: dengbei.registry.v1.Declaration
+	(*PrepareProtection)(nil),   // 78: dengbei.registry.v1.PrepareProtection
+	(*DecideProtection)(nil),    // 79: dengbei.registry.v1.DecideProtection
+	(*NoteSilence)(nil),         // 80: dengbei.registry.v1.NoteSilence
+	(*Appraisal)(nil),           // 81: dengbei.registry.v1.Appraisal
+	(*DecideAppraisal)(nil),     // 82: dengbei.registry.v1.DecideAppraisal
+	(*HoldRecord)(nil),          // 83: dengbei.registry.v1.HoldRecord
+	(*LiftHold)(nil),            // 84: dengbei.registry.v1.LiftHold
+	(*Deletion)(nil),            // 85: dengbei.registry.v1.Deletion
+	(*GuardStep)(nil),           // 86: dengbei.registry.v1.GuardStep
+	(*GiveUp)(nil),              // 87: dengbei.registry.v1.GiveUp
+	(*ExcludeItems)(nil),        // 88: dengbei.registry.v1.ExcludeItems
+	(*Drill)(nil),               // 89: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 90: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 91: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 92: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 93: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 94: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 95: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 96: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 97: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 98: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 99: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 100: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 101: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 102: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 103: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 104: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 105: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 106: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 107: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 108: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 109: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 110: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 111: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 112: dengbei.registry.v1.Browser
+	(*Lack)(nil),                // 113: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 114: dengbei.registry.v1.ItemRoot
+	(*ItemRange)(nil),           // 115: dengbei.registry.v1.ItemRange
+	(*RecordAssignment)(nil),    // 116: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 117: dengbei.registry.v1.ItemVerdict
+	(*Corrections)(nil),         // 118: dengbei.registry.v1.Corrections
+	(OrderReason)(0),            // 119: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 120: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 121: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 122: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8369,9 +8462,9 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	28,  // 12: dengbei.registry.v1.Command.relocate_submission:type_name -> dengbei.registry.v1.RelocateSubmission
 	34,  // 13: dengbei.registry.v1.Command.prepare_cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
 	35,  // 14: dengbei.registry.v1.Command.cancel_record:type_name -> dengbei.registry.v1.CancelRecord
-	71,  // 15: dengbei.registry.v1.Command.change_left_out:type_name -> dengbei.registry.v1.ChangeLeftOut
+	72,  // 15: dengbei.registry.v1.Command.change_left_out:type_name -> dengbei.registry.v1.ChangeLeftOut
 	36,  // 16: dengbei.registry.v1.Command.put_event:type_name -> dengbei.registry.v1.Event
-	72,  // 17: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
+	73,  // 17: dengbei.registry.v1.Command.put_passes:type_name -> dengbei.registry.v1.PutPasses
 	47,  // 18: dengbei.registry.v1.Command.move_ca:type_name -> dengbei.registry.v1.MoveCA
 	8,   // 19: dengbei.registry.v1.Command.report_level:type_name -> dengbei.registry.v1.ReportLevel
 	9,   // 20: dengbei.registry.v1.Command.change_vote:type_name -> dengbei.registry.v1.ChangeVote
@@ -8380,116 +8473,119 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	12,  // 23: dengbei.registry.v1.Command.remove_member:type_name -> dengbei.registry.v1.RemoveMember
 	54,  // 24: dengbei.registry.v1.Command.put_sm2_key:type_name -> dengbei.registry.v1.PutSM2Key
 	56,  // 25: dengbei.registry.v1.Command.put_timestamp:type_name -> dengbei.registry.v1.Timestamp
-	73,  // 26: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
-	74,  // 27: dengbei.registry.v1.Command.name_fonds:type_name -> dengbei.registry.v1.NameFonds
+	74,  // 26: dengbei.registry.v1.Command.put_unit:type_name -> dengbei.registry.v1.PutUnit
+	75,  // 27: dengbei.registry.v1.Command.name_fonds:type_name -> dengbei.registry.v1.NameFonds
 	60,  // 28: dengbei.registry.v1.Command.rotate_keys:type_name -> dengbei.registry.v1.RotateKeys
 	61,  // 29: dengbei.registry.v1.Command.retire_keys:type_name -> dengbei.registry.v1.RetireKeys
-	75,  // 30: dengbei.registry.v1.Command.reseal_record:type_name -> dengbei.registry.v1.ResealRecord
+	76,  // 30: dengbei.registry.v1.Command.reseal_record:type_name -> dengbei.registry.v1.ResealRecord
 	62,  // 31: dengbei.registry.v1.Command.rotate_log_key:type_name -> dengbei.registry.v1.RotateLogKey
 	64,  // 32: dengbei.registry.v1.Command.confirm_log_key:type_name -> dengbei.registry.v1.ConfirmLogKey
 	65,  // 33: dengbei.registry.v1.Command.note_keys:type_name -> dengbei.registry.v1.NoteKeys
 	37,  // 34: dengbei.registry.v1.Command.put_verification:type_name -> dengbei.registry.v1.Verification
 	48,  // 35: dengbei.registry.v1.Command.recover_network:type_name -> dengbei.registry.v1.RecoverNetwork
-	76,  // 36: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
-	77,  // 37: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
-	78,  // 38: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
-	79,  // 39: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
-	80,  // 40: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
-	81,  // 41: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
-	82,  // 42: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
-	83,  // 43: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
-	68,  // 44: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
-	67,  // 45: dengbei.registry.v1.Command.put_text_backup:type_name -> dengbei.registry.v1.PutTextBackup
-	69,  // 46: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	84,  // 47: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	85,  // 48: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
+	77,  // 36: dengbei.registry.v1.Command.put_declaration:type_name -> dengbei.registry.v1.Declaration
+	78,  // 37: dengbei.registry.v1.Command.prepare_protection:type_name -> dengbei.registry.v1.PrepareProtection
+	79,  // 38: dengbei.registry.v1.Command.decide_protection:type_name -> dengbei.registry.v1.DecideProtection
+	80,  // 39: dengbei.registry.v1.Command.note_silence:type_name -> dengbei.registry.v1.NoteSilence
+	81,  // 40: dengbei.registry.v1.Command.put_appraisal:type_name -> dengbei.registry.v1.Appraisal
+	82,  // 41: dengbei.registry.v1.Command.decide_appraisal:type_name -> dengbei.registry.v1.DecideAppraisal
+	83,  // 42: dengbei.registry.v1.Command.hold_record:type_name -> dengbei.registry.v1.HoldRecord
+	84,  // 43: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
+	69,  // 44: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
+	68,  // 45: dengbei.registry.v1.Command.put_text_backup:type_name -> dengbei.registry.v1.PutTextBackup
+	70,  // 46: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	85,  // 47: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	86,  // 48: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
 	53,  // 49: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
 	29,  // 50: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
-	86,  // 51: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
-	87,  // 52: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
-	88,  // 53: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	89,  // 54: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	90,  // 55: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	91,  // 56: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	92,  // 57: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	87,  // 51: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
+	88,  // 52: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
+	89,  // 53: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	90,  // 54: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	91,  // 55: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	92,  // 56: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	93,  // 57: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
 	4,   // 58: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	70,  // 59: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	93,  // 60: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	94,  // 61: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	95,  // 62: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	96,  // 63: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	97,  // 64: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	98,  // 65: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	71,  // 59: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	94,  // 60: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	95,  // 61: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	96,  // 62: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	97,  // 63: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	98,  // 64: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	99,  // 65: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
 	17,  // 66: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	99,  // 67: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	100, // 68: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	101, // 69: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	100, // 67: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	101, // 68: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	102, // 69: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
 	31,  // 70: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	102, // 71: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	103, // 72: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	104, // 73: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	105, // 74: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	106, // 75: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	107, // 76: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	108, // 77: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	109, // 78: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 79: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	110, // 80: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 81: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 82: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 83: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	111, // 84: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 85: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 86: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	39,  // 87: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 88: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 89: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 90: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 91: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 92: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	30,  // 93: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 94: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	27,  // 95: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	26,  // 96: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	24,  // 97: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 98: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	112, // 99: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	32,  // 100: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	113, // 101: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 102: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	114, // 103: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
-	30,  // 104: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	33,  // 105: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	114, // 106: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
-	34,  // 107: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	115, // 108: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	27,  // 109: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	26,  // 110: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	82,  // 111: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	116, // 112: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	39,  // 113: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	44,  // 114: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 115: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	50,  // 116: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	49,  // 117: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	62,  // 118: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	51,  // 119: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	50,  // 120: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	52,  // 121: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	63,  // 122: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 123: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 124: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 125: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	117, // 126: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	118, // 127: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 128: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	119, // 129: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	120, // 130: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	131, // [131:131] is the sub-list for method output_type
-	131, // [131:131] is the sub-list for method input_type
-	131, // [131:131] is the sub-list for extension type_name
-	131, // [131:131] is the sub-list for extension extendee
-	0,   // [0:131] is the sub-list for field type_name
+	67,  // 71: dengbei.registry.v1.Command.correct_items:type_name -> dengbei.registry.v1.CorrectItems
+	103, // 72: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	104, // 73: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	105, // 74: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	106, // 75: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	107, // 76: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	108, // 77: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	109, // 78: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	110, // 79: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 80: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	111, // 81: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 82: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 83: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 84: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	112, // 85: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 86: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 87: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	39,  // 88: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 89: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 90: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 91: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 92: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 93: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	30,  // 94: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 95: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	27,  // 96: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	26,  // 97: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	24,  // 98: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 99: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	113, // 100: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	32,  // 101: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	114, // 102: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 103: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	115, // 104: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
+	30,  // 105: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	33,  // 106: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	115, // 107: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
+	34,  // 108: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	116, // 109: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	27,  // 110: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	26,  // 111: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	83,  // 112: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	117, // 113: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	39,  // 114: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	44,  // 115: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 116: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	50,  // 117: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	49,  // 118: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	62,  // 119: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	51,  // 120: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	50,  // 121: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	52,  // 122: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	63,  // 123: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 124: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 125: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
+	118, // 126: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
+	24,  // 127: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 128: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	119, // 129: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	120, // 130: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 131: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	121, // 132: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	122, // 133: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	134, // [134:134] is the sub-list for method output_type
+	134, // [134:134] is the sub-list for method input_type
+	134, // [134:134] is the sub-list for extension type_name
+	134, // [134:134] is the sub-list for extension extendee
+	0,   // [0:134] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8586,6 +8682,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_PutStep)(nil),
 		(*Command_PutDoubt)(nil),
 		(*Command_PutItemRoots)(nil),
+		(*Command_CorrectItems)(nil),
 		(*Command_PutTransferStep)(nil),
 		(*Command_AssignRecords)(nil),
 		(*Command_ChangeDivisions)(nil),
@@ -8601,7 +8698,7 @@ func file_registry_registrypb_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_command_proto_rawDesc), len(file_registry_registrypb_command_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   71,
+			NumMessages:   72,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -271,6 +271,132 @@ func (x *ChangeLeftOut) GetSignature() string {
 	return ""
 }
 
+// Corrections commits to the corrected descriptions of a record's items. Their list is stored in the repository, and takes the place of
+// the one before it. The ordinals are ascending, and stay known if the list is lost.
+type Corrections struct {
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Record             uint64                 `protobuf:"varint,1,opt,name=record,proto3" json:"record,omitempty"`            // position of the record
+	Root               []byte                 `protobuf:"bytes,2,opt,name=root,proto3" json:"root,omitempty"`                 // 32 bytes
+	Signature          string                 `protobuf:"bytes,3,opt,name=signature,proto3" json:"signature,omitempty"`       // base64 of the authority's signature over the corrections statement
+	Replaces           uint64                 `protobuf:"varint,4,opt,name=replaces,proto3" json:"replaces,omitempty"`        // position of the record's list before it; 0 = none
+	Items              []uint32               `protobuf:"varint,5,rep,packed,name=items,proto3" json:"items,omitempty"`       // that differ from that list
+	Closed             []uint32               `protobuf:"varint,6,rep,packed,name=closed,proto3" json:"closed,omitempty"`     // those of them that have a stricter label
+	Extended           []uint32               `protobuf:"varint,7,rep,packed,name=extended,proto3" json:"extended,omitempty"` // those of them that may be kept longer
+	Authority          string                 `protobuf:"bytes,8,opt,name=authority,proto3" json:"authority,omitempty"`       // assigned by Apply, like all that follows
+	Manifest           []byte                 `protobuf:"bytes,9,opt,name=manifest,proto3" json:"manifest,omitempty"`         // digest of that of its backup
+	Seq                uint64                 `protobuf:"varint,10,opt,name=seq,proto3" json:"seq,omitempty"`                 // position of its leaf
+	RegisteredAtMillis int64                  `protobuf:"varint,11,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
+}
+
+func (x *Corrections) Reset() {
+	*x = Corrections{}
+	mi := &file_registry_registrypb_item_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Corrections) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Corrections) ProtoMessage() {}
+
+func (x *Corrections) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_item_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Corrections.ProtoReflect.Descriptor instead.
+func (*Corrections) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_item_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *Corrections) GetRecord() uint64 {
+	if x != nil {
+		return x.Record
+	}
+	return 0
+}
+
+func (x *Corrections) GetRoot() []byte {
+	if x != nil {
+		return x.Root
+	}
+	return nil
+}
+
+func (x *Corrections) GetSignature() string {
+	if x != nil {
+		return x.Signature
+	}
+	return ""
+}
+
+func (x *Corrections) GetReplaces() uint64 {
+	if x != nil {
+		return x.Replaces
+	}
+	return 0
+}
+
+func (x *Corrections) GetItems() []uint32 {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *Corrections) GetClosed() []uint32 {
+	if x != nil {
+		return x.Closed
+	}
+	return nil
+}
+
+func (x *Corrections) GetExtended() []uint32 {
+	if x != nil {
+		return x.Extended
+	}
+	return nil
+}
+
+func (x *Corrections) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *Corrections) GetManifest() []byte {
+	if x != nil {
+		return x.Manifest
+	}
+	return nil
+}
+
+func (x *Corrections) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Corrections) GetRegisteredAtMillis() int64 {
+	if x != nil {
+		return x.RegisteredAtMillis
+	}
+	return 0
+}
+
 var File_registry_registrypb_item_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_item_proto_rawDesc = "" +
@@ -297,7 +423,20 @@ const file_registry_registrypb_item_proto_rawDesc = "" +
 	"\x05items\x18\x04 \x03(\v2\x1e.dengbei.registry.v1.ItemRangeR\x05items\x12\x1a\n" +
 	"\bwithdraw\x18\x05 \x01(\bR\bwithdraw\x12\x16\n" +
 	"\x06sealed\x18\x06 \x01(\fR\x06sealed\x12\x1c\n" +
-	"\tsignature\x18\a \x01(\tR\tsignatureB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\tsignature\x18\a \x01(\tR\tsignature\"\xbb\x02\n" +
+	"\vCorrections\x12\x16\n" +
+	"\x06record\x18\x01 \x01(\x04R\x06record\x12\x12\n" +
+	"\x04root\x18\x02 \x01(\fR\x04root\x12\x1c\n" +
+	"\tsignature\x18\x03 \x01(\tR\tsignature\x12\x1a\n" +
+	"\breplaces\x18\x04 \x01(\x04R\breplaces\x12\x14\n" +
+	"\x05items\x18\x05 \x03(\rR\x05items\x12\x16\n" +
+	"\x06closed\x18\x06 \x03(\rR\x06closed\x12\x1a\n" +
+	"\bextended\x18\a \x03(\rR\bextended\x12\x1c\n" +
+	"\tauthority\x18\b \x01(\tR\tauthority\x12\x1a\n" +
+	"\bmanifest\x18\t \x01(\fR\bmanifest\x12\x10\n" +
+	"\x03seq\x18\n" +
+	" \x01(\x04R\x03seq\x120\n" +
+	"\x14registered_at_millis\x18\v \x01(\x03R\x12registeredAtMillisB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_item_proto_rawDescOnce sync.Once
@@ -311,11 +450,12 @@ func file_registry_registrypb_item_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_item_proto_rawDescData
 }
 
-var file_registry_registrypb_item_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_registry_registrypb_item_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_registry_registrypb_item_proto_goTypes = []any{
 	(*ItemRoot)(nil),      // 0: dengbei.registry.v1.ItemRoot
 	(*ItemRange)(nil),     // 1: dengbei.registry.v1.ItemRange
 	(*ChangeLeftOut)(nil), // 2: dengbei.registry.v1.ChangeLeftOut
+	(*Corrections)(nil),   // 3: dengbei.registry.v1.Corrections
 }
 var file_registry_registrypb_item_proto_depIdxs = []int32{
 	1, // 0: dengbei.registry.v1.ChangeLeftOut.items:type_name -> dengbei.registry.v1.ItemRange
@@ -337,7 +477,7 @@ func file_registry_registrypb_item_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_item_proto_rawDesc), len(file_registry_registrypb_item_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

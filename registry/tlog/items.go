@@ -3,6 +3,7 @@ package tlog
 import (
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"strconv"
 )
 
@@ -14,4 +15,10 @@ func ItemStatement(origin, number string, seq uint64, root [32]byte) []byte {
 // ItemsLeaf returns the leaf for an [ItemStatement] and its signature, with the registry's times of the record and of the list.
 func ItemsLeaf(statement []byte, signature, registeredAt, listedAt string) []byte {
 	return Leaf(LeafItems, sha256.Sum256([]byte(string(statement)+signature+"\n"+registeredAt+"\n"+listedAt+"\n")))
+}
+
+// CorrectionsStatement returns what an authority signs when it registers corrected descriptions of a record's items. Its leaf is an
+// [ItemsLeaf]. replaces is the position of the corrections before them, or 0.
+func CorrectionsStatement(origin, number string, seq, replaces uint64, root [32]byte) []byte {
+	return fmt.Appendf(nil, "dengbei/corrections/v1\n%s\n%s\n%d\n%d\n%x\n", origin, number, seq, replaces, root)
 }

@@ -40,9 +40,8 @@ func CheckLostCheckpoint(state *registry.State, proof []byte) error {
 		return err
 	}
 
-	if certificate.IsItemProof(proof) { // its format and its item stand before the log's proof
-		lines := bytes.SplitN(proof, []byte("\n"), 3)
-		proof = lines[len(lines)-1]
+	if certificate.IsItemProof(proof) { // its format, its item and any correction stand before the log's proof
+		proof = proof[bytes.Index(proof, []byte("\nc2sp.org/"))+1:]
 	}
 	signed, err := cluster.SignedCheckpoint(state, proof)
 	if err != nil || signed.Size == 0 {

@@ -1,0 +1,35 @@
+package item
+
+// Correction is what a corrected item has beside its present description. docs/formats/corrections.md specifies it.
+type Correction struct {
+	Ordinal   int        `json:"ordinal"`   // of the item in its record
+	Revisions []Revision `json:"revisions"` // oldest first; at least one
+}
+
+// Revision is one change of an item's description. A proof shows only its time.
+type Revision struct {
+	AtMillis int64    `json:"at"`
+	Replaces uint64   `json:"replaces,omitempty"` // position in the log of the record's corrections before it
+	Officers []string `json:"officers,omitempty"`
+	Reason   string   `json:"reason,omitempty"`
+	Changes  []Change `json:"changes,omitempty"`
+	Before   *Item    `json:"before,omitempty"` // without metadata and files
+
+	ShortensTerm bool `json:"shortens_term,omitempty"` // two officers have agreed that the item may be due earlier
+	Lost         bool `json:"lost,omitempty"`          // it was registered, but nobody can read what it changed
+}
+
+// Change is that of one element. An empty value stands for its absence.
+type Change struct {
+	Name string `json:"name"`
+	From string `json:"from,omitempty"`
+	To   string `json:"to,omitempty"`
+}
+
+// Revisions returns the corrections of the item's description, oldest first.
+func (it *Item) Revisions() []Revision {
+	if it.Correction == nil {
+		return nil
+	}
+	return it.Correction.Revisions
+}
