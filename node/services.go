@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/admin/centres"
 	"dengbei/node/internal/admin/setup"
+	"dengbei/node/internal/custody/correction"
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/purge"
@@ -155,6 +156,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterOfflineSetsServer(s, offline.Server{Service: n.services.Offline})
 	nodepb.RegisterSeedingsServer(s, n.services.Offline.SeedingsServer())
 	nodepb.RegisterOpeningsServer(s, opening.Server{Service: n.services.Openings})
+	nodepb.RegisterCorrectionsServer(s, correction.Server{Service: n.services.Corrections})
 	nodepb.RegisterPlacementServer(s, offsite.PlacementServer{Service: n.services.Offsite})
 	nodepb.RegisterPeeringServer(s, cluster.PeeringServer{Service: n.services.Cluster})
 	nodepb.RegisterRegistrantsServer(s, units.RegistrantsServer{Service: n.services.Units})

@@ -28,7 +28,7 @@ func nodeGroups() []group {
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "settings"}},
 		{"accession", []string{"importplan", "importreport", "exclusion", "series", "ingest", "conversion", "rescan", "importer"}},
 		{"access", []string{"verification", "papercheck", "retrieval", "viewer"}},
-		{"custody", []string{"preservation", "transfer", "opening", "purge"}},
+		{"custody", []string{"preservation", "transfer", "opening", "correction", "purge"}},
 		{"disaster", []string{"snapshot", "replacement", "recovery", "offline", "readiness", "rollback", "reinstate", "reseal", "decisions"}},
 		{"admin", []string{"setup", "centres", "dossier"}},
 		{"wiring", []string{"base", "."}},

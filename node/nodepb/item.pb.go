@@ -57,6 +57,8 @@ type Item struct {
 	Closed              string                 `protobuf:"bytes,22,opt,name=closed,proto3" json:"closed,omitempty"`                                                         // Show only: why the caller cannot view all its files now, as in ListedFile
 	Opened              bool                   `protobuf:"varint,23,opt,name=opened,proto3" json:"opened,omitempty"`                                                        // Show and Readers.Check only: the opening review has opened it
 	NotDigitised        bool                   `protobuf:"varint,24,opt,name=not_digitised,json=notDigitised,proto3" json:"not_digitised,omitempty"`                        // 未数字化: an import has registered its catalogue entry without files
+	Revisions           []*ItemRevision        `protobuf:"bytes,60,rep,name=revisions,proto3" json:"revisions,omitempty"`                                                   // Show only: the corrections of its description, oldest first
+	Correctable         bool                   `protobuf:"varint,61,opt,name=correctable,proto3" json:"correctable,omitempty"`                                              // Show only: it is in force, and in the custody of the caller's archive
 	SharesWith          []string               `protobuf:"bytes,25,rep,name=shares_with,json=sharesWith,proto3" json:"shares_with,omitempty"`                               // Show only: IDs of the other items that have one of its files
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
@@ -312,6 +314,20 @@ func (x *Item) GetOpened() bool {
 func (x *Item) GetNotDigitised() bool {
 	if x != nil {
 		return x.NotDigitised
+	}
+	return false
+}
+
+func (x *Item) GetRevisions() []*ItemRevision {
+	if x != nil {
+		return x.Revisions
+	}
+	return nil
+}
+
+func (x *Item) GetCorrectable() bool {
+	if x != nil {
+		return x.Correctable
 	}
 	return false
 }
@@ -619,16 +635,155 @@ func (x *ItemElement) GetValue() string {
 	return ""
 }
 
-type ShowItemRequest struct {
+// ItemRevision is one correction (更正著录).
+type ItemRevision struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	AtMillis      int64                  `protobuf:"varint,1,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
+	Officers      []string               `protobuf:"bytes,2,rep,name=officers,proto3" json:"officers,omitempty"` // not for units, like the reason
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
+	Changes       []*ElementChange       `protobuf:"bytes,4,rep,name=changes,proto3" json:"changes,omitempty"`
+	Lost          bool                   `protobuf:"varint,5,opt,name=lost,proto3" json:"lost,omitempty"` // nobody can read what it changed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
+func (x *ItemRevision) Reset() {
+	*x = ItemRevision{}
+	mi := &file_node_nodepb_item_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ItemRevision) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ItemRevision) ProtoMessage() {}
+
+func (x *ItemRevision) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_item_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ItemRevision.ProtoReflect.Descriptor instead.
+func (*ItemRevision) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{5}
+}
+
+func (x *ItemRevision) GetAtMillis() int64 {
+	if x != nil {
+		return x.AtMillis
+	}
+	return 0
+}
+
+func (x *ItemRevision) GetOfficers() []string {
+	if x != nil {
+		return x.Officers
+	}
+	return nil
+}
+
+func (x *ItemRevision) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *ItemRevision) GetChanges() []*ElementChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *ItemRevision) GetLost() bool {
+	if x != nil {
+		return x.Lost
+	}
+	return false
+}
+
+// ElementChange is that of one metadata element. An empty value stands for its absence.
+type ElementChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	From          string                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
+	To            string                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ElementChange) Reset() {
+	*x = ElementChange{}
+	mi := &file_node_nodepb_item_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ElementChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ElementChange) ProtoMessage() {}
+
+func (x *ElementChange) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_item_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ElementChange.ProtoReflect.Descriptor instead.
+func (*ElementChange) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *ElementChange) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ElementChange) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *ElementChange) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+type ShowItemRequest struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Id             string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
+	WithCorrection bool                   `protobuf:"varint,60,opt,name=with_correction,json=withCorrection,proto3" json:"with_correction,omitempty"` // Proof only: the caller reads dengbei/item-proof/v2
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
 func (x *ShowItemRequest) Reset() {
 	*x = ShowItemRequest{}
-	mi := &file_node_nodepb_item_proto_msgTypes[5]
+	mi := &file_node_nodepb_item_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -640,7 +795,7 @@ func (x *ShowItemRequest) String() string {
 func (*ShowItemRequest) ProtoMessage() {}
 
 func (x *ShowItemRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[5]
+	mi := &file_node_nodepb_item_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -653,7 +808,7 @@ func (x *ShowItemRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowItemRequest.ProtoReflect.Descriptor instead.
 func (*ShowItemRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ShowItemRequest) GetId() string {
@@ -661,6 +816,13 @@ func (x *ShowItemRequest) GetId() string {
 		return x.Id
 	}
 	return ""
+}
+
+func (x *ShowItemRequest) GetWithCorrection() bool {
+	if x != nil {
+		return x.WithCorrection
+	}
+	return false
 }
 
 type ItemProofReply struct {
@@ -680,7 +842,7 @@ type ItemProofReply struct {
 
 func (x *ItemProofReply) Reset() {
 	*x = ItemProofReply{}
-	mi := &file_node_nodepb_item_proto_msgTypes[6]
+	mi := &file_node_nodepb_item_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -692,7 +854,7 @@ func (x *ItemProofReply) String() string {
 func (*ItemProofReply) ProtoMessage() {}
 
 func (x *ItemProofReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[6]
+	mi := &file_node_nodepb_item_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -705,7 +867,7 @@ func (x *ItemProofReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemProofReply.ProtoReflect.Descriptor instead.
 func (*ItemProofReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ItemProofReply) GetConversionDiffers() bool {
@@ -780,7 +942,7 @@ type ItemOrderRequest struct {
 
 func (x *ItemOrderRequest) Reset() {
 	*x = ItemOrderRequest{}
-	mi := &file_node_nodepb_item_proto_msgTypes[7]
+	mi := &file_node_nodepb_item_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -792,7 +954,7 @@ func (x *ItemOrderRequest) String() string {
 func (*ItemOrderRequest) ProtoMessage() {}
 
 func (x *ItemOrderRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[7]
+	mi := &file_node_nodepb_item_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -805,7 +967,7 @@ func (x *ItemOrderRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemOrderRequest.ProtoReflect.Descriptor instead.
 func (*ItemOrderRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ItemOrderRequest) GetNumber() string {
@@ -825,7 +987,7 @@ type ItemOrderReply struct {
 
 func (x *ItemOrderReply) Reset() {
 	*x = ItemOrderReply{}
-	mi := &file_node_nodepb_item_proto_msgTypes[8]
+	mi := &file_node_nodepb_item_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -837,7 +999,7 @@ func (x *ItemOrderReply) String() string {
 func (*ItemOrderReply) ProtoMessage() {}
 
 func (x *ItemOrderReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[8]
+	mi := &file_node_nodepb_item_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -850,7 +1012,7 @@ func (x *ItemOrderReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemOrderReply.ProtoReflect.Descriptor instead.
 func (*ItemOrderReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ItemOrderReply) GetOrder() []byte {
@@ -879,7 +1041,7 @@ type GetItemsRequest struct {
 
 func (x *GetItemsRequest) Reset() {
 	*x = GetItemsRequest{}
-	mi := &file_node_nodepb_item_proto_msgTypes[9]
+	mi := &file_node_nodepb_item_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -891,7 +1053,7 @@ func (x *GetItemsRequest) String() string {
 func (*GetItemsRequest) ProtoMessage() {}
 
 func (x *GetItemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[9]
+	mi := &file_node_nodepb_item_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -904,7 +1066,7 @@ func (x *GetItemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetItemsRequest.ProtoReflect.Descriptor instead.
 func (*GetItemsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetItemsRequest) GetIds() []string {
@@ -950,7 +1112,7 @@ type GetItemsReply struct {
 
 func (x *GetItemsReply) Reset() {
 	*x = GetItemsReply{}
-	mi := &file_node_nodepb_item_proto_msgTypes[10]
+	mi := &file_node_nodepb_item_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +1124,7 @@ func (x *GetItemsReply) String() string {
 func (*GetItemsReply) ProtoMessage() {}
 
 func (x *GetItemsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[10]
+	mi := &file_node_nodepb_item_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +1137,7 @@ func (x *GetItemsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetItemsReply.ProtoReflect.Descriptor instead.
 func (*GetItemsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetItemsReply) GetPart() isGetItemsReply_Part {
@@ -1060,7 +1222,7 @@ type ItemsStart struct {
 
 func (x *ItemsStart) Reset() {
 	*x = ItemsStart{}
-	mi := &file_node_nodepb_item_proto_msgTypes[11]
+	mi := &file_node_nodepb_item_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1072,7 +1234,7 @@ func (x *ItemsStart) String() string {
 func (*ItemsStart) ProtoMessage() {}
 
 func (x *ItemsStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[11]
+	mi := &file_node_nodepb_item_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1085,7 +1247,7 @@ func (x *ItemsStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemsStart.ProtoReflect.Descriptor instead.
 func (*ItemsStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ItemsStart) GetRestore() string {
@@ -1119,7 +1281,7 @@ type ItemStart struct {
 
 func (x *ItemStart) Reset() {
 	*x = ItemStart{}
-	mi := &file_node_nodepb_item_proto_msgTypes[12]
+	mi := &file_node_nodepb_item_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1131,7 +1293,7 @@ func (x *ItemStart) String() string {
 func (*ItemStart) ProtoMessage() {}
 
 func (x *ItemStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_item_proto_msgTypes[12]
+	mi := &file_node_nodepb_item_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1144,7 +1306,7 @@ func (x *ItemStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ItemStart.ProtoReflect.Descriptor instead.
 func (*ItemStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_item_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_item_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ItemStart) GetItem() *Item {
@@ -1165,7 +1327,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\x95\b\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xf4\b\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1201,7 +1363,9 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12\x16\n" +
 	"\x06closed\x18\x16 \x01(\tR\x06closed\x12\x16\n" +
 	"\x06opened\x18\x17 \x01(\bR\x06opened\x12#\n" +
-	"\rnot_digitised\x18\x18 \x01(\bR\fnotDigitised\x12\x1f\n" +
+	"\rnot_digitised\x18\x18 \x01(\bR\fnotDigitised\x12;\n" +
+	"\trevisions\x18< \x03(\v2\x1d.dengbei.node.v1.ItemRevisionR\trevisions\x12 \n" +
+	"\vcorrectable\x18= \x01(\bR\vcorrectable\x12\x1f\n" +
 	"\vshares_with\x18\x19 \x03(\tR\n" +
 	"sharesWith\"\xf9\x01\n" +
 	"\bItemScan\x12\x0e\n" +
@@ -1228,9 +1392,20 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x03sm3\x18\x04 \x01(\tR\x03sm3\"7\n" +
 	"\vItemElement\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"!\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\xad\x01\n" +
+	"\fItemRevision\x12\x1b\n" +
+	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\x1a\n" +
+	"\bofficers\x18\x02 \x03(\tR\bofficers\x12\x16\n" +
+	"\x06reason\x18\x03 \x01(\tR\x06reason\x128\n" +
+	"\achanges\x18\x04 \x03(\v2\x1e.dengbei.node.v1.ElementChangeR\achanges\x12\x12\n" +
+	"\x04lost\x18\x05 \x01(\bR\x04lost\"G\n" +
+	"\rElementChange\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\"J\n" +
 	"\x0fShowItemRequest\x12\x0e\n" +
-	"\x02id\x18\x01 \x01(\tR\x02id\"\xda\x02\n" +
+	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
+	"\x0fwith_correction\x18< \x01(\bR\x0ewithCorrection\"\xda\x02\n" +
 	"\x0eItemProofReply\x12-\n" +
 	"\x12conversion_differs\x18C \x01(\bR\x11conversionDiffers\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x16\n" +
@@ -1296,49 +1471,53 @@ func file_node_nodepb_item_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_item_proto_rawDescData
 }
 
-var file_node_nodepb_item_proto_msgTypes = make([]protoimpl.MessageInfo, 13)
+var file_node_nodepb_item_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_node_nodepb_item_proto_goTypes = []any{
 	(*Item)(nil),             // 0: dengbei.node.v1.Item
 	(*ItemScan)(nil),         // 1: dengbei.node.v1.ItemScan
 	(*ItemConversion)(nil),   // 2: dengbei.node.v1.ItemConversion
 	(*ItemFile)(nil),         // 3: dengbei.node.v1.ItemFile
 	(*ItemElement)(nil),      // 4: dengbei.node.v1.ItemElement
-	(*ShowItemRequest)(nil),  // 5: dengbei.node.v1.ShowItemRequest
-	(*ItemProofReply)(nil),   // 6: dengbei.node.v1.ItemProofReply
-	(*ItemOrderRequest)(nil), // 7: dengbei.node.v1.ItemOrderRequest
-	(*ItemOrderReply)(nil),   // 8: dengbei.node.v1.ItemOrderReply
-	(*GetItemsRequest)(nil),  // 9: dengbei.node.v1.GetItemsRequest
-	(*GetItemsReply)(nil),    // 10: dengbei.node.v1.GetItemsReply
-	(*ItemsStart)(nil),       // 11: dengbei.node.v1.ItemsStart
-	(*ItemStart)(nil),        // 12: dengbei.node.v1.ItemStart
-	(*PaperCheck)(nil),       // 13: dengbei.node.v1.PaperCheck
-	(*LaterEvent)(nil),       // 14: dengbei.node.v1.LaterEvent
+	(*ItemRevision)(nil),     // 5: dengbei.node.v1.ItemRevision
+	(*ElementChange)(nil),    // 6: dengbei.node.v1.ElementChange
+	(*ShowItemRequest)(nil),  // 7: dengbei.node.v1.ShowItemRequest
+	(*ItemProofReply)(nil),   // 8: dengbei.node.v1.ItemProofReply
+	(*ItemOrderRequest)(nil), // 9: dengbei.node.v1.ItemOrderRequest
+	(*ItemOrderReply)(nil),   // 10: dengbei.node.v1.ItemOrderReply
+	(*GetItemsRequest)(nil),  // 11: dengbei.node.v1.GetItemsRequest
+	(*GetItemsReply)(nil),    // 12: dengbei.node.v1.GetItemsReply
+	(*ItemsStart)(nil),       // 13: dengbei.node.v1.ItemsStart
+	(*ItemStart)(nil),        // 14: dengbei.node.v1.ItemStart
+	(*PaperCheck)(nil),       // 15: dengbei.node.v1.PaperCheck
+	(*LaterEvent)(nil),       // 16: dengbei.node.v1.LaterEvent
 }
 var file_node_nodepb_item_proto_depIdxs = []int32{
 	3,  // 0: dengbei.node.v1.Item.files:type_name -> dengbei.node.v1.ItemFile
 	4,  // 1: dengbei.node.v1.Item.metadata:type_name -> dengbei.node.v1.ItemElement
 	2,  // 2: dengbei.node.v1.Item.conversions:type_name -> dengbei.node.v1.ItemConversion
 	1,  // 3: dengbei.node.v1.Item.scans:type_name -> dengbei.node.v1.ItemScan
-	3,  // 4: dengbei.node.v1.ItemScan.files:type_name -> dengbei.node.v1.ItemFile
-	13, // 5: dengbei.node.v1.ItemProofReply.check:type_name -> dengbei.node.v1.PaperCheck
-	14, // 6: dengbei.node.v1.ItemProofReply.changes:type_name -> dengbei.node.v1.LaterEvent
-	11, // 7: dengbei.node.v1.GetItemsReply.start:type_name -> dengbei.node.v1.ItemsStart
-	12, // 8: dengbei.node.v1.GetItemsReply.item:type_name -> dengbei.node.v1.ItemStart
-	3,  // 9: dengbei.node.v1.GetItemsReply.file:type_name -> dengbei.node.v1.ItemFile
-	0,  // 10: dengbei.node.v1.ItemStart.item:type_name -> dengbei.node.v1.Item
-	5,  // 11: dengbei.node.v1.Items.Show:input_type -> dengbei.node.v1.ShowItemRequest
-	5,  // 12: dengbei.node.v1.Items.Proof:input_type -> dengbei.node.v1.ShowItemRequest
-	9,  // 13: dengbei.node.v1.Items.Get:input_type -> dengbei.node.v1.GetItemsRequest
-	7,  // 14: dengbei.node.v1.ItemOrders.Order:input_type -> dengbei.node.v1.ItemOrderRequest
-	0,  // 15: dengbei.node.v1.Items.Show:output_type -> dengbei.node.v1.Item
-	6,  // 16: dengbei.node.v1.Items.Proof:output_type -> dengbei.node.v1.ItemProofReply
-	10, // 17: dengbei.node.v1.Items.Get:output_type -> dengbei.node.v1.GetItemsReply
-	8,  // 18: dengbei.node.v1.ItemOrders.Order:output_type -> dengbei.node.v1.ItemOrderReply
-	15, // [15:19] is the sub-list for method output_type
-	11, // [11:15] is the sub-list for method input_type
-	11, // [11:11] is the sub-list for extension type_name
-	11, // [11:11] is the sub-list for extension extendee
-	0,  // [0:11] is the sub-list for field type_name
+	5,  // 4: dengbei.node.v1.Item.revisions:type_name -> dengbei.node.v1.ItemRevision
+	3,  // 5: dengbei.node.v1.ItemScan.files:type_name -> dengbei.node.v1.ItemFile
+	6,  // 6: dengbei.node.v1.ItemRevision.changes:type_name -> dengbei.node.v1.ElementChange
+	15, // 7: dengbei.node.v1.ItemProofReply.check:type_name -> dengbei.node.v1.PaperCheck
+	16, // 8: dengbei.node.v1.ItemProofReply.changes:type_name -> dengbei.node.v1.LaterEvent
+	13, // 9: dengbei.node.v1.GetItemsReply.start:type_name -> dengbei.node.v1.ItemsStart
+	14, // 10: dengbei.node.v1.GetItemsReply.item:type_name -> dengbei.node.v1.ItemStart
+	3,  // 11: dengbei.node.v1.GetItemsReply.file:type_name -> dengbei.node.v1.ItemFile
+	0,  // 12: dengbei.node.v1.ItemStart.item:type_name -> dengbei.node.v1.Item
+	7,  // 13: dengbei.node.v1.Items.Show:input_type -> dengbei.node.v1.ShowItemRequest
+	7,  // 14: dengbei.node.v1.Items.Proof:input_type -> dengbei.node.v1.ShowItemRequest
+	11, // 15: dengbei.node.v1.Items.Get:input_type -> dengbei.node.v1.GetItemsRequest
+	9,  // 16: dengbei.node.v1.ItemOrders.Order:input_type -> dengbei.node.v1.ItemOrderRequest
+	0,  // 17: dengbei.node.v1.Items.Show:output_type -> dengbei.node.v1.Item
+	8,  // 18: dengbei.node.v1.Items.Proof:output_type -> dengbei.node.v1.ItemProofReply
+	12, // 19: dengbei.node.v1.Items.Get:output_type -> dengbei.node.v1.GetItemsReply
+	10, // 20: dengbei.node.v1.ItemOrders.Order:output_type -> dengbei.node.v1.ItemOrderReply
+	17, // [17:21] is the sub-list for method output_type
+	13, // [13:17] is the sub-list for method input_type
+	13, // [13:13] is the sub-list for extension type_name
+	13, // [13:13] is the sub-list for extension extendee
+	0,  // [0:13] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_item_proto_init() }
@@ -1349,7 +1528,7 @@ func file_node_nodepb_item_proto_init() {
 	file_node_nodepb_message_proto_init()
 	file_node_nodepb_paper_proto_init()
 	file_node_nodepb_rule_proto_init()
-	file_node_nodepb_item_proto_msgTypes[10].OneofWrappers = []any{
+	file_node_nodepb_item_proto_msgTypes[12].OneofWrappers = []any{
 		(*GetItemsReply_Start)(nil),
 		(*GetItemsReply_Item)(nil),
 		(*GetItemsReply_File)(nil),
@@ -1361,7 +1540,7 @@ func file_node_nodepb_item_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_item_proto_rawDesc), len(file_node_nodepb_item_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   13,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -256,8 +256,9 @@ type ReviewedItem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Title         string                 `protobuf:"bytes,2,opt,name=title,proto3" json:"title,omitempty"`                                 // its beginning
-	Warnings      []string               `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`                           // early, controlled, no_opinion, restricted, personal_catalogue, personal_text, text_unread, not_digitised or closed_before
+	Warnings      []string               `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`                           // early, controlled, no_opinion, restricted, personal_catalogue, personal_text, text_unread, not_digitised, corrected or closed_before
 	UnreadPages   uint64                 `protobuf:"varint,4,opt,name=unread_pages,json=unreadPages,proto3" json:"unread_pages,omitempty"` // that were not read in full, and so not searched for marks and personal numbers
+	Revisions     uint32                 `protobuf:"varint,60,opt,name=revisions,proto3" json:"revisions,omitempty"`                       // how often its description was corrected
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -316,6 +317,13 @@ func (x *ReviewedItem) GetWarnings() []string {
 func (x *ReviewedItem) GetUnreadPages() uint64 {
 	if x != nil {
 		return x.UnreadPages
+	}
+	return 0
+}
+
+func (x *ReviewedItem) GetRevisions() uint32 {
+	if x != nil {
+		return x.Revisions
 	}
 	return 0
 }
@@ -555,12 +563,13 @@ const file_node_nodepb_opening_proto_rawDesc = "" +
 	"disclosure\x12*\n" +
 	"\x10reclassification\x18\t \x01(\tR\x10reclassification\x12\x16\n" +
 	"\x06reason\x18\n" +
-	" \x01(\tR\x06reason\"s\n" +
+	" \x01(\tR\x06reason\"\x91\x01\n" +
 	"\fReviewedItem\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x1a\n" +
 	"\bwarnings\x18\x03 \x03(\tR\bwarnings\x12!\n" +
-	"\funread_pages\x18\x04 \x01(\x04R\vunreadPages\"\x7f\n" +
+	"\funread_pages\x18\x04 \x01(\x04R\vunreadPages\x12\x1c\n" +
+	"\trevisions\x18< \x01(\rR\trevisions\"\x7f\n" +
 	"\x14DecideOpeningRequest\x123\n" +
 	"\x05items\x18\x01 \x03(\v2\x1d.dengbei.node.v1.ReviewedItemR\x05items\x12\x1a\n" +
 	"\bdecision\x18\x02 \x01(\tR\bdecision\x12\x16\n" +

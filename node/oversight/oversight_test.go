@@ -139,6 +139,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterGuardsServer(server, nodepb.UnimplementedGuardsServer{})
 	nodepb.RegisterSeedingsServer(server, nodepb.UnimplementedSeedingsServer{})
 	nodepb.RegisterOpeningsServer(server, nodepb.UnimplementedOpeningsServer{})
+	nodepb.RegisterCorrectionsServer(server, nodepb.UnimplementedCorrectionsServer{})
 	nodepb.RegisterAdministrationServer(server, nodepb.UnimplementedAdministrationServer{})
 	nodepb.RegisterStatementsServer(server, nodepb.UnimplementedStatementsServer{})
 	nodepb.RegisterAuthorityChainsServer(server, nodepb.UnimplementedAuthorityChainsServer{})

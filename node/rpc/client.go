@@ -121,6 +121,7 @@ type Client struct {
 	Seedings       nodepb.SeedingsClient
 	Openings       nodepb.OpeningsClient
 	FondsNames     nodepb.FondsNamesClient
+	Corrections    nodepb.CorrectionsClient
 	ItemSearch     nodepb.ItemSearchClient
 	FullText       nodepb.FullTextClient
 	Imports        nodepb.ImportsClient
@@ -272,6 +273,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Seedings:       nodepb.NewSeedingsClient(conn),
 		Openings:       nodepb.NewOpeningsClient(conn),
 		FondsNames:     nodepb.NewFondsNamesClient(conn),
+		Corrections:    nodepb.NewCorrectionsClient(conn),
 		ItemSearch:     nodepb.NewItemSearchClient(conn),
 		FullText:       nodepb.NewFullTextClient(conn),
 		Imports:        nodepb.NewImportsClient(conn),

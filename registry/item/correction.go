@@ -1,5 +1,10 @@
 package item
 
+import (
+	"strconv"
+	"strings"
+)
+
 // Correction is what a corrected item has beside its present description. docs/formats/corrections.md specifies it.
 type Correction struct {
 	Ordinal   int        `json:"ordinal"`   // of the item in its record
@@ -32,4 +37,30 @@ func (it *Item) Revisions() []Revision {
 		return nil
 	}
 	return it.Correction.Revisions
+}
+
+// Field returns the field that an element of DA/T 46 sets, as a catalogue would write it; "" for other elements.
+func (it *Item) Field(element string) string {
+	switch element {
+	case "题名":
+		return it.Title
+	case "档号":
+		return it.Code
+	case "责任者":
+		return it.Author
+	case "文件编号":
+		return it.DocumentNumber
+	case "日期":
+		return it.Date
+	case "年度":
+		return strings.TrimPrefix(strconv.Itoa(it.Year), "0")
+	case "全宗号":
+		return it.Fonds
+	case "保管期限":
+		if _, err := strconv.Atoi(it.Retention); err == nil {
+			return it.Retention + "年"
+		}
+		return strings.Replace(it.Retention, Permanent, "永久", 1)
+	}
+	return ""
 }

@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/accession/series"
 	"dengbei/node/internal/admin/dossier"
 	"dengbei/node/internal/admin/setup"
+	"dengbei/node/internal/custody/correction"
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/purge"
@@ -295,6 +296,10 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Repositories: l.Repos, Catalogue: s.Catalogue, Pipeline: s.Pipeline, Storage: l.Storage, Offsite: s.Offsite, Records: s.Records,
 		Files: s.FileLists, Units: s.Units, Lists: s.Lists,
 		UnverifiedImport: func(ctx context.Context, rec *registrypb.Record) bool { return s.Imports.IsUnverified(ctx, rec) },
+	})
+	s.Corrections = correction.New(correction.Config{
+		Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage, Lists: s.Lists, Retrieval: s.Retrieval,
+		Preservation: s.Preservation,
 	})
 	s.Guard = guard.New(guard.Config{Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage})
 	s.Purge = purge.New(purge.Config{

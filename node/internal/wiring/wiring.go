@@ -21,6 +21,7 @@ import (
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/admin/dossier"
 	"dengbei/node/internal/admin/setup"
+	"dengbei/node/internal/custody/correction"
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/purge"
@@ -174,6 +175,7 @@ type Services struct {
 	SingleSignOn   *sso.Server
 	Staffing       *staffing.Server
 	Openings       *opening.Service
+	Corrections    *correction.Service
 	Offline        *offline.Service
 	Readiness      *readiness.Service
 	Setup          *setup.Service

@@ -268,12 +268,29 @@ func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
 	if err != nil || v.Record.Seq != p.rec.GetSeq() {
 		return ErrNoMatch
 	}
-	a.Facts = append(a.Facts, p.t.ItemRows(v.Item, unit)...)
+	a.Facts = append(a.Facts, p.t.ProvedRows(v, unit)...)
+	if err := k.noteLaterCorrection(p, v, a); err != nil {
+		return err
+	}
 	a.Facts = append(a.Facts, certificate.Row{Name: p.t.Field(tlog.FieldRegisteredAt), Value: v.Record.RegisteredAt.Format(time.DateTime)})
 	if !p.File.IsZero() {
 		a.file = p.verdict(has(v.Item, p.File), nil)
 	}
 	return k.certify(p, v.Record, a)
+}
+
+// noteLaterCorrection says that a proof is outdated, without the new description.
+func (k *Checker) noteLaterCorrection(p paper, v *certificate.VerifiedItem, a *Answer) error {
+	var shown uint64
+	if v.Correction != nil {
+		shown = v.Correction.Seq
+	}
+	at, err := k.c.Lists.CorrectedAfter(p.rec, v.ID.Ordinal, shown)
+	if at != 0 {
+		day := registry.FormatTime(at)[:len(time.DateOnly)]
+		a.Facts = append(a.Facts, certificate.Row{Name: p.t.Text("item.correction"), Value: p.t.Text("item.corrected_later", "date", day)})
+	}
+	return err
 }
 
 func (k *Checker) prove(ctx context.Context, p paper) ([]byte, error) {

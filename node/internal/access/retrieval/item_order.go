@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
@@ -32,10 +33,7 @@ func (s *Service) ItemOrder(ctx context.Context, rec *registrypb.Record) (*nodep
 	if err := storage.NotDestroyed(rec); err != nil {
 		return nil, err
 	}
-	order := &certificate.Order{Number: rec.GetNumber(), Position: rec.GetSeq()}
-	for _, o := range s.ledger.State().Handovers(rec.GetAuthority()) {
-		order.Handovers = append(order.Handovers, certificate.Handover{Successor: o.GetSuccessor(), Terms: registry.ClosureTerms(o), Signature: o.GetSignature()})
-	}
+	order := &certificate.Order{Number: rec.GetNumber(), Position: rec.GetSeq(), Handovers: certificates.Handovers(s.ledger.State(), rec)}
 	for _, v := range rec.GetItemVerdicts() {
 		if at := v.GetDestroyedAtMillis(); at != 0 {
 			order.Destructions = append(order.Destructions,

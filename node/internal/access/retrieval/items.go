@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/visibility"
@@ -124,6 +125,7 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	for _, x := range e.Item.Metadata {
 		v.Metadata = append(v.Metadata, &nodepb.ItemElement{Name: x.Name, Value: x.Value})
 	}
+	v.Revisions = itemlist.ViewRevisions(e.Item, !rpc.CallerOf(ctx).Subject.Has(identity.Registrant))
 	if err := s.records.AddConversions(ctx, e.Record, e.ID, v); err != nil {
 		return nil, err
 	}
@@ -138,6 +140,7 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	if err := s.addScans(ctx, e, v); err != nil {
 		return nil, err
 	}
+	v.Correctable = !e.Item.Accompanying && s.Correctable(e.Record, e.ID.Ordinal)
 	check := s.Viewing(ctx, e.Record, "", nodepb.ReadLevel_LOCAL)
 	for _, f := range e.Item.Files {
 		if _, err := check.File(f.FullPath(), e.ID.Ordinal); err != nil {
@@ -194,6 +197,9 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 		reply.State = "destroyed"
 	}
 	reply.Changes = recordinfo.ItemStanding(e.Record, e.ID.Ordinal).Events(e.ID.String())
+	if !req.GetWithCorrection() { // released clients verify what they get
+		e = e.WithoutCorrection()
+	}
 	var policy *tlog.Policy
 	if reply.Proof, policy, err = s.lists.Prove(e); err != nil {
 		return nil, err

@@ -68,8 +68,9 @@ type entry struct {
 	restricted    bool
 }
 
-// dueAt counts from the end of the day, month or year that an item states; without any, from its registration.
-func dueAt(it *item.Item, rec *registrypb.Record) time.Time {
+// DueAt returns when an item is due for its review.
+// It counts from the end of the day, month or year that an item states; without any, from its registration.
+func DueAt(it *item.Item, rec *registrypb.Record) time.Time {
 	for layout, span := range map[string][3]int{time.DateOnly: {0, 0, 1}, "2006-01": {0, 1, 0}, "2006": {1, 0, 0}} {
 		if t, err := time.ParseInLocation(layout, cmp.Or(it.Date, strconv.Itoa(it.Year)), beijing.Zone); err == nil {
 			return t.AddDate(span[0], span[1], span[2]).AddDate(closedYears, 0, 0)
@@ -102,7 +103,7 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 	}
 	if err == nil && visibility.Exportable(visibility.In(rec).Labelled(label)) {
 		err = s.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
-			e := entry{held: h, id: id, it: it, due: dueAt(it, rec), state: stateEarly, restricted: it.Restricted || label != intake.SecrecyPublic}
+			e := entry{held: h, id: id, it: it, due: DueAt(it, rec), state: stateEarly, restricted: it.Restricted || label != intake.SecrecyPublic}
 			if d := decided[id.Ordinal]; d != nil {
 				e.state, e.reason = d.State, d.Reason
 			} else if !e.due.After(time.Now()) {

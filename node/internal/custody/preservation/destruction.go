@@ -36,7 +36,7 @@ type Destruction struct {
 	open  OpenPlaces // by the plans so far
 }
 
-// removal names the paths at which the content of the records, their item lists and their recognised text lie in snapshots.
+// removal names the paths at which the content of the records, their item lists, corrections and recognised text lie in snapshots.
 func (d *Destruction) removal() storage.Removal {
 	out := storage.Removal{Reason: d.Reason}
 	if d.Reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL {
@@ -45,6 +45,7 @@ func (d *Destruction) removal() storage.Removal {
 	for _, r := range d.Records {
 		out.Paths = append(out.Paths, bagPath(r), itemlist.PathOf(r))
 		out.Paths = append(out.Paths, scantext.RecordPaths(d.Service.ledger.State(), r)...)
+		out.Paths = append(out.Paths, itemlist.CorrectionPaths(d.Service.ledger.State(), r)...)
 	}
 	for _, c := range d.cuts {
 		out.Paths, out.Notes = append(out.Paths, c.paths...), append(out.Notes, c.note)

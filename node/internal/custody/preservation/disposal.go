@@ -51,6 +51,8 @@ func (s *Service) termOf(ctx context.Context, rec *registrypb.Record) (until tim
 		return time.Time{}, false, err
 	case last == never:
 		return time.Time{}, true, nil
+	case last == unknownEnd:
+		return time.Time{}, false, nil
 	case known && !last.before(until):
 		return time.UnixMilli(last.millis()), true, nil
 	}
@@ -395,6 +397,10 @@ func (s DisposalsServer) Stop(ctx context.Context, req *nodepb.DecideDisposalReq
 	if err != nil {
 		return nil, fmt.Errorf("appraisal %.12s: %w", req.GetId(), err)
 	}
+	return s.stop(ctx, d, by, why)
+}
+
+func (s DisposalsServer) stop(ctx context.Context, d *registrypb.Disposal, by, why string) (_ *nodepb.Disposal, err error) {
 	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{ledger.EventBy: by, ledger.EventNote: why}}
 	rand.Read(hidden.Seed)
 	c := &registrypb.DecideAppraisal{Authority: s.cfg.Centre, Id: d.GetAppraisal().GetId(), Stop: true}

@@ -20,7 +20,8 @@ const itemsPerDueRecord = 5
 
 // termsBasis is what the terms of a record's items depend on beside its files. A note with another basis is out of date.
 func (s *Service) termsBasis(rec *registrypb.Record) catalogue.TermsBasis {
-	return catalogue.TermsBasis{Verdicts: len(rec.GetItemVerdicts()), KeepUntilMillis: rec.GetKeepUntilMillis(), LookBackYears: s.cfg.LookBackYears}
+	decisions := len(rec.GetItemVerdicts()) + int(rec.GetCorrections()) // both only grow
+	return catalogue.TermsBasis{Verdicts: decisions, KeepUntilMillis: rec.GetKeepUntilMillis(), LookBackYears: s.cfg.LookBackYears}
 }
 
 // firstEnds says when the first items of a record are due. It is noted, so that the item list is read again only from then on.
@@ -42,7 +43,8 @@ func (s *Service) firstEnds(rec *registrypb.Record, items keptItems) catalogue.I
 			}
 		}
 	}
-	if alone == last { // the record's own reminder has it
+	shortened := slices.ContainsFunc(items, func(x keptItem) bool { return hasShortenedTerm(x.Item) })
+	if alone == last && !shortened { // the record's own reminder has it
 		alone = never
 	}
 	return catalogue.ItemTerms{Seq: rec.GetSeq(), First: int64(first), Alone: int64(alone), Basis: s.termsBasis(rec)}

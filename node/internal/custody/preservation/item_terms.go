@@ -91,12 +91,14 @@ func (s *Service) itemsOf(ctx context.Context, rec *registrypb.Record) (keptItem
 	err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 		it.Metadata = nil // most of a long list's memory
 		x := keptItem{Item: it, id: id, end: endOf(it.Year, yearsOf(it)), destroyed: registry.ItemDestroyedAt(rec, id.Ordinal) != 0}
-		if folder {
+		if folder && !hasCorrectedTerm(it) {
 			x.end = endOf(whole.Formed, whole.Retention)
+		} else if folder && !hasShortenedTerm(it) {
+			x.end = max(x.end, endOf(whole.Formed, whole.Retention))
 		}
 		given := max(givenEnd(rec.GetKeepUntilMillis()), givenEnd(registry.ItemsKeptUntil(rec, uint32(id.Ordinal))))
 		x.least = max(given, termEnd(deadlines.Retention(cmp.Or(it.Year, registry.Year(rec.GetRegisteredAtMillis())), 0).UnixMilli()))
-		if stated := endOf(cmp.Or(own.Formed, it.Year), own.Retention); stated != unknownEnd {
+		if stated := endOf(cmp.Or(own.Formed, it.Year), own.Retention); stated != unknownEnd && !hasShortenedTerm(it) {
 			x.least = max(x.least, stated)
 		}
 		if x.end == unknownEnd && given != 0 {
@@ -163,15 +165,16 @@ func among(ordinals []uint32) func(*keptItem) bool {
 // mayMixTerms reports whether the items of a record can have different terms.
 func mayMixTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
 	uniform := []string{delivery.FormFolder, delivery.FormCase, delivery.FormDocument, delivery.FormStream}
-	return rec.GetSeries() == "" && (len(rec.GetItemVerdicts()) > 0 || !slices.Contains(uniform, records.PackageForm(hidden)))
+	return rec.GetSeries() == "" && (len(rec.GetItemVerdicts()) > 0 || rec.GetCorrections() != 0 || !slices.Contains(uniform, records.PackageForm(hidden)))
 }
 
 // lastItemEnd returns the end of an item's term that the record's own may fall short of; 0 if there is none. That is a term that an item was
-// given, or one that it states while another item's is not known and the record was given a term for that reason.
+// given or corrected to, or one that it states while another item's is not known and the record was given a term for that reason.
 func (s *Service) lastItemEnd(ctx context.Context, rec *registrypb.Record) (termEnd, error) {
-	last := givenEnd(registry.ItemsKeptUntil(rec))
-	if rec.GetKeepUntilMillis() == 0 {
-		return last, nil
+	last, err := s.lastCorrectedEnd(ctx, rec)
+	last = max(last, givenEnd(registry.ItemsKeptUntil(rec)))
+	if err != nil || rec.GetKeepUntilMillis() == 0 {
+		return last, err
 	}
 	terms, err := s.TermsOf(ctx, rec)
 	if err != nil || terms.Retention != 0 {

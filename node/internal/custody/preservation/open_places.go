@@ -99,6 +99,7 @@ func (s *Service) NotePlan(open *OpenPlaces, repository string, plan *storage.Re
 	found := slices.ContainsFunc(plan.Moves, func(m [2]string) bool { return m[0] == at.rec.GetSnapshot() })
 	untraced := at.bag && slices.Contains(plan.Untraced, bagPath(at.rec)) || at.list && slices.Contains(plan.Untraced, itemlist.PathOf(at.rec))
 	untraced = untraced || at.bag && leavesAny(plan, scantext.RecordPaths(s.ledger.State(), at.rec))
+	untraced = untraced || at.bag && leavesAny(plan, itemlist.CorrectionPaths(s.ledger.State(), at.rec))
 	unheard, err := s.mayTurnUp(at.rec, repository)
 	if err != nil {
 		return err

@@ -118,6 +118,7 @@ func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registryp
 	}
 	removal := storage.Removal{Reason: reason, Paths: []string{"/" + strings.Trim(rec.GetContent().GetPath(), "/"), itemlist.PathOf(rec)}}
 	removal.Paths = append(removal.Paths, scantext.RecordPaths(s.c.Ledger.State(), rec)...) // a blocked record gets no more
+	removal.Paths = append(removal.Paths, itemlist.CorrectionPaths(s.c.Ledger.State(), rec)...)
 	var damaged []string
 	var open preservation.OpenPlaces
 	for _, r := range all {

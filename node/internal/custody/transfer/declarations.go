@@ -86,7 +86,7 @@ func (s *Service) article21(ctx context.Context, x *registrypb.Transfer, rec *re
 	_, form := s.Stated(x)
 	undeclared := false
 	if slices.Contains(form[:], "") {
-		err := s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
+		err := s.c.Lists.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
 			own := form.For(it)
 			undeclared = undeclared || !it.Accompanying && slices.Contains(own[:], "")
 			return nil
@@ -128,7 +128,7 @@ func (s *Service) Count(ctx context.Context, within func(millis int64) bool) (n 
 			rec, err := s.c.Ledger.State().RecordBySeq(in.GetSeq())
 			o, unknown := s.outcomeOf(x, in.GetSeq())
 			if err = cmp.Or(err, unknown); err == nil && storage.NotDestroyed(rec) == nil {
-				err = s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
+				err = s.c.Lists.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
 					if own := form.For(it); !it.Accompanying {
 						if n.Items++; slices.Contains(own[:], "") || OpeningOf(it, in.GetOpening()) == "" {
 							n.Undeclared++

@@ -16,12 +16,13 @@ import (
 
 // ItemProofOf renders the proof of one line of a record's item list. Like the certificate, it waits for the authority's statement.
 // It returns the policy of the proof's checkpoint beside it.
-func ItemProofOf(state *registry.State, rec *registrypb.Record, root *registrypb.ItemRoot, line []byte, path item.Path) ([]byte, *tlog.Policy, error) {
+func ItemProofOf(state *registry.State, rec *registrypb.Record, root *registrypb.ItemRoot, line []byte, path item.Path,
+	corrected CorrectedLine) ([]byte, *tlog.Policy, error) {
 	if rec.GetStatementSignature() == "" {
 		return nil, nil, fmt.Errorf("%w: its authority has not signed the statement yet: %w",
 			message.New("about.record", "record", rec.GetNumber()), rpc.ErrNotPublished)
 	}
-	cp, policy, err := checkpoint.CoveredBy(state, root.GetSeq())
+	cp, policy, err := checkpoint.CoveredBy(state, max(root.GetSeq(), corrected.List.GetSeq()))
 	if err != nil {
 		return nil, nil, fmt.Errorf("items of record %s: %w", rec.GetNumber(), err)
 	}
@@ -35,6 +36,9 @@ func ItemProofOf(state *registry.State, rec *registrypb.Record, root *registrypb
 		Index: root.GetSeq(), Checkpoint: cp.GetNote(),
 	}
 	if p.Hashes, err = state.ProveRecord(cp.GetSize(), root.GetSeq()); err != nil {
+		return nil, nil, err
+	}
+	if p.Correction, err = corrected.proof(state, rec, cp); err != nil {
 		return nil, nil, err
 	}
 	if p.Times, err = checkpoint.TimesOf(state, network.GetOrigin(), cp); err != nil {

@@ -49,6 +49,8 @@ func (l *memoryLog) Assigned(after uint64, _ int) ([]*registrypb.Record, uint64,
 	return l.assigned[after:], uint64(len(l.assigned)), nil
 }
 
+func (*memoryLog) Corrections(uint64, int) ([]*registrypb.Corrections, error) { return nil, nil }
+
 func (l *memoryLog) ItemRoots(seq uint64, limit int) ([]*registrypb.ItemRoot, error) {
 	return from(l.roots, seq, limit, (*registrypb.ItemRoot).GetSeq)
 }

@@ -19,6 +19,7 @@ type Log interface {
 	Size() uint64
 	Records(seq uint64, limit int) ([]*registrypb.Record, error)
 	ItemRoots(seq uint64, limit int) ([]*registrypb.ItemRoot, error)
+	Corrections(seq uint64, limit int) ([]*registrypb.Corrections, error)
 	// Ended returns records in the order of the notices that ended them.
 	Ended(seq uint64, limit int) ([]*registrypb.Record, error)
 	// Assigned is [registry.Reader.Assigned].
@@ -40,6 +41,7 @@ type span struct {
 	last       bool // next was the log's size
 	records    []*registrypb.Record
 	roots      []*registrypb.ItemRoot
+	corrected  []*registrypb.Corrections
 	ended      []*registrypb.Record
 	assigned   []*registrypb.Record
 	place      uint64 // of the last assignment
@@ -73,16 +75,19 @@ func (x *Index) readSpan(tx *sql.Tx) (s span, err error) {
 	if s.next, s.last = size, true; s.from == size {
 		return s, nil
 	}
-	var errEnded error
+	var errEnded, errCorrected error
+	s.corrected, errCorrected = log.Corrections(s.from, logBatch)
 	s.records, errRecord = log.Records(s.from, logBatch)
 	s.roots, errRoot = log.ItemRoots(s.from, logBatch)
 	s.ended, errEnded = log.Ended(s.from, logBatch)
 	s.next = min(size, reach(s.records, (*registrypb.Record).GetSeq), reach(s.roots, (*registrypb.ItemRoot).GetSeq), reach(s.ended, endedAt))
+	s.next = min(s.next, reach(s.corrected, (*registrypb.Corrections).GetSeq))
 	s.last = s.next == size
 	s.records = before(s.next, s.records, (*registrypb.Record).GetSeq)
 	s.roots = before(s.next, s.roots, (*registrypb.ItemRoot).GetSeq)
+	s.corrected = before(s.next, s.corrected, (*registrypb.Corrections).GetSeq)
 	s.ended = before(s.next, s.ended, endedAt)
-	return s, errors.Join(errRecord, errRoot, errEnded)
+	return s, errors.Join(errRecord, errRoot, errEnded, errCorrected)
 }
 
 // reach returns the position up to which a list from the log is complete.
@@ -167,6 +172,9 @@ func (x *Index) note(w *writer, s span) error {
 		if err := w.end(r); err != nil {
 			return err
 		}
+	}
+	if err := w.noteCorrections(s); err != nil {
+		return err
 	}
 	if n := len(s.records); n > 0 {
 		w.exec("UPDATE progress SET record_seq = ?, record_mark = ?", s.records[n-1].GetSeq(), s.markOf(s.records[n-1]))

@@ -3,7 +3,6 @@ package itemindex
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"fmt"
 
 	"dengbei/registry"
@@ -68,19 +67,5 @@ func (x *Index) addFonds(w *writer, k key) error {
 	if e.item.Fonds = item.FondsInCode(e.item.Code, e.item.Year); e.item.Fonds == "" {
 		return nil
 	}
-	stored, err := json.Marshal(&e.item)
-	if err != nil {
-		return err
-	}
-
-	w.count(&old, -1)
-	w.sortKeys(deleteSortKeys, &old)
-	w.exec("UPDATE item SET json = ? WHERE id = ?", stored, k)
-	w.replaceTerms("metadata_terms", k, old.terms(""), e.terms(""))
-	if text := w.text(&e); text != "" {
-		w.replaceTerms("text_terms", k, old.terms(text), e.terms(text))
-	}
-	w.sortKeys(insertSortKeys, &e)
-	w.count(&e, 1)
-	return w.err
+	return w.redescribe(&old, &e)
 }

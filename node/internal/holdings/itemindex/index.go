@@ -89,7 +89,7 @@ INSERT INTO text_terms (text_terms, rank) VALUES ('secure-delete', 1), ('pgsz', 
 `
 
 // addedSchemas are those that an index of any version may lack.
-const addedSchemas = assignmentSchema + leftOutSchema + scanSchema + unsavedSchema + questionSchema + fondsSchema + nameSchema
+const addedSchemas = assignmentSchema + correctionSchema + leftOutSchema + scanSchema + unsavedSchema + questionSchema + fondsSchema + nameSchema
 
 // errEmptied is returned by an operation during which the index was emptied. It may be repeated.
 var errEmptied = fmt.Errorf("the item index was emptied: %w", registry.ErrRebuilding)

@@ -37,6 +37,7 @@ func (x *Index) Waiting(ctx context.Context, now time.Time, limit int) ([]List, 
 func (x *Index) Postpone(ctx context.Context, record uint64, until time.Time) error {
 	return x.update(ctx, func(w *writer) error {
 		w.exec("UPDATE waiting SET due = ? WHERE seq = ? AND due IS NOT NULL", max(until.UnixMilli(), 0), record)
+		w.exec("UPDATE corrected SET due = ? WHERE seq = ?", max(until.UnixMilli(), 0), record)
 		return nil
 	})
 }
@@ -81,6 +82,7 @@ func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, 
 }
 
 func (w *writer) insert(e *entry) error {
+	e.item.Correction = nil // former descriptions are not searched
 	stored, err := json.Marshal(&e.item)
 	if err != nil {
 		return err

@@ -130,6 +130,9 @@ func (x *Index) status(ctx context.Context, tx *sql.Tx, v visible) (s Status, er
 	}
 	unseen, err := x.readSpan(tx)
 	s.Behind = !unseen.last || len(unseen.assigned) > 0
+	if err == nil && !s.Behind {
+		s.Behind, err = awaitsCorrections(tx, unseen)
+	}
 	mine := func(authority, unit string) bool {
 		return slices.Contains(unseen.centres, authority) && (v.Unit == nil || v.Unit(unit))
 	}

@@ -49,19 +49,38 @@ func Path(submission []byte, ordinal int) string {
 // PathOf is [Path] for a registered record.
 func PathOf(rec *registrypb.Record) string { return Path(rec.GetSubmission(), int(rec.GetOrdinal())) }
 
-// Each gives visit every item of a record, in order. They count only if the error is nil: the list is then the registered one.
+// Each gives visit every item of a record, corrected and in order. They count only if the error is nil: the list is then the registered one.
 func (l *Lists) Each(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error {
 	return l.EachLine(ctx, rec, func(id item.ID, it *item.Item, _ []byte) error { return visit(id, it) })
 }
 
-// EachLine is [Lists.Each] with each item's line, which visit must not keep.
+// EachRegistered is [Lists.Each] for the descriptions that were certified. A stricter label counts for them too.
+func (l *Lists) EachRegistered(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error {
+	return l.EachLine(ctx, rec, func(id item.ID, it *item.Item, line []byte) error {
+		if it.Correction == nil {
+			return visit(id, it)
+		}
+		registered, err := parse(rec, line)
+		if err != nil {
+			return err
+		}
+		registered.TradeSecret, registered.Restricted = registered.TradeSecret || it.TradeSecret, registered.Restricted || it.Restricted
+		return visit(id, registered)
+	})
+}
+
+// EachLine is [Lists.Each] with each item's registered line, which visit must not keep.
 func (l *Lists) EachLine(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item, []byte) error) error {
-	_, _, err := l.read(ctx, rec, func(ordinal int, line []byte) error {
+	corrected, err := l.readCorrections(ctx, rec)
+	if err != nil {
+		return err
+	}
+	_, _, err = l.read(ctx, rec, func(ordinal int, line []byte) error {
 		it, err := parse(rec, line)
 		if err != nil {
 			return err
 		}
-		return visit(item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, it, line)
+		return visit(item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, corrected.applyTo(it, ordinal), line)
 	})
 	return err
 }
@@ -72,9 +91,10 @@ type Entry struct {
 	Item   *item.Item
 	Record *registrypb.Record
 
-	line []byte
-	root *registrypb.ItemRoot
-	tree *item.Tree
+	line      []byte
+	root      *registrypb.ItemRoot
+	tree      *item.Tree
+	corrected *corrections
 }
 
 // Find returns items of a record by their ordinals, in that order, or an error matching [rpc.ErrNotFound].
@@ -92,15 +112,20 @@ func (l *Lists) Find(ctx context.Context, rec *registrypb.Record, ordinals ...in
 	if err != nil {
 		return nil, err
 	}
+	corrected, err := l.readCorrections(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
 	var found []*Entry
 	for _, ordinal := range ordinals {
-		e := &Entry{ID: item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, Record: rec, line: lines[ordinal], root: root, tree: tree}
+		e := &Entry{ID: item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, Record: rec, line: lines[ordinal], root: root, tree: tree, corrected: corrected}
 		if e.line == nil {
 			return nil, fmt.Errorf("item %s: %w", e.ID, rpc.ErrNotFound)
 		}
 		if e.Item, err = parse(rec, e.line); err != nil {
 			return nil, fmt.Errorf("item %s: %w", e.ID, err)
 		}
+		e.Item = corrected.applyTo(e.Item, ordinal)
 		found = append(found, e)
 	}
 	return found, nil
@@ -108,7 +133,14 @@ func (l *Lists) Find(ctx context.Context, rec *registrypb.Record, ordinals ...in
 
 // Prove renders the proof of an item and returns the policy of its checkpoint beside it, or returns an error matching [rpc.ErrNotPublished].
 func (l *Lists) Prove(e *Entry) ([]byte, *tlog.Policy, error) {
-	return certificates.ItemProofOf(l.ledger.State(), e.Record, e.root, item.Proved(e.line), e.tree.Prove(e.ID.Ordinal))
+	return certificates.ItemProofOf(l.ledger.State(), e.Record, e.root, item.Proved(e.line), e.tree.Prove(e.ID.Ordinal),
+		e.corrected.proofOf(e.ID.Ordinal))
+}
+
+// WithoutCorrection returns the entry whose proof shows the item only as it was registered.
+func (e Entry) WithoutCorrection() *Entry {
+	e.corrected = &corrections{}
+	return &e
 }
 
 // EachProof gives visit the proof of every item of a record, in order.
@@ -117,8 +149,12 @@ func (l *Lists) EachProof(ctx context.Context, rec *registrypb.Record, visit fun
 	if err != nil {
 		return err
 	}
+	corrected, err := l.readCorrections(ctx, rec)
+	if err != nil {
+		return err
+	}
 	return l.EachLine(ctx, rec, func(id item.ID, _ *item.Item, line []byte) error {
-		proof, _, err := l.Prove(&Entry{ID: id, Record: rec, line: line, root: root, tree: tree})
+		proof, _, err := l.Prove(&Entry{ID: id, Record: rec, line: line, root: root, tree: tree, corrected: corrected})
 		if err != nil {
 			return err
 		}

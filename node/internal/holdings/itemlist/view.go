@@ -40,3 +40,23 @@ func MarkLeftOut(v *nodepb.Item, rec *registrypb.Record, ordinal int) {
 func ViewFile(f item.File) *nodepb.ItemFile {
 	return &nodepb.ItemFile{Path: f.FullPath(), SizeBytes: uint64(f.SizeBytes), Sha256: f.SHA256, Sm3: f.SM3}
 }
+
+// ViewRevisions returns the corrections of an item as the API shows them. Who made them and why is for officers.
+func ViewRevisions(it *item.Item, forOfficer bool) (all []*nodepb.ItemRevision) {
+	for _, r := range it.Revisions() {
+		v := &nodepb.ItemRevision{AtMillis: r.AtMillis, Changes: ViewChanges(r.Changes), Lost: r.Lost}
+		if forOfficer {
+			v.Officers, v.Reason = r.Officers, r.Reason
+		}
+		all = append(all, v)
+	}
+	return all
+}
+
+// ViewChanges returns changed elements as the API shows them.
+func ViewChanges(changes []item.Change) (all []*nodepb.ElementChange) {
+	for _, c := range changes {
+		all = append(all, &nodepb.ElementChange{Name: c.Name, From: c.From, To: c.To})
+	}
+	return all
+}

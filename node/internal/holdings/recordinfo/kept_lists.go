@@ -88,7 +88,7 @@ func (s *Reader) KeepLists(ctx context.Context, records []*registrypb.Record, ro
 
 func (s *Reader) readList(ctx context.Context, rec *registrypb.Record) (*printedList, error) {
 	list := &printedList{}
-	return list, s.c.Items.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
+	return list, s.c.Items.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
 		row := len(list.Rows)
 		list.Add(it)
 		if list.AddRow(it, TitleWithheld(it)); len(list.Rows) == row {

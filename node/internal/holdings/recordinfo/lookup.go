@@ -46,6 +46,7 @@ type Config struct {
 // Items reads the item list of a record.
 type Items interface {
 	Each(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error
+	EachRegistered(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error
 }
 
 // Reader looks records up for callers. It is safe for concurrent use.

@@ -37,10 +37,11 @@ func (s *Service) IndexLists(ctx context.Context) (done int, err error) {
 	renewed, errRenew := s.cfg.Index.Renew(ctx)
 	moved, errFonds := s.cfg.Index.AddFonds(ctx)
 	named, errNames := s.cfg.Index.AddNames(ctx)
-	if purged || renewed || moved || named {
+	corrected, errCorrect := s.indexCorrections(ctx)
+	if purged || corrected || renewed || moved || named {
 		done++
 	}
-	return done, errors.Join(errPurge, err, errRenew, errFonds, errNames)
+	return done, errors.Join(errPurge, err, errRenew, errFonds, errNames, errCorrect)
 }
 
 // withholdBlocked takes blocked records out of the index, and has those indexed again whose block has ended. Blocks that have ended are
@@ -120,16 +121,23 @@ func (s *Service) addList(ctx context.Context, list itemindex.List, yield bool) 
 	if _, err := s.settle(ctx, list.Record); err != nil { // first, so that a new index shows no withheld item
 		return err
 	}
-	// An account that is limited to public records sees no item of another record, whatever the item says of itself.
-	hidden, err := s.cfg.Keys.OpenHidden(rec.GetContent().GetSealed())
-	public := err == nil && hidden.Fields[keyring.SealedLabel] == intake.SecrecyPublic
 	return s.cfg.Index.Add(ctx, list, func(add func(item.ID, *item.Item) error) error {
-		return s.cfg.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+		return s.eachIndexed(ctx, rec, func(id item.ID, it *item.Item) error {
 			if yield && id.Ordinal%fewFiles == 0 && s.busy() && s.isLarge(list) {
 				return errYielded
 			}
-			it.Restricted = it.Restricted || !public
 			return add(id, it)
 		})
+	})
+}
+
+// eachIndexed gives visit the items of a record as the index holds them.
+func (s *Service) eachIndexed(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error {
+	// An account that is limited to public records sees no item of another record, whatever the item says of itself.
+	hidden, err := s.cfg.Keys.OpenHidden(rec.GetContent().GetSealed())
+	public := err == nil && hidden.Fields[keyring.SealedLabel] == intake.SecrecyPublic
+	return s.cfg.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+		it.Restricted = it.Restricted || !public
+		return visit(id, it)
 	})
 }

@@ -1,0 +1,222 @@
+package correction
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/message"
+	"dengbei/node/rpc"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// recordsPerBackup bounds the lists that are in memory at once.
+const recordsPerBackup = 32
+
+// recordChanges is the part of a batch that is about one record.
+type recordChanges struct {
+	record   *registrypb.Record
+	metadata map[int][]item.Element // by ordinal
+}
+
+// draft is the next list of a record's corrections.
+type draft struct {
+	record  *registrypb.Record
+	entry   *registrypb.Corrections
+	content bytes.Buffer
+	voiding []uint32 // the items whose appraisals do not hold any more
+}
+
+// apply returns the IDs of the appraisals that it has stopped.
+func (s *Service) apply(ctx context.Context, b Batch) (stopped []string, _ error) {
+	if !validReason(b.Reason) || len(b.Officers) == 0 {
+		return nil, message.New("correction.request").Wrap(rpc.ErrInvalid)
+	}
+	backups, err := s.divide(b.Changes)
+	if err != nil || len(backups) == 0 {
+		return nil, err
+	}
+
+	// The first backup is checked when it is made.
+	for _, changes := range slices.Concat(backups[1:]...) {
+		if _, err := s.draft(ctx, b, changes); err != nil {
+			return nil, err
+		}
+	}
+
+	for _, records := range backups {
+		ids, err := s.register(ctx, b, records)
+		if err != nil {
+			return nil, err
+		}
+		stopped = append(stopped, ids...)
+	}
+	return stopped, nil
+}
+
+// divide groups changes by record, and the records by backup.
+func (s *Service) divide(changes []Change) (backups [][]recordChanges, _ error) {
+	byNumber, byRepository := map[string]recordChanges{}, map[string][]recordChanges{}
+	for _, c := range changes {
+		x, ok := byNumber[c.ID.Record]
+		if !ok {
+			rec, err := s.c.Ledger.State().RecordByNumber(c.ID.Record)
+			if err != nil {
+				return nil, err
+			}
+			x = recordChanges{rec, map[int][]item.Element{}}
+			byNumber[c.ID.Record] = x
+			byRepository[rec.GetRepository()] = append(byRepository[rec.GetRepository()], x)
+		}
+		if _, twice := x.metadata[c.ID.Ordinal]; twice {
+			return nil, fmt.Errorf("two corrections of item %s: %w", c.ID, rpc.ErrInvalid)
+		}
+		x.metadata[c.ID.Ordinal] = c.Metadata
+	}
+
+	for _, id := range slices.Sorted(maps.Keys(byRepository)) {
+		records := byRepository[id]
+		slices.SortFunc(records, func(a, b recordChanges) int { return cmp.Compare(a.record.GetSeq(), b.record.GetSeq()) })
+		backups = slices.AppendSeq(backups, slices.Chunk(records, recordsPerBackup))
+	}
+	return backups, nil
+}
+
+// draft checks the changes of one record, and writes them with the corrections that it has.
+func (s *Service) draft(ctx context.Context, b Batch, changes recordChanges) (*draft, error) {
+	rec := changes.record
+	label, err := s.labelOf(rec)
+	if err != nil {
+		return nil, err
+	}
+	d := &draft{record: rec, entry: &registrypb.Corrections{Record: rec.GetSeq(), Replaces: rec.GetCorrections()}}
+	base := item.Revision{AtMillis: s.c.Ledger.Now().UnixMilli(), Replaces: rec.GetCorrections(), Officers: b.Officers, Reason: b.Reason}
+
+	found := 0
+	err = s.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+		if metadata, ok := changes.metadata[id.Ordinal]; ok {
+			found++
+			r, err := s.revise(rec, label, id, it, metadata)
+			if err != nil {
+				return err
+			}
+			if it, err = d.add(r, base); err != nil {
+				return err
+			}
+		}
+		if it.Correction == nil {
+			return nil
+		}
+		return itemlist.WriteCorrected(&d.content, it)
+	})
+	if err == nil && found < len(changes.metadata) {
+		err = fmt.Errorf("%d items of record %s: %w", len(changes.metadata)-found, rec.GetNumber(), rpc.ErrNotFound)
+	}
+	return d, err
+}
+
+// add notes a revised item, and returns it with its history.
+func (d *draft) add(r *revised, revision item.Revision) (*item.Item, error) {
+	if r.changesNothing() {
+		return r.old, nil
+	}
+	takesTwo := len(r.effects(revision.Reason)) > 0
+	if takesTwo && len(slices.Compact(slices.Clone(revision.Officers))) < 2 {
+		return nil, message.New("correction.two_officers", "item", r.id.String()).Wrap(rpc.ErrDenied)
+	}
+
+	// The precautions for a lost correction are no measure: the list before it may come into use again.
+	ordinal, known := uint32(r.id.Ordinal), itemlist.LastKnown(r.old)
+	extended := mayEndEarlier(known, r.now)
+	d.entry.Items = append(d.entry.Items, ordinal)
+	if hasStricterLabel(r.now, known) {
+		d.entry.Closed = append(d.entry.Closed, ordinal)
+	}
+	if extended {
+		d.entry.Extended = append(d.entry.Extended, ordinal)
+	}
+	if takesTwo || extended {
+		d.voiding = append(d.voiding, ordinal)
+	}
+
+	revision.Changes, revision.Before, revision.ShortensTerm = r.changes, known, mayEndEarlier(r.now, known)
+	r.now.Correction = &item.Correction{Ordinal: r.id.Ordinal, Revisions: append(slices.Clone(r.old.Revisions()), revision)}
+	return r.now, nil
+}
+
+// register corrects records of one repository with one backup and one command.
+func (s *Service) register(ctx context.Context, b Batch, records []recordChanges) (stopped []string, _ error) {
+	var drafts []*draft
+	for _, changes := range records {
+		d, err := s.draft(ctx, b, changes)
+		if err != nil {
+			return nil, err
+		}
+		if len(d.entry.GetItems()) > 0 {
+			drafts = append(drafts, d)
+		}
+	}
+	if len(drafts) == 0 {
+		return nil, nil
+	}
+
+	for _, d := range drafts {
+		if err := s.sign(d); err != nil {
+			return nil, err
+		}
+		if len(d.voiding) == 0 {
+			continue
+		}
+		ids, err := s.c.Preservation.BeforeCorrection(ctx, d.record, d.voiding, b.Officers[0])
+		if err != nil {
+			return nil, err
+		}
+		stopped = append(stopped, ids...)
+	}
+	return stopped, s.store(ctx, drafts)
+}
+
+func (s *Service) sign(d *draft) error {
+	tree, err := item.Read(bytes.NewReader(d.content.Bytes()), nil)
+	if err != nil {
+		return err
+	}
+	root := tree.Root()
+
+	d.entry.Root = root[:]
+	d.entry.Signature, err = s.c.Keys.SignNow(s.c.Ledger.State(), func(origin string) []byte {
+		return tlog.CorrectionsStatement(origin, d.record.GetNumber(), d.record.GetSeq(), d.entry.GetReplaces(), root)
+	})
+	return err
+}
+
+// store syncs and reads back the backup before its command is proposed. A crash in between leaves unregistered files, which the next
+// backup deletes.
+func (s *Service) store(ctx context.Context, drafts []*draft) error {
+	return s.c.Storage.Rewrite(ctx, drafts[0].record.GetRepository(), func(w *storage.Rewriter) error {
+		var batch storage.Batch
+		var entries []*registrypb.Corrections
+		for _, d := range drafts {
+			rec, err := s.c.Ledger.State().RecordBySeq(d.record.GetSeq())
+			if err != nil {
+				return err
+			}
+			if err := storage.NotDestroyed(rec); err != nil { // no order can come in between any more
+				return err
+			}
+
+			content := io.NewSectionReader(bytes.NewReader(d.content.Bytes()), 0, int64(d.content.Len()))
+			batch.Files = append(batch.Files, storage.File{Path: itemlist.CorrectionsPath(rec), Content: content})
+			entries = append(entries, d.entry)
+		}
+		return w.AppendDerived(ctx, batch, func(m *registrypb.Manifest) *registrypb.Command { return s.command(m, entries) })
+	})
+}
