@@ -22,6 +22,8 @@ type decision struct {
 	State  string `json:"state"`
 	Items  []int  `json:"items"` // ordinals
 	Reason string `json:"reason"`
+
+	Corrections uint64 `json:"corrections,omitempty"` // position of the record's newest ones that the officers have seen
 }
 
 // decisions returns the last decision on each item of a record. An event that cannot be opened may be a withdrawal, so it ends all
@@ -36,7 +38,10 @@ func (s *Service) decisions(seq uint64) (map[int]*decision, error) {
 			last[ordinal] = d
 		}
 	})
-	return last, err
+	if err != nil || len(last) == 0 {
+		return last, err
+	}
+	return last, s.dropClosedSince(seq, last)
 }
 
 // Opened returns the ordinals of a record's items that are opened and not withdrawn. A record that is not in force has none.
@@ -93,7 +98,7 @@ func (s *Service) decidable(ctx context.Context, req *nodepb.DecideOpeningReques
 	}
 	for _, e := range found {
 		shown, now := req.GetItems()[slices.Index(ids, e.id.String())], s.view(ctx, e).GetItem()
-		if shown.GetTitle() != now.GetTitle() || shown.GetUnreadPages() < now.GetUnreadPages() ||
+		if shown.GetTitle() != now.GetTitle() || shown.GetRevisions() != now.GetRevisions() || shown.GetUnreadPages() < now.GetUnreadPages() ||
 			slices.ContainsFunc(now.GetWarnings(), func(w string) bool { return !slices.Contains(shown.GetWarnings(), w) }) {
 			return nil, message.New("opening.changed", "item", now.GetId()).Wrap(rpc.ErrState)
 		}
@@ -109,9 +114,10 @@ func (s Server) Decide(ctx context.Context, req *nodepb.DecideOpeningRequest) (*
 	if err != nil {
 		return nil, err
 	}
-	byRecord := map[uint64][]int{}
+	byRecord := map[reviewed][]int{}
 	for _, e := range found {
-		byRecord[e.GetSeq()] = append(byRecord[e.GetSeq()], e.id.Ordinal)
+		of := reviewed{e.GetSeq(), e.corrections}
+		byRecord[of] = append(byRecord[of], e.id.Ordinal)
 	}
 	return s.register(ctx, byRecord, req.GetDecision(), req.GetReason())
 }
@@ -126,7 +132,7 @@ func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest
 	if err := checkBatch(req.GetIds(), req.GetReason()); err != nil {
 		return nil, err
 	}
-	byRecord := map[uint64][]int{}
+	byRecord := map[reviewed][]int{}
 	for _, text := range req.GetIds() { // without the item list: its record may be blocked or lost for now
 		id, _ := item.ParseID(text)
 		rec, err := s.c.Ledger.State().RecordByNumber(id.Record)
@@ -140,22 +146,23 @@ func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest
 		if d := last[id.Ordinal]; d == nil || d.State != stateOpened {
 			return nil, notListed(text)
 		}
-		byRecord[rec.GetSeq()] = append(byRecord[rec.GetSeq()], id.Ordinal)
+		of := reviewed{record: rec.GetSeq()}
+		byRecord[of] = append(byRecord[of], id.Ordinal)
 	}
 	return s.register(ctx, byRecord, stateClosed, req.GetReason())
 }
 
 // register makes one event for each record.
-func (s *Service) register(ctx context.Context, byRecord map[uint64][]int, state, reason string) (*nodepb.OpeningDecided, error) {
+func (s *Service) register(ctx context.Context, byRecord map[reviewed][]int, state, reason string) (*nodepb.OpeningDecided, error) {
 	reply := &nodepb.OpeningDecided{}
 	var commands []*registrypb.Command
-	for seq, ordinals := range byRecord {
+	for of, ordinals := range byRecord {
 		note := message.New("note.opening_closed", "n", strconv.Itoa(len(ordinals)))
 		if state == stateOpened {
 			note = message.New("note.opening_opened", "n", strconv.Itoa(len(ordinals)))
 		}
-		d := decision{state, ordinals, strings.TrimSpace(reason)}
-		command, err := s.events.New(seq, d, call.AccountOf(rpc.CallerOf(ctx).Subject), note.Text)
+		d := decision{state, ordinals, strings.TrimSpace(reason), of.corrections}
+		command, err := s.events.New(of.record, d, call.AccountOf(rpc.CallerOf(ctx).Subject), note.Text)
 		if err != nil {
 			return nil, err
 		}

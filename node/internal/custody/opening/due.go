@@ -2,7 +2,6 @@ package opening
 
 import (
 	"context"
-	"encoding/hex"
 	"errors"
 	"maps"
 	"math"
@@ -16,10 +15,11 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-func (s *Service) isQuiet(x *registrypb.Transfer) bool {
+func (s *Service) isQuiet(h held) bool {
+	id := s.quietKey(h)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.quiet[hex.EncodeToString(x.GetId())] > time.Now().UnixMilli()
+	return s.quiet[id] > time.Now().UnixMilli()
 }
 
 // Job looks for an item that is due.
@@ -43,7 +43,7 @@ func (s *Service) findDue(ctx context.Context) error {
 	var since int64
 	saved, now, seen := maps.Clone(quiet), time.Now().UnixMilli(), map[string]bool{}
 	for i := 0; i < len(all) && since == 0 && err == nil; i++ {
-		id := hex.EncodeToString(all[i].transfer.GetId())
+		id := s.quietKey(all[i])
 		if seen[id] || quiet[id] > now {
 			continue
 		}
@@ -71,6 +71,8 @@ func (s *Service) nextDue(ctx context.Context, x *registrypb.Transfer) (next int
 			final = final && e.state != stateWithheld // it may be due once it is cleared
 			if e.state == stateDue || e.state == stateEarly {
 				next = min(next, max(e.due.UnixMilli(), 1))
+			} else if e.hasUnreviewedText() {
+				next = min(next, e.it.Revisions()[len(e.it.Revisions())-1].AtMillis)
 			}
 		})
 		if final = final && err == nil; err != nil && !errors.Is(err, errUnavailable) || next <= time.Now().UnixMilli() {

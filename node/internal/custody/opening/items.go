@@ -66,6 +66,9 @@ type entry struct {
 	due           time.Time
 	state, reason string
 	restricted    bool
+
+	corrections uint64     // position of its record's newest ones
+	public      *item.Item // of an opened item: the description that was reviewed; nil if that is lost
 }
 
 // DueAt returns when an item is due for its review.
@@ -104,8 +107,9 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 	if err == nil && visibility.Exportable(visibility.In(rec).Labelled(label)) {
 		err = s.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 			e := entry{held: h, id: id, it: it, due: DueAt(it, rec), state: stateEarly, restricted: it.Restricted || label != intake.SecrecyPublic}
+			e.corrections = rec.GetCorrections()
 			if d := decided[id.Ordinal]; d != nil {
-				e.state, e.reason = d.State, d.Reason
+				e.state, e.reason, e.public = d.State, d.Reason, d.reviewedDescription(it)
 			} else if !e.due.After(time.Now()) {
 				e.state = stateDue
 			}
@@ -113,7 +117,7 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 				e.state = stateWithheld
 			}
 			mayOpen := !it.Accompanying && visibility.Exportable(visibility.Of(rec, id.Ordinal, it))
-			if mayOpen && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 && e.state == cmp.Or(state, e.state) {
+			if mayOpen && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 && e.isListedUnder(state) {
 				visit(e)
 			}
 			return nil
@@ -140,7 +144,7 @@ func (s *Service) find(ctx context.Context, req *nodepb.ListOpeningsRequest) (fo
 		return len(req.GetIds()) == 0 || slices.ContainsFunc(req.GetIds(), matches)
 	}
 	for _, h := range all {
-		if len(found) > batchSize || !named(func(id string) bool { return strings.HasPrefix(id, h.GetNumber()) }) || req.GetState() == stateDue && s.isQuiet(h.transfer) {
+		if len(found) > batchSize || !named(func(id string) bool { return strings.HasPrefix(id, h.GetNumber()) }) || req.GetState() == stateDue && s.isQuiet(h) {
 			continue
 		}
 		before := len(found)
@@ -181,11 +185,12 @@ func (s *Service) view(ctx context.Context, e entry) *nodepb.OpeningItem {
 	known, _ := s.c.Index.Item(ctx, e.GetSeq(), e.id.Ordinal) // the officers are told that it was not read
 	text := known.Text
 	v.Item.UnreadPages = uint64(known.UnreadPages)
+	v.Item.Revisions = uint32(len(e.it.Revisions()))
 	for warning, applies := range map[string]bool{
 		"early": e.due.After(time.Now()), "controlled": v.GetOpinion() == intake.OpeningControlled, "no_opinion": v.GetOpinion() == "", "restricted": e.restricted,
 		"personal_catalogue": describesPerson(e.it),
 		"personal_text":      hasPersonal(text), "text_unread": strings.TrimSpace(text) == "" && len(e.it.Files) > 0, "closed_before": e.state == stateClosed,
-		"not_digitised": e.it.IsNotDigitised(),
+		"not_digitised": e.it.IsNotDigitised(), "corrected": e.hasUnreviewedText(),
 	} {
 		if applies {
 			v.Item.Warnings = append(v.Item.Warnings, warning)

@@ -129,7 +129,11 @@ func (s *Service) writeCatalogue(ctx context.Context, c *catalogue) error {
 	table := sheet.Table{Rows: func(row func([]any) error) error {
 		for _, h := range all {
 			var opened []*item.Item
-			err := s.each(ctx, h, stateOpened, func(e entry) { opened = append(opened, e.it) })
+			err := s.each(ctx, h, stateOpened, func(e entry) {
+				if e.public != nil {
+					opened = append(opened, e.public)
+				}
+			})
 			if errors.Is(err, registry.ErrBlocked) || errors.Is(err, rpc.ErrLost) {
 				continue
 			}

@@ -1,0 +1,59 @@
+package opening
+
+import (
+	"fmt"
+	"slices"
+
+	"dengbei/registry/item"
+)
+
+// A corrected item stays opened. The public catalogue keeps the description that was reviewed, and the new one is due for review.
+
+// reviewed is a record with the position of its newest corrections.
+type reviewed struct{ record, corrections uint64 }
+
+// reviewedDescription returns an item as it was described when it was decided on, or nil if that description is lost.
+func (d *decision) reviewedDescription(it *item.Item) *item.Item {
+	seen := it.Revisions()
+	if next := slices.IndexFunc(seen, func(r item.Revision) bool { return r.Replaces >= d.Corrections }); next >= 0 {
+		before := *seen[next].Before
+		if it.IsNotDigitised() {
+			before.Metadata = []item.Element{{Name: item.DigitisationElement, Value: item.NotDigitised}}
+		}
+		it, seen = &before, seen[:next]
+	}
+
+	if len(seen) > 0 && seen[len(seen)-1].Lost {
+		return nil
+	}
+	return it
+}
+
+func (e entry) hasUnreviewedText() bool { return e.state == stateOpened && e.public != e.it }
+
+// isListedUnder reports whether an item belongs to a state, or to "" for any.
+func (e entry) isListedUnder(state string) bool {
+	return state == "" || state == e.state || state == stateDue && e.hasUnreviewedText()
+}
+
+// dropClosedSince ends the opening of the items that a later correction has given a stricter label.
+func (s *Service) dropClosedSince(seq uint64, last map[int]*decision) error {
+	all, err := s.c.Ledger.State().CorrectionsOf(seq)
+	for _, list := range all {
+		for _, ordinal := range list.GetClosed() {
+			if d := last[int(ordinal)]; d != nil && d.State == stateOpened && d.Corrections < list.GetSeq() {
+				delete(last, int(ordinal))
+			}
+		}
+	}
+	return err
+}
+
+// quietKey names what is noted about the due dates of a record's transfer. A correction of the record makes it another.
+func (s *Service) quietKey(h held) string {
+	rec, _ := s.c.Ledger.State().RecordBySeq(h.GetSeq()) // reading its items reports the failure
+	if rec.GetCorrections() == 0 {
+		return fmt.Sprintf("%x", h.transfer.GetId())
+	}
+	return fmt.Sprintf("%x %d", h.transfer.GetId(), rec.GetCorrections())
+}
