@@ -53,7 +53,7 @@ func (c *console) item(v *visit) error {
 
 // itemProofFile gives the proof of an item as whoever has to check it needs it.
 func (c *console) itemProofFile(v *visit) error {
-	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
+	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id"), WithCorrection: true})
 	if err != nil {
 		return err
 	}
@@ -71,7 +71,7 @@ func (c *console) itemOrderFile(v *visit) error {
 
 // itemPolicyFile gives the keys for an item's proof, which can be newer than its record's certificate.
 func (c *console) itemPolicyFile(v *visit) error {
-	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
+	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id"), WithCorrection: true})
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (c *console) itemPolicyFile(v *visit) error {
 
 // itemProof shows the proof of an item as a page to print and seal.
 func (c *console) itemProof(v *visit) error {
-	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
+	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id"), WithCorrection: true})
 	if err != nil {
 		return err
 	}

@@ -155,13 +155,13 @@ const file_node_nodepb_correction_proto_rawDesc = "" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x18\n" +
 	"\aeffects\x18\x05 \x03(\tR\aeffects\">\n" +
 	"\rItemCorrected\x12-\n" +
-	"\x12stopped_appraisals\x18\x01 \x03(\tR\x11stoppedAppraisals2\xc2\x02\n" +
+	"\x12stopped_appraisals\x18\x01 \x03(\tR\x11stoppedAppraisals2\xc6\x02\n" +
 	"\vCorrections\x12e\n" +
 	"\x05Check\x12#.dengbei.node.v1.CorrectItemRequest\x1a#.dengbei.node.v1.CorrectItemRequest\"\x12\u0083\x1c\x0e\n" +
-	"\x02\x06\a\x12\x02\x04\x05\x18\x02\"\x02id\x12\xcb\x01\n" +
-	"\aCorrect\x12#.dengbei.node.v1.CorrectItemRequest\x1a\x1e.dengbei.node.v1.ItemCorrected\"{\u0083\x1cw\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2h\n" +
-	"\x02\x06\a\x10\x00\"\aeffects2Wif it brings a due date forward, widens access, changes the fonds or has a secrecy markB\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x02\x06\a\x12\x02\x04\x05\x18\x02\"\x02id\x12\xcf\x01\n" +
+	"\aCorrect\x12#.dengbei.node.v1.CorrectItemRequest\x1a\x1e.dengbei.node.v1.ItemCorrected\"\x7f\u0083\x1c{\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2l\n" +
+	"\x02\x06\a\x10\x00\x1a\x02id\"\aeffects2Wif it brings a due date forward, widens access, changes the fonds or has a secrecy markB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_correction_proto_rawDescOnce sync.Once

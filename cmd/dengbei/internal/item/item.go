@@ -21,7 +21,7 @@ import (
 func Command(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "item", Short: "find, get and prove single items (件) of records"}
 	cmd.AddCommand(listCommand(a), showCommand(a), getCommand(a), scanCommand(a), serveCommand(a), proofCommand(a), orderCommand(a), openingCommand(a))
-	cmd.AddCommand(fondsCommand(a))
+	cmd.AddCommand(correctCommand(a), fondsCommand(a))
 	return cmd
 }
 
@@ -46,6 +46,7 @@ type itemView struct {
 	Destroyed      string         `json:"destroyed_at,omitempty"` // its files, without the rest of its record
 	Files          []fileView     `json:"files"`
 	Metadata       []item.Element `json:"metadata,omitempty"`
+	Corrections    []revisionView `json:"corrections,omitempty"`
 	Converts       string         `json:"converts,omitempty"`    // ID of the item that the centre converted it from
 	Conversions    []string       `json:"conversions,omitempty"` // numbers of the records that the centre converted it to
 	Differs        bool           `json:"conversion_differs,omitempty"`
@@ -72,6 +73,7 @@ func viewOf(x *nodepb.Item) itemView {
 	v.Converts, v.Differs = x.GetConverts(), x.GetConversionDiffers()
 	v.Scans, v.ScanOf = scansOf(x), x.GetScanOf()
 	v.NotDigitised, v.SharesWith = x.GetNotDigitised(), x.GetSharesWith()
+	v.Corrections = revisionViews(x.GetRevisions())
 	for _, c := range x.GetConversions() {
 		v.Conversions = append(v.Conversions, c.GetRecord())
 	}
@@ -104,6 +106,9 @@ func (v itemView) text(w io.Writer) {
 	}
 	for _, e := range v.Metadata {
 		fmt.Fprintf(w, "metadata\t%s: %s\n", term.Safe(e.Name), term.Safe(e.Value))
+	}
+	for _, r := range v.Corrections {
+		r.text(w)
 	}
 	for _, f := range v.Files {
 		fmt.Fprintf(w, "file\t%s, %d bytes, SHA-256 %s\n", term.Safe(f.Path), f.SizeBytes, f.SHA256)
@@ -142,7 +147,7 @@ func showCommand(a *cli.App) *cobra.Command {
 	return a.WithClient(cli.AsCustodian, &cobra.Command{
 		Use:   "show ID",
 		Short: "show an item with its metadata and files",
-		Long:  `Show an item as the registered item list of its record has it. "dengbei item list" finds the ID.`,
+		Long:  `Show an item with its present description, and its corrections. "dengbei item list" finds the ID.`,
 		Args:  oneID,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		x, err := show(ctx, c, args[0])

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -86,7 +87,7 @@ func openingDecideCommand(a *cli.App) *cobra.Command {
 		}
 		shown, decided := map[string]*nodepb.ReviewedItem{}, 0
 		for _, x := range list.GetItems() {
-			if shown[x.GetItem().GetId()] = x.GetItem(); x.GetState() == args[0] {
+			if shown[x.GetItem().GetId()] = x.GetItem(); x.GetState() == args[0] && !slices.Contains(x.GetItem().GetWarnings(), "corrected") {
 				decided++
 			}
 		}

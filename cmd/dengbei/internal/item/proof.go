@@ -38,7 +38,9 @@ Whoever has the item's files in DIR checks it with
 		Args: oneID,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		id := args[0]
-		reply, err := whenListed(ctx, func() (*nodepb.ItemProofReply, error) { return c.Items.Proof(ctx, &nodepb.ShowItemRequest{Id: id}) })
+		reply, err := whenListed(ctx, func() (*nodepb.ItemProofReply, error) {
+			return c.Items.Proof(ctx, &nodepb.ShowItemRequest{Id: id, WithCorrection: true})
+		})
 		if err != nil {
 			return err
 		}

@@ -10,6 +10,7 @@ import (
 // Jobs returns all pages.
 func Jobs() []routine.Job {
 	return slices.Concat(
+		correctionJobs(),
 		fullTextJobs(),
 		scanJobs(),
 	)

@@ -123,12 +123,7 @@ func (s *Service) read(ctx context.Context, req *nodepb.CorrectItemRequest) (*re
 	if err != nil {
 		return nil, err
 	}
-
-	r, err := s.revise(e.Record, label, id, e.Item, metadata)
-	if err == nil && r.changesNothing() {
-		return nil, message.New("correction.nothing", "item", id.String()).Wrap(rpc.ErrInvalid)
-	}
-	return r, err
+	return s.revise(e.Record, label, id, e.Item, metadata)
 }
 
 // edit returns metadata with typed values. An element keeps its place.

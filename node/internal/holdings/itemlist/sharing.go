@@ -117,7 +117,9 @@ func (s Sharing) MayLeave(id item.ID, files []item.File, refusal func(other item
 // Sharing returns the shared files of a record.
 func (l *Lists) Sharing(ctx context.Context, rec *registrypb.Record) (Sharing, error) {
 	root, _ := l.ledger.State().ItemRootOf(rec.GetSeq()) // without one, reading says why
-	if shared, ok := l.sharing.get(root); ok {
+	now, _ := l.ledger.State().RecordBySeq(rec.GetSeq())
+	version := listVersion{string(root.GetRoot()), now.GetCorrections()}
+	if shared, ok := l.sharing.get(version); ok {
 		return shared, nil
 	}
 
@@ -141,30 +143,36 @@ func (l *Lists) Sharing(ctx context.Context, rec *registrypb.Record) (Sharing, e
 		return nil, err
 	}
 
-	l.sharing.put(root, shared)
+	l.sharing.put(version, shared)
 	return shared, nil
 }
 
 // sharingCache keeps the sharing of the lists that were used last, which is asked for again with each page and each item.
 type sharingCache struct {
 	mu     sync.Mutex // guards byRoot
-	byRoot map[string]Sharing
+	byRoot map[listVersion]Sharing
+}
+
+// listVersion changes whenever the items of a record may have.
+type listVersion struct {
+	root        string
+	corrections uint64
 }
 
 const maxCachedLists = 32
 
-func (c *sharingCache) get(root *registrypb.ItemRoot) (Sharing, bool) {
+func (c *sharingCache) get(version listVersion) (Sharing, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	shared, ok := c.byRoot[string(root.GetRoot())]
-	return shared, ok && root != nil
+	shared, ok := c.byRoot[version]
+	return shared, ok && version.root != ""
 }
 
-func (c *sharingCache) put(root *registrypb.ItemRoot, shared Sharing) {
+func (c *sharingCache) put(version listVersion, shared Sharing) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byRoot == nil || len(c.byRoot) >= maxCachedLists {
-		c.byRoot = map[string]Sharing{}
+		c.byRoot = map[listVersion]Sharing{}
 	}
-	c.byRoot[string(root.GetRoot())] = shared
+	c.byRoot[version] = shared
 }

@@ -1,0 +1,115 @@
+package itemjobs
+
+import (
+	"cmp"
+	"fmt"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+
+	"dengbei/node/console/internal/routine"
+	"dengbei/node/console/internal/widget"
+	"dengbei/node/nodepb"
+	"dengbei/registry/item"
+)
+
+func correctionJobs() []routine.Job {
+	return []routine.Job{routine.FormJob("items/correct", "Corrections/Correct", "item correct ID", correctItem)}
+}
+
+// usualElement has a field in the form even if the item lacks it.
+type usualElement struct{ name, field, label string }
+
+func usualElements() []usualElement {
+	return []usualElement{
+		{"题名", "title", "catalogue_field.title"},
+		{"档号", "code", "catalogue_field.code"},
+		{"责任者", "author", "catalogue_field.author"},
+		{"文件编号", "document_number", "catalogue_field.document_number"},
+		{"日期", "date", "catalogue_field.date"},
+		{"年度", "year", "catalogue_field.year"},
+		{"全宗号", "fonds", "catalogue_field.fonds"},
+		{"保管期限", "retention", "catalogue_field.retention"},
+		{"密级", "level", "correction.level"},
+	}
+}
+
+func correctItem(r routine.Builder) error {
+	x, err := r.Items.Show(r.Ctx, &nodepb.ShowItemRequest{Id: r.ID()})
+	if err != nil {
+		return err
+	}
+	r.Page().Back = "items/" + url.PathEscape(x.GetId())
+	if !x.GetCorrectable() {
+		return r.Refuse("correction.not_held")
+	}
+
+	// An outdated form would undo a colleague's correction.
+	f, revisions := r.Form(), x.GetRevisions()
+	if seen := strconv.Itoa(len(revisions)); f.Hidden("seen", seen) != seen {
+		r.Page().Form = nil
+		return r.Refuse("form.gone")
+	}
+
+	req := &nodepb.CorrectItemRequest{Id: x.GetId(), Reason: f.Text("reason", "", widget.Required)}
+	if req.Changes = elementFields(r, f, x); !f.Accepted() {
+		return nil
+	}
+	if req, err = r.Corrections.Check(r.Ctx, req); err != nil {
+		return err
+	}
+	if lost := len(revisions) > 0 && revisions[len(revisions)-1].GetLost(); len(req.GetChanges()) == 0 && !lost {
+		return r.Refuse("correction.nothing")
+	}
+	return r.Done(r.Corrections.Correct(r.Ctx, req))
+}
+
+// elementFields adds a field for each element of an item, and returns those that were changed.
+func elementFields(r routine.Builder, f *routine.Form, x *nodepb.Item) (changes []*nodepb.ElementChange) {
+	fields := item.Item{
+		Title: x.GetTitle(), Code: x.GetCode(), Author: x.GetAuthor(), DocumentNumber: x.GetDocumentNumber(), Date: x.GetDate(),
+		Year: int(x.GetYear()), Fonds: x.GetFonds(), Retention: x.GetRetention(),
+	}
+	done := []string{item.SharedPagesElement, item.DigitisationElement, "计算机文件名"} // these follow from its files
+
+	add := func(name, field, label string) {
+		present := oneLine(cmp.Or(elementValue(x, name), fields.Field(name)))
+		if typed := f.Text(field, present, widget.Optional); typed != present && r.Values.Has(field) {
+			changes = append(changes, &nodepb.ElementChange{Name: name, To: typed})
+		}
+		f.Label(label, "")
+		done = append(done, name)
+	}
+
+	for _, e := range usualElements() {
+		add(e.name, e.field, r.Text(e.label))
+	}
+	usual := len(done)
+	for i, e := range x.GetMetadata() {
+		if slices.Contains(done, e.GetName()) {
+			continue
+		}
+		if len(done) == usual {
+			f.Heading("correction.other")
+		}
+		add(e.GetName(), fmt.Sprint("element", i), e.GetName())
+	}
+	return changes
+}
+
+func elementValue(x *nodepb.Item, name string) string {
+	var values []string
+	for _, e := range x.GetMetadata() {
+		if e.GetName() == name {
+			values = append(values, e.GetValue())
+		}
+	}
+	return strings.Join(values, "；")
+}
+
+// oneLine returns a value as a browser sends it back, so that a field that nobody has touched changes nothing.
+func oneLine(value string) string {
+	return strings.TrimSpace(strings.Join(strings.FieldsFunc(value, unicode.IsControl), " "))
+}
