@@ -18,6 +18,7 @@ import (
 	"dengbei/chunkstore/chunktest"
 	"dengbei/node/access"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
@@ -104,6 +105,8 @@ func (c *usedCentre) specialRequests(method string) (all []proto.Message) {
 		for _, number := range c.values["number"] {
 			all = append(all, &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{number}}, Reason: "核对"})
 		}
+	case "Corrections/Check":
+		all = append(all, servicetest.CorrectionOf(c.values["Corrections.id"][0], "保管期限=10年"))
 	case "Series/Versions":
 		all = append(all, &nodepb.ListVersionsRequest{Registrant: usedUnit, Name: "db"})
 	case "Imports/Preview":

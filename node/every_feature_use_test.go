@@ -70,7 +70,7 @@ func newUsedCentre(t *testing.T) *usedCentre {
 
 	for _, step := range []func(){
 		c.agreeOnCopies, c.enterUnits, c.changeSettings, c.limitAccounts,
-		c.submitScans, c.submitAndAmend, c.submitSeries, c.transferAndOpen, c.importHoldings, c.holdAndBlock, c.limitOCR, c.purgeAndDispose,
+		c.submitScans, c.submitAndAmend, c.submitSeries, c.transferAndOpen, c.importHoldings, c.correctItem, c.holdAndBlock, c.limitOCR, c.purgeAndDispose,
 		c.requestAccess, c.supervise, c.leaveWorkInHand, c.guardAndAppoint, c.drillAndWriteOffline, c.seedAndPause,
 	} {
 		step()
@@ -368,8 +368,16 @@ func (c *usedCentre) importHoldings() {
 	c.note("text", "馆藏")
 	fixture.Must(c.t, c.node().ledger.State().Imported(usedCode, 0, func(rec *registrypb.Record) bool {
 		c.noteRecord(rec.GetNumber())
+		c.note("Corrections.id", servicetest.ItemID(rec, 1))
 		return false
 	}))
+}
+
+func (c *usedCentre) correctItem() {
+	ctx, corrections := c.t.Context(), c.people["custodian"].Corrections
+	req, err := corrections.Check(ctx, servicetest.CorrectionOf(c.values["Corrections.id"][0], "题名=馆藏首件", "日期=20200304"))
+	fixture.Must(c.t, err)
+	c.approvedBy("registrar")(corrections.Correct(ctx, req))
 }
 
 // submitScans has OCR read a name on one scan, and a secrecy mark on another, which the inspection has missed.

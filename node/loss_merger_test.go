@@ -95,17 +95,21 @@ func (c *liveCentre) holds(owner *liveCentre) {
 
 // newUnit enters a unit, and returns a function that registers a text of it in a backup of its own.
 func (c *liveCentre) newUnit() (submit func(text string) *registrypb.Record) {
+	return c.newUnitAs("unit")
+}
+
+func (c *liveCentre) newUnitAs(name string) (submit func(text string) *registrypb.Record) {
 	t, code := c.t, c.cfg.Centre
 	desk := &testCentre{c.node(), servicetest.Bare(c.cfg)}
 	desk.share()
 	desk.Unit = ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))
 	c.propose(&registrypb.Command{Kind: &registrypb.Command_PutRegistrant{PutRegistrant: &registrypb.PutRegistrant{Registrant: &registrypb.Registrant{
-		Id: code + "/unit", Authority: code, Name: "某单位", PublicKey: desk.Unit.Public().(ed25519.PublicKey), CredentialSha256: digest.Of(nil).Bytes(),
+		Id: code + "/" + name, Authority: code, Name: "某单位", PublicKey: desk.Unit.Public().(ed25519.PublicKey), CredentialSha256: digest.Of(nil).Bytes(),
 	}}}})
 
 	return func(text string) *registrypb.Record {
 		sub := fixture.Submission(text)
-		sub.Registrant, sub.Authority = code+"/unit", code
+		sub.Registrant, sub.Authority = code+"/"+name, code
 		id := desk.Receive(t, sub, text)
 		desk.Pipeline.Poke()
 		await(t, "the inspection", func() bool { return desk.State(t, id).Phase == intake.Inspected })

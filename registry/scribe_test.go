@@ -103,6 +103,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	add(entry(cmd(started+20, testUnit(ArchiveUnit(shangcheng))),
 		cmd(started+20, testImport("import", shangcheng, 1, max(1, g.next(RepositoryID(shangcheng, "standard", 1)))))))
 	add(entry(cmd(started+20, testTextBackup(g.next(lossRepository), must(g.s.RecordsBySubmission(shangcheng, testImport("import", shangcheng, 1, 1).GetSubmission()))(g.t)[0].GetSeq()))))
+	add(entry(cmd(started+20, g.corrections(shangcheng, must(g.s.RecordsBySubmission(shangcheng, testImport("import", shangcheng, 1, 1).GetSubmission()))(g.t)[0].GetSeq()))))
 	add(entry(cmd(started+20, g.guard(shangcheng, registrypb.GuardStep_ON))))
 	add(entry(cmd(started+20, testInvitation("330110", 1, false)), cmd(started+20, testEnrolment("330110", 1))))
 	add(entry(cmd(started+20, g.continuation("330110")), cmd(started+20, testDecisions(shangcheng, 1))))
@@ -193,6 +194,9 @@ func (g *scribe) kind() proto.Message {
 	if g.seldom(40) {
 		if g.seldom(3) {
 			return g.textBackup(code)
+		}
+		if g.seldom(3) {
+			return g.corrections(code, g.record(code).Seq)
 		}
 		return g.itemRoots(code)
 	}

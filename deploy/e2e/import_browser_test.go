@@ -26,7 +26,9 @@ import (
 )
 
 // isImportPage reports whether a page is one that [TestImportInBrowser] has to use.
-func isImportPage(p console.Page) bool { return strings.Contains(p.Pattern, " /imports") }
+func isImportPage(p console.Page) bool {
+	return strings.Contains(p.Pattern, " /imports") || strings.HasSuffix(p.Pattern, " /items/correct")
+}
 
 // importing is a lone centre whose custodian imports old holdings.
 type importing struct {
@@ -96,6 +98,7 @@ func TestImportInBrowser(t *testing.T) {
 		return nil
 	})
 	x.as(identity.Custodian, "items/"+item).sees("第二页.jpg")
+	x.correctItem(item)
 	x.wantGoodPages()
 }
 

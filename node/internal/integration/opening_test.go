@@ -132,6 +132,26 @@ func TestOnlyOpenedItemsArePublished(t *testing.T) {
 		t.Errorf("a decision that was prepared before the withdrawal: %v", err)
 	}
 	published("title", "=章程<b>")
+
+	// A corrected item stays opened, and is published as it was last reviewed.
+	first := due[0].GetId()
+	c.Corrected(t, first, "题名=条例")
+	published("title", "=章程<b>")
+	list("opened", 1)
+	seen := list("due", 1)
+	c.Corrected(t, first, "责任者=乙科")
+	if err := open(seen...); !errors.Is(err, rpc.ErrState) {
+		t.Errorf("a decision that was prepared before the correction: %v", err)
+	}
+	fixture.Must(t, open(list("due", 1)...))
+	list("due", 0)
+	published("title", "条例")
+
+	c.Corrected(t, first, "密级=内部")
+	published("title")
+	fixture.Must(t, open(list("due", 1)...))
+	published("title", "条例")
+
 	c.Block(t, rec.GetNumber())
 	published("title")
 }
