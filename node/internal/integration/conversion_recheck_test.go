@@ -38,7 +38,7 @@ func (c *testCentre) convertedAs(t *testing.T, original, source, text, release s
 	sum, validation := "原件 SHA-256 "+digest.Of([]byte(source)).Hex(), "；PDF/A 未经验证（not validated）"
 	end := map[string]string{"0.2": sum, "0.3": sum + validation, "present": "比对规则第 2 版；" + sum + validation}[release]
 	r.Metadata = []intake.Element{{Name: "转换记录", Value: "通知.rtf → 通知.pdf：文字保留 99.4%；" + end}}
-	id, err := c.Ingest.SubmitConversion(t.Context(), sub, func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(pdf)), nil })
+	id, err := c.Ingest.SubmitDerived(t.Context(), sub, func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(pdf)), nil })
 	fixture.Must(t, err)
 	c.Accept(t, id)
 	c.Register(t)

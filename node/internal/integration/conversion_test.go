@@ -116,7 +116,7 @@ func TestCentresOwnConversion(t *testing.T) {
 	if _, err := c.Ingest.Admit(c.Caller(t, "unit", identity.Registrant), sub, signature); !errors.Is(err, intake.ErrRule) {
 		t.Errorf("a unit submits as the centre: %v; want it refused", err)
 	}
-	id, err := c.Ingest.SubmitConversion(t.Context(), sub, func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content)), nil })
+	id, err := c.Ingest.SubmitDerived(t.Context(), sub, func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content)), nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -131,7 +131,7 @@ func TestCentresOwnConversion(t *testing.T) {
 	}
 
 	sub.Records[0].Title = "turned down"
-	if id, err = c.Ingest.SubmitConversion(t.Context(), sub, func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content)), nil }); err == nil {
+	if id, err = c.Ingest.SubmitDerived(t.Context(), sub, func(string) (io.ReadCloser, error) { return io.NopCloser(strings.NewReader(content)), nil }); err == nil {
 		err = errors.Join(c.Pipeline.Inspect(t.Context(), id), c.Pipeline.Decide(id, "refuse", c.Officer("registrar"), []string{"illegible"}))
 	}
 	if err == nil {
