@@ -31,7 +31,7 @@ func (p programs) reference(write bool) (findings []string, err error) {
 		{"configuration.md", "# Configuration\n\nEvery key of a node's configuration with its default, as `dengbei config doc` prints it. " +
 			"After a change, run\n`dengbei config check` and restart the node.\n\n```yaml\n" + config + "```\n"},
 		{"rights.md", "# Rights\n\nThe output of `dengbei account rights`. Each method further restricts callers to their own centre or unit, " +
-			"and to the\n[limits](../guide/accounts.md#manage-accounts) of their account.\n\n" + rights},
+			"and to the\n[limits](../guide/accounts.md#manage-accounts) of their account.\n\n" + rights + itemRights},
 	} {
 		path, want := filepath.Join("docs", "reference", page.name), generatedNote+page.text
 		if write {
@@ -127,3 +127,24 @@ func (p programs) commandsPage() (string, error) {
 	section(2, "dengbei-verify", p.ask("dengbei-verify", nil))
 	return page.String(), nil
 }
+
+// itemRights is the rule of package visibility, which TestNoAnswerShowsAClosedItem holds every method to.
+const itemRights = `
+## Items
+
+Whatever the method, the first row that applies says the most that a caller learns of an item. Its *description* is its catalogue entry
+and the names of its files. Its *content* is its text, pages and files, which may also take an [approved request](viewer.md#who-sees-what).
+
+| case | at most |
+|---|---|
+| The caller is a unit that does not keep the item | nothing |
+| The item is outside the account's centres, units and fonds | nothing |
+| The account is for public items only, and the item or its record is restricted or a trade secret | that it exists |
+| The caller is an operator, security administrator, auditor or verifier, or is neither of its centre nor above it | that it exists |
+| Its record is blocked or purged | that it exists |
+| It is a trade secret in a printed list | that it exists |
+| It is [withheld](search.md#withheld-items), unless its unit restores the record or an officer answers for the mark | its description |
+| It is a trade secret, unless its unit asks or the desks decide on its delivery. The archive's own unit needs an approved request | its description |
+| The caller is a supervisor, or an officer of a higher centre | its description |
+| The caller is its unit, or a registrar or custodian of its centre | its content |
+`
