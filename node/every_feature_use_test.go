@@ -361,6 +361,10 @@ func (c *usedCentre) importHoldings() {
 	awaitImport("the cleared item", func() bool { return status.GetSums().GetRegistered().GetItems() == 3 && status.GetEndedAtMillis() != 0 })
 	c.do(custodian.Imports.Limit(ctx, &nodepb.LimitImportRequest{Id: id, Limits: &nodepb.ImportLimits{BytesPerSecond: 1 << 30}}))
 
+	c.retry("the name of the fonds", func() error { // it needs the index
+		return errorOf(custodian.FondsNames.Put(ctx, &nodepb.FondsName{Fonds: "J001", Name: "某县人民委员会"}))
+	})
+
 	c.note("Imports.id", id)
 	c.note("ImportChecks.id", id)
 	c.note("Imports.item", questions.GetProblems()[1].GetItem(), questions.GetProblems()[2].GetItem())

@@ -34,6 +34,7 @@ func TestMergerAfterLosses(t *testing.T) {
 	var backups []backup
 	submit := county.newUnit()
 	sound := submit("sound")
+	county.propose(&registrypb.Command{Kind: &registrypb.Command_NameFonds{NameFonds: &registrypb.NameFonds{Authority: "330127", Fonds: "J001", Name: "县政府"}}})
 	for _, kind := range lossKinds {
 		for _, everywhere := range []bool{false, true} {
 			backups = append(backups, backup{submit(largeText(byte(len(backups)), "text")), kind, everywhere})
@@ -63,6 +64,9 @@ func TestMergerAfterLosses(t *testing.T) {
 
 	closure := county.mergeInto(successor, holder, shares)
 	county.stop()
+	if names, err := successor.node().ledger.State().FondsNames(successor.cfg.Centre); names["J001"] != "县政府" {
+		t.Errorf("the successor calls the fonds %v, %v; want the county's name", names, err)
+	}
 	lost := 0
 	for _, b := range backups {
 		if b.kind.needed && b.everywhere {
