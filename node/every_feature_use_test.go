@@ -240,6 +240,13 @@ func (c *usedCentre) submitAndAmend() {
 	first := c.register("社保名册")
 	c.accept(c.submit(intake.Record{Title: "社保名册（更正）", Amends: first}, map[string]string{"正文.txt": "更正后的名册"}))
 
+	whole := c.askAbout(c.accept(c.submit(intake.Record{Title: "工资表"}, map[string]string{"一月.txt": "一", "二月.txt": "二", "三月.txt": "三"})))
+	part := c.accept(c.submit(intake.Record{Title: "工资表（更正）", Amends: whole}, map[string]string{"一月.txt": "壹"}))
+	withdrawal := &nodepb.WithdrawLeftOutRequest{Number: whole, Items: []string{item.ID{Record: whole, Ordinal: 2}.String()}, Reason: "误收"}
+	c.approvedBy("deputy")(c.people["registrar"].Amendments.Withdraw(c.t.Context(), withdrawal))
+	c.note("Amendments.id", fmt.Sprintf("%x", c.record(part).GetSubmission()))
+	c.note("Items.id", item.ID{Record: whole, Ordinal: 3}.String()) // it stays
+
 	catalogued := c.askAbout(c.accept(c.submit(intake.Record{Title: "文书档案", Form: "table"}, servicetest.CataloguedDelivery())))
 	c.note("Items.id", item.ID{Record: catalogued, Ordinal: 3}.String()) // a trade secret
 	c.note("text", "退休", "采购报价", "权属证明")

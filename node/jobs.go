@@ -13,7 +13,7 @@ func (n *Node) jobs() []job.Job {
 		job.Loop("proposals", n.ledger.Run), n.base.Outbox.Job(), job.Loop("replication", n.replicate),
 		job.Loop("audit-log", n.oversight.Run), job.Loop("audit-log-head", n.voucher.Register), job.Loop("audit-log-copies", n.voucher.Copy),
 		s.Rollbacks.Job(), n.reserveJob(), n.sessionsJob(), n.alarmsJob(), n.notificationsJob(), s.Comparer.Job(), s.Integrity.Job(),
-		s.Integrity.ScrubJob(), s.Setup.Job(), s.Transfers.Job(), s.Syslog.Job(), s.Offline.Job(), s.Openings.Job(), n.keys.SignerJob(),
+		s.Integrity.ScrubJob(), s.Setup.Job(), s.Transfers.Job(), s.Amendments.Job(), s.Syslog.Job(), s.Offline.Job(), s.Openings.Job(), n.keys.SignerJob(),
 		s.Comparer.ConfirmJob(), s.Superior.Job(), s.Guard.Job(), s.Resealing.Job(), s.Replacement.Job(), s.Exclusions.Job(), s.Rescan.Job(),
 		n.webCertificate.Job(n.cfg.Web.Advertise, n.network.GetMember().GetWebAddress()),
 	}

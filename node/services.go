@@ -7,6 +7,7 @@ import (
 
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/access/verification"
+	"dengbei/node/internal/accession/amendment"
 	"dengbei/node/internal/accession/conversion"
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/ingest"
@@ -134,6 +135,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterDivisionsServer(s, cluster.DivisionsServer{Service: n.services.Cluster})
 	nodepb.RegisterClosuresServer(s, recovery.ClosuresServer{Service: n.services.Recovery, Papers: n.services.Certificates})
 	nodepb.RegisterSubmissionsServer(s, ingest.SubmissionsServer{Service: n.services.Ingest})
+	nodepb.RegisterAmendmentsServer(s, amendment.Server{Service: n.services.Amendments})
 	nodepb.RegisterSeriesServer(s, n.services.Series)
 	nodepb.RegisterSuspectVersionsServer(s, preservation.SuspectsServer{Service: n.services.Preservation})
 	nodepb.RegisterViewerServer(s, n.services.Viewer)

@@ -14,7 +14,8 @@ import (
 // submissionPage is the one page of a delivery, for its unit and for all officers.
 type submissionPage struct {
 	*nodepb.Submission
-	Report         *fournature.Report // nil before the inspection, or if it is not for the person
+	Report         *fournature.Report          // nil before the inspection, or if it is not for the person
+	Comparison     *nodepb.AmendmentComparison // see [console.comparisonOf]
 	List           *fileList
 	Questions      questionsPage
 	Offer          *nodepb.PutStatementRequest // the standing statement that the form offers, if a check lacks one
@@ -49,6 +50,9 @@ func (c *console) showSubmission(v *visit, code int, problem formProblem) error 
 		if p.Report, err = c.inspection(v, s.GetId()); err != nil && !rpc.Refused(err) {
 			return err
 		}
+	}
+	if p.Comparison, err = c.comparisonOf(v, p); err != nil {
+		return err
 	}
 	p.Remote, p.Others = c.copiesOfDelivery(v, s)
 	hasForm := p.Waits() && c.may("Submissions/Confirm")

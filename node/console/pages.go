@@ -41,6 +41,7 @@ func Pages() []Page {
 		page("GET /submissions", "Submissions/List", (*c).submissions),
 		page("GET /submissions/{id}", "Submissions/Show", (*c).submission),
 		page("GET /submissions/{id}/report", "Submissions/Report", (*c).report),
+		page("GET /submissions/{id}/comparison", "Amendments/Compare", (*c).compareAmendment),
 		page("GET /submissions/{id}/view", "Viewer/SubmissionPage", (*c).viewSubmission),
 		page("GET /submissions/{id}/forms", "Submissions/Show", (*c).forms),
 		form("GET /submissions/{id}/questions", "Submissions/Confirm", (*c).questions),

@@ -11,6 +11,7 @@ import (
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/access/viewer"
+	"dengbei/node/internal/accession/amendment"
 	"dengbei/node/internal/accession/conversion"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importer"
@@ -160,10 +161,14 @@ func (s *Services) BuildPipeline(p *Parts) {
 			return s.Imports.ImportedItems(ctx, rec)
 		},
 	})
+	s.Amendments = amendment.New(amendment.Config{
+		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Lists: s.Lists,
+		Quarantine: p.Quarantine, Issuer: func(unit string) (string, error) { return s.Units.Issuer(unit) },
+	})
 	s.Pipeline = ingest.NewPipeline(ingest.PipelineConfig{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Documents: c.Docs, Files: s.FileLists, Quarantine: p.Quarantine, Restricted: p.Rollback.Restricted,
-		Exclusions: s.Exclusions, Waits: s.inspectionWaits, OCR: s.Renderer.ReadHeads, Audit: p.Oversight.Note,
+		Exclusions: s.Exclusions, Amendments: s.Amendments, Waits: s.inspectionWaits, OCR: s.Renderer.ReadHeads, Audit: p.Oversight.Note,
 	})
 	s.asks = call.NewLimiter(verification.AsksAtOnce, verification.AsksPerSec)
 }

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/access/viewer"
+	"dengbei/node/internal/accession/amendment"
 	"dengbei/node/internal/accession/conversion"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importer"
@@ -127,6 +128,7 @@ type Services struct {
 	Lists      *itemlist.Lists
 	FileLists  *filelist.Lists
 	Exclusions *exclusion.Service
+	Amendments *amendment.Service
 	Pipeline   *ingest.Pipeline
 	asks       *call.Limiter
 

@@ -21,7 +21,7 @@ import (
 func Command(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "item", Short: "find, get and prove single items (件) of records"}
 	cmd.AddCommand(listCommand(a), showCommand(a), getCommand(a), scanCommand(a), serveCommand(a), proofCommand(a), orderCommand(a), openingCommand(a))
-	cmd.AddCommand(correctCommand(a), fondsCommand(a))
+	cmd.AddCommand(correctCommand(a), fondsCommand(a), withdrawCommand(a))
 	return cmd
 }
 
@@ -43,6 +43,7 @@ type itemView struct {
 	Unit           string         `json:"unit"`
 	UnitName       string         `json:"unit_name"`
 	State          string         `json:"state,omitempty"`
+	LeftOutBy      string         `json:"left_out_by,omitempty"`  // the amendment that has left it out: it stays in the holdings
 	Destroyed      string         `json:"destroyed_at,omitempty"` // its files, without the rest of its record
 	Files          []fileView     `json:"files"`
 	Metadata       []item.Element `json:"metadata,omitempty"`
@@ -68,7 +69,7 @@ func viewOf(x *nodepb.Item) itemView {
 		ID: x.GetId(), Record: x.GetRecord(), Code: x.GetCode(), Title: x.GetTitle(), Author: x.GetAuthor(), DocumentNumber: x.GetDocumentNumber(),
 		Date: x.GetDate(), Year: x.GetYear(), Fonds: x.GetFonds(), Volume: x.GetVolume(), Retention: x.GetRetention(), Opening: x.GetOpening(),
 		TradeSecret: x.GetTradeSecret(), Unit: x.GetUnit(), UnitName: x.GetUnitName(), State: x.GetState(), Files: []fileView{},
-		Destroyed: term.Instant(x.GetDestroyedAtMillis()),
+		Destroyed: term.Instant(x.GetDestroyedAtMillis()), LeftOutBy: x.GetLeftOutBy(),
 	}
 	v.Converts, v.Differs = x.GetConverts(), x.GetConversionDiffers()
 	v.Scans, v.ScanOf = scansOf(x), x.GetScanOf()
@@ -88,6 +89,9 @@ func viewOf(x *nodepb.Item) itemView {
 
 func (v itemView) text(w io.Writer) {
 	state := v.State
+	if v.LeftOutBy != "" {
+		state += " by " + v.LeftOutBy + ", which left this item out: it stays in the holdings"
+	}
 	if v.Destroyed != "" {
 		state = "which stays; the files of this item were destroyed by order on " + v.Destroyed
 	}

@@ -54,7 +54,8 @@ func listCommand(a *cli.App) *cobra.Command {
 author, document number, other metadata, file names, unit name or text. Case, width and punctuation make no difference.
 
 A unit sees its own items. Text is searched for the unit and for the centre's registrars and custodians, and that of a trade secret
-for the unit alone. Items of cancelled and superseded records are listed only with --record.`,
+for the unit alone. Items of cancelled and superseded records are listed only with --record,
+except those that an amendment has left out.`,
 		Args: cobra.NoArgs,
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
 			flags := cmd.Flags()
@@ -148,6 +149,9 @@ func (v listView) print(w io.Writer, searched bool) {
 	fmt.Fprintln(w, "ID\tCODE\tDATE\tTITLE")
 	for _, x := range v.Items {
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\n", term.Safe(x.ID), term.Safe(x.Code), term.Safe(x.Date), term.Safe(rpc.MarkTitle(x.Title, x.Differs)))
+		if x.LeftOutBy != "" {
+			fmt.Fprintf(w, "\t\t\t  its record is superseded by %s, which left it out\n", term.Safe(x.LeftOutBy))
+		}
 		if x.NotDigitised {
 			fmt.Fprintln(w, "\t\t\t  not digitised (未数字化)")
 		}

@@ -65,6 +65,7 @@ type dueRecordView struct {
 	Held       bool   `json:"held,omitempty"`
 
 	UnverifiedImport bool `json:"unverified_import,omitempty"`
+	LeftOut          bool `json:"left_out,omitempty"` // it is superseded, and still has items in the holdings
 
 	Code        string `json:"code,omitempty"`         // of an item
 	SharedFiles uint32 `json:"shared_files,omitempty"` // of an item: they stay with one that is not due
@@ -92,7 +93,7 @@ func listDue(ctx context.Context, c *rpc.Client, req *nodepb.DueRecordsRequest) 
 		for _, x := range r.GetRecords() {
 			v.Records = append(v.Records, dueRecordView{Number: x.GetNumber(), Registrant: x.GetRegistrant(), Title: x.GetTitle(), Formed: x.GetFormed(),
 				Retention: x.GetRetentionYears(), Until: term.Instant(x.GetUntilMillis()), State: x.GetState(), Held: x.GetHeld(),
-				UnverifiedImport: x.GetUnverifiedImport()})
+				UnverifiedImport: x.GetUnverifiedImport(), LeftOut: x.GetLeftOut()})
 		}
 		for _, x := range r.GetItems() {
 			of := x.GetRecord()
@@ -123,6 +124,9 @@ func (v dueListView) text(w io.Writer) {
 		}
 	}
 	for _, r := range slices.Concat(v.Records, v.Items) {
+		if r.LeftOut {
+			fmt.Fprintf(w, "%s still has items in the holdings, and is not destroyed until they are withdrawn\n", r.Number)
+		}
 		if r.UnverifiedImport {
 			fmt.Fprintf(w, "warning for %s: %s\n", r.Number, unverifiedImport)
 		}

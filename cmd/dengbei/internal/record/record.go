@@ -300,6 +300,9 @@ func decideCommand(a *cli.App, verdict, short string) *cobra.Command {
 				if err != nil {
 					return err
 				}
+				if verdict == "accept" && !a.JSON {
+					submission.NoteAmendment(cmd.Context(), a, c, id)
+				}
 				s, err := c.Submissions.Decide(cmd.Context(), &nodepb.DecideRequest{Id: id, Verdict: verdict, Reasons: reasons})
 				if err != nil {
 					return fmt.Errorf("%s submission %s: %w", verdict, args[0], err)

@@ -21,6 +21,7 @@ import (
 func submissionCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "submission", Short: "what was handed in at a centre"}
 	cmd.AddCommand(submissionListCommand(a), submissionShowCommand(a), submissionReportCommand(a), submissionFormCommand(a), submissionConfirmCommand(a), submissionBatchCommand(a))
+	cmd.AddCommand(compareCommand(a))
 	return cmd
 }
 

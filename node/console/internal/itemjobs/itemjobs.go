@@ -11,6 +11,7 @@ import (
 func Jobs() []routine.Job {
 	return slices.Concat(
 		correctionJobs(),
+		leftOutJobs(),
 		fullTextJobs(),
 		scanJobs(),
 	)

@@ -27,6 +27,8 @@ func ForRecord(rec *nodepb.Record, me *nodepb.MeReply) (paths []string) {
 		paths = append(paths, "records/hold")
 	}
 	switch {
+	case own && !blocked && len(rec.GetRecord().GetLeftOut()) > 0:
+		paths = append(paths, "records/withdraw")
 	case !own || blocked || rec.GetRecord().GetEnded() != nil:
 	case !CancellationWaits(rec):
 		paths = append(paths, "records/cancel")

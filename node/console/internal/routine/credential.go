@@ -3,6 +3,7 @@ package routine
 import (
 	"crypto/ed25519"
 	"path"
+	"strconv"
 
 	"dengbei/node/console/internal/unitkeys"
 	"dengbei/node/identity"
@@ -17,7 +18,9 @@ func issueCredential(r *Request) error {
 		return err
 	}
 	f := r.form()
-	if e.GetRegistrant() {
+	// A first key may wait for an approval, after which the unit has one: the repeated form must not replace it.
+	replace := f.Hidden("first", strconv.FormatBool(!e.GetRegistrant())) != "true" && e.GetRegistrant()
+	if replace {
 		f.Confirm("replace_credential")
 	}
 	if !f.Accepted() {
@@ -28,7 +31,7 @@ func issueCredential(r *Request) error {
 	if err != nil {
 		return err
 	}
-	req := &nodepb.AddRegistrantRequest{Id: r.id(), PublicKey: signing.Public().(ed25519.PublicKey), Replace: e.GetRegistrant()}
+	req := &nodepb.AddRegistrantRequest{Id: r.id(), PublicKey: signing.Public().(ed25519.PublicKey), Replace: replace}
 	if req.Csr, err = identity.CSR(key); err != nil {
 		return err
 	}

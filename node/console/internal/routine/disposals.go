@@ -117,6 +117,9 @@ func appraise(r *Request, withoutTerm bool) error {
 		if !withoutTerm {
 			hint = r.Text("disposals.ended", hint, day(rec.GetUntilMillis()-1))
 		}
+		if rec.GetLeftOut() {
+			hint += " · " + r.Text("left_out.due")
+		}
 		f.Label(cmp.Or(rec.GetTitle(), rec.GetNumber()), hint)
 		verdicts = appendVerdict(verdicts, rec.GetNumber(), verdict)
 	}

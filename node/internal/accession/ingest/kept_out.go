@@ -43,6 +43,10 @@ func (d *Pipeline) mayLetIn(id digest.Digest, officer identity.Subject) error {
 		return err
 	}
 
+	if err := d.amendments.MayAccept(sub, officer); err != nil {
+		return err
+	}
+
 	ctx, cancel := context.WithTimeout(context.Background(), d.timeFor(sub))
 	defer cancel()
 	files, err := d.keptOut(ctx, id, sub)

@@ -18,6 +18,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
+	"dengbei/node/internal/accession/amendment"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/series"
 	"dengbei/node/internal/holdings/filelist"
@@ -69,6 +70,7 @@ type Pipeline struct {
 	outbox     *ledger.Outbox
 	files      *filelist.Lists
 	exclusions *exclusion.Service
+	amendments *amendment.Service
 	restricted func() bool
 	waits      func() error
 
@@ -131,6 +133,7 @@ type PipelineConfig struct {
 	Documents    *filestore.Documents
 	Files        *filelist.Lists
 	Exclusions   *exclusion.Service
+	Amendments   *amendment.Service
 	Quarantine   *intake.Quarantine
 	Restricted   func() bool  // reports that the auto-approval policy must not decide; nil: never
 	Waits        func() error // says why nothing may be inspected for now; nil: never
@@ -145,7 +148,7 @@ func NewPipeline(c PipelineConfig) *Pipeline {
 		repos: c.Repositories, docs: c.Documents, files: c.Files, quarantine: series.NewQuarantine(c.Quarantine, c.Repositories), restricted: c.Restricted,
 		wake: make(chan struct{}, 1), busy: map[digest.Digest]string{}, retries: map[digest.Digest]*retryState{}, left: map[digest.Digest]string{},
 		changed: make(chan struct{}), InspectionTime: InspectionTime, SpoolDir: c.Node.Path(), backClasses: map[string]time.Time{},
-		exclusions: c.Exclusions, waits: c.Waits, Audit: c.Audit, OCRTurn: ocrTurn,
+		exclusions: c.Exclusions, amendments: c.Amendments, waits: c.Waits, Audit: c.Audit, OCRTurn: ocrTurn,
 		inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{},
 	}
 	if c.Node.Viewer.Tesseract != "" {

@@ -204,6 +204,11 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		hidden.Fields[recordinfo.SealedForm] = string(form.Encode())
 	}
 	n := &registrypb.NewRecord{OpenSeed: openSeed, Path: BagPath(a.ID, ordinal)[1:], ReportYear: uint32(rec.Report)}
+	if rec.Amends != "" {
+		if n.Amendment, err = d.amendments.Sign(ctx, a.keys, a.ID, a.Sub, ordinal, hidden); err != nil {
+			return nil, bag, err
+		}
+	}
 	if rec.Open() {
 		n.Title = rec.Title
 	}
@@ -226,35 +231,8 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		return nil, bag, err
 	}
 	statement := registry.DecisionStatement(d.cfg.Centre, a.ID.Bytes(), uint32(ordinal), bag.ManifestSHA256.Hex(), bag.ManifestSM3.Hex(), a.State.Report.Hex())
-	if n.DecisionSignature, err = a.keys.SignFor(state, state.Size(), statement); err != nil {
-		return nil, bag, err
-	}
-	if rec.Amends != "" {
-		n.Amendment, err = d.amendment(a, ordinal)
-	}
+	n.DecisionSignature, err = a.keys.SignFor(state, state.Size(), statement)
 	return n, bag, err
-}
-
-// amendment is the authority's word that a record of a submission takes the place of a registered one.
-func (d *Pipeline) amendment(a *Accepted, ordinal int) (*registrypb.Amendment, error) {
-	state := d.ledger.State()
-	network, err := state.Network()
-	if err != nil {
-		return nil, err
-	}
-	registrant, err := state.Registrant(a.Sub.Registrant)
-	if err != nil {
-		return nil, err
-	}
-	old, err := state.MayAmend(registrant, a.Sub.Records[ordinal].Amends)
-	if err != nil {
-		return nil, err
-	}
-	out := &registrypb.Amendment{Number: old.GetNumber(), Seq: old.GetSeq(), Seed: make([]byte, tlog.SeedSize)}
-	rand.Read(out.Seed)
-	statement := tlog.SupersessionStatement(network.GetOrigin(), old.GetNumber(), old.GetSeq(), a.ID.Hex()+"/"+strconv.Itoa(ordinal))
-	out.Signature, err = a.keys.SignFor(state, state.Size(), statement)
-	return out, err
 }
 
 func hiddenRegistrant(id, name string) string { return id + " " + name }

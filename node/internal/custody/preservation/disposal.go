@@ -165,7 +165,7 @@ func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time, 
 		return nil, err
 	}
 	return &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: title, Formed: uint32(t.Formed),
-		RetentionYears: int32(t.Retention), UnverifiedImport: s.unverifiedImport(ctx, rec),
+		LeftOut: hasLeftOut(rec), RetentionYears: int32(t.Retention), UnverifiedImport: s.unverifiedImport(ctx, rec),
 		UntilMillis: call.MillisOf(until), State: recordinfo.PhaseName(registry.StateOf(rec)), Held: s.isHeld(rec)}, nil
 }
 
@@ -275,6 +275,8 @@ func (s *Service) mayGo(ctx context.Context, rec *registrypb.Record) error {
 	case until.After(time.Now()):
 		return fmt.Errorf("%w: its retention term ends on %s, and nothing is destroyed before: %w",
 			message.New("about.record", "record", rec.GetNumber()), registry.FormatTime(until.UnixMilli()), rpc.ErrState)
+	case hasLeftOut(rec):
+		return message.New("amendment.not_disposed", "record", rec.GetNumber()).Wrap(rpc.ErrState)
 	}
 	return s.records.KeptAsOriginal(rec)
 }

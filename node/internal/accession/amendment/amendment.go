@@ -1,0 +1,214 @@
+// Package amendment keeps an amendment from hiding items. It compares the amendment with the record that it supersedes, has the registry keep
+// in force what it leaves out, and lets two officers withdraw that.
+package amendment
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"io"
+	"log/slog"
+	"strconv"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/message"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// Config is what a [Service] works with.
+type Config struct {
+	Centre       string
+	Log          *slog.Logger
+	Keys         *keyring.Keys
+	Ledger       *ledger.Ledger
+	Outbox       *ledger.Outbox
+	Repositories *storage.Repositories
+	Lists        *itemlist.Lists
+	Quarantine   *intake.Quarantine
+	Issuer       func(unit string) (string, error) // the officer who has issued a unit's first key, or ""
+}
+
+// Service compares amendments and registers what they leave out. It is safe for concurrent use.
+type Service struct {
+	c Config
+
+	nextNotice uint64 // the position from which on the job has not looked at notices; only the job uses it
+}
+
+// New returns the service.
+func New(c Config) *Service { return &Service{c: c} }
+
+// sealedDeferred is the sealed field of an amendment that has its left-out items while the registry cannot note them.
+const sealedDeferred = "left_out"
+
+// What becomes of left-out items. The values are public: add, never rename.
+const (
+	outcomeStay   = "stay"
+	outcomeReturn = "return" // see [Service.KeepDeferred]
+	outcomeLeave  = "leave"
+)
+
+// outcomeFor says what would become of the items that an amendment of a record leaves out now.
+func (s *Service) outcomeFor(old *registrypb.Record) (string, error) {
+	if old.GetSeries() != "" || old.GetContent().GetReportYear() != 0 { // each version stands for the whole
+		return outcomeLeave, nil
+	}
+	if ready, err := s.ready(); !ready {
+		return outcomeReturn, err
+	}
+	return outcomeStay, nil
+}
+
+// ready reports whether every member's build can keep left-out items.
+func (s *Service) ready() (bool, error) {
+	err := s.c.Ledger.State().AdmitLevel(commandOf(&registrypb.ChangeLeftOut{}))
+	if errors.Is(err, registry.ErrLevel) || errors.Is(err, registry.ErrUnknownKind) {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// MayAccept refuses an amendment of imported holdings to the officer who has issued the key that signed it. She may have done so alone,
+// before the import.
+func (s *Service) MayAccept(sub *intake.Submission, officer identity.Subject) error {
+	for i := range sub.Records {
+		if sub.Records[i].Amends == "" {
+			continue
+		}
+		old, err := s.c.Ledger.State().RecordByNumber(sub.Records[i].Amends)
+		if err != nil {
+			return err
+		}
+		if old.GetImport() == nil {
+			continue
+		}
+
+		issuer, err := s.c.Issuer(sub.Registrant)
+		if err == nil && issuer == call.AccountOf(officer) {
+			err = message.New("amendment.issuer").Wrap(rpc.ErrState)
+		}
+		return err
+	}
+	return nil
+}
+
+// Sign returns the authority's word that a record of an accepted submission takes the place of a registered one. It may add to the record's
+// hidden fields.
+func (s *Service) Sign(ctx context.Context, keys *keyring.SigningKeys, id digest.Digest, sub *intake.Submission, ordinal int,
+	hidden keyring.Hidden) (*registrypb.Amendment, error) {
+	state := s.c.Ledger.State()
+	network, err := state.Network()
+	if err != nil {
+		return nil, err
+	}
+	registrant, err := state.Registrant(sub.Registrant)
+	if err != nil {
+		return nil, err
+	}
+	old, err := state.MayAmend(registrant, sub.Records[ordinal].Amends)
+	if err != nil {
+		return nil, err
+	}
+
+	out := &registrypb.Amendment{Number: old.GetNumber(), Seq: old.GetSeq(), Seed: make([]byte, tlog.SeedSize)}
+	rand.Read(out.Seed)
+	if out.LeftOut, err = s.leftOut(ctx, old, id, sub, ordinal, hidden); err != nil {
+		return nil, err
+	}
+	statement := tlog.SupersessionStatement(network.GetOrigin(), old.GetNumber(), old.GetSeq(), id.Hex()+"/"+strconv.Itoa(ordinal))
+	out.Signature, err = keys.SignFor(state, state.Size(), statement)
+	return out, err
+}
+
+// leftOut returns the items of old that stay in force when a record of an accepted submission is registered. Beside a member of an
+// earlier release it adds them to that record's hidden fields instead.
+func (s *Service) leftOut(ctx context.Context, old *registrypb.Record, id digest.Digest, sub *intake.Submission, ordinal int,
+	hidden keyring.Hidden) ([]*registrypb.ItemRange, error) {
+	outcome, err := s.outcomeFor(old)
+	if err != nil || outcome == outcomeLeave {
+		return nil, err
+	}
+	c, err := s.compareSubmitted(ctx, old, id, sub, ordinal)
+	if err != nil {
+		return nil, err
+	}
+
+	staying := c.staying()
+	if outcome == outcomeReturn && len(staying) > 0 {
+		hidden.Fields[sealedDeferred] = formatRanges(staying)
+		return nil, nil
+	}
+	return staying, nil
+}
+
+// compareSubmitted compares a record in the quarantine with the one that it amends.
+func (s *Service) compareSubmitted(ctx context.Context, old *registrypb.Record, id digest.Digest, sub *intake.Submission, ordinal int) (comparison, error) {
+	unit, _ := s.c.Ledger.State().Unit(sub.Registrant) // it only supplies a default
+	open := func(path string) (io.ReadCloser, error) { return s.c.Quarantine.Open(id, ordinal, path) }
+
+	var after []*item.Item
+	err := itemlist.Preview(ctx, &sub.Records[ordinal], itemlist.Origin{UnitFonds: unit.GetFonds()}, open, func(it *item.Item) {
+		if !it.Accompanying {
+			after = append(after, it)
+		}
+	})
+	return s.compareWith(ctx, old, after, err)
+}
+
+// compareRegistered compares a registered amendment with the record that it has superseded.
+func (s *Service) compareRegistered(ctx context.Context, old, amendment *registrypb.Record) (comparison, error) {
+	after, err := s.list(ctx, amendment)
+	return s.compareWith(ctx, old, after.items, err)
+}
+
+// compareWith fails only if ctx ends. A list that cannot be read holds up no amendment, since that is how a damaged record is replaced.
+func (s *Service) compareWith(ctx context.Context, old *registrypb.Record, after []*item.Item, unread error) (comparison, error) {
+	if old.GetDestroyedAtMillis() != 0 { // as after a purge: nothing is left to keep
+		return compare(listing{}, after), ctx.Err()
+	}
+	before, err := s.list(ctx, old)
+	if ctx.Err() != nil {
+		return comparison{}, ctx.Err()
+	}
+	if err := errors.Join(unread, err); err != nil {
+		s.c.Log.Warn("an amendment cannot be compared with its record", "seq", old.GetSeq(), "err", err)
+		return comparison{uncompared: true}, nil
+	}
+	return compare(before, after), nil
+}
+
+func (s *Service) list(ctx context.Context, rec *registrypb.Record) (l listing, err error) {
+	err = s.c.Lists.EachArrived(ctx, rec, func(id item.ID, it *item.Item) error {
+		if !it.Accompanying && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 {
+			l.items, l.ordinals = append(l.items, it), append(l.ordinals, id.Ordinal)
+		}
+		return nil
+	})
+	return l, err
+}
+
+func commandOf(c *registrypb.ChangeLeftOut) *registrypb.Command {
+	return &registrypb.Command{Kind: &registrypb.Command_ChangeLeftOut{ChangeLeftOut: c}}
+}
+
+// register signs a change as this centre's authority, and proposes it.
+func (s *Service) register(ctx context.Context, c *registrypb.ChangeLeftOut) (err error) {
+	c.Authority = s.c.Centre
+	c.Signature, err = s.c.Keys.SignNow(s.c.Ledger.State(), func(origin string) []byte { return registry.LeftOutStatement(origin, c) })
+	if err != nil {
+		return err
+	}
+	_, err = s.c.Ledger.ProposeOne(ctx, commandOf(c))
+	return err
+}
