@@ -135,7 +135,13 @@ func (w *world) follow(flag string) *record {
 	return old
 }
 
-func (w *world) amend()   { w.follow("--amends").superseded = true }
+// amend submits other items in the place of a record's. Those that it leaves out are withdrawn, or the record could not be destroyed.
+func (w *world) amend() {
+	old := w.follow("--amends")
+	old.superseded = true
+	_, _ = old.centre.registrar.try("item withdraw", old.number, "--reason", "整批重新移交") // refused if none is left
+}
+
 func (w *world) convert() { w.follow("--converts").converted = today() }
 
 // request has every unit of a centre ask for a record. Only the one with the rights gets it.
