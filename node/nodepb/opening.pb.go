@@ -443,6 +443,7 @@ func (x *WithdrawOpeningRequest) GetReason() string {
 type OpeningDecided struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         uint32                 `protobuf:"varint,1,opt,name=items,proto3" json:"items,omitempty"`
+	Pending       bool                   `protobuf:"varint,80,opt,name=pending,proto3" json:"pending,omitempty"` // Withdraw only: it holds at this node, and is registered when there is a quorum
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -482,6 +483,13 @@ func (x *OpeningDecided) GetItems() uint32 {
 		return x.Items
 	}
 	return 0
+}
+
+func (x *OpeningDecided) GetPending() bool {
+	if x != nil {
+		return x.Pending
+	}
+	return false
 }
 
 type PublishCatalogueRequest struct {
@@ -576,9 +584,10 @@ const file_node_nodepb_opening_proto_rawDesc = "" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"B\n" +
 	"\x16WithdrawOpeningRequest\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"&\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"@\n" +
 	"\x0eOpeningDecided\x12\x14\n" +
-	"\x05items\x18\x01 \x01(\rR\x05items\"E\n" +
+	"\x05items\x18\x01 \x01(\rR\x05items\x12\x18\n" +
+	"\apending\x18P \x01(\bR\apending\"E\n" +
 	"\x17PublishCatalogueRequest\x12\x16\n" +
 	"\x06fields\x18\x01 \x03(\tR\x06fields\x12\x12\n" +
 	"\x04lang\x18\x02 \x01(\tR\x04lang2\x9c\x03\n" +

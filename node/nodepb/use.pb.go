@@ -391,6 +391,8 @@ type Use struct {
 	Approvers         []string               `protobuf:"bytes,15,rep,name=approvers,proto3" json:"approvers,omitempty"`                                                                     // while it is open or approved: the accounts that may decide on it, without the requester
 	Opened            bool                   `protobuf:"varint,16,opt,name=opened,proto3" json:"opened,omitempty"`                                                                          // nobody approved it: it is for opened items, and holds only while they are
 	Titles            map[string]string      `protobuf:"bytes,17,rep,name=titles,proto3" json:"titles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the records that the request names, by number; in lists only of the first
+	Pending           bool                   `protobuf:"varint,80,opt,name=pending,proto3" json:"pending,omitempty"`                                                                        // it was served without a quorum, and the registry does not have it yet
+	ItemCodes         []string               `protobuf:"bytes,81,rep,name=item_codes,json=itemCodes,proto3" json:"item_codes,omitempty"`                                                    // List with_codes only: the archival code of each item that it names, or else the item's ID
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -540,6 +542,20 @@ func (x *Use) GetOpened() bool {
 func (x *Use) GetTitles() map[string]string {
 	if x != nil {
 		return x.Titles
+	}
+	return nil
+}
+
+func (x *Use) GetPending() bool {
+	if x != nil {
+		return x.Pending
+	}
+	return false
+}
+
+func (x *Use) GetItemCodes() []string {
+	if x != nil {
+		return x.ItemCodes
 	}
 	return nil
 }
@@ -743,6 +759,9 @@ type ListUsesRequest struct {
 	SinceMillis   int64                  `protobuf:"varint,4,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"` // made at this instant or later; 0 = from the first
 	Limit         uint32                 `protobuf:"varint,2,opt,name=limit,proto3" json:"limit,omitempty"`                                // 0 = 100
 	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`                                 // continues a list
+	Text          string                 `protobuf:"bytes,80,opt,name=text,proto3" json:"text,omitempty"`                                  // each word is a part of recipient, purpose, basis or selection; or it is an item's archival code
+	Year          uint32                 `protobuf:"varint,81,opt,name=year,proto3" json:"year,omitempty"`                                 // made in this year, in UTC+8; 0 = any
+	WithCodes     bool                   `protobuf:"varint,82,opt,name=with_codes,json=withCodes,proto3" json:"with_codes,omitempty"`      // fill item_codes; at most 100 requests in one answer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -805,11 +824,34 @@ func (x *ListUsesRequest) GetAfter() string {
 	return ""
 }
 
+func (x *ListUsesRequest) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
+func (x *ListUsesRequest) GetYear() uint32 {
+	if x != nil {
+		return x.Year
+	}
+	return 0
+}
+
+func (x *ListUsesRequest) GetWithCodes() bool {
+	if x != nil {
+		return x.WithCodes
+	}
+	return false
+}
+
 type ListUsesReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Uses          []*Use                 `protobuf:"bytes,1,rep,name=uses,proto3" json:"uses,omitempty"`
 	NextAfter     string                 `protobuf:"bytes,2,opt,name=next_after,json=nextAfter,proto3" json:"next_after,omitempty"` // empty = this was the last page
 	Approvers     []string               `protobuf:"bytes,3,rep,name=approvers,proto3" json:"approvers,omitempty"`                  // the accounts that could approve a request of the caller
+	Totals        *UseTotals             `protobuf:"bytes,80,opt,name=totals,proto3" json:"totals,omitempty"`                       // with year, on the first page: of the whole year, whatever else is asked for
+	NoQuorum      bool                   `protobuf:"varint,81,opt,name=no_quorum,json=noQuorum,proto3" json:"no_quorum,omitempty"`  // the list is as this node last knew it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -865,6 +907,81 @@ func (x *ListUsesReply) GetApprovers() []string {
 	return nil
 }
 
+func (x *ListUsesReply) GetTotals() *UseTotals {
+	if x != nil {
+		return x.Totals
+	}
+	return nil
+}
+
+func (x *ListUsesReply) GetNoQuorum() bool {
+	if x != nil {
+		return x.NoQuorum
+	}
+	return false
+}
+
+// UseTotals counts the requests that were granted. One that was withdrawn before any download does not count.
+type UseTotals struct {
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Visits            uint32                 `protobuf:"varint,1,opt,name=visits,proto3" json:"visits,omitempty"`                                                // 利用人次: each reader once a day
+	Items             uint32                 `protobuf:"varint,2,opt,name=items,proto3" json:"items,omitempty"`                                                  // 利用件次: each item once for a reader and day
+	UncountedRequests uint32                 `protobuf:"varint,3,opt,name=uncounted_requests,json=uncountedRequests,proto3" json:"uncounted_requests,omitempty"` // whose items are not in that number: they name whole records, or cannot be read
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
+}
+
+func (x *UseTotals) Reset() {
+	*x = UseTotals{}
+	mi := &file_node_nodepb_use_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UseTotals) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UseTotals) ProtoMessage() {}
+
+func (x *UseTotals) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_use_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UseTotals.ProtoReflect.Descriptor instead.
+func (*UseTotals) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *UseTotals) GetVisits() uint32 {
+	if x != nil {
+		return x.Visits
+	}
+	return 0
+}
+
+func (x *UseTotals) GetItems() uint32 {
+	if x != nil {
+		return x.Items
+	}
+	return 0
+}
+
+func (x *UseTotals) GetUncountedRequests() uint32 {
+	if x != nil {
+		return x.UncountedRequests
+	}
+	return 0
+}
+
 type ShowUseRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -874,7 +991,7 @@ type ShowUseRequest struct {
 
 func (x *ShowUseRequest) Reset() {
 	*x = ShowUseRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[10]
+	mi := &file_node_nodepb_use_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -886,7 +1003,7 @@ func (x *ShowUseRequest) String() string {
 func (*ShowUseRequest) ProtoMessage() {}
 
 func (x *ShowUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[10]
+	mi := &file_node_nodepb_use_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -899,7 +1016,7 @@ func (x *ShowUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowUseRequest.ProtoReflect.Descriptor instead.
 func (*ShowUseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ShowUseRequest) GetId() string {
@@ -920,7 +1037,7 @@ type ListRestoresRequest struct {
 
 func (x *ListRestoresRequest) Reset() {
 	*x = ListRestoresRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[11]
+	mi := &file_node_nodepb_use_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -932,7 +1049,7 @@ func (x *ListRestoresRequest) String() string {
 func (*ListRestoresRequest) ProtoMessage() {}
 
 func (x *ListRestoresRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[11]
+	mi := &file_node_nodepb_use_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -945,7 +1062,7 @@ func (x *ListRestoresRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRestoresRequest.ProtoReflect.Descriptor instead.
 func (*ListRestoresRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ListRestoresRequest) GetSinceMillis() int64 {
@@ -979,7 +1096,7 @@ type ListRestoresReply struct {
 
 func (x *ListRestoresReply) Reset() {
 	*x = ListRestoresReply{}
-	mi := &file_node_nodepb_use_proto_msgTypes[12]
+	mi := &file_node_nodepb_use_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -991,7 +1108,7 @@ func (x *ListRestoresReply) String() string {
 func (*ListRestoresReply) ProtoMessage() {}
 
 func (x *ListRestoresReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[12]
+	mi := &file_node_nodepb_use_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1004,7 +1121,7 @@ func (x *ListRestoresReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRestoresReply.ProtoReflect.Descriptor instead.
 func (*ListRestoresReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListRestoresReply) GetRestores() []*Restored {
@@ -1037,7 +1154,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[13]
+	mi := &file_node_nodepb_use_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1049,7 +1166,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[13]
+	mi := &file_node_nodepb_use_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1062,7 +1179,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *RestoreRequest) GetUse() string {
@@ -1133,7 +1250,7 @@ type RestorePlace struct {
 
 func (x *RestorePlace) Reset() {
 	*x = RestorePlace{}
-	mi := &file_node_nodepb_use_proto_msgTypes[14]
+	mi := &file_node_nodepb_use_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1145,7 +1262,7 @@ func (x *RestorePlace) String() string {
 func (*RestorePlace) ProtoMessage() {}
 
 func (x *RestorePlace) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[14]
+	mi := &file_node_nodepb_use_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1158,7 +1275,7 @@ func (x *RestorePlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestorePlace.ProtoReflect.Descriptor instead.
 func (*RestorePlace) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RestorePlace) GetNumber() string {
@@ -1199,7 +1316,7 @@ type RestorePlan struct {
 
 func (x *RestorePlan) Reset() {
 	*x = RestorePlan{}
-	mi := &file_node_nodepb_use_proto_msgTypes[15]
+	mi := &file_node_nodepb_use_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1211,7 +1328,7 @@ func (x *RestorePlan) String() string {
 func (*RestorePlan) ProtoMessage() {}
 
 func (x *RestorePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[15]
+	mi := &file_node_nodepb_use_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1224,7 +1341,7 @@ func (x *RestorePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestorePlan.ProtoReflect.Descriptor instead.
 func (*RestorePlan) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RestorePlan) GetRecords() uint64 {
@@ -1307,7 +1424,7 @@ type RestoreReply struct {
 
 func (x *RestoreReply) Reset() {
 	*x = RestoreReply{}
-	mi := &file_node_nodepb_use_proto_msgTypes[16]
+	mi := &file_node_nodepb_use_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1319,7 +1436,7 @@ func (x *RestoreReply) String() string {
 func (*RestoreReply) ProtoMessage() {}
 
 func (x *RestoreReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[16]
+	mi := &file_node_nodepb_use_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1332,7 +1449,7 @@ func (x *RestoreReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreReply.ProtoReflect.Descriptor instead.
 func (*RestoreReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RestoreReply) GetPart() isRestoreReply_Part {
@@ -1452,7 +1569,7 @@ type RestoreStart struct {
 
 func (x *RestoreStart) Reset() {
 	*x = RestoreStart{}
-	mi := &file_node_nodepb_use_proto_msgTypes[17]
+	mi := &file_node_nodepb_use_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1464,7 +1581,7 @@ func (x *RestoreStart) String() string {
 func (*RestoreStart) ProtoMessage() {}
 
 func (x *RestoreStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[17]
+	mi := &file_node_nodepb_use_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1477,7 +1594,7 @@ func (x *RestoreStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreStart.ProtoReflect.Descriptor instead.
 func (*RestoreStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RestoreStart) GetRestore() string {
@@ -1552,7 +1669,7 @@ type RestoredFile struct {
 
 func (x *RestoredFile) Reset() {
 	*x = RestoredFile{}
-	mi := &file_node_nodepb_use_proto_msgTypes[18]
+	mi := &file_node_nodepb_use_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1564,7 +1681,7 @@ func (x *RestoredFile) String() string {
 func (*RestoredFile) ProtoMessage() {}
 
 func (x *RestoredFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[18]
+	mi := &file_node_nodepb_use_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1577,7 +1694,7 @@ func (x *RestoredFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredFile.ProtoReflect.Descriptor instead.
 func (*RestoredFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RestoredFile) GetNumber() string {
@@ -1648,7 +1765,7 @@ type RestoredRow struct {
 
 func (x *RestoredRow) Reset() {
 	*x = RestoredRow{}
-	mi := &file_node_nodepb_use_proto_msgTypes[19]
+	mi := &file_node_nodepb_use_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1660,7 +1777,7 @@ func (x *RestoredRow) String() string {
 func (*RestoredRow) ProtoMessage() {}
 
 func (x *RestoredRow) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[19]
+	mi := &file_node_nodepb_use_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1673,7 +1790,7 @@ func (x *RestoredRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredRow.ProtoReflect.Descriptor instead.
 func (*RestoredRow) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RestoredRow) GetItem() string {
@@ -1711,7 +1828,7 @@ type MissingFile struct {
 
 func (x *MissingFile) Reset() {
 	*x = MissingFile{}
-	mi := &file_node_nodepb_use_proto_msgTypes[20]
+	mi := &file_node_nodepb_use_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1723,7 +1840,7 @@ func (x *MissingFile) String() string {
 func (*MissingFile) ProtoMessage() {}
 
 func (x *MissingFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[20]
+	mi := &file_node_nodepb_use_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1736,7 +1853,7 @@ func (x *MissingFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingFile.ProtoReflect.Descriptor instead.
 func (*MissingFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *MissingFile) GetNumber() string {
@@ -1783,7 +1900,7 @@ type RestoreEnd struct {
 
 func (x *RestoreEnd) Reset() {
 	*x = RestoreEnd{}
-	mi := &file_node_nodepb_use_proto_msgTypes[21]
+	mi := &file_node_nodepb_use_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1795,7 +1912,7 @@ func (x *RestoreEnd) String() string {
 func (*RestoreEnd) ProtoMessage() {}
 
 func (x *RestoreEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[21]
+	mi := &file_node_nodepb_use_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1808,7 +1925,7 @@ func (x *RestoreEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreEnd.ProtoReflect.Descriptor instead.
 func (*RestoreEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RestoreEnd) GetHealed() []*Healed {
@@ -1832,7 +1949,7 @@ type ConfirmRestoreRequest struct {
 
 func (x *ConfirmRestoreRequest) Reset() {
 	*x = ConfirmRestoreRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[22]
+	mi := &file_node_nodepb_use_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1844,7 +1961,7 @@ func (x *ConfirmRestoreRequest) String() string {
 func (*ConfirmRestoreRequest) ProtoMessage() {}
 
 func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[22]
+	mi := &file_node_nodepb_use_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1857,7 +1974,7 @@ func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRestoreRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ConfirmRestoreRequest) GetRestore() string {
@@ -1933,7 +2050,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\trecipient\x18\x03 \x01(\tR\trecipient\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x14\n" +
 	"\x05basis\x18\x05 \x01(\tR\x05basis\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignature\"\x9e\x05\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xd7\x05\n" +
 	"\x03Use\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x125\n" +
 	"\arequest\x18\x02 \x01(\v2\x1b.dengbei.node.v1.UseRequestR\arequest\x12\x0e\n" +
@@ -1953,7 +2070,10 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x05items\x18\x0e \x03(\v2\x15.dengbei.node.v1.ItemR\x05items\x12\x1c\n" +
 	"\tapprovers\x18\x0f \x03(\tR\tapprovers\x12\x16\n" +
 	"\x06opened\x18\x10 \x01(\bR\x06opened\x128\n" +
-	"\x06titles\x18\x11 \x03(\v2 .dengbei.node.v1.Use.TitlesEntryR\x06titles\x1a9\n" +
+	"\x06titles\x18\x11 \x03(\v2 .dengbei.node.v1.Use.TitlesEntryR\x06titles\x12\x18\n" +
+	"\apending\x18P \x01(\bR\apending\x12\x1d\n" +
+	"\n" +
+	"item_codes\x18Q \x03(\tR\titemCodes\x1a9\n" +
 	"\vTitlesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfe\x01\n" +
@@ -1974,17 +2094,27 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\aapprove\x18\x02 \x01(\bR\aapprove\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x12\n" +
 	"\x04days\x18\x04 \x01(\rR\x04days\x12\x1a\n" +
-	"\brestores\x18\x05 \x01(\rR\brestores\"z\n" +
+	"\brestores\x18\x05 \x01(\rR\brestores\"\xc1\x01\n" +
 	"\x0fListUsesRequest\x12\x18\n" +
 	"\awaiting\x18\x01 \x01(\bR\awaiting\x12!\n" +
 	"\fsince_millis\x18\x04 \x01(\x03R\vsinceMillis\x12\x14\n" +
 	"\x05limit\x18\x02 \x01(\rR\x05limit\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\tR\x05after\"v\n" +
+	"\x05after\x18\x03 \x01(\tR\x05after\x12\x12\n" +
+	"\x04text\x18P \x01(\tR\x04text\x12\x12\n" +
+	"\x04year\x18Q \x01(\rR\x04year\x12\x1d\n" +
+	"\n" +
+	"with_codes\x18R \x01(\bR\twithCodes\"\xc7\x01\n" +
 	"\rListUsesReply\x12(\n" +
 	"\x04uses\x18\x01 \x03(\v2\x14.dengbei.node.v1.UseR\x04uses\x12\x1d\n" +
 	"\n" +
 	"next_after\x18\x02 \x01(\tR\tnextAfter\x12\x1c\n" +
-	"\tapprovers\x18\x03 \x03(\tR\tapprovers\" \n" +
+	"\tapprovers\x18\x03 \x03(\tR\tapprovers\x122\n" +
+	"\x06totals\x18P \x01(\v2\x1a.dengbei.node.v1.UseTotalsR\x06totals\x12\x1b\n" +
+	"\tno_quorum\x18Q \x01(\bR\bnoQuorum\"h\n" +
+	"\tUseTotals\x12\x16\n" +
+	"\x06visits\x18\x01 \x01(\rR\x06visits\x12\x14\n" +
+	"\x05items\x18\x02 \x01(\rR\x05items\x12-\n" +
+	"\x12uncounted_requests\x18\x03 \x01(\rR\x11uncountedRequests\" \n" +
 	"\x0eShowUseRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\"d\n" +
 	"\x13ListRestoresRequest\x12!\n" +
@@ -2117,7 +2247,7 @@ func file_node_nodepb_use_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_use_proto_rawDescData
 }
 
-var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
+var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
 var file_node_nodepb_use_proto_goTypes = []any{
 	(*CheckReaderRequest)(nil),    // 0: dengbei.node.v1.CheckReaderRequest
 	(*CheckReaderReply)(nil),      // 1: dengbei.node.v1.CheckReaderReply
@@ -2129,70 +2259,72 @@ var file_node_nodepb_use_proto_goTypes = []any{
 	(*DecideUseRequest)(nil),      // 7: dengbei.node.v1.DecideUseRequest
 	(*ListUsesRequest)(nil),       // 8: dengbei.node.v1.ListUsesRequest
 	(*ListUsesReply)(nil),         // 9: dengbei.node.v1.ListUsesReply
-	(*ShowUseRequest)(nil),        // 10: dengbei.node.v1.ShowUseRequest
-	(*ListRestoresRequest)(nil),   // 11: dengbei.node.v1.ListRestoresRequest
-	(*ListRestoresReply)(nil),     // 12: dengbei.node.v1.ListRestoresReply
-	(*RestoreRequest)(nil),        // 13: dengbei.node.v1.RestoreRequest
-	(*RestorePlace)(nil),          // 14: dengbei.node.v1.RestorePlace
-	(*RestorePlan)(nil),           // 15: dengbei.node.v1.RestorePlan
-	(*RestoreReply)(nil),          // 16: dengbei.node.v1.RestoreReply
-	(*RestoreStart)(nil),          // 17: dengbei.node.v1.RestoreStart
-	(*RestoredFile)(nil),          // 18: dengbei.node.v1.RestoredFile
-	(*RestoredRow)(nil),           // 19: dengbei.node.v1.RestoredRow
-	(*MissingFile)(nil),           // 20: dengbei.node.v1.MissingFile
-	(*RestoreEnd)(nil),            // 21: dengbei.node.v1.RestoreEnd
-	(*ConfirmRestoreRequest)(nil), // 22: dengbei.node.v1.ConfirmRestoreRequest
-	nil,                           // 23: dengbei.node.v1.Use.TitlesEntry
-	nil,                           // 24: dengbei.node.v1.RestorePlan.TitlesEntry
-	(*Item)(nil),                  // 25: dengbei.node.v1.Item
-	(*ItemElement)(nil),           // 26: dengbei.node.v1.ItemElement
-	(*Healed)(nil),                // 27: dengbei.node.v1.Healed
+	(*UseTotals)(nil),             // 10: dengbei.node.v1.UseTotals
+	(*ShowUseRequest)(nil),        // 11: dengbei.node.v1.ShowUseRequest
+	(*ListRestoresRequest)(nil),   // 12: dengbei.node.v1.ListRestoresRequest
+	(*ListRestoresReply)(nil),     // 13: dengbei.node.v1.ListRestoresReply
+	(*RestoreRequest)(nil),        // 14: dengbei.node.v1.RestoreRequest
+	(*RestorePlace)(nil),          // 15: dengbei.node.v1.RestorePlace
+	(*RestorePlan)(nil),           // 16: dengbei.node.v1.RestorePlan
+	(*RestoreReply)(nil),          // 17: dengbei.node.v1.RestoreReply
+	(*RestoreStart)(nil),          // 18: dengbei.node.v1.RestoreStart
+	(*RestoredFile)(nil),          // 19: dengbei.node.v1.RestoredFile
+	(*RestoredRow)(nil),           // 20: dengbei.node.v1.RestoredRow
+	(*MissingFile)(nil),           // 21: dengbei.node.v1.MissingFile
+	(*RestoreEnd)(nil),            // 22: dengbei.node.v1.RestoreEnd
+	(*ConfirmRestoreRequest)(nil), // 23: dengbei.node.v1.ConfirmRestoreRequest
+	nil,                           // 24: dengbei.node.v1.Use.TitlesEntry
+	nil,                           // 25: dengbei.node.v1.RestorePlan.TitlesEntry
+	(*Item)(nil),                  // 26: dengbei.node.v1.Item
+	(*ItemElement)(nil),           // 27: dengbei.node.v1.ItemElement
+	(*Healed)(nil),                // 28: dengbei.node.v1.Healed
 }
 var file_node_nodepb_use_proto_depIdxs = []int32{
-	25, // 0: dengbei.node.v1.CheckReaderReply.items:type_name -> dengbei.node.v1.Item
+	26, // 0: dengbei.node.v1.CheckReaderReply.items:type_name -> dengbei.node.v1.Item
 	3,  // 1: dengbei.node.v1.UseRequest.selection:type_name -> dengbei.node.v1.Selection
 	4,  // 2: dengbei.node.v1.Use.request:type_name -> dengbei.node.v1.UseRequest
 	6,  // 3: dengbei.node.v1.Use.restores:type_name -> dengbei.node.v1.Restored
-	25, // 4: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
-	23, // 5: dengbei.node.v1.Use.titles:type_name -> dengbei.node.v1.Use.TitlesEntry
+	26, // 4: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
+	24, // 5: dengbei.node.v1.Use.titles:type_name -> dengbei.node.v1.Use.TitlesEntry
 	5,  // 6: dengbei.node.v1.ListUsesReply.uses:type_name -> dengbei.node.v1.Use
-	6,  // 7: dengbei.node.v1.ListRestoresReply.restores:type_name -> dengbei.node.v1.Restored
-	3,  // 8: dengbei.node.v1.RestoreRequest.selection:type_name -> dengbei.node.v1.Selection
-	14, // 9: dengbei.node.v1.RestoreRequest.behind:type_name -> dengbei.node.v1.RestorePlace
-	24, // 10: dengbei.node.v1.RestorePlan.titles:type_name -> dengbei.node.v1.RestorePlan.TitlesEntry
-	17, // 11: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
-	18, // 12: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
-	20, // 13: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
-	21, // 14: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
-	19, // 15: dengbei.node.v1.RestoreReply.row:type_name -> dengbei.node.v1.RestoredRow
-	26, // 16: dengbei.node.v1.RestoredRow.elements:type_name -> dengbei.node.v1.ItemElement
-	14, // 17: dengbei.node.v1.RestoredRow.files:type_name -> dengbei.node.v1.RestorePlace
-	27, // 18: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
-	4,  // 19: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
-	7,  // 20: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
-	8,  // 21: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
-	10, // 22: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
-	11, // 23: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
-	13, // 24: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
-	13, // 25: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
-	22, // 26: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
-	0,  // 27: dengbei.node.v1.Readers.Check:input_type -> dengbei.node.v1.CheckReaderRequest
-	2,  // 28: dengbei.node.v1.Readers.Serve:input_type -> dengbei.node.v1.ServeReaderRequest
-	5,  // 29: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
-	5,  // 30: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
-	9,  // 31: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
-	5,  // 32: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
-	12, // 33: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
-	15, // 34: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
-	16, // 35: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
-	6,  // 36: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
-	1,  // 37: dengbei.node.v1.Readers.Check:output_type -> dengbei.node.v1.CheckReaderReply
-	5,  // 38: dengbei.node.v1.Readers.Serve:output_type -> dengbei.node.v1.Use
-	29, // [29:39] is the sub-list for method output_type
-	19, // [19:29] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	10, // 7: dengbei.node.v1.ListUsesReply.totals:type_name -> dengbei.node.v1.UseTotals
+	6,  // 8: dengbei.node.v1.ListRestoresReply.restores:type_name -> dengbei.node.v1.Restored
+	3,  // 9: dengbei.node.v1.RestoreRequest.selection:type_name -> dengbei.node.v1.Selection
+	15, // 10: dengbei.node.v1.RestoreRequest.behind:type_name -> dengbei.node.v1.RestorePlace
+	25, // 11: dengbei.node.v1.RestorePlan.titles:type_name -> dengbei.node.v1.RestorePlan.TitlesEntry
+	18, // 12: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
+	19, // 13: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
+	21, // 14: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
+	22, // 15: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
+	20, // 16: dengbei.node.v1.RestoreReply.row:type_name -> dengbei.node.v1.RestoredRow
+	27, // 17: dengbei.node.v1.RestoredRow.elements:type_name -> dengbei.node.v1.ItemElement
+	15, // 18: dengbei.node.v1.RestoredRow.files:type_name -> dengbei.node.v1.RestorePlace
+	28, // 19: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
+	4,  // 20: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
+	7,  // 21: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
+	8,  // 22: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
+	11, // 23: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
+	12, // 24: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
+	14, // 25: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
+	14, // 26: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
+	23, // 27: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
+	0,  // 28: dengbei.node.v1.Readers.Check:input_type -> dengbei.node.v1.CheckReaderRequest
+	2,  // 29: dengbei.node.v1.Readers.Serve:input_type -> dengbei.node.v1.ServeReaderRequest
+	5,  // 30: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
+	5,  // 31: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
+	9,  // 32: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
+	5,  // 33: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
+	13, // 34: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
+	16, // 35: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
+	17, // 36: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
+	6,  // 37: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
+	1,  // 38: dengbei.node.v1.Readers.Check:output_type -> dengbei.node.v1.CheckReaderReply
+	5,  // 39: dengbei.node.v1.Readers.Serve:output_type -> dengbei.node.v1.Use
+	30, // [30:40] is the sub-list for method output_type
+	20, // [20:30] is the sub-list for method input_type
+	20, // [20:20] is the sub-list for extension type_name
+	20, // [20:20] is the sub-list for extension extendee
+	0,  // [0:20] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_use_proto_init() }
@@ -2203,7 +2335,7 @@ func file_node_nodepb_use_proto_init() {
 	file_node_nodepb_item_proto_init()
 	file_node_nodepb_node_proto_init()
 	file_node_nodepb_rule_proto_init()
-	file_node_nodepb_use_proto_msgTypes[16].OneofWrappers = []any{
+	file_node_nodepb_use_proto_msgTypes[17].OneofWrappers = []any{
 		(*RestoreReply_Start)(nil),
 		(*RestoreReply_File)(nil),
 		(*RestoreReply_Data)(nil),
@@ -2217,7 +2349,7 @@ func file_node_nodepb_use_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_use_proto_rawDesc), len(file_node_nodepb_use_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   25,
+			NumMessages:   26,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

@@ -530,12 +530,15 @@ func (x *SubmissionPageRequest) GetLarge() bool {
 type RecordPageRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
-	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`
+	Path          string                 `protobuf:"bytes,2,opt,name=path,proto3" json:"path,omitempty"`                                     // empty with item: its files are one document, through which page counts
 	Page          uint32                 `protobuf:"varint,3,opt,name=page,proto3" json:"page,omitempty"`                                    // of the file, from 1; default: the first, or with item that item's first
 	Large         bool                   `protobuf:"varint,4,opt,name=large,proto3" json:"large,omitempty"`                                  // twice the resolution
 	Use           string                 `protobuf:"bytes,5,opt,name=use,proto3" json:"use,omitempty"`                                       // ID of the request for use; default: one of the caller's own that covers the file
 	WithheldItem  string                 `protobuf:"bytes,6,opt,name=withheld_item,json=withheldItem,proto3" json:"withheld_item,omitempty"` // ID; in the place of a request, to answer for a mark in this file
 	Item          string                 `protobuf:"bytes,7,opt,name=item,proto3" json:"item,omitempty"`                                     // ID; of a file that items share, only this item's pages are shown
+	Rotation      uint32                 `protobuf:"varint,80,opt,name=rotation,proto3" json:"rotation,omitempty"`                           // clockwise: 0, 90, 180 or 270 degrees
+	Find          string                 `protobuf:"bytes,81,opt,name=find,proto3" json:"find,omitempty"`                                    // without path and page: go to the first page that has most of these words
+	Copy          bool                   `protobuf:"varint,82,opt,name=copy,proto3" json:"copy,omitempty"`                                   // without path, by staff: for the reader of use, which names the item. It has no watermark
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -619,6 +622,27 @@ func (x *RecordPageRequest) GetItem() string {
 	return ""
 }
 
+func (x *RecordPageRequest) GetRotation() uint32 {
+	if x != nil {
+		return x.Rotation
+	}
+	return 0
+}
+
+func (x *RecordPageRequest) GetFind() string {
+	if x != nil {
+		return x.Find
+	}
+	return ""
+}
+
+func (x *RecordPageRequest) GetCopy() bool {
+	if x != nil {
+		return x.Copy
+	}
+	return false
+}
+
 type FilePageReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Jpeg          []byte                 `protobuf:"bytes,1,opt,name=jpeg,proto3" json:"jpeg,omitempty"` // with a watermark of viewer and time; empty if there is a problem
@@ -629,6 +653,9 @@ type FilePageReply struct {
 	Notes         []string               `protobuf:"bytes,6,rep,name=notes,proto3" json:"notes,omitempty"`                           // how the page differs from the original: text-only, truncated, font-missing, incomplete, conversion-differs
 	FirstPage     uint32                 `protobuf:"varint,7,opt,name=first_page,json=firstPage,proto3" json:"first_page,omitempty"` // with last_page, the pages of the item that was asked for; 0 = all
 	LastPage      uint32                 `protobuf:"varint,8,opt,name=last_page,json=lastPage,proto3" json:"last_page,omitempty"`
+	Path          string                 `protobuf:"bytes,80,opt,name=path,proto3" json:"path,omitempty"`   // in an item's document: the file that has the page
+	Found         string                 `protobuf:"bytes,81,opt,name=found,proto3" json:"found,omitempty"` // with find: page; file, if only that is known; or nothing
+	Copy          *ReaderCopy            `protobuf:"bytes,82,opt,name=copy,proto3" json:"copy,omitempty"`   // if one was asked for
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -719,6 +746,88 @@ func (x *FilePageReply) GetLastPage() uint32 {
 	return 0
 }
 
+func (x *FilePageReply) GetPath() string {
+	if x != nil {
+		return x.Path
+	}
+	return ""
+}
+
+func (x *FilePageReply) GetFound() string {
+	if x != nil {
+		return x.Found
+	}
+	return ""
+}
+
+func (x *FilePageReply) GetCopy() *ReaderCopy {
+	if x != nil {
+		return x.Copy
+	}
+	return nil
+}
+
+// ReaderCopy is what a copy for a reader (复制件) says beside the page.
+type ReaderCopy struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Archive       string                 `protobuf:"bytes,1,opt,name=archive,proto3" json:"archive,omitempty"` // its name
+	Recipient     string                 `protobuf:"bytes,2,opt,name=recipient,proto3" json:"recipient,omitempty"`
+	MadeAtMillis  int64                  `protobuf:"varint,3,opt,name=made_at_millis,json=madeAtMillis,proto3" json:"made_at_millis,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReaderCopy) Reset() {
+	*x = ReaderCopy{}
+	mi := &file_node_nodepb_viewer_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReaderCopy) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReaderCopy) ProtoMessage() {}
+
+func (x *ReaderCopy) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_viewer_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReaderCopy.ProtoReflect.Descriptor instead.
+func (*ReaderCopy) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_viewer_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *ReaderCopy) GetArchive() string {
+	if x != nil {
+		return x.Archive
+	}
+	return ""
+}
+
+func (x *ReaderCopy) GetRecipient() string {
+	if x != nil {
+		return x.Recipient
+	}
+	return ""
+}
+
+func (x *ReaderCopy) GetMadeAtMillis() int64 {
+	if x != nil {
+		return x.MadeAtMillis
+	}
+	return 0
+}
+
 var File_node_nodepb_viewer_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_viewer_proto_rawDesc = "" +
@@ -770,7 +879,7 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\x06record\x18\x02 \x01(\rR\x06record\x12\x12\n" +
 	"\x04path\x18\x03 \x01(\tR\x04path\x12\x12\n" +
 	"\x04page\x18\x04 \x01(\rR\x04page\x12\x14\n" +
-	"\x05large\x18\x05 \x01(\bR\x05large\"\xb4\x01\n" +
+	"\x05large\x18\x05 \x01(\bR\x05large\"\xf8\x01\n" +
 	"\x11RecordPageRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x12\n" +
@@ -778,7 +887,10 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\x05large\x18\x04 \x01(\bR\x05large\x12\x10\n" +
 	"\x03use\x18\x05 \x01(\tR\x03use\x12#\n" +
 	"\rwithheld_item\x18\x06 \x01(\tR\fwithheldItem\x12\x12\n" +
-	"\x04item\x18\a \x01(\tR\x04item\"\xd1\x01\n" +
+	"\x04item\x18\a \x01(\tR\x04item\x12\x1a\n" +
+	"\brotation\x18P \x01(\rR\brotation\x12\x12\n" +
+	"\x04find\x18Q \x01(\tR\x04find\x12\x12\n" +
+	"\x04copy\x18R \x01(\bR\x04copy\"\xac\x02\n" +
 	"\rFilePageReply\x12\x12\n" +
 	"\x04jpeg\x18\x01 \x01(\fR\x04jpeg\x12\x12\n" +
 	"\x04page\x18\x02 \x01(\rR\x04page\x12\x14\n" +
@@ -788,7 +900,15 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\x05notes\x18\x06 \x03(\tR\x05notes\x12\x1d\n" +
 	"\n" +
 	"first_page\x18\a \x01(\rR\tfirstPage\x12\x1b\n" +
-	"\tlast_page\x18\b \x01(\rR\blastPage2\xc6\x03\n" +
+	"\tlast_page\x18\b \x01(\rR\blastPage\x12\x12\n" +
+	"\x04path\x18P \x01(\tR\x04path\x12\x14\n" +
+	"\x05found\x18Q \x01(\tR\x05found\x12/\n" +
+	"\x04copy\x18R \x01(\v2\x1b.dengbei.node.v1.ReaderCopyR\x04copy\"j\n" +
+	"\n" +
+	"ReaderCopy\x12\x18\n" +
+	"\aarchive\x18\x01 \x01(\tR\aarchive\x12\x1c\n" +
+	"\trecipient\x18\x02 \x01(\tR\trecipient\x12$\n" +
+	"\x0emade_at_millis\x18\x03 \x01(\x03R\fmadeAtMillis2\xc6\x03\n" +
 	"\x06Viewer\x12s\n" +
 	"\x0fSubmissionFiles\x12'.dengbei.node.v1.SubmissionFilesRequest\x1a\x1e.dengbei.node.v1.FileListReply\"\x17\u0083\x1c\x10\n" +
 	"\x04\x06\a\t\n" +
@@ -815,7 +935,7 @@ func file_node_nodepb_viewer_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_viewer_proto_rawDescData
 }
 
-var file_node_nodepb_viewer_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_node_nodepb_viewer_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_node_nodepb_viewer_proto_goTypes = []any{
 	(*SubmissionFilesRequest)(nil), // 0: dengbei.node.v1.SubmissionFilesRequest
 	(*RecordFilesRequest)(nil),     // 1: dengbei.node.v1.RecordFilesRequest
@@ -825,23 +945,25 @@ var file_node_nodepb_viewer_proto_goTypes = []any{
 	(*SubmissionPageRequest)(nil),  // 5: dengbei.node.v1.SubmissionPageRequest
 	(*RecordPageRequest)(nil),      // 6: dengbei.node.v1.RecordPageRequest
 	(*FilePageReply)(nil),          // 7: dengbei.node.v1.FilePageReply
+	(*ReaderCopy)(nil),             // 8: dengbei.node.v1.ReaderCopy
 }
 var file_node_nodepb_viewer_proto_depIdxs = []int32{
 	3, // 0: dengbei.node.v1.FileListReply.files:type_name -> dengbei.node.v1.ListedFile
 	4, // 1: dengbei.node.v1.ListedFile.findings:type_name -> dengbei.node.v1.FileFinding
-	0, // 2: dengbei.node.v1.Viewer.SubmissionFiles:input_type -> dengbei.node.v1.SubmissionFilesRequest
-	1, // 3: dengbei.node.v1.Viewer.RecordFiles:input_type -> dengbei.node.v1.RecordFilesRequest
-	5, // 4: dengbei.node.v1.Viewer.SubmissionPage:input_type -> dengbei.node.v1.SubmissionPageRequest
-	6, // 5: dengbei.node.v1.Viewer.RecordPage:input_type -> dengbei.node.v1.RecordPageRequest
-	2, // 6: dengbei.node.v1.Viewer.SubmissionFiles:output_type -> dengbei.node.v1.FileListReply
-	2, // 7: dengbei.node.v1.Viewer.RecordFiles:output_type -> dengbei.node.v1.FileListReply
-	7, // 8: dengbei.node.v1.Viewer.SubmissionPage:output_type -> dengbei.node.v1.FilePageReply
-	7, // 9: dengbei.node.v1.Viewer.RecordPage:output_type -> dengbei.node.v1.FilePageReply
-	6, // [6:10] is the sub-list for method output_type
-	2, // [2:6] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	8, // 2: dengbei.node.v1.FilePageReply.copy:type_name -> dengbei.node.v1.ReaderCopy
+	0, // 3: dengbei.node.v1.Viewer.SubmissionFiles:input_type -> dengbei.node.v1.SubmissionFilesRequest
+	1, // 4: dengbei.node.v1.Viewer.RecordFiles:input_type -> dengbei.node.v1.RecordFilesRequest
+	5, // 5: dengbei.node.v1.Viewer.SubmissionPage:input_type -> dengbei.node.v1.SubmissionPageRequest
+	6, // 6: dengbei.node.v1.Viewer.RecordPage:input_type -> dengbei.node.v1.RecordPageRequest
+	2, // 7: dengbei.node.v1.Viewer.SubmissionFiles:output_type -> dengbei.node.v1.FileListReply
+	2, // 8: dengbei.node.v1.Viewer.RecordFiles:output_type -> dengbei.node.v1.FileListReply
+	7, // 9: dengbei.node.v1.Viewer.SubmissionPage:output_type -> dengbei.node.v1.FilePageReply
+	7, // 10: dengbei.node.v1.Viewer.RecordPage:output_type -> dengbei.node.v1.FilePageReply
+	7, // [7:11] is the sub-list for method output_type
+	3, // [3:7] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_viewer_proto_init() }
@@ -856,7 +978,7 @@ func file_node_nodepb_viewer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_viewer_proto_rawDesc), len(file_node_nodepb_viewer_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
