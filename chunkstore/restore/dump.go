@@ -218,6 +218,13 @@ func WriteTar(ctx context.Context, repo *repository.Repository, tree repository.
 // WriteZip is [WriteTar] for a zip archive, which has neither owners nor extended attributes; devices and pipes are left
 // out.
 func WriteZip(ctx context.Context, repo *repository.Repository, tree repository.ID, prefix string, w io.Writer) ([]Outcome, error) {
+	return WriteZipRenamed(ctx, repo, tree, prefix, w, func(name string, _ bool) string { return name })
+}
+
+// WriteZipRenamed is [WriteZip] with each entry under the path that rename returns for it.
+func WriteZipRenamed(
+	ctx context.Context, repo *repository.Repository, tree repository.ID, prefix string, w io.Writer, rename func(name string, isDir bool) string,
+) ([]Outcome, error) {
 	out := zip.NewWriter(w)
 	var file io.Writer
 	missing, err := writeArchive(ctx, repo, tree, prefix, func(item *streamed) error {
@@ -226,7 +233,8 @@ func WriteZip(ctx context.Context, repo *repository.Repository, tree repository.
 			return err
 		}
 		n := item.node
-		h := &zip.FileHeader{Name: strings.TrimPrefix(item.path, "/"), Modified: n.ModTime, Method: zip.Deflate, NonUTF8: !utf8.ValidString(item.path)}
+		name := rename(strings.TrimPrefix(item.path, "/"), n.Type == repository.TypeDir)
+		h := &zip.FileHeader{Name: name, Modified: n.ModTime, Method: zip.Deflate, NonUTF8: !utf8.ValidString(name)}
 		h.SetMode(n.Mode)
 		h.UncompressedSize64 = n.SizeBytes
 		switch n.Type {

@@ -53,6 +53,7 @@ func arrows() map[string][]string {
 		"registry/annual":            {"registry/typed"},                                                                                 // a form that people fill in, whatever a registry is
 		"registry/intake":            {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
 		"registry/delivery":          {"registry/item", "registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack", "registry/internal/email", "registry/internal/secrecy"},
+		"registry/zipname":           {"registry/intake", "registry/restored"},
 		"registry/plainxml":          {},
 		"registry/transfer":          {}, // names that whoever packs and whoever reads share
 		"registry/fournature":        {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure", "registry/internal/litter", "registry/internal/unpack", "registry/internal/secrecy"},
@@ -129,13 +130,13 @@ func arrows() map[string][]string {
 		"node/space":    {},
 		"node/version":  {},
 		"node/message":  {"registry/life", "registry/locale"},
-		"node/sheet":    {"node/logbook", "registry/typed", "node/nodepb", "node/rpc", "registry", "registry/delivery"},
+		"node/sheet":    {"node/use", "node/logbook", "registry/typed", "node/nodepb", "node/rpc", "registry", "registry/delivery"},
 		"node/coverage": {"node/nodepb"},
 		"node/handover": {
 			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/form", "registry/fournature", "registry/transfer",
 			"registry/appraisal", "registry/page", "registry/item", "node/rpc", "node/internal/host/beijing",
 		},
-		"node/recipient": {"registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake", "registry/item"},
+		"node/recipient": {"registry/zipname", "registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake", "registry/item"},
 		"node/console": { // a client like the command line: it shows what these have
 			"node/rpc", "node/access", "node/alarm", "node/config", "node/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
 			"node/coverage", "node/handover", "node/review", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
@@ -151,13 +152,14 @@ func arrows() map[string][]string {
 		"node/console/internal/imports":   {"node/console/internal/routine", "node/nodepb", "node/rpc", "node/sheet", "registry/..."},
 		"node/console/internal/later":     {"node/nodepb", "node/console/internal/widget"},
 		"node/console/internal/menu":      {},
+		"node/console/internal/counter":   {"node/nodepb"},
 		"node/console/internal/picture":   {"registry"},
 		"node/console/internal/tasks":     {"node/alarm"},
 		"node/console/internal/verdict":   {"node/alarm", "node/console/internal/widget", "node/nodepb", "registry/page"},
 		"node/console/internal/widget":    {"registry/typed"},
 		"node/console/internal/offered":   {"node/console/internal/widget", "node/nodepb", "registry", "registry/..."},
 		"node/console/internal/sharefile": {"node/escrow", "node/identity", "registry/typed"},
-		"node/console/internal/unitkeys":  {"node/identity", "node/console/internal/widget"},
+		"node/console/internal/unitkeys":  {"registry/zipname", "node/identity", "node/console/internal/widget"},
 		"node/console/internal/routine": {
 			"node/console/internal/later", "node/console/internal/offered", "node/console/internal/sharefile", "node/console/internal/unitkeys",
 			"node/account", // for its test of similar names
@@ -177,10 +179,10 @@ func arrows() map[string][]string {
 
 		"cmd/dengbei/term":     {},
 		"cmd/dengbei/loopback": {},
-		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/term", "node/durable", "registry/intake", "registry/typed"}, // it hands in through an interface
-		"cmd/dengbei/repo":     {"registry/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."},                // works without any node
+		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/term", "node/durable", "registry/intake", "registry/typed"},      // it hands in through an interface
+		"cmd/dengbei/repo":     {"registry/zipname", "registry/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
 		// The office's side: no node, no network.
-		"cmd/dengbei/packing": {"registry/typed", "registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
+		"cmd/dengbei/packing": {"registry/zipname", "registry/typed", "registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
 		"cmd/dengbei/clerk":   {"registry/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},
 		"cmd/dengbei-signer":  {"registry/typed"},
 		"cmd/dengbei-pack":    {"cmd/dengbei/clerk", "cmd/dengbei/term"},

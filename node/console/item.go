@@ -14,7 +14,9 @@ import (
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
+	"dengbei/registry/restored"
 	"dengbei/registry/tlog"
+	"dengbei/registry/zipname"
 )
 
 // itemPage is an item with its preview.
@@ -122,7 +124,7 @@ func (c *console) sendItems(v *visit, req *nodepb.GetItemsRequest) error {
 	if !d.begun {
 		return err
 	}
-	if err != nil || d.zip != nil && d.zip.Close() != nil {
+	if err != nil || d.zip != nil && d.finish() != nil {
 		panic(http.ErrAbortHandler)
 	}
 	return nil
@@ -135,6 +137,7 @@ type download struct {
 	files  uint64
 	begun  bool // the answer has
 	zip    *zip.Writer
+	names  zipname.Names
 	folder string
 	mark   string // precedes the name of a single file, or of the folder
 }
@@ -200,6 +203,16 @@ func (d *download) File(name string, _ *nodepb.ItemFile, content io.Reader) (err
 	return err
 }
 
+// finish ends the ZIP file, with the list of the files that got safe names.
+func (d *download) finish() error {
+	if renamed := d.names.Renamed(); len(renamed) > 0 {
+		if err := d.put(restored.MappingFile, restored.FormatMapping(renamed)); err != nil {
+			return err
+		}
+	}
+	return d.zip.Close()
+}
+
 func (d *download) entry(name string) (io.Writer, error) {
-	return d.zip.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: time.Now().In(beijing.Zone)})
+	return d.zip.CreateHeader(&zip.FileHeader{Name: d.names.File(name), Method: zip.Deflate, Modified: time.Now().In(beijing.Zone)})
 }

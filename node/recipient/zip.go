@@ -4,21 +4,18 @@ import (
 	"archive/zip"
 	"cmp"
 	"io"
-	"path"
-	"strings"
 	"time"
 
 	"github.com/klauspost/compress/flate"
 
 	"dengbei/node/internal/host/beijing"
-	"dengbei/registry/intake"
-	"dengbei/registry/restored"
+	"dengbei/registry/zipname"
 )
 
 // NewZip is [NewTar] for a ZIP file, which has its directory only after Finish. Names are UTF-8, and sizes beyond 4 GiB ZIP64. A file that
 // Windows could not unpack under its own name gets a safe one.
 func NewZip(w io.Writer, layout Layout) *Recipient {
-	z := &zipFormat{file: zip.NewWriter(w), placed: map[string]string{".": "."}, taken: map[string]bool{}}
+	z := &zipFormat{file: zip.NewWriter(w)}
 	deflate, _ := flate.NewWriter(nil, flate.BestSpeed) // the level is valid; it passes quickly over what is compressed already
 	z.file.RegisterCompressor(zip.Deflate, func(w io.Writer) (io.WriteCloser, error) {
 		deflate.Reset(w)
@@ -30,29 +27,13 @@ func NewZip(w io.Writer, layout Layout) *Recipient {
 type zipFormat struct {
 	io.Writer // of the entry that began last
 	file      *zip.Writer
-	placed    map[string]string // where each file and directory lies, by the path that was asked for
-	taken     map[string]bool   // the values of placed in upper case, as Windows compares them
+	names     zipname.Names
 }
 
 func (z *zipFormat) create(name string, it *Item) (_ string, err error) {
-	name, modified := z.place(name), cmp.Or(it.ModifiedAt, time.Now()).In(beijing.Zone) // Windows shows it as it is written
+	name, modified := z.names.File(name), cmp.Or(it.ModifiedAt, time.Now()).In(beijing.Zone) // Windows shows it as it is written
 	z.Writer, err = z.file.CreateHeader(&zip.FileHeader{Name: name, Method: zip.Deflate, Modified: modified})
 	return name, err
-}
-
-func (z *zipFormat) place(wanted string) string {
-	if actual, ok := z.placed[wanted]; ok {
-		return actual
-	}
-	dir, name := z.place(path.Dir(wanted)), path.Base(wanted)
-	actual, refused := path.Join(dir, name), intake.PathWarnings(name) != nil
-	for _, safe := range restored.SafeNames(name) {
-		if refused || z.taken[strings.ToUpper(actual)] {
-			actual, refused = path.Join(dir, safe), false
-		}
-	}
-	z.placed[wanted], z.taken[strings.ToUpper(actual)] = actual, true
-	return actual
 }
 
 func (z *zipFormat) Close() error { return z.file.Close() }

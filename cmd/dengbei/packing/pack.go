@@ -230,6 +230,11 @@ func (o *Order) pack(ctx context.Context, w *workshop) (*Result, error) {
 	if err := p.describe(w); err != nil {
 		return nil, err
 	}
+	if o.ZIP {
+		if advice := p.unsafeInZIP(); len(advice) > 0 {
+			return &Result{Advice: advice}, nil
+		}
+	}
 	report, err := o.inspect(ctx, w, p)
 	if err != nil {
 		return nil, err

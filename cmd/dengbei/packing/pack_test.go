@@ -424,3 +424,12 @@ func TestAMarkIsPackedOnlyWithAStatement(t *testing.T) {
 		}
 	}
 }
+
+func TestAZIPFileHasNoNameThatWindowsRefuses(t *testing.T) {
+	o := order(office(t, map[string]string{"纪要10:30.txt": "时间\n", "通知.txt": "各科室\n"}))
+	o.ZIP = true
+	r, err := Pack(t.Context(), o)
+	if err != nil || r.Package != "" || len(r.Advice) != 1 || r.Advice[0].Path != "纪要10:30.txt" {
+		t.Errorf("Pack = %+v, %v; want no package, and the one name", r, err)
+	}
+}

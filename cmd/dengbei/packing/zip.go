@@ -2,6 +2,7 @@ package packing
 
 import (
 	"archive/zip"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +15,20 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/form"
 	"dengbei/registry/intake"
+	"dengbei/registry/zipname"
 )
+
+// unsafeInZIP stops a package with files that Windows could not unpack. They get no safe names here: those would be registered, and the
+// unit's catalogue would not have them.
+func (p *plan) unsafeInZIP() (advice []Advice) {
+	var names zipname.Names
+	for _, f := range p.files {
+		if names.File(f.Path) != f.Path {
+			advice = append(advice, Advice{Stops: true, Path: cmp.Or(p.origin[f.Path], f.Path), Text: both("zip_name")})
+		}
+	}
+	return advice
+}
 
 // compress puts the inspected package into one ZIP file, in a folder with the package's name, and reads that file back.
 func (o *Order) compress(ctx context.Context, w *workshop, p *plan) (form.Package, error) {
@@ -52,7 +66,7 @@ func (o *Order) writeZIP(ctx context.Context, w *workshop, p *plan, file string,
 	for i := range p.files {
 		done.BytesTotal += p.files[i].SizeBytes
 	}
-	folder := o.name() + "/"
+	folder := new(zipname.Names).Folder(o.name()) + "/"
 	for i := range p.files {
 		if err := store(ctx, w, out, folder, &p.files[i]); err != nil {
 			return fmt.Errorf("%s: %w", p.files[i].Path, err)

@@ -70,7 +70,7 @@ func (r *commands) dump(cmd *cobra.Command, repo *opened, top, found *browse.Fou
 	}
 	write := restore.WriteTar
 	if archive == "zip" {
-		write = restore.WriteZip
+		write = r.writeZip
 	}
 	missing, err := write(cmd.Context(), repo.Repository, found.Tree, filepath.Join("/", prefix), w)
 	for _, m := range missing {

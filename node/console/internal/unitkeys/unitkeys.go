@@ -18,6 +18,7 @@ import (
 
 	"dengbei/node/console/internal/widget"
 	"dengbei/node/identity"
+	"dengbei/registry/zipname"
 )
 
 // FromSeed returns the credential's key and the signing key.
@@ -44,6 +45,7 @@ func Archive(dir string, c *identity.Credential, key, signing crypto.Signer) ([]
 		return nil, fmt.Errorf("credential: %w", err)
 	}
 	var b bytes.Buffer
+	var names zipname.Names
 	archive := zip.NewWriter(&b)
 	for _, file := range []widget.File{
 		{Name: "client.crt", Content: certificates(append([]*x509.Certificate{c.Leaf, c.CA}, c.Former...)...)},
@@ -51,7 +53,7 @@ func Archive(dir string, c *identity.Credential, key, signing crypto.Signer) ([]
 		{Name: "signing.key", Content: pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: signingDER})},
 		{Name: "ca.crt", Content: certificates(c.CA)},
 	} {
-		header := &zip.FileHeader{Name: dir + "/" + file.Name, Modified: time.Now()}
+		header := &zip.FileHeader{Name: names.File(dir + "/" + file.Name), Modified: time.Now()}
 		header.SetMode(0o600)
 		w, err := archive.CreateHeader(header)
 		if err == nil {

@@ -21,6 +21,7 @@ import (
 	"dengbei/registry/restored"
 	names "dengbei/registry/transfer"
 	"dengbei/registry/typed"
+	"dengbei/registry/zipname"
 )
 
 const (
@@ -43,7 +44,7 @@ type tree struct {
 	now  time.Time
 
 	codes     map[string]item.ID // the item that has each code, by [typed.CodeKey]
-	taken     map[string]bool    // paths of files and folders, in lower case
+	paths     zipname.Names
 	files     []intake.File
 	sizeBytes int64
 	entries   [][]intake.Element // of the catalogue
@@ -51,7 +52,7 @@ type tree struct {
 }
 
 func newTree(w io.Writer, root string, bag bool, now time.Time) *tree {
-	return &tree{zip: zip.NewWriter(w), root: root, bag: bag, now: now, codes: map[string]item.ID{}, taken: map[string]bool{}}
+	return &tree{zip: zip.NewWriter(w), root: root, bag: bag, now: now, codes: map[string]item.ID{}}
 }
 
 // isEntry reports whether an item gets an entry in the catalogue, for which the standard wants content.
@@ -103,16 +104,6 @@ func (t *tree) folder(name string) string {
 	return plain(name)
 }
 
-// free reserves a path below a folder, with a number before the file's name if another has it.
-func (t *tree) free(folder, name string) string {
-	p := path.Join(folder, name)
-	for n := len(t.files); t.taken[strings.ToLower(p)]; n++ {
-		p = path.Join(folder, fmt.Sprint(n, "-", name))
-	}
-	t.taken[strings.ToLower(p)] = true
-	return p
-}
-
 // item writes an item's files and metadata. What gets no entry in the catalogue goes with its record.
 func (t *tree) item(id item.ID, it *item.Item, opening string, open opener) error {
 	if !isEntry(it) {
@@ -139,18 +130,18 @@ func (t *tree) item(id item.ID, it *item.Item, opening string, open opener) erro
 		for _, s := range segments[:len(segments)-1] {
 			inside = path.Join(inside, t.folder(s))
 		}
-		p := t.free(inside, plain(segments[len(segments)-1]))
+		p := t.paths.File(path.Join(inside, plain(segments[len(segments)-1])))
 		if err := t.copy(p, id.String(), f, open); err != nil {
 			return err
 		}
 		if len(it.Files) <= maxAttributes {
-			metadata.group("电子属性", intake.Element{Name: "计算机文件名", Value: strings.TrimPrefix(p, folder+"/")},
+			metadata.group("电子属性", intake.Element{Name: "计算机文件名", Value: strings.TrimPrefix(p, t.paths.Folder(folder)+"/")},
 				intake.Element{Name: "计算机文件大小", Value: strconv.FormatInt(f.SizeBytes, 10)})
 		}
 	}
 	metadata.end(names.MetadataElement)
 	t.entries = append(t.entries, t.entry(id, it, opening))
-	return t.document(path.Join(folder, names.MetadataFile), metadata.bytes())
+	return t.document(t.paths.File(path.Join(folder, names.MetadataFile)), metadata.bytes())
 }
 
 func classOf(it *item.Item) string {
@@ -214,7 +205,7 @@ func (t *tree) describe(id item.ID, it *item.Item, opening string) []intake.Elem
 
 // accompanying writes a file of a record that belongs to no entry. Its folders are left out, so that no reader takes it for a package.
 func (t *tree) accompanying(number string, f item.File, open opener) error {
-	return t.copy(t.free(path.Join(names.OtherFolder, number, "随附文件"), "原-"+plain(path.Base(f.Path))), number, f, open)
+	return t.copy(t.paths.File(path.Join(names.OtherFolder, number, "随附文件", "原-"+plain(path.Base(f.Path)))), number, f, open)
 }
 
 // copy writes a registered file. It fails unless the content has the registered digests.
@@ -249,7 +240,7 @@ func (s source) Read(b []byte) (int, error) {
 }
 
 func (t *tree) other(name string, content []byte) error {
-	return t.document(path.Join(names.OtherFolder, name), content)
+	return t.document(t.paths.File(path.Join(names.OtherFolder, name)), content)
 }
 
 func (t *tree) document(name string, content []byte) error {

@@ -1,0 +1,38 @@
+package integration
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+
+	"dengbei/registry/intake"
+	"dengbei/registry/restored"
+	"dengbei/registry/zipname"
+)
+
+func TestZipNamesAreSafeOnWindows(t *testing.T) {
+	var names zipname.Names
+	seen := map[string]bool{}
+	place := func(wanted string, kept bool) {
+		t.Helper()
+		got := names.File(wanted)
+		if (got == wanted) != kept || seen[strings.ToUpper(got)] || intake.CheckPath(got) != nil || intake.PathWarnings(got) != nil {
+			t.Errorf("File(%q) = %q; want a new and safe name, kept: %t", wanted, got, kept)
+		}
+		seen[strings.ToUpper(got)] = true
+	}
+
+	for _, name := range []string{"A.txt", "卷/正文.pdf", "d/1", "d/2"} {
+		place(name, true)
+	}
+	for _, name := range []string{"a.txt", "con.txt", "aux/1", "10:30", "end.", `a\b`, "../x", "/x", "D/3", "d", "A.txt/x", "\xff", strings.Repeat("n", 300)} {
+		place(name, false)
+	}
+	if list, err := restored.ParseMapping(bytes.NewReader(restored.FormatMapping(names.Renamed())), 100); err != nil || len(list) != 13 {
+		t.Errorf("the mapping has %d lines, %v; want 13 that a verifier accepts", len(list), err)
+	}
+
+	for range 4 {
+		place("A.txt", false)
+	}
+}

@@ -1,0 +1,72 @@
+// Package zipname is the one rule for names in ZIP files: a name that Windows refuses, or takes for an earlier one, gets a safe name of
+// package restored.
+package zipname
+
+import (
+	"path"
+	"strconv"
+	"strings"
+
+	"dengbei/registry/intake"
+	"dengbei/registry/restored"
+)
+
+// Names gives out the names of one ZIP file. Paths are relative and slash separated. The zero value is ready for use.
+type Names struct {
+	folders map[string]string // where each lies, by the path that was asked for
+	taken   map[string]bool   // in upper case, as Windows compares them
+	renamed []restored.Rename
+}
+
+// File returns the path of a new file. No two calls give the same, whatever the case.
+func (n *Names) File(wanted string) string {
+	actual := n.reserve(wanted)
+	if actual != wanted {
+		n.renamed = append(n.renamed, restored.Rename{Path: actual, Registered: wanted})
+	}
+	return actual
+}
+
+// Folder returns the path of a folder, which is the same each time.
+func (n *Names) Folder(wanted string) string {
+	actual, known := n.folders[wanted]
+	if !known {
+		actual = n.reserve(wanted)
+		n.folders[wanted] = actual
+	}
+	return actual
+}
+
+// Renamed returns the files that did not get the paths that were asked for.
+func (n *Names) Renamed() []restored.Rename { return n.renamed }
+
+func (n *Names) reserve(wanted string) string {
+	if n.taken == nil {
+		n.folders, n.taken = map[string]string{}, map[string]bool{}
+	}
+	folder, name := path.Split(wanted)
+	if folder != "" {
+		folder = n.Folder(strings.TrimSuffix(folder, "/")) + "/"
+	}
+
+	if intake.CheckPath(name) == nil && intake.PathWarnings(name) == nil && n.take(folder+name) {
+		return folder + name
+	}
+	safe := restored.SafeNames(name)
+	for _, name := range safe {
+		if n.take(folder + name) {
+			return folder + name
+		}
+	}
+	for i := len(n.taken); ; i++ { // no more can be taken than there are
+		if numbered := folder + strconv.Itoa(i) + "-" + safe[0]; n.take(numbered) {
+			return numbered
+		}
+	}
+}
+
+func (n *Names) take(name string) (free bool) {
+	key := strings.ToUpper(name)
+	free, n.taken[key] = !n.taken[key], true
+	return free
+}
