@@ -56,7 +56,7 @@ func agentCheckCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			warnIfWritable(a, args[0])
+			warnIfWritable(a, trustedFiles(args[0], c.Jobs)...)
 			v := struct {
 				OK   bool `json:"ok"`
 				Jobs int  `json:"jobs"`

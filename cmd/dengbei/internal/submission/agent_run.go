@@ -2,8 +2,11 @@ package submission
 
 import (
 	"context"
+	"errors"
+	"io/fs"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -82,7 +85,7 @@ func withAgent(ctx context.Context, a *cli.App, file string, work func(*agent.Ag
 		return err
 	}
 	defer ag.Close()
-	for _, warning := range writableByOthers(file) {
+	for _, warning := range writableByOthers(trustedFiles(file, c.Jobs)...) {
 		log.Warn("others can make the agent run commands", "why", inLanguage(a, warning))
 	}
 	if centre.client, err = rpc.Dial(ctx, rpc.Target{Address: c.Node, CredentialDir: c.Credential}); err != nil {
@@ -93,10 +96,16 @@ func withAgent(ctx context.Context, a *cli.App, file string, work func(*agent.Ag
 	return work(ag, log)
 }
 
-// writableByOthers returns a warning for a file, and for its directory, if other users can change it.
-func writableByOthers(file string) (warnings []*message.Message) {
-	for _, path := range []string{file, filepath.Dir(file)} {
-		if names, err := acl.OtherWriters(path); err != nil {
+// writableByOthers returns a warning for each file, and for its directory, if other users can change it.
+func writableByOthers(files ...string) (warnings []*message.Message) {
+	var paths []string
+	for _, file := range files {
+		paths = append(paths, file, filepath.Dir(file))
+	}
+	slices.Sort(paths)
+
+	for _, path := range slices.Compact(paths) {
+		if names, err := acl.OtherWriters(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			warnings = append(warnings, message.New("agent.rights_unknown", "path", path))
 		} else if len(names) > 0 {
 			warnings = append(warnings, message.New("agent.writable", "path", path, "list", strings.Join(names, ", ")))
@@ -105,8 +114,8 @@ func writableByOthers(file string) (warnings []*message.Message) {
 	return warnings
 }
 
-func warnIfWritable(a *cli.App, file string) {
-	for _, warning := range writableByOthers(file) {
+func warnIfWritable(a *cli.App, files ...string) {
+	for _, warning := range writableByOthers(files...) {
 		a.Note("%s", term.Safe(inLanguage(a, warning)))
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"dengbei/cmd/dengbei/agent"
 )
 
 func TestAgentLogIsBounded(t *testing.T) {
@@ -50,5 +52,26 @@ func TestAgentWarnsOfAConfigurationThatOthersCanChange(t *testing.T) {
 		if got := writableByOthers(file); (len(got) == 0) != (tt.want == "") || !bytes.Contains(fmt.Append(nil, got), []byte(tt.want)) {
 			t.Errorf("%v in %v: %v; want %q", tt.file, tt.dir, got, tt.want)
 		}
+	}
+}
+
+func TestAgentWarnsOfAScriptThatOthersCanChange(t *testing.T) {
+	dir := t.TempDir()
+	script := filepath.Join(dir, "my dump.sh")
+	if err := errors.Join(os.WriteFile(script, nil, 0o600), os.Chmod(script, 0o757), os.Chmod(dir, 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("PATH", dir)
+	warnings := func(e agent.Export) []byte {
+		return fmt.Append(nil, writableByOthers(trustedFiles(filepath.Join(dir, "agent.yaml"), []agent.Job{{}, {Export: &e}})...))
+	}
+
+	for _, command := range [][]string{{script}, {"my dump.sh"}, {"sh", script}, {"sqlplus", "@" + script}, {"sh", "-c", "'" + script + "' all"}} {
+		if got := warnings(agent.Export{Command: command}); bytes.Count(got, []byte(script+" (o+w)")) != 1 {
+			t.Errorf("%q: %s; want one warning of the script", command, got)
+		}
+	}
+	if got := warnings(agent.Export{Command: []string{"backup", script}, Collect: []string{script}}); string(got) != "[]" {
+		t.Errorf("the export's output: %s; want no warning", got)
 	}
 }
