@@ -70,8 +70,13 @@ func openingListCommand(a *cli.App) *cobra.Command {
 
 func printDecided(a *cli.App, r *nodepb.OpeningDecided) error {
 	return a.Print(struct {
-		Items uint32 `json:"items"`
-	}{r.GetItems()}, func(w io.Writer) {
+		Items   uint32 `json:"items"`
+		Pending bool   `json:"pending,omitempty"`
+	}{r.GetItems(), r.GetPending()}, func(w io.Writer) {
+		if r.GetPending() {
+			fmt.Fprintf(w, "this node no longer serves %d items; that is registered when there is a quorum\n", r.GetItems())
+			return
+		}
 		fmt.Fprintf(w, "registered for %d items; the next export follows it, but published copies cannot be recalled\n", r.GetItems())
 	})
 }

@@ -23,7 +23,8 @@ import (
 // servedView is the request for a reader, and what was written under it.
 type servedView struct {
 	Use       string     `json:"use"`
-	Opened    bool       `json:"opened"` // false: it waits for one of the approvers
+	Opened    bool       `json:"opened"`            // false: it waits for one of the approvers
+	Pending   bool       `json:"pending,omitempty"` // the registry gets it when there is a quorum
 	Approvers []string   `json:"approvers,omitempty"`
 	Files     []fileView `json:"files,omitempty"`
 }
@@ -53,11 +54,14 @@ written to a new directory DIR. Otherwise this makes an access request and says 
 		if err != nil {
 			return err
 		}
-		return a.Print(servedView{u.GetId(), u.GetOpened(), u.GetApprovers(), w.got.Files}, func(out io.Writer) {
+		return a.Print(servedView{u.GetId(), u.GetOpened(), u.GetPending(), u.GetApprovers(), w.got.Files}, func(out io.Writer) {
 			if !u.GetOpened() {
 				fmt.Fprintf(out, "request %s waits for %s\n", u.GetId(), term.Safe(strings.Join(u.GetApprovers(), " or ")))
 			}
 			w.list(out, target)
+			if u.GetPending() {
+				fmt.Fprintf(out, "request %s is kept at this node, and is registered when there is a quorum\n", u.GetId())
+			}
 		})
 	})
 	f := cmd.Flags()

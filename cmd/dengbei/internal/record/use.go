@@ -44,7 +44,8 @@ type useView struct {
 	Begun     uint32            `json:"begun"` // restores so far
 	Restores  []restoredUseView `json:"restores,omitempty"`
 	Approvers []string          `json:"approvers,omitempty"`
-	Opened    bool              `json:"opened,omitempty"` // its items are, so nobody approved it
+	Opened    bool              `json:"opened,omitempty"`  // its items are, so nobody approved it
+	Pending   bool              `json:"pending,omitempty"` // it was served without a quorum, and the registry does not have it yet
 }
 
 // restoredUseView is what is registered of one restore.
@@ -82,6 +83,7 @@ func useOf(u *nodepb.Use) useView {
 		Requested: term.Instant(u.GetRequestedAtMillis()), Decided: term.Instant(u.GetDecidedAtMillis()), DecidedBy: u.GetDecidedBy(),
 		Reason: u.GetReason(),
 		Until:  term.Instant(u.GetUntilMillis()), Most: u.GetMostRestores(), Begun: u.GetBegun(), Approvers: u.GetApprovers(), Opened: u.GetOpened(),
+		Pending: u.GetPending(),
 	}
 	for _, r := range u.GetRestores() {
 		v.Restores = append(v.Restores, restoredUseOf(r))
@@ -103,6 +105,9 @@ func (v useView) text(w io.Writer) {
 		fmt.Fprintln(w, "decided\tby no officer: the items are opened (开放)")
 	case v.Decided != "":
 		fmt.Fprintf(w, "decided\t%s on %s %s\n", term.Safe(v.DecidedBy), v.Decided, term.Safe(v.Reason))
+	}
+	if v.Pending {
+		fmt.Fprintln(w, "registry\tgets it when there is a quorum")
 	}
 	if v.Until != "" {
 		fmt.Fprintf(w, "good until\t%s, %d of %d restores have begun\n", v.Until, v.Begun, v.Most)
@@ -225,32 +230,6 @@ func useRefuseCommand(a *cli.App) *cobra.Command {
 		},
 	})
 	cmd.Flags().StringVar(&req.Reason, "reason", "", "`REASON` as the one who asked reads it (required); sealed")
-	return cmd
-}
-
-func useListCommand(a *cli.App) *cobra.Command {
-	q := &nodepb.ListUsesRequest{}
-	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
-		Use:   "list",
-		Short: "who asked for which records, and what was decided",
-		Args:  cobra.NoArgs,
-	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
-		all, err := cli.ListAll(ctx, c.Uses.List, q, &q.After, (*nodepb.ListUsesReply).GetUses, useOf)
-		if err != nil {
-			return fmt.Errorf("list requests for use: %w", err)
-		}
-		v := struct {
-			Uses []useView `json:"uses"`
-		}{all}
-		return a.Print(v, func(w io.Writer) {
-			fmt.Fprintln(w, "REQUEST\tSTATE\tREQUESTED\tBY\tRECIPIENT\tPURPOSE\tFOR")
-			for _, u := range v.Uses {
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%s\n", u.ID, u.State, u.Requested, term.Safe(u.By), term.Safe(u.Recipient),
-					term.Safe(u.Purpose), term.Safe(u.What))
-			}
-		})
-	})
-	cmd.Flags().BoolVar(&q.Waiting, "waiting", false, "only those that wait for a decision")
 	return cmd
 }
 

@@ -97,7 +97,7 @@ func (s *Service) DueApproved(ctx context.Context, now time.Time) (items []*node
 	})
 	caller := rpc.CallerOf(ctx).Subject
 	for _, u := range unused {
-		if v, ok := s.shownUse(caller, u); ok && v.GetBy() == call.AskerOf(caller) && v.GetState() == "approved" && !v.GetOpened() {
+		if v, ok := s.shownUse(caller, knownUse{Use: u}); ok && v.GetBy() == call.AskerOf(caller) && v.GetState() == "approved" && !v.GetOpened() {
 			item := &nodepb.DueItem{Kind: "approval", Subject: v.GetId(), Title: v.GetRequest().GetPurpose(), SinceMillis: v.GetDecidedAtMillis()}
 			item.UntilMillis = v.GetUntilMillis()
 			items = append(items, call.Remind(item, message.New("due.use_approved")))

@@ -135,7 +135,7 @@ func (s ReadersServer) Check(ctx context.Context, req *nodepb.CheckReaderRequest
 	if len(req.GetItems()) > use.MaxItems {
 		return nil, message.New("use.no_items").Wrap(rpc.ErrInvalid)
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil { // an opening may just have been withdrawn
+	if _, err := s.ledger.TryAwait(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil { // an opening may just have been withdrawn
 		return nil, err
 	}
 	found, err := s.forReader(ctx, req.GetItems())
@@ -161,6 +161,10 @@ func (s ReadersServer) Serve(ctx context.Context, req *nodepb.ServeReaderRequest
 	if err != nil {
 		return nil, err
 	}
+	stale, err := s.ledger.TryAwait(ctx, nodepb.ReadLevel_LINEARIZABLE)
+	if err != nil {
+		return nil, err
+	}
 	closed := slices.IndexFunc(checked.GetItems(), func(x *nodepb.Item) bool { return !x.GetOpened() })
 	switch {
 	case len(checked.GetItems()) == 0:
@@ -169,6 +173,8 @@ func (s ReadersServer) Serve(ctx context.Context, req *nodepb.ServeReaderRequest
 		return nil, message.New("use.limited_account", "item", checked.GetItems()[closed].GetId()).Wrap(rpc.ErrDenied)
 	case closed >= 0 && len(checked.GetApprovers()) == 0:
 		return nil, message.New("use.no_approver").Wrap(rpc.ErrState)
+	case closed >= 0 && stale != nil:
+		return nil, message.New("use.no_quorum", "item", checked.GetItems()[closed].GetId()).Wrap(rpc.ErrNoLeader)
 	}
 	r := &nodepb.UseRequest{
 		Id: req.GetId(), Selection: &nodepb.Selection{}, Recipient: req.GetRecipient(), Purpose: req.GetPurpose(),
@@ -177,6 +183,10 @@ func (s ReadersServer) Serve(ctx context.Context, req *nodepb.ServeReaderRequest
 	for _, x := range checked.GetItems() {
 		r.Selection.Items = append(r.Selection.Items, x.GetId())
 	}
+	if stale != nil {
+		return s.serveLocally(ctx, r)
+	}
+
 	if _, err := (UsesServer{Service: s.Service}).Request(ctx, r); err != nil {
 		return nil, err
 	}
@@ -184,14 +194,57 @@ func (s ReadersServer) Serve(ctx context.Context, req *nodepb.ServeReaderRequest
 	if err != nil {
 		return nil, err
 	}
-	if a.by != call.AskerOf(rpc.CallerOf(ctx).Subject) || !proto.Equal(a.request, r) { // the registry keeps the first request of an ID
-		return nil, message.New("use.id_taken").Wrap(rpc.ErrState)
+	if err := a.checkSame(ctx, r); err != nil {
+		return nil, err
 	}
 	if closed >= 0 || a.GetDecision() != nil {
 		return s.view(ctx, a.GetId())
 	}
-	return s.decide(ctx, &registrypb.DecideUse{
+	return s.decide(ctx, a.openedDecision(time.Now()), keyring.Hidden{Fields: map[string]string{sealedOpened: "yes"}})
+}
+
+// serveLocally is the rest of [ReadersServer.Serve] without a quorum, for items that are all opened.
+func (s *Service) serveLocally(ctx context.Context, r *nodepb.UseRequest) (*nodepb.Use, error) {
+	a, err := s.newRequest(ctx, r, nodepb.ReadLevel_LOCAL)
+	if err != nil {
+		return nil, err
+	}
+
+	s.deferring.Lock()
+	defer s.deferring.Unlock()
+	switch known, err := s.knownUse(a.GetId()); {
+	case err == nil:
+		if a, err = s.openUse(known.Use); err != nil {
+			return nil, err
+		}
+	case !errors.Is(err, registry.ErrNotFound):
+		return nil, err
+	}
+	if err := a.checkSame(ctx, r); err != nil {
+		return nil, err
+	}
+
+	if a.GetDecision() == nil {
+		if err := s.keepOpened(a); err != nil {
+			return nil, err
+		}
+	}
+	return s.view(ctx, a.GetId())
+}
+
+// checkSame refuses another request with the same ID, of which the first is kept.
+func (a *asked) checkSame(ctx context.Context, r *nodepb.UseRequest) error {
+	if a.by != call.AskerOf(rpc.CallerOf(ctx).Subject) || !proto.Equal(a.request, r) {
+		return message.New("use.id_taken").Wrap(rpc.ErrState)
+	}
+	return nil
+}
+
+func (a *asked) isOpened() bool { return a.decision.Fields[sealedOpened] != "" }
+
+func (a *asked) openedDecision(now time.Time) *registrypb.DecideUse {
+	return &registrypb.DecideUse{
 		Id: a.GetId(), Centre: a.GetCentre(), Approved: true, DecidedBy: a.account(openedDecider),
-		UntilMillis: time.Now().Add(openedValid).UnixMilli(), Restores: openedRestores,
-	}, keyring.Hidden{Fields: map[string]string{sealedOpened: "yes"}})
+		UntilMillis: now.Add(openedValid).UnixMilli(), Restores: openedRestores,
+	}
 }

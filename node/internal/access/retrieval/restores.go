@@ -294,6 +294,9 @@ func (s *Service) begin(ctx context.Context, req *nodepb.RestoreRequest, g *gran
 		return r, s.outbox.Restore(r)
 	}
 	r.Use = g.use.GetId()
+	if g.use.isDeferred() {
+		return r, s.keepRestore(r)
+	}
 	_, err = s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutRestore{PutRestore: r}})
 	return r, err
 }

@@ -4,6 +4,7 @@ package retrieval
 
 import (
 	"log/slog"
+	"sync"
 
 	"dengbei/node/account"
 	"dengbei/node/config"
@@ -68,6 +69,8 @@ type Service struct {
 	accounts     *account.Store
 	search       *search.Service
 	opened       func(*registrypb.Record) (map[int]bool, error)
+
+	deferring sync.Mutex // held from looking at a request until it, or a restore under it, is in the outbox
 }
 
 // New returns the service.

@@ -16,7 +16,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -50,10 +49,13 @@ const (
 
 // asked is a request for use as this centre can open it.
 type asked struct {
-	*registrypb.Use
+	knownUse
 	by      string // account
 	seed    []byte
 	request *nodepb.UseRequest
+
+	decision keyring.Hidden // empty if there is none, or it cannot be opened
+	stale    error          // why it was read without a quorum
 }
 
 // unit returns whose records alone the request is about; empty for any.
@@ -74,7 +76,11 @@ func accountDigest(seed []byte, who string) []byte {
 
 func (s *Service) openUse(u *registrypb.Use) (*asked, error) {
 	hidden, err := s.keys.OpenHidden(u.GetRequest())
-	a := &asked{Use: u, by: hidden.Fields[ledger.EventBy], seed: hidden.Seed, request: &nodepb.UseRequest{}}
+	a := &asked{knownUse: knownUse{Use: u}, by: hidden.Fields[ledger.EventBy], seed: hidden.Seed, request: &nodepb.UseRequest{}}
+	if decision, err := s.keys.OpenHidden(u.GetDecision().GetSealed()); err == nil {
+		a.decision = decision
+		a.backdate()
+	}
 	if err == nil {
 		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal([]byte(hidden.Fields[sealedRequest]), a.request)
 	}
@@ -98,6 +104,21 @@ func (s *Service) signed(by string, r *nodepb.UseRequest) error {
 
 // Request registers a request of a unit for its own records, or of an officer in somebody's place.
 func (s UsesServer) Request(ctx context.Context, req *nodepb.UseRequest) (*nodepb.Use, error) {
+	a, err := s.newRequest(ctx, req, nodepb.ReadLevel_LINEARIZABLE)
+	if err != nil {
+		return nil, err
+	}
+
+	if known, _ := s.knownUse(a.GetId()); !known.pending { // the outbox registers that one
+		if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_RequestUse{RequestUse: a.Use}}); err != nil {
+			return nil, err
+		}
+	}
+	return s.view(ctx, a.GetId())
+}
+
+// newRequest checks a request against the registry as it is read at a level, and seals it.
+func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest, level nodepb.ReadLevel) (*asked, error) {
 	caller := rpc.CallerOf(ctx).Subject
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
@@ -119,7 +140,7 @@ func (s UsesServer) Request(ctx context.Context, req *nodepb.UseRequest) (*nodep
 	if err := s.asks.Ask(caller.String(), time.Now()); err != nil {
 		return nil, err
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	if err := s.ledger.Await(ctx, level); err != nil {
 		return nil, err
 	}
 	a := &asked{by: by, seed: make([]byte, tlog.SeedSize), request: req}
@@ -151,10 +172,8 @@ func (s UsesServer) Request(ctx context.Context, req *nodepb.UseRequest) (*nodep
 	if u.Request, err = s.keys.SealHidden(s.ledger.State(), keyring.Hidden{Seed: a.seed, Fields: map[string]string{ledger.EventBy: by, sealedRequest: string(text)}}); err != nil {
 		return nil, err
 	}
-	if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_RequestUse{RequestUse: u}}); err != nil {
-		return nil, err
-	}
-	return s.view(ctx, id)
+	a.Use = u
+	return a, nil
 }
 
 // Decide approves a request of somebody else, refuses it, or withdraws the approval.
@@ -215,8 +234,17 @@ func useID(text string) ([]byte, error) {
 	return id, nil
 }
 
-// find returns a request that the caller may see, as the registry has it now.
+// find returns a request that the caller may see, as the registry has it now. Only one for opened items does without a quorum.
 func (s *Service) find(ctx context.Context, text string) (*asked, error) {
+	a, err := s.findLocally(ctx, text)
+	if a != nil && a.stale != nil && !a.isOpened() {
+		return nil, a.stale
+	}
+	return a, err
+}
+
+// findLocally is [Service.find] for any request, as this node last knew it.
+func (s *Service) findLocally(ctx context.Context, text string) (*asked, error) {
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
@@ -224,19 +252,22 @@ func (s *Service) find(ctx context.Context, text string) (*asked, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+	stale, err := s.ledger.TryAwait(ctx, nodepb.ReadLevel_LINEARIZABLE)
+	if err != nil {
 		return nil, err
 	}
-	u, err := s.ledger.State().Use(s.cfg.Centre, id)
+	unknown := cmp.Or(stale, registry.ErrUnknownUse)
+	u, err := s.knownUse(id)
 	if errors.Is(err, registry.ErrNotFound) {
-		return nil, fmt.Errorf("request %s at centre %s: %w", text, s.cfg.Centre, registry.ErrUnknownUse)
+		return nil, fmt.Errorf("request %s at centre %s: %w", text, s.cfg.Centre, unknown)
 	}
 	if err != nil {
 		return nil, err
 	}
-	a, err := s.openUse(u)
+	a, err := s.openUse(u.Use)
+	a.knownUse, a.stale = u, stale
 	if !a.visible(rpc.CallerOf(ctx).Subject) {
-		return nil, fmt.Errorf("request %s at centre %s: %w", text, s.cfg.Centre, registry.ErrUnknownUse)
+		return nil, fmt.Errorf("request %s at centre %s: %w", text, s.cfg.Centre, unknown)
 	}
 	return a, err
 }
@@ -248,7 +279,7 @@ func (a *asked) visible(caller identity.Subject) bool {
 
 // view shows a request after it has changed.
 func (s *Service) view(ctx context.Context, id []byte) (*nodepb.Use, error) {
-	u, err := s.ledger.State().Use(s.cfg.Centre, id)
+	u, err := s.knownUse(id)
 	if err != nil {
 		return nil, fmt.Errorf("it is registered, and this replica does not know it yet; ask for it by its ID %x: %w: %w", id, rpc.ErrOutcomeUnknown,
 			err)
@@ -258,8 +289,8 @@ func (s *Service) view(ctx context.Context, id []byte) (*nodepb.Use, error) {
 }
 
 // shownUse returns what a caller may know of a request, and whether it may know of it at all.
-func (s *Service) shownUse(caller identity.Subject, u *registrypb.Use) (*nodepb.Use, bool) {
-	a, err := s.openUse(u)
+func (s *Service) shownUse(caller identity.Subject, u knownUse) (*nodepb.Use, bool) {
+	a, err := s.openUse(u.Use)
 	if !a.visible(caller) {
 		return nil, false
 	}
@@ -267,7 +298,7 @@ func (s *Service) shownUse(caller identity.Subject, u *registrypb.Use) (*nodepb.
 	v := &nodepb.Use{
 		Id: hex.EncodeToString(u.GetId()), By: a.by, RequestedAtMillis: u.GetRequestedAtMillis(), ExpiresAtMillis: u.GetExpiresAtMillis(),
 		DecidedAtMillis: d.GetDecidedAtMillis(),
-		UntilMillis:     d.GetUntilMillis(), MostRestores: d.GetRestores(), Begun: u.GetRestores(),
+		UntilMillis:     d.GetUntilMillis(), MostRestores: d.GetRestores(), Begun: u.GetRestores(), Pending: u.pending,
 	}
 	if err == nil {
 		v.Request = proto.CloneOf(a.request)
@@ -283,16 +314,14 @@ func (s *Service) shownUse(caller identity.Subject, u *registrypb.Use) (*nodepb.
 		v.State = "refused"
 	case u.GetRestores() >= d.GetRestores():
 		v.State = "used-up"
-	case s.notSuspended(u) != nil:
+	case s.notSuspended(u.Use) != nil:
 		v.State = "suspended"
 	default:
 		v.State = "approved"
 	}
-	if hidden, err := s.keys.OpenHidden(d.GetSealed()); err == nil {
-		v.DecidedBy, v.Reason = hidden.Fields[ledger.EventBy], hidden.Fields[ledger.EventNote]
-		if v.Opened = hidden.Fields[sealedOpened] != ""; hidden.Fields[sealedWithdrawn] != "" {
-			v.State = "withdrawn"
-		}
+	v.DecidedBy, v.Reason = a.decision.Fields[ledger.EventBy], a.decision.Fields[ledger.EventNote]
+	if v.Opened = a.isOpened(); a.decision.Fields[sealedWithdrawn] != "" {
+		v.State = "withdrawn"
 	}
 	if !v.GetOpened() && (v.GetState() == "open" || v.GetState() == "approved") {
 		v.Approvers = s.approvers(a.by)
@@ -315,44 +344,13 @@ func paged(limit uint32, after string, since int64) (int, []byte, error) {
 	return int(cmp.Or(limit, call.DefaultPageSize)), nil, nil
 }
 
-// List returns requests, oldest first, a page at a time.
-func (s UsesServer) List(ctx context.Context, req *nodepb.ListUsesRequest) (*nodepb.ListUsesReply, error) {
-	caller := rpc.CallerOf(ctx).Subject
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
-		return nil, err
-	}
-	limit, after, err := paged(req.GetLimit(), req.GetAfter(), req.GetSinceMillis())
-	if err == nil {
-		err = s.ledger.Await(ctx, nodepb.ReadLevel_LEADER)
-	}
-	if err != nil {
-		return nil, err
-	}
-	reply, looked := &nodepb.ListUsesReply{Approvers: s.approvers(call.AskerOf(caller))}, 0
-	err = s.ledger.State().Uses(s.cfg.Centre, after, req.GetWaiting(), func(u *registrypb.Use) bool {
-		if looked++; len(reply.GetUses()) == limit || looked > verification.MostLookedAt || ctx.Err() != nil {
-			reply.NextAfter = hex.EncodeToString(after)
-			return false
-		}
-		after = u.GetId()
-		if v, ok := s.shownUse(caller, u); ok && (!req.GetWaiting() || v.GetState() == "open") {
-			reply.Uses = append(reply.Uses, v)
-		}
-		return true
-	})
-	for _, v := range reply.GetUses() {
-		s.describeRecords(ctx, v, 1)
-	}
-	return reply, errors.Join(err, ctx.Err())
-}
-
 // Show returns a request with what was restored under it.
 func (s UsesServer) Show(ctx context.Context, req *nodepb.ShowUseRequest) (*nodepb.Use, error) {
-	u, err := s.find(ctx, req.GetId())
+	u, err := s.findLocally(ctx, req.GetId())
 	if u == nil {
 		return nil, err
 	}
-	v, _ := s.shownUse(rpc.CallerOf(ctx).Subject, u.Use)
+	v, _ := s.shownUse(rpc.CallerOf(ctx).Subject, u.knownUse)
 	s.describeItems(ctx, v)
 	s.describeRecords(ctx, v, use.MaxNumbers)
 	refunds, err := s.ledger.State().Refunds(u.Use)
@@ -365,6 +363,9 @@ func (s UsesServer) Show(ctx context.Context, req *nodepb.ShowUseRequest) (*node
 		}
 		return len(v.GetRestores()) < int(u.GetRestores())+len(refunds) && ctx.Err() == nil
 	})
+	for _, r := range u.restores {
+		v.Restores = append(v.Restores, s.restoredOf(r))
+	}
 	return v, errors.Join(err, ctx.Err())
 }
 

@@ -166,7 +166,7 @@ func (s *Service) approvedFor(ctx context.Context, by string) (own []*asked, _ e
 		return nil, err
 	}
 	for _, u := range usable {
-		if a, err := s.openUse(u); err == nil && a.by == by {
+		if a, err := s.openUse(u); err == nil && a.by == by && s.usable(a.Use) { // it may be backdated
 			own = append(own, a)
 		}
 	}

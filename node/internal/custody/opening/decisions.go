@@ -2,6 +2,7 @@ package opening
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -84,6 +85,9 @@ func (s *Service) decidable(ctx context.Context, req *nodepb.DecideOpeningReques
 	if err := checkBatch(ids, req.GetReason()); err != nil {
 		return nil, err
 	}
+	if err := s.admit(ctx); err != nil {
+		return nil, err
+	}
 	found, err := s.find(ctx, &nodepb.ListOpeningsRequest{Ids: ids})
 	if err != nil {
 		return nil, err
@@ -119,14 +123,20 @@ func (s Server) Decide(ctx context.Context, req *nodepb.DecideOpeningRequest) (*
 		of := reviewed{e.GetSeq(), e.corrections}
 		byRecord[of] = append(byRecord[of], e.id.Ordinal)
 	}
-	return s.register(ctx, byRecord, req.GetDecision(), req.GetReason())
+
+	commands, err := s.eventsOf(ctx, byRecord, req.GetDecision(), req.GetReason())
+	if err != nil {
+		return nil, err
+	}
+	return &nodepb.OpeningDecided{Items: uint32(len(found))}, s.register(ctx, commands)
 }
 
 // Withdraw implements [nodepb.OpeningsServer].
 func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest) (*nodepb.OpeningDecided, error) {
 	s.deciding.Lock()
 	defer s.deciding.Unlock()
-	if err := s.admit(ctx); err != nil {
+	quorum, err := s.admitLocally(ctx)
+	if err != nil {
 		return nil, err
 	}
 	if err := checkBatch(req.GetIds(), req.GetReason()); err != nil {
@@ -149,12 +159,29 @@ func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest
 		of := reviewed{record: rec.GetSeq()}
 		byRecord[of] = append(byRecord[of], id.Ordinal)
 	}
-	return s.register(ctx, byRecord, stateClosed, req.GetReason())
+
+	commands, err := s.eventsOf(ctx, byRecord, stateClosed, req.GetReason())
+	if err != nil {
+		return nil, err
+	}
+	for _, c := range commands { // first, so that the counter stops whatever comes of the proposal
+		if err := s.events.Keep(c); err != nil {
+			return nil, err
+		}
+	}
+
+	reply := &nodepb.OpeningDecided{Items: uint32(len(req.GetIds())), Pending: !quorum}
+	if quorum {
+		err = s.register(ctx, commands)
+	}
+	if errors.Is(err, rpc.ErrNoLeader) || errors.Is(err, rpc.ErrOutcomeUnknown) {
+		reply.Pending, err = true, nil
+	}
+	return reply, err
 }
 
-// register makes one event for each record.
-func (s *Service) register(ctx context.Context, byRecord map[reviewed][]int, state, reason string) (*nodepb.OpeningDecided, error) {
-	reply := &nodepb.OpeningDecided{}
+// eventsOf makes one event for each record.
+func (s *Service) eventsOf(ctx context.Context, byRecord map[reviewed][]int, state, reason string) ([]*registrypb.Command, error) {
 	var commands []*registrypb.Command
 	for of, ordinals := range byRecord {
 		note := message.New("note.opening_closed", "n", strconv.Itoa(len(ordinals)))
@@ -166,9 +193,12 @@ func (s *Service) register(ctx context.Context, byRecord map[reviewed][]int, sta
 		if err != nil {
 			return nil, err
 		}
-		reply.Items += uint32(len(ordinals))
 		commands = append(commands, command)
 	}
+	return commands, nil
+}
+
+func (s *Service) register(ctx context.Context, commands []*registrypb.Command) error {
 	outcomes, err := s.c.Ledger.Propose(ctx, commands...)
 	for _, o := range outcomes {
 		if err == nil {
@@ -179,5 +209,5 @@ func (s *Service) register(ctx context.Context, byRecord map[reviewed][]int, sta
 	case s.wake <- struct{}{}:
 	default:
 	}
-	return reply, err
+	return err
 }

@@ -131,9 +131,6 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 
 // find returns up to one more entry than a page takes.
 func (s *Service) find(ctx context.Context, req *nodepb.ListOpeningsRequest) (found []entry, _ error) {
-	if err := s.admit(ctx); err != nil {
-		return nil, err
-	}
 	after, err := item.ParseID(req.GetAfter())
 	if err != nil && req.GetAfter() != "" || len(req.GetIds()) > batchSize || !slices.Contains([]string{"", stateDue, stateEarly, stateOpened, stateClosed}, req.GetState()) {
 		return nil, fmt.Errorf("want a state of due, early, opened or closed, and at most %d IDs of items: %w", batchSize, rpc.ErrInvalid)
@@ -202,6 +199,9 @@ func (s *Service) view(ctx context.Context, e entry) *nodepb.OpeningItem {
 
 // List implements [nodepb.OpeningsServer].
 func (s Server) List(ctx context.Context, req *nodepb.ListOpeningsRequest) (*nodepb.ListOpeningsReply, error) {
+	if _, err := s.admitLocally(ctx); err != nil {
+		return nil, err
+	}
 	found, err := s.find(ctx, req)
 	if err != nil {
 		return nil, err

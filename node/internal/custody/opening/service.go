@@ -51,7 +51,7 @@ type Service struct {
 
 // New returns the service. It reminds of nothing before its job has run.
 func New(c Config) *Service {
-	events := ledger.SignedEvents[decision]{Outbox: c.Outbox, Keys: c.Keys, Kind: life.OpeningDecided, Domain: "dengbei/opening/v1"}
+	events := ledger.SignedEvents[decision]{Outbox: c.Outbox, Keys: c.Keys, Kind: life.OpeningDecided, Domain: "dengbei/opening/v1", Local: true}
 	return &Service{c: c, events: events, wake: make(chan struct{}, 1)}
 }
 
@@ -80,6 +80,15 @@ func (s *Service) admit(ctx context.Context) error {
 		return err
 	}
 	return s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE)
+}
+
+// admitLocally is [Service.admit] for what opens nothing, and so needs no quorum. It reports whether there is one.
+func (s *Service) admitLocally(ctx context.Context) (quorum bool, _ error) {
+	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
+		return false, err
+	}
+	stale, err := s.c.Ledger.TryAwait(ctx, nodepb.ReadLevel_LINEARIZABLE)
+	return stale == nil, err
 }
 
 // Preconditions returns the checks of the methods that need two officers.

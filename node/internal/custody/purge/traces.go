@@ -153,7 +153,7 @@ func isGone(rec *registrypb.Record, err error) bool {
 // quotingTexts returns the access requests, restores, verifications, drill reports and appraisals that name a record and quote a title
 // or a file name of it. If its items cannot be read, naming it is enough.
 func (s *Service) quotingTexts(ctx context.Context, rec *registrypb.Record) ([]*registrypb.PurgedText, error) {
-	if _, err := s.c.Outbox.Some(ctx); err != nil { // a restore may still wait there
+	if err := s.c.Outbox.Flush(ctx); err != nil { // a request or a restore may still wait there
 		return nil, err
 	}
 	if err := s.c.Repositories.CatchUp(ctx); err != nil {

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -78,10 +77,7 @@ func (j *Outbox) Note(kind life.Event, about *registrypb.Event, by, note string)
 		j.log.Error(message.New("logged.event_unsaved").Text, "event", string(kind), "centre", j.centre, "seq", about.GetSeq(), "repository", about.GetRepository(), "err", err)
 		return
 	}
-	select {
-	case j.wake <- struct{}{}:
-	default:
-	}
+	j.wakeJob()
 }
 
 // Fill gives an event everything but what it is about. One that may come again has its ID and its time already.
@@ -136,10 +132,7 @@ func (j *Outbox) Restore(r *registrypb.Restore) error {
 	if err != nil {
 		return fmt.Errorf("restore %x: %w", r.GetId(), err)
 	}
-	select {
-	case j.wake <- struct{}{}:
-	default:
-	}
+	j.wakeJob()
 	return nil
 }
 
@@ -162,6 +155,13 @@ func commandIn(name string, b []byte) (*registrypb.Command, error) {
 	if strings.HasSuffix(name, RestoreBegan) || strings.HasSuffix(name, RestoreEnded) {
 		r := &registrypb.Restore{}
 		return &registrypb.Command{Kind: &registrypb.Command_PutRestore{PutRestore: r}}, proto.Unmarshal(b, r)
+	}
+	if strings.HasSuffix(name, useSuffix) {
+		u := &registrypb.Use{}
+		if err := proto.Unmarshal(b, u); err != nil || u.GetDecision() == nil {
+			return nil, errors.Join(err, registry.ErrMalformed)
+		}
+		return &registrypb.Command{Kind: &registrypb.Command_RequestUse{RequestUse: u}}, nil
 	}
 	e := &registrypb.Event{}
 	return &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: e}}, proto.Unmarshal(b, e)
@@ -205,16 +205,22 @@ func (j *Outbox) Some(ctx context.Context) (int, error) {
 		}
 		path := filepath.Join(j.dir, entry.Name())
 		b, err := os.ReadFile(path)
+		if errors.Is(err, fs.ErrNotExist) { // another run has registered it
+			continue
+		}
 		if err != nil {
 			return 0, fmt.Errorf("event: %w", err)
 		}
 		command, err := commandIn(entry.Name(), b)
 		if err != nil { // it must not hold up the others
 			j.log.Error(message.New("logged.event_damaged").Text, "event", entry.Name(), "err", err)
-			if err := os.Rename(path, filepath.Join(j.dir, ".damaged-"+entry.Name())); err != nil {
+			if err := os.Rename(path, filepath.Join(j.dir, damagedPrefix+entry.Name())); err != nil {
 				return 0, fmt.Errorf("event: %w", err)
 			}
 			continue
+		}
+		if command.GetRequestUse() != nil {
+			return 1, j.registerUse(ctx, outboxFile{path, command})
 		}
 		if isPass {
 			passes = append(passes, outboxFile{path, command})
@@ -241,22 +247,25 @@ func (j *Outbox) register(ctx context.Context, files []outboxFile) (int, error) 
 	if err != nil {
 		return 0, err
 	}
-	if slices.ContainsFunc(outcomes, func(o *nodepb.Outcome) bool { return o.GetReason() != "" }) {
-		if err := j.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil { // the cause may be an older member that is not known here yet
-			return 0, err
-		}
+	// The replica must have what a file says before that goes. And the cause of a refusal may be an older member that is not known here yet.
+	if err := j.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return 0, err
 	}
 	done := len(files)
 	for i, f := range files {
-		if err := OutcomeError(outcomes[i]); err != nil {
+		outcome, err := j.withoutUse(ctx, commands[i], outcomes[i])
+		if err != nil {
+			return 0, err
+		}
+		if err := OutcomeError(outcome); err != nil {
 			if errors.Is(err, registry.ErrLevel) || j.ledger.awaitsUpgrade(commands[i]) {
 				done--
 				continue
 			}
 			j.log.Error(message.New("logged.event_refused").Text, "event", filepath.Base(f.path), "err", err)
 		}
-		if err := os.Remove(f.path); err != nil {
-			return 0, fmt.Errorf("event: %w", err)
+		if err := removeRegistered(f); err != nil {
+			return 0, err
 		}
 	}
 	return done, nil

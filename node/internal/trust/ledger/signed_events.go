@@ -1,10 +1,12 @@
 package ledger
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"dengbei/node/internal/trust/keyring"
@@ -22,6 +24,31 @@ type SignedEvents[T any] struct {
 	Keys   *keyring.Keys
 	Kind   life.Event
 	Domain string // the first line of what is signed
+	Local  bool   // some count at this node before they are registered: see [SignedEvents.Keep]
+}
+
+// Keep durably stores an event of [SignedEvents.New], which then counts here and is registered when there is a quorum. It is lost with
+// this node's disk until then.
+func (s SignedEvents[T]) Keep(c *registrypb.Command) error {
+	defer s.Outbox.wakeJob()
+	return s.Outbox.keepAs(c.GetPutEvent(), decisionSuffix(s.Kind, c.GetPutEvent().GetSeq()))
+}
+
+// all returns the events of a record, oldest first. One that is being registered may come twice.
+func (s SignedEvents[T]) all(seq uint64) (events []*registrypb.Event, err error) {
+	var pending []*registrypb.Event
+	if s.Local {
+		if pending, err = s.Outbox.pendingEvents(s.Kind, seq); err != nil {
+			return nil, err
+		}
+	}
+
+	err = s.Outbox.ledger.State().RecordEvents(seq, []life.Event{s.Kind}, func(e *registrypb.Event) { events = append(events, e) })
+	if len(pending) > 0 {
+		events = append(events, pending...)
+		slices.SortStableFunc(events, func(a, b *registrypb.Event) int { return cmp.Compare(a.GetAtMillis(), b.GetAtMillis()) })
+	}
+	return events, err
 }
 
 func (s SignedEvents[T]) statement(origin string, e *registrypb.Event, text string) []byte {
@@ -31,8 +58,7 @@ func (s SignedEvents[T]) statement(origin string, e *registrypb.Event, text stri
 // Each visits those of a record, oldest first: each with its value, or with why it cannot be opened. It leaves out what is not signed.
 func (s SignedEvents[T]) Each(seq uint64, visit func(e *registrypb.Event, value *T, unopened error)) error {
 	state := s.Outbox.ledger.State()
-	var events []*registrypb.Event
-	err := state.RecordEvents(seq, []life.Event{s.Kind}, func(e *registrypb.Event) { events = append(events, e) })
+	events, err := s.all(seq)
 	if err != nil || len(events) == 0 {
 		return err
 	}
@@ -64,11 +90,12 @@ func (s SignedEvents[T]) Ready() error {
 func (s SignedEvents[T]) New(seq uint64, value T, by, note string) (*registrypb.Command, error) {
 	e := &registrypb.Event{Seq: seq, Id: make([]byte, 16), AtMillis: time.Now().UnixMilli()}
 	rand.Read(e.Id)
-	err := s.Outbox.ledger.State().RecordEvents(seq, []life.Event{s.Kind}, func(before *registrypb.Event) {
-		e.AtMillis = max(e.GetAtMillis(), before.GetAtMillis()+1)
-	})
+	earlier, err := s.all(seq)
 	if err != nil {
 		return nil, err
+	}
+	for _, before := range earlier {
+		e.AtMillis = max(e.GetAtMillis(), before.GetAtMillis()+1)
 	}
 	text, err := json.Marshal(value)
 	if err != nil {
