@@ -5,6 +5,7 @@ import (
 	"compress/gzip"
 	"encoding/base64"
 	"fmt"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -86,11 +87,11 @@ func TestAPartHasOnlyItsOwnScans(t *testing.T) {
 		part Part
 		want Extract
 	}{
-		{Part{Pages: 2, Own: Range{First: 2, Last: 2}}, Extract{Text: "水闸", Ranged: true, Scanned: 1}},
-		{Part{Pages: 2, Own: Range{First: 1, Last: 2}, Closed: []Range{{First: 2, Last: 2}}}, Extract{Text: "海塘", Ranged: true, Partial: true, Scanned: 2}},
-		{Part{Pages: 3, Own: Range{First: 2, Last: 3}}, Extract{Text: "海塘\n水闸", Scanned: 2}},
+		{Part{Pages: 2, Own: Range{First: 2, Last: 2}}, Extract{Text: "水闸", Ranged: true, Scanned: 1, PageEnds: []int{7}}},
+		{Part{Pages: 2, Own: Range{First: 1, Last: 2}, Closed: []Range{{First: 2, Last: 2}}}, Extract{Text: "海塘", Ranged: true, Partial: true, Scanned: 2, PageEnds: []int{7, 7}}},
+		{Part{Pages: 3, Own: Range{First: 2, Last: 3}}, Extract{Text: "海塘\n水闸", Scanned: 2, PageEnds: []int{7, 14}}},
 	} {
-		if got, err := r.Extract(t.Context(), "a.tif", bytes.NewReader(file), int64(len(file)), known, tt.part); err != nil || got != tt.want {
+		if got, err := r.Extract(t.Context(), "a.tif", bytes.NewReader(file), int64(len(file)), known, tt.part); err != nil || !reflect.DeepEqual(got, tt.want) {
 			t.Errorf("Extract(%+v) = %+v, %v; want %+v", tt.part, got, err, tt.want)
 		}
 	}

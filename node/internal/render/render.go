@@ -189,11 +189,7 @@ func (r *Renderer) ReadHeads(ctx context.Context, name string, content io.Reader
 }
 
 // View says which page to draw, and how.
-type View struct {
-	Page      int    // from 1
-	Large     bool   // twice the resolution
-	Watermark string // repeated across the page
-}
+type View = document.View
 
 // Page is one page of a file.
 type Page struct {
@@ -210,6 +206,8 @@ func (r *Renderer) Page(ctx context.Context, name string, content io.ReaderAt, s
 		return Page{}, err
 	case kind == document.Unknown:
 		return Page{}, ErrUnsupported
+	case kind == document.Image && v.Page != 1: // counting the pages of an item's scans needs no process
+		return Page{Pages: 1}, ErrNoPage
 	}
 	res, err := r.pages.do(ctx, request{Name: name, Kind: kind, SizeBytes: size, View: &v}, content)
 	return res.Page, err

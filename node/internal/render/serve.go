@@ -80,7 +80,7 @@ func answer(engine *document.Engine, p *parent, req request, f document.File) (r
 	var err error
 	if v := req.View; v != nil {
 		var page document.Page
-		page, err = engine.Page(f, v.Page, v.Large, v.Watermark)
+		page, err = engine.Page(f, *v)
 		res.Page = Page(page)
 	} else if req.Freeze && req.Kind == document.PDF {
 		res.Frozen, err = engine.FontUpdate(f)

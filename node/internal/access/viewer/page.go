@@ -31,16 +31,19 @@ type pageRequest interface {
 	GetLarge() bool
 }
 
-// subject is what the audit log says of a file.
+// subject is what the audit log says of a file, and how its page is drawn.
 type subject struct {
 	owner     string // the submission's ID or the record's number
 	reference string
 	sight     retrieval.Sight // zero outside records
+
+	itemPage int // the page's number in its item's document, if it was asked for as that
+	rotation int
+	copy     bool // for a reader
 }
 
-// show draws a page of a file that the caller may see, and closes files.
+// show draws a page of a file that the caller may see.
 func (s *Server) show(ctx context.Context, files *payload.Files, req pageRequest, of subject) (*nodepb.FilePageReply, error) {
-	defer files.Close()
 	caller := rpc.CallerOf(ctx)
 	reply := &nodepb.FilePageReply{
 		Page: max(1, req.GetPage(), uint32(of.sight.Page)), FirstPage: uint32(of.sight.First), LastPage: uint32(of.sight.Last),
@@ -51,7 +54,7 @@ func (s *Server) show(ctx context.Context, files *payload.Files, req pageRequest
 	}
 
 	page, err := s.draw(ctx, files, req.GetPath(), render.View{
-		Page: int(reply.GetPage()), Large: req.GetLarge(),
+		Page: int(reply.GetPage()), Large: req.GetLarge(), Rotation: of.rotation, Bare: of.copy,
 		Watermark: call.AskerOf(caller.Subject) + "  " + time.Now().In(beijing.Zone).Format(time.DateTime+" -07:00"),
 	})
 	reply.Pages = uint32(page.Pages)
@@ -72,6 +75,12 @@ func (s *Server) show(ctx context.Context, files *payload.Files, req pageRequest
 	if of.sight.Item != "" {
 		entry.Object += " item " + of.sight.Item
 	}
+	if of.itemPage > 0 {
+		entry.Object += fmt.Sprint(" item-page ", of.itemPage)
+	}
+	if of.copy {
+		entry.Object += " copy"
+	}
 	if err := s.c.Audit(entry); err != nil {
 		return nil, err
 	}
@@ -82,6 +91,7 @@ func (s *Server) show(ctx context.Context, files *payload.Files, req pageRequest
 // PageOf draws a page of files that are in no submission, and closes them. The caller has checked the right to see them. The audit log
 // names the file by its owner and its ordinal.
 func (s *Server) PageOf(ctx context.Context, files *payload.Files, req *nodepb.ImportPageRequest, owner string, ordinal int) (*nodepb.FilePageReply, error) {
+	defer files.Close()
 	return s.show(ctx, files, req, subject{owner: owner, reference: fmt.Sprint(ordinal)})
 }
 

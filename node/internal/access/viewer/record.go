@@ -14,7 +14,6 @@ import (
 	"dengbei/chunkstore/restore"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/storedbag"
@@ -168,16 +167,34 @@ func (s *Server) RecordPage(ctx context.Context, req *nodepb.RecordPageRequest) 
 	}
 
 	files := payload.Stored(ctx, bag, s.c.Node.Path())
-	sight, err := s.sight(ctx, rec, files, req)
-	if err != nil {
-		_ = files.Close() // they were only read
-		return nil, err
-	}
-	reply, err := s.show(ctx, files, req, subject{owner: rec.GetNumber(), reference: recordReference(hidden, req.GetPath()), sight: sight})
+	defer files.Close()
+	reply, err := s.pageOfRecord(ctx, rec, hidden, files, req)
 	if err == nil && len(differing) > 0 {
 		reply.Notes = append(reply.Notes, "conversion-differs")
 	}
 	return reply, err
+}
+
+// pageOfRecord draws a page of the file that a request names, or else of its item.
+func (s *Server) pageOfRecord(
+	ctx context.Context, rec *registrypb.Record, hidden keyring.Hidden, files *payload.Files, req *nodepb.RecordPageRequest,
+) (*nodepb.FilePageReply, error) {
+	switch id, _ := item.ParseID(req.GetItem()); {
+	case req.GetRotation()%90 != 0 || req.GetRotation() >= 360:
+		return nil, fmt.Errorf("rotation by %d degrees, want 0, 90, 180 or 270: %w", req.GetRotation(), rpc.ErrInvalid)
+	case req.GetPath() == "" && id.Record == rec.GetNumber():
+		return s.documentPage(ctx, hidden, files, req)
+	case req.GetCopy() || req.GetFind() != "":
+		return nil, fmt.Errorf("copy and find take an item of record %s, and no path: %w", rec.GetNumber(), rpc.ErrInvalid)
+	}
+
+	sight, err := s.sight(ctx, rec, files, req)
+	if err != nil {
+		return nil, err
+	}
+	return s.show(ctx, files, req, subject{
+		owner: rec.GetNumber(), reference: recordReference(hidden, req.GetPath()), sight: sight, rotation: int(req.GetRotation()),
+	})
 }
 
 // sight returns the page that a request means, if the caller may see it.
@@ -192,10 +209,7 @@ func (s *Server) sight(ctx context.Context, rec *registrypb.Record, files *paylo
 
 	check := s.c.Retrieval.Viewing(ctx, rec, req.GetUse(), nodepb.ReadLevel_LINEARIZABLE) // an approval may just have been withdrawn
 	return check.Page(req.GetPath(), id.Ordinal, int(req.GetPage()), func() (int, error) {
-		none, err := s.draw(ctx, files, req.GetPath(), render.View{Page: -1}) // which only counts
-		if problemOf(err) != "" {
-			err = nil
-		}
-		return none.Pages, err
+		pages, _, err := s.countPages(ctx, files, req.GetPath())
+		return pages, err
 	})
 }

@@ -37,9 +37,10 @@ type Config struct {
 // Server is the gRPC service Viewer. It is safe for concurrent use.
 type Server struct {
 	nodepb.UnimplementedViewerServer
-	c     Config
-	lists listCache
-	open  chan struct{} // a slot for each file that is open, which may be unpacked in memory or on disk
+	c      Config
+	lists  listCache
+	counts pageCounts
+	open   chan struct{} // a slot for each file that is open, which may be unpacked in memory or on disk
 }
 
 // New returns the service.

@@ -115,5 +115,6 @@ func (s *Server) SubmissionPage(ctx context.Context, req *nodepb.SubmissionPageR
 	}
 	open := func(name string) (payload.QuarantinedFile, error) { return s.c.Ingest.OpenFile(id, f.record, name) }
 	files := payload.Quarantined(ctx, open, s.c.Node.Path())
+	defer files.Close()
 	return s.show(ctx, files, req, subject{owner: id.Hex(), reference: submissionReference(f)})
 }

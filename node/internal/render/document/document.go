@@ -160,8 +160,17 @@ func (e *Engine) open(f File) (document, *flow, error) {
 	return doc, content, err
 }
 
-// Page draws a page, counted from 1.
-func (e *Engine) Page(f File, number int, large bool, watermark string) (page Page, err error) {
+// View says which page to draw, and how.
+type View struct {
+	Page      int    // from 1
+	Large     bool   // twice the resolution
+	Rotation  int    // clockwise: 0, 90, 180 or 270 degrees
+	Watermark string // repeated across the page
+	Bare      bool   // without the watermark and its strip
+}
+
+// Page draws a page.
+func (e *Engine) Page(f File, v View) (page Page, err error) {
 	defer blame(&err)
 	doc, err := e.paginate(f, &page.Notes)
 	if err != nil {
@@ -171,19 +180,22 @@ func (e *Engine) Page(f File, number int, large bool, watermark string) (page Pa
 	if page.Pages = doc.pages(); page.Pages == 0 {
 		return page, errors.New("it has no pages")
 	}
-	if number < 1 || number > page.Pages {
+	if v.Page < 1 || v.Page > page.Pages {
 		return page, ErrNoPage
 	}
 	pixels := pagePixels
-	if large {
+	if v.Large {
 		pixels *= 2
 	}
-	img, err := doc.draw(number-1, pixels, &page.Notes)
+	img, err := doc.draw(v.Page-1, pixels, &page.Notes)
 	if err != nil {
 		return page, err
 	}
-	img = e.watermark(img, watermark)
-	page.Notes.FontMissing = page.Notes.FontMissing || e.fonts().Lacks(watermark)
+	img = orient(img, map[int]uint32{90: 6, 180: 3, 270: 8}[v.Rotation]) // as Exif numbers them
+	if !v.Bare {
+		img = e.watermark(img, v.Watermark)
+		page.Notes.FontMissing = page.Notes.FontMissing || e.fonts().Lacks(v.Watermark)
+	}
 	page.JPEG, err = encode(img)
 	return page, err
 }

@@ -31,6 +31,9 @@ type Extract struct {
 
 	// The scanned pages; those of them that OCR has not read; and all pages that were not read in full, also illegible ones.
 	Scanned, Waiting, Unread int
+
+	// PageEnds has the offset in Text at which each page that was read ends, or one beyond Text. Running text and tables have none.
+	PageEnds []int
 }
 
 // extractor collects the text of a file and of the files inside it.
@@ -230,6 +233,9 @@ func (x *extractor) pages(doc document) []File {
 			body, x.muted, x.partial = "", false, true
 		}
 		bodies = append(bodies, pageText{body, strings.TrimSpace(x.text.String()[before:]) != strings.TrimSpace(joinLines(body))})
+		if len(x.names) == 0 {
+			x.result.PageEnds = append(x.result.PageEnds, x.text.Len())
+		}
 	}
 	x.result.Unread += end - first - len(bodies)
 	if x.write(acrossPages(bodies)); x.result.Ranged {

@@ -1,0 +1,223 @@
+package viewer
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+
+	"dengbei/node/internal/access/retrieval"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/render"
+	"dengbei/node/internal/store/payload"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/item"
+)
+
+// document is the files of an item as one caller reads them, with their pages numbered through.
+type document struct {
+	*Server
+	entry *itemlist.Entry
+	files *payload.Files
+	check *retrieval.ViewCheck
+
+	sections []section
+	pages    int
+}
+
+// section is the item's pages in one file. A file that cannot be shown has one page, which says why.
+type section struct {
+	file   item.File
+	before int // pages of the document
+	first  int // page of the file
+	pages  int
+	closed bool // as a whole, because of another item that has it too
+}
+
+// documentPage draws a page of the item that a request names.
+func (s *Server) documentPage(ctx context.Context, hidden keyring.Hidden, files *payload.Files, req *nodepb.RecordPageRequest) (*nodepb.FilePageReply, error) {
+	entry, err := s.c.Retrieval.Item(ctx, req.GetItem())
+	if err != nil {
+		return nil, err
+	}
+	var copied *nodepb.ReaderCopy
+	if req.GetCopy() {
+		if copied, err = s.c.Retrieval.ReaderCopy(ctx, req.GetUse(), entry); err != nil {
+			return nil, err
+		}
+	}
+
+	d := &document{Server: s, entry: entry, files: files, check: s.c.Retrieval.Viewing(ctx, entry.Record, req.GetUse(), nodepb.ReadLevel_LINEARIZABLE)}
+	if err := d.layOut(ctx); err != nil {
+		return nil, err
+	}
+
+	page, found := max(1, int(req.GetPage())), ""
+	if req.GetFind() != "" && req.GetPage() == 0 {
+		if page, found, err = d.find(ctx, req.GetFind()); err != nil {
+			return nil, err
+		}
+	}
+	reply, err := d.page(ctx, hidden, page, req)
+	if err != nil {
+		return nil, err
+	}
+	reply.Page, reply.Pages, reply.FirstPage, reply.LastPage = uint32(page), uint32(d.pages), 0, 0
+	reply.Found, reply.Copy = found, copied
+	return reply, nil
+}
+
+// layOut numbers the pages. It fails if the caller may not see one of the files.
+func (d *document) layOut(ctx context.Context) error {
+	if len(d.entry.Item.Files) == 0 {
+		return fmt.Errorf("item %s has no files: %w", d.entry.ID, rpc.ErrState)
+	}
+
+	for _, f := range inReadingOrder(d.entry.Item.Files) {
+		sight, err := d.sight(ctx, f, 0)
+		if err != nil {
+			return err
+		}
+
+		sec := section{file: f, before: d.pages, first: 1}
+		switch {
+		case sight.First > 0:
+			sec.first, sec.pages = sight.First, sight.Last-sight.First+1
+		case sight.Closed != nil:
+			sec.closed = true
+		default:
+			if sec.pages, err = d.count(ctx, f); err != nil {
+				return err
+			}
+		}
+		sec.pages = max(1, sec.pages)
+		d.sections, d.pages = append(d.sections, sec), d.pages+sec.pages
+	}
+	return nil
+}
+
+func (d *document) sight(ctx context.Context, f item.File, page int) (retrieval.Sight, error) {
+	return d.check.Page(f.FullPath(), d.entry.ID.Ordinal, page, func() (int, error) { return d.count(ctx, f) })
+}
+
+func (d *document) count(ctx context.Context, f item.File) (int, error) {
+	if pages, ok := d.counts.get(f); ok {
+		return pages, nil
+	}
+	pages, final, err := d.countPages(ctx, d.files, f.FullPath())
+	if final {
+		d.counts.put(f, pages)
+	}
+	return pages, err
+}
+
+// countPages returns 0 for a file that cannot be drawn. That is not final if a limit was the cause, as it may be on a busy machine.
+func (s *Server) countPages(ctx context.Context, files *payload.Files, path string) (pages int, final bool, _ error) {
+	none, err := s.draw(ctx, files, path, render.View{Page: -1})
+	if problem := problemOf(err); problem != "" {
+		return none.Pages, problem != "limit", nil
+	}
+	return none.Pages, false, err
+}
+
+// find returns the page with some words, and the API's word for how exact that is.
+func (d *document) find(ctx context.Context, words string) (page int, found string, _ error) {
+	var open []item.File
+	for _, sec := range d.sections {
+		if !sec.closed {
+			open = append(open, sec.file)
+		}
+	}
+	place, err := d.c.Search.Locate(ctx, d.entry.Record.GetSeq(), d.entry.ID.Ordinal, open, words)
+	i := slices.IndexFunc(d.sections, func(sec section) bool { return sec.file.FullPath() == place.Path })
+	if err != nil || i < 0 {
+		return 1, "nothing", err
+	}
+
+	sec, found := d.sections[i], "page"
+	if place.Page == 0 && sec.pages > 1 {
+		found = "file"
+	}
+	offset := min(max(0, place.Page-sec.first), sec.pages-1)
+	if sight, err := d.sight(ctx, sec.file, sec.first+offset); err != nil || sight.Closed != nil {
+		return 1, "nothing", err
+	}
+	return sec.before + offset + 1, found, nil
+}
+
+func (d *document) page(ctx context.Context, hidden keyring.Hidden, page int, req *nodepb.RecordPageRequest) (*nodepb.FilePageReply, error) {
+	i := slices.IndexFunc(d.sections, func(sec section) bool { return page <= sec.before+sec.pages })
+	if i < 0 {
+		return &nodepb.FilePageReply{Problem: problemOf(render.ErrNoPage), Detail: render.ErrNoPage.Error()}, nil
+	}
+	sec, path := d.sections[i], d.sections[i].file.FullPath()
+	sight, err := d.sight(ctx, sec.file, sec.first+page-sec.before-1)
+	if err != nil {
+		return nil, err
+	}
+	if sight.Item = d.entry.ID.String(); req.GetCopy() {
+		sight.Use = req.GetUse()
+	}
+
+	inFile := &nodepb.RecordPageRequest{Path: path, Page: uint32(sight.Page), Large: req.GetLarge()}
+	reply, err := d.show(ctx, d.files, inFile, subject{
+		owner: d.entry.Record.GetNumber(), reference: recordReference(hidden, path), sight: sight,
+		itemPage: page, rotation: int(req.GetRotation()), copy: req.GetCopy(),
+	})
+	if err != nil {
+		return nil, err
+	}
+	if len(reply.GetJpeg()) > 0 { // an Office file has other pages whenever its conversion fails
+		d.counts.put(sec.file, int(reply.GetPages()))
+	}
+	reply.Path = path
+	return reply, nil
+}
+
+var digits = regexp.MustCompile(`[0-9]+`)
+
+// inReadingOrder puts 2.jpg before 10.jpg. Files that are not simply sorted by path are in the order of their catalogue, and stay so.
+func inReadingOrder(files []item.File) []item.File {
+	if !slices.IsSortedFunc(files, func(a, b item.File) int { return cmp.Compare(a.FullPath(), b.FullPath()) }) {
+		return files
+	}
+
+	keys := make(map[item.File]string, len(files))
+	for _, f := range files {
+		keys[f] = digits.ReplaceAllStringFunc(f.FullPath(), func(number string) string {
+			number = strings.TrimLeft(number, "0")
+			return fmt.Sprintf("%04d%s", len(number), number)
+		})
+	}
+	return slices.SortedStableFunc(slices.Values(files), func(a, b item.File) int { return cmp.Compare(keys[a], keys[b]) })
+}
+
+// pageCounts keeps how many pages files have, so that turning a page opens only one.
+type pageCounts struct {
+	mu    sync.Mutex // guards known
+	known map[item.File]int
+}
+
+// maxCountedFiles bounds it at some 20 MB.
+const maxCountedFiles = 50_000
+
+func (c *pageCounts) get(f item.File) (int, bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	pages, ok := c.known[f]
+	return pages, ok
+}
+
+func (c *pageCounts) put(f item.File, pages int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.known == nil || len(c.known) == maxCountedFiles {
+		c.known = map[item.File]int{}
+	}
+	c.known[f] = pages
+}
