@@ -245,7 +245,10 @@ func (s *shift) serveReader(t *testing.T, id string) {
 	if len(packed.File) < 2 || packed.File[0].Name != id+".item-proof" {
 		t.Errorf("the reader gets %+v; want the proof and the files", packed.File)
 	}
-	b.click("a[href*='/print']").until(`document.querySelector(".printed img")?.naturalWidth > 1000`).look("item-print")
+	b.fill("[name=pages]", "1").click("form.copy button").until(`document.querySelector(".printed img")?.naturalWidth > 1000`).
+		sees("盖章处", "(stamp)").sees("王建国").look("item-print")
+	s.as(identity.Custodian, "items/"+id+"/view").click("#rotate").
+		until(`(page => page?.naturalWidth > page?.naturalHeight)(document.querySelector(".sheet img"))`).look("item-view")
 	var served struct{ Use string }
 	must(t, s.CLI(t.Context(), &served, "item", "serve", id, "--recipient", "王建国", "--purpose", "核定工龄", "--target", filepath.Join(t.TempDir(), "copies"),
 		"--config", s.home.File))

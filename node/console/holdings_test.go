@@ -59,7 +59,7 @@ func (n *holdingsNode) ask(t *testing.T, line string, texts ...string) {
 	client := &rpc.Client{
 		Accounts: nodepb.NewAccountsClient(n), Network: nodepb.NewNetworkClient(n), Registrants: nodepb.NewRegistrantsClient(n),
 		Records: nodepb.NewRecordsClient(n), ItemSearch: nodepb.NewItemSearchClient(n), Items: nodepb.NewItemsClient(n),
-		Viewer: nodepb.NewViewerClient(n), Openings: nodepb.NewOpeningsClient(n),
+		Viewer: nodepb.NewViewerClient(n), Openings: nodepb.NewOpeningsClient(n), Uses: nodepb.NewUsesClient(n), Readers: nodepb.NewReadersClient(n),
 	}
 	method, address, _ := strings.Cut(line, " ")
 	w := httptest.NewRecorder()
@@ -156,10 +156,6 @@ func TestAnItemKeepsToItsPagesOfASharedFile(t *testing.T) {
 
 	n.ask(t, "GET /items/"+id, `id="shared"`, "path=a.pdf&amp;item="+id, "第 3 至 3 页")
 	n.ask(t, "GET /records/"+formRecord+"/view?path=a.pdf&item="+id, `min="3" max="3"`, `!rel="prev"`, `!rel="next"`)
-	n.views = 0
-	if n.ask(t, "GET /items/"+id+"/print"); n.views != 1 {
-		t.Errorf("the printout has %d pages; want the item's one", n.views)
-	}
 
 	n.ask(t, "GET /items", "未数字化")
 	n.item.Files, n.item.SharesWith, n.item.NotDigitised = nil, nil, true

@@ -63,6 +63,7 @@ func Pages() []Page {
 		form("GET /items/browse", "ItemSearch/Browse", (*c).browseItems),
 		page("GET /items/{id}", "Items/Show", (*c).item),
 		page("GET /records/{number}/order.txt", "ItemOrders/Order", (*c).itemOrderFile),
+		form("GET /items/{id}/view", "Viewer/RecordPage", (*c).viewItem),
 		form("GET /items/{id}/print", "Viewer/RecordPage", (*c).printItem),
 		page("GET /items/{id}/proof", "Items/Proof", (*c).itemProof),
 		page("GET /items/{id}/proof.txt", "Items/Proof", (*c).itemProofFile),

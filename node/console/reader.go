@@ -37,7 +37,7 @@ func (c *console) showReader(v *visit, failed error) error {
 	return c.showForm(v, "reader", readerPage{r, e, use.NewID(time.Now())}, e, nil)
 }
 
-// serveReader answers with the copies of opened items, and else leads to the request.
+// serveReader answers with the files of opened items or with the page to print them from, and else leads to the request.
 func (c *console) serveReader(v *visit) error {
 	if v.value("check") != "" {
 		return c.reader(v)
@@ -49,6 +49,11 @@ func (c *console) serveReader(v *visit) error {
 	u, err := c.Readers.Serve(v.ctx, req)
 	if err == nil && !u.GetOpened() {
 		return c.then(v, nil, "uses", u.GetId())
+	}
+	if err == nil && v.value("then") == "show" { // not the request's page, which an account with limits does not have
+		checked, err := c.Readers.Check(v.ctx, &nodepb.CheckReaderRequest{Items: u.GetRequest().GetSelection().GetItems()})
+		u.Items = checked.GetItems()
+		return c.show(v, "served", usePage{Use: u, GetsItems: true}, err)
 	}
 	if err == nil {
 		v.r.Form.Set("as", "zip")

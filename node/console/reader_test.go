@@ -13,6 +13,7 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/console/internal/counter"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -26,7 +27,7 @@ func TestPagesOfferOnlyWhatLeadsSomewhere(t *testing.T) {
 	waiting := &nodepb.Use{State: "open", Approvers: []string{"zhao@330100"}, Titles: map[string]string{formRecord: "文书"}}
 	opened := &nodepb.Use{State: "approved", Opened: true, Items: []*nodepb.Item{{}},
 		Request: &nodepb.UseRequest{Selection: &nodepb.Selection{Items: []string{"x"}}}}
-	printed := printPage{Item: &nodepb.Item{}, Pages: []viewerPage{{FilePageReply: &nodepb.FilePageReply{Page: 1, Pages: 2}}}, Rest: "?page=2"}
+	printed := printPage{Item: &nodepb.Item{}, Printout: counter.Printout{Pages: []*nodepb.FilePageReply{{Page: 1, Pages: 2}}, Rest: "2"}}
 	for _, tt := range []struct {
 		page      string
 		data      any

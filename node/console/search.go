@@ -2,6 +2,7 @@ package console
 
 import (
 	"cmp"
+	"fmt"
 	"html/template"
 	"strconv"
 	"strings"
@@ -67,6 +68,18 @@ type hit struct {
 type excerpt struct {
 	Label string
 	Text  template.HTML
+	Find  string // of the full text: the words that lead to its page
+}
+
+// markedWords returns the words that were found in an excerpt, as a search.
+func markedWords(x *nodepb.ItemHighlight) string {
+	var words []string
+	chars := []rune(x.GetText())
+	for _, r := range x.GetRanges() {
+		end := min(int(r.GetEnd()), len(chars))
+		words = append(words, strings.ReplaceAll(string(chars[min(int(r.GetStart()), end):end]), " ", "-")) // a phrase stays one word
+	}
+	return fmt.Sprintf("%.200s", strings.Join(words[:min(len(words), mostWords)], " "))
 }
 
 // marked returns a text as HTML, with its ranges in mark elements.
@@ -98,13 +111,13 @@ func hitOf(l *language, h *nodepb.ItemHit) hit {
 		text := marked(x.GetText(), x.GetRanges())
 		switch x.GetField() {
 		case "text":
-			out.Excerpts = append(out.Excerpts, excerpt{l.text("search.in_text"), text})
+			out.Excerpts = append(out.Excerpts, excerpt{l.text("search.in_text"), text, markedWords(x)})
 		case "file":
-			out.Excerpts = append(out.Excerpts, excerpt{l.text("search.in_file"), text})
+			out.Excerpts = append(out.Excerpts, excerpt{l.text("search.in_file"), text, ""})
 		case "unit_name":
-			out.Excerpts = append(out.Excerpts, excerpt{l.text("column.registrant"), text})
+			out.Excerpts = append(out.Excerpts, excerpt{l.text("column.registrant"), text, ""})
 		case "metadata":
-			out.Excerpts = append(out.Excerpts, excerpt{x.GetName(), text})
+			out.Excerpts = append(out.Excerpts, excerpt{x.GetName(), text, ""})
 		default:
 			out.Marked[x.GetField()] = text
 		}

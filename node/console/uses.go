@@ -9,10 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/console/internal/counter"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
+	"dengbei/node/sheet"
 	"dengbei/node/use"
 )
 
@@ -22,9 +24,9 @@ func (v *visit) selection() *nodepb.Selection {
 	return s
 }
 
-// since says where a list begins that has the oldest first: a month ago, unless the person says otherwise or wants all that waits.
+// since says where a list begins that has the oldest first: a month ago, unless the person says otherwise, searches, or wants all that waits.
 func (v *visit) since() (int64, error) {
-	if !v.r.Form.Has("since") && v.value("waiting") == "" {
+	if !v.r.Form.Has("since") && !v.r.Form.Has("text") && v.value("waiting")+v.value("year") == "" {
 		v.r.Form.Set("since", time.Now().In(beijing.Zone).AddDate(0, -1, 0).Format(time.DateOnly))
 	}
 	return v.startOfDay("since")
@@ -37,8 +39,17 @@ func (c *console) showUses(v *visit, e entered) error {
 	if err != nil {
 		return err
 	}
-	r, err := c.Uses.List(v.ctx, &nodepb.ListUsesRequest{Waiting: v.value("waiting") != "", After: v.value("after"),
-		Limit: shownRows, SinceMillis: since})
+	year, err := v.number("year")
+	if err != nil {
+		return err
+	}
+
+	req := &nodepb.ListUsesRequest{Waiting: v.value("waiting") != "", After: v.value("after"), Limit: shownRows, SinceMillis: since,
+		Text: v.value("text"), Year: uint32(min(year, math.MaxUint32))}
+	if v.value("file") != "" {
+		return v.giveTable(v.l.text("uses.register"), sheet.Uses(v.ctx, c.Uses, req))
+	}
+	r, err := counter.Requests(v.ctx, c.Uses, req)
 	return c.showForm(v, "uses", struct {
 		*nodepb.ListUsesReply
 		entered

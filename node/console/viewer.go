@@ -123,6 +123,8 @@ type viewerPage struct {
 	Review                 *questionReview
 	Title                  string // of its item
 	PreviousFile, NextFile string // queries; empty at an end of the list
+	Rotation               uint32
+	Item                   *nodepb.Item // if its files are read as one document
 }
 
 // neighbours takes the list around the file. The page is of use without it.
@@ -143,6 +145,9 @@ func (p viewerPage) Image() template.URL { return inlineJPEG(p.GetJpeg()) }
 func inlineJPEG(b []byte) template.URL {
 	return template.URL("data:image/jpeg;base64," + base64.StdEncoding.EncodeToString(b))
 }
+
+// Rotated is the rotation after a further turn.
+func (p viewerPage) Rotated(degrees uint32) uint32 { return (p.Rotation + degrees) % 360 }
 
 // Previous and Next are 0 if there is no such page.
 func (p viewerPage) Previous() uint32 { return min(p.GetPage()-1, p.GetPages()) }
@@ -175,10 +180,10 @@ func (c *console) viewSubmission(v *visit) (err error) {
 }
 
 func (c *console) viewRecord(v *visit) (err error) {
-	p := viewerPage{Path: v.path(), Number: v.part("number"), Back: c.path("records", v.part("number"))}
+	p := viewerPage{Path: v.path(), Rotation: v.count("rotation"), Number: v.part("number"), Back: c.path("records", v.part("number"))}
 	p.FilePageReply, err = c.Viewer.RecordPage(v.ctx, &nodepb.RecordPageRequest{
 		Number: p.Number, Path: p.Path, Page: v.count("page"), Large: v.value("large") != "", Use: v.value("use"),
-		WithheldItem: v.value("withheld"), Item: v.value("item"),
+		WithheldItem: v.value("withheld"), Item: v.value("item"), Rotation: v.count("rotation"),
 	})
 	if status.Code(err) == codes.PermissionDenied && c.may("Viewer/RecordPage") {
 		p.Refusal = messageOf(err)
@@ -192,41 +197,6 @@ func (c *console) viewRecord(v *visit) (err error) {
 		p.neighbours(v, around)
 	}
 	return c.show(v, "viewer", p, err)
-}
-
-// mostPrinted bounds the pages of one printout, which is made in memory.
-const mostPrinted = 50
-
-// printPage is the pages of an item's files, one after another.
-type printPage struct {
-	Item  *nodepb.Item
-	Pages []viewerPage
-	Rest  string // the query for the pages that follow, if any do
-}
-
-func (c *console) printItem(v *visit) (err error) {
-	p := printPage{}
-	if p.Item, err = c.Items.Show(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")}); err != nil {
-		return err
-	}
-	for file, page := int(v.count("file")), v.count("page"); file < len(p.Item.GetFiles()); {
-		if len(p.Pages) == mostPrinted {
-			p.Rest = "?" + url.Values{"file": {fmt.Sprint(file)}, "page": {fmt.Sprint(page)}, "use": {v.value("use")}}.Encode()
-			break
-		}
-		path := p.Item.GetFiles()[file].GetPath()
-		r, err := c.Viewer.RecordPage(v.ctx, &nodepb.RecordPageRequest{
-			Number: p.Item.GetRecord(), Path: path, Page: page, Large: true, Use: v.value("use"), Item: p.Item.GetId(),
-		})
-		if err != nil {
-			return err
-		}
-		p.Pages = append(p.Pages, viewerPage{FilePageReply: r, Path: path})
-		if page = p.Pages[len(p.Pages)-1].Next(); page == 0 {
-			file++
-		}
-	}
-	return c.show(v, "print", p, nil)
 }
 
 // path is the file that is asked for. Unlike other values it keeps the spaces around it, which a file's name may have.

@@ -73,7 +73,7 @@ func rowOf(c Console, e logbook.Entry) Row {
 var (
 	hexID           = regexp.MustCompile(`^[0-9a-f]{12,}$`)
 	recordNumber    = regexp.MustCompile(`^\d{6}-\d{4}-\d{6,}-\w$`)
-	viewedPage      = regexp.MustCompile(` page (\d+)(?: use \w+)?(?: item (\S+))?$`)
+	viewedPage      = regexp.MustCompile(` page (\d+)(?: use \w+)?(?: item (\S+))?(?: item-page (\d+))?(?: copy)?$`)
 	aboutSubmission = regexp.MustCompile(`^(Submissions/.*|Viewer/.*|receipt|accepted|turned-down|classified|view)$`)
 )
 
@@ -82,7 +82,7 @@ func subject(c Console, e logbook.Entry) (text, number string) {
 	id, _, _ := strings.Cut(e.Object, " ")
 	page := ""
 	if m := viewedPage.FindStringSubmatch(e.Object); m != nil {
-		id, page = cmp.Or(m[2], id), " · "+c.Text("audit.page", m[1])
+		id, page = cmp.Or(m[2], id), " · "+c.Text("audit.page", cmp.Or(m[3], m[1]))
 	}
 	if hexID.MatchString(id) && len(id) == 32 { // the node names what an access request or a transfer is for
 		first, _, several := strings.Cut(c.LookUp(id), " ")

@@ -136,7 +136,9 @@ func withdrawOpenings(r *Request) error {
 		return nil
 	}
 	reply, err := r.Openings.Withdraw(r.Ctx, req)
-	if err == nil {
+	if reply.GetPending() {
+		r.result(look, r.Text("openings.stopped", reply.GetItems()))
+	} else if err == nil {
 		r.result(look, r.Text("openings.withdrawn", reply.GetItems()), r.Text("lead.openings/withdraw")).Actions = r.links("", "openings/publish")
 	}
 	return err

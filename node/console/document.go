@@ -1,0 +1,46 @@
+package console
+
+import (
+	"errors"
+
+	"dengbei/node/console/internal/counter"
+	"dengbei/node/nodepb"
+)
+
+// document returns the item of the address, and the request for a page of all its files.
+func (c *console) document(v *visit) (*nodepb.Item, *nodepb.RecordPageRequest, error) {
+	x, err := c.Items.Show(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
+	return x, &nodepb.RecordPageRequest{Number: x.GetRecord(), Item: x.GetId(), Use: v.value("use"), Rotation: v.count("rotation")}, err
+}
+
+func (c *console) viewItem(v *visit) error {
+	x, req, err := c.document(v)
+	if err != nil {
+		return err
+	}
+
+	req.Page, req.Find, req.Large = v.count("page"), v.value("find"), v.value("large") != ""
+	r, err := c.Viewer.RecordPage(v.ctx, req)
+	return c.show(v, "viewer", viewerPage{FilePageReply: r, Item: x, Title: x.GetTitle(), Path: r.GetPath(), Number: x.GetRecord(), Rotation: req.GetRotation()}, err)
+}
+
+// printPage is chosen pages of an item, for staff or as a reader's copy.
+type printPage struct {
+	counter.Printout
+	entered
+	Item *nodepb.Item
+}
+
+func (c *console) printItem(v *visit) error {
+	x, req, err := c.document(v)
+	if err != nil {
+		return err
+	}
+
+	p := printPage{Item: x, entered: entered{values: v.r.Form, field: "pages"}}
+	req.Large, req.Copy = true, v.value("copy") != ""
+	if p.Printout, err = counter.Print(v.ctx, c.Viewer, req, v.value("pages")); errors.Is(err, counter.ErrPages) {
+		p.Problem, p.failed, err = v.l.text("print.bad_pages", p.Total), invalid("%w", err), nil
+	}
+	return c.showForm(v, "print", p, p.entered, err)
+}
