@@ -30,7 +30,7 @@ officers approve it, the node runs it in the background, and a signed report rec
 	}
 	cmd.AddCommand(foldersCommand(a), previewCommand(a), planCommand(a), listCommand(a), showCommand(a), startCommand(a), limitCommand(a),
 		pauseCommand(a, "pause", "stop a run until it is resumed", true), pauseCommand(a, "resume", "let a paused run go on", false),
-		problemsCommand(a), answerCommand(a), reportCommand(a), printCommand(a), cancelCommand(a), discardCommand(a))
+		problemsCommand(a), answerCommand(a), reportCommand(a), printCommand(a), takeOverCommand(a), cancelCommand(a), discardCommand(a))
 	cmd.AddCommand(examplesCommand(a))
 	return cmd
 }

@@ -46,6 +46,8 @@ type statusView struct {
 	Readings  readingsView `json:"readings"`
 	DueItems  uint64       `json:"due_items"`
 	ToConfirm []string     `json:"to_confirm"`
+
+	TakeOver *takeOverView `json:"take_over,omitempty"`
 }
 
 type groupView struct {
@@ -75,6 +77,7 @@ func statusOf(s *nodepb.ImportStatus) statusView {
 		Problems: []reconciliation.Problem{}, Records: s.GetRecords(), WaitingRecords: s.GetWaitingRecords(), NeededBytes: s.GetNeededBytes(),
 		WorkingBytes: s.GetWorkingBytes(), FreeBytes: s.GetFreeBytes(), SecondsLeft: s.GetSecondsLeft(), Measured: s.GetMeasured(),
 		Rule: ruleOf(s), Readings: readingsOf(s.GetReadings()), DueItems: s.GetReadings().GetDueItems(), ToConfirm: term.OrEmpty(s.GetToConfirm()),
+		TakeOver: takeOverOf(s.GetTakeOver()),
 	}
 	for _, g := range s.GetGroups() {
 		v.Groups = append(v.Groups, groupView{g.GetFonds(), g.GetYear(), g.GetRetention(), g.GetRecords(), countOf(g.GetCount()), g.GetRegisteredItems()})
@@ -91,6 +94,9 @@ func (v statusView) text(w io.Writer) {
 	fmt.Fprintf(w, "import %s of %s: %s\n", v.ID, term.Safe(v.Folder), v.State)
 	if v.Why != "" {
 		fmt.Fprintln(w, term.Safe(v.Why))
+	}
+	if v.TakeOver != nil {
+		v.TakeOver.text(w)
 	}
 	if v.Plan == "" {
 		return

@@ -13,15 +13,15 @@ func (p statusPage) MayHaveRecords() bool {
 	return p.GetState() == "failed" || p.GetRecords() > 0 || slices.ContainsFunc(p.GetProblems(), registered)
 }
 
-// waitingCancellation returns the request to cancel records of the import that waits for its second officer, or nil.
-func (r *Request) waitingCancellation() (*nodepb.Review, error) {
-	if !r.May("Reviews/List") || !r.Values.Has(asked) {
+// waitingReview returns the call of a method for the import that waits for its second officer, if the address has a mark; else nil.
+func (r *Request) waitingReview(method, mark string) (*nodepb.Review, error) {
+	if !r.May("Reviews/List") || !r.Values.Has(mark) {
 		return nil, nil
 	}
 
 	reviews, err := r.Reviews.List(r.Ctx, &nodepb.ListReviewsRequest{})
 	for _, x := range reviews.GetReviews() {
-		if x.GetMethod() == "ImportChecks/Cancel" && x.GetState() == "waiting" && strings.Contains(x.GetRequest(), r.ID) {
+		if x.GetMethod() == method && x.GetState() == "waiting" && strings.Contains(x.GetRequest(), r.ID) {
 			return x, nil
 		}
 	}

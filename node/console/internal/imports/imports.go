@@ -32,6 +32,7 @@ func Routes() []Route {
 		{"POST /imports/{id}/limit", "Imports/Limit", true, limit},
 		{"POST /imports/{id}/plan", "Imports/Plan", true, planAgain},
 		{"POST /imports/{id}/cancel", "ImportChecks/Cancel", true, cancel},
+		{"POST /imports/{id}/take-over", "ImportChanges/TakeOver", true, takeOver},
 		{"POST /imports/{id}/discard", "Imports/Discard", true, discard},
 		{"GET /imports/{id}/problems", "Imports/Problems", true, problems},
 		{"POST /imports/{id}/problems", "Imports/Answer", true, problems},

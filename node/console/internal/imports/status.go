@@ -17,7 +17,7 @@ type statusPage struct {
 	*nodepb.ImportStatus
 	Review *nodepb.Review // of its start, while that waits for the second officer
 
-	Cancellation *nodepb.Review // likewise
+	Cancellation, TakeOverReview *nodepb.Review // likewise
 }
 
 // status shows an import. A failure stands above the page's buttons.
@@ -47,7 +47,10 @@ func (r *Request) status(failed error) (Reply, error) {
 			}
 		}
 	}
-	if p.Cancellation, err = r.waitingCancellation(); err != nil {
+	if p.Cancellation, err = r.waitingReview("ImportChecks/Cancel", asked); err != nil {
+		return Reply{}, err
+	}
+	if p.TakeOverReview, err = r.waitingReview("ImportChanges/TakeOver", askedToTakeOver); err != nil {
 		return Reply{}, err
 	}
 	if !r.Values.Has("from") {

@@ -42,24 +42,20 @@ type hashedFile struct {
 func (r *run) hash(ctx context.Context, b *batch) error {
 	defer r.sums.Flush()
 	b.files, b.rows = map[string]*hashedFile{}, map[importplan.Key]ingest.Answer{}
-	buf := make([]byte, 1<<20)
 	for _, it := range b.items {
 		for _, planned := range it.Files {
 			if b.files[planned.Path] != nil { // items share it
 				continue
 			}
-			f, err := r.pacer.open(ctx, b.source, planned)
-			if r.sums.Begin(); err == nil {
-				_, err = io.CopyBuffer(&r.sums, f, buf)
-				f.Close()
-			}
+			r.sums.Begin()
+			modTime, err := r.pacer.read(ctx, b.source, planned, &r.sums)
 			if fault, ok := errors.AsType[*fileError](err); ok {
 				b.faulty = append(b.faulty, fault.outcome(it.Key))
 				break
 			} else if err != nil {
 				return err
 			}
-			h := &hashedFile{intake.File{Path: planned.Path, SizeBytes: planned.SizeBytes, ModTime: f.file.ModTime.UTC()}, it.Key}
+			h := &hashedFile{intake.File{Path: planned.Path, SizeBytes: planned.SizeBytes, ModTime: modTime}, it.Key}
 			b.files[h.Path] = h
 			r.sums.End(&h.SHA256, &h.SM3)
 		}

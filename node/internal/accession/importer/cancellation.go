@@ -144,7 +144,29 @@ func (s *Service) cancel(ctx context.Context, t *task, req *nodepb.CancelImportR
 		if !s.isInForce(number) {
 			continue
 		}
-		if err := s.c.Records.CancelImported(ctx, number, req.GetReason()); err != nil {
+		if err := s.cancelWithScans(ctx, number, req.GetReason()); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// cancelWithScans cancels a record last, so that a repeated request still finds its scans.
+func (s *Service) cancelWithScans(ctx context.Context, number, reason string) error {
+	rec, err := s.c.Ledger.State().RecordByNumber(number)
+	if err != nil {
+		return err
+	}
+	scans, err := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
+	if err != nil {
+		return err
+	}
+
+	for _, x := range append(scans, rec) {
+		if !recordinfo.StandingOf(x).InForce() {
+			continue
+		}
+		if err := s.c.Records.CancelImported(ctx, x.GetNumber(), reason); err != nil {
 			return err
 		}
 	}
@@ -247,7 +269,7 @@ func (s *Service) successorsOf(ctx context.Context, old *registrypb.Record) (seq
 	}
 
 	var traits []importplan.Trait
-	err := s.c.Lists.Each(ctx, old, func(_ item.ID, it *item.Item) error {
+	err := s.c.Lists.EachRegistered(ctx, old, func(_ item.ID, it *item.Item) error {
 		_, specific := importplan.TraitsOf(it)
 		traits = append(traits, specific...)
 		return nil

@@ -3,7 +3,6 @@ package importer
 import (
 	"context"
 	"errors"
-	"io"
 	"io/fs"
 	"slices"
 
@@ -87,13 +86,8 @@ func (s Server) examplePage(ctx context.Context, t *task, req *nodepb.ImportPage
 
 // checkNotExcluded refuses a file that was purged or is under question. A plan does not read files, so under a new code it does not know them.
 func (s *Service) checkNotExcluded(ctx context.Context, source *importplan.Source, path string) error {
-	f, err := source.Open(ctx, path)
+	sum, err := source.Digest(ctx, path)
 	if err != nil {
-		return err
-	}
-	defer f.Close()
-	sum := digest.SHA256.New()
-	if _, err := io.CopyBuffer(sum, f, make([]byte, 256<<10)); err != nil {
 		return err
 	}
 
@@ -101,7 +95,7 @@ func (s *Service) checkNotExcluded(ctx context.Context, source *importplan.Sourc
 	if err != nil {
 		return err
 	}
-	matches, err := s.c.Exclusions.NewScreen().Add(ctx, view, path, []digest.Digest{digest.FromHash(digest.SHA256, sum)})
+	matches, err := s.c.Exclusions.NewScreen().Add(ctx, view, path, []digest.Digest{sum})
 	if err == nil && len(matches) > 0 {
 		return message.New("imports.example_excluded").Wrap(rpc.ErrState)
 	}

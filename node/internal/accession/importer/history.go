@@ -54,22 +54,29 @@ func (v *standings) List(number string) (*importplan.List, error) {
 	if list, ok := v.lists[number]; ok {
 		return list, nil
 	}
-	rec, err := v.c.Ledger.State().RecordByNumber(number)
+	list, err := v.readList(v.ctx, number)
 	if err != nil {
 		return nil, err
 	}
 
-	list := &importplan.List{}
-	if storage.NotDestroyed(rec) == nil && !v.c.Losses.Has(number) {
-		if err := v.c.Lists.Each(v.ctx, rec, func(_ item.ID, it *item.Item) error { list.Add(it); return nil }); err != nil {
-			return nil, errBehind(rec, err)
-		}
-	}
 	if len(v.lists) == maxKeptLists {
 		clear(v.lists)
 	}
 	v.lists[number] = list
 	return list, nil
+}
+
+// readList returns the items of a record, or none if it is gone or lost.
+func (s *Service) readList(ctx context.Context, number string) (*importplan.List, error) {
+	rec, err := s.c.Ledger.State().RecordByNumber(number)
+	if err != nil || storage.NotDestroyed(rec) != nil || s.c.Losses.Has(number) {
+		return &importplan.List{}, err
+	}
+	items, err := s.c.Lists.Versions(ctx, rec)
+	if err != nil {
+		return nil, errBehind(rec, err)
+	}
+	return importplan.NewList(items), nil
 }
 
 // alikeItem is a registered item with some trait.
@@ -208,7 +215,13 @@ func (v *standings) shownItem(key importplan.Key) (*item.Item, error) {
 		return nil, err
 	}
 	list, err := v.List(rec.GetNumber())
-	return list.At(e.ordinal), err
+	versions := list.VersionsAt(e.ordinal)
+	if versions == nil {
+		return nil, err
+	}
+	shown := *versions.Now
+	shown.Files = versions.Files[len(versions.Files)-1]
+	return &shown, nil
 }
 
 func nameItem(p *nodepb.ImportProblem, it *item.Item) {

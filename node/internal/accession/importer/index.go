@@ -34,6 +34,8 @@ type index struct {
 	empty   bool
 	current bool              // it has caught up since it was opened
 	unknown map[string]uint64 // by group, the newest record whose items are not known
+
+	aliases map[importplan.Key]importplan.Key
 }
 
 // How much the index knows of a record.
@@ -130,7 +132,7 @@ func (x *index) enterAll(ctx context.Context, state *registry.State) error {
 	if stored != x.epoch {
 		return catalogue.ErrOutdated
 	}
-	if err := x.extendSchema(); err != nil {
+	if err := errors.Join(x.extendSchema("traits", laterSchema), x.extendSchema("aliases", aliasSchema)); err != nil {
 		return fmt.Errorf("index imported items: %w", err)
 	}
 
@@ -143,13 +145,13 @@ func (x *index) enterAll(ctx context.Context, state *registry.State) error {
 	return x.retryUnknown()
 }
 
-func (x *index) extendSchema() error {
+func (x *index) extendSchema(table, statements string) error {
 	var extended bool
-	if err := x.conn.Writer.QueryRow("SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'traits')").Scan(&extended); err != nil || extended {
+	if err := x.conn.Writer.QueryRow("SELECT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = ?)", table).Scan(&extended); err != nil || extended {
 		return err
 	}
 	return x.conn.Commit(func(tx *sql.Tx) error {
-		_, err := tx.Exec(laterSchema)
+		_, err := tx.Exec(statements)
 		return err
 	})
 }
@@ -303,7 +305,7 @@ func (x *index) addFingerprints(ctx context.Context) error {
 			continue
 		}
 		var items []listedItem
-		err := x.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
+		err := x.c.Lists.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
 			key, fingerprint := importplan.Identify(it)
 			sizes, specific := importplan.TraitsOf(it)
 			items = append(items, listedItem{key, fingerprint, append(specific, sizes)})

@@ -3,9 +3,7 @@ package importer
 import (
 	"context"
 	"encoding/hex"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"slices"
 
@@ -228,16 +226,9 @@ func (s *Service) excludeWithFiles(ctx context.Context, t *task, plan *importpla
 // readDigests leaves out the files that cannot be read.
 func readDigests(ctx context.Context, source *importplan.Source, files []importplan.File) (sums []digest.Digest, _ error) {
 	for _, planned := range files {
-		sum := digest.SHA256.New()
-		f, err := source.Open(ctx, planned.Path)
-		if err == nil {
-			_, err = io.Copy(sum, f)
-			f.Close()
-		}
-
-		if err == nil {
-			sums = append(sums, digest.FromHash(digest.SHA256, sum))
-		} else if _, faulty := errors.AsType[*fileError](blame(ctx, planned.Path, err)); !faulty {
+		if sum, err := source.Digest(ctx, planned.Path); err == nil {
+			sums = append(sums, sum)
+		} else if !isFileError(blame(ctx, planned.Path, err)) {
 			return nil, err
 		}
 	}

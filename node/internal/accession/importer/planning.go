@@ -1,10 +1,10 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"slices"
@@ -14,6 +14,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/alarm"
 	"dengbei/node/internal/accession/importplan"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry/item"
@@ -169,13 +170,13 @@ func (s *Service) compareNewer(ctx context.Context, t *task, plan *importplan.Pl
 		if err != nil || len(items) == 0 {
 			return err
 		}
-		byRecord := map[string][]importplan.Key{}
+		byRecord := map[string][]*importplan.Item{}
 		for _, it := range items {
-			byRecord[it.Record] = append(byRecord[it.Record], it.Key)
+			byRecord[it.Record] = append(byRecord[it.Record], it)
 		}
 
-		for number, keys := range byRecord {
-			outcomes, err := s.compareInRecord(ctx, t, source, number, keys)
+		for number, items := range byRecord {
+			outcomes, err := s.compareInRecord(ctx, t, source, number, items)
 			if err != nil {
 				return err
 			}
@@ -187,16 +188,25 @@ func (s *Service) compareNewer(ctx context.Context, t *task, plan *importplan.Pl
 }
 
 func (s *Service) compareInRecord(ctx context.Context, t *task, source *importplan.Source, number string,
-	keys []importplan.Key) (outcomes []importplan.Outcome, _ error) {
-	files, err := s.registeredFiles(ctx, number)
+	items []*importplan.Item) (outcomes []importplan.Outcome, _ error) {
+	list, err := s.readList(ctx, number)
 	if err != nil {
 		return nil, err
 	}
+	versions := map[importplan.Key]*itemlist.Versions{}
+	for _, v := range list.All() {
+		key, _ := importplan.Identify(v.First)
+		versions[key] = v
+	}
 
 	var same []comparison
-	for _, key := range keys {
+	for _, it := range items {
+		key := it.Key
+		if versions[key] == nil { // its record was blocked or lost since the build
+			return nil, errOutdated
+		}
 		c := comparison{key: key, at: time.Now().Add(-time.Second)} // the clock of a file system lags
-		differing, err := firstDiffering(ctx, t, source, files[key], &c.times)
+		differing, err := differsFromAll(ctx, t, source, it.FilesLike(versions[key]), &c.times)
 		switch {
 		case err != nil:
 			return nil, err
@@ -210,17 +220,17 @@ func (s *Service) compareInRecord(ctx context.Context, t *task, source *importpl
 	return outcomes, s.index.putComparisons(same)
 }
 
-func (s *Service) registeredFiles(ctx context.Context, number string) (map[importplan.Key][]item.File, error) {
-	rec, err := s.c.Ledger.State().RecordByNumber(number)
-	if err != nil {
-		return nil, err
+// differsFromAll is [firstDiffering] for the first of some versions, or 0 if the source has any of them.
+func differsFromAll(ctx context.Context, t *task, source *importplan.Source, versions [][]item.File, times *importplan.Times) (place int, _ error) {
+	for _, files := range versions {
+		*times = 0
+		differing, err := firstDiffering(ctx, t, source, files, times)
+		if err != nil || differing == 0 {
+			return 0, err
+		}
+		place = cmp.Or(place, differing)
 	}
-	files := map[importplan.Key][]item.File{}
-	return files, s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
-		key, _ := importplan.Identify(it)
-		files[key] = it.Files
-		return nil
-	})
+	return place, nil
 }
 
 // firstDiffering reads files at the import's rate, and adds them to times. It returns the place of the first that differs or cannot be
@@ -229,15 +239,11 @@ func firstDiffering(ctx context.Context, t *task, source *importplan.Source, fil
 	pace := &pacer{t: t, anyTime: true}
 	for i, registered := range files {
 		sum := digest.SHA256.New()
-		f, err := pace.open(ctx, source, importplan.File{Path: registered.Path, SizeBytes: registered.SizeBytes})
-		if err == nil {
-			times.Add(registered.Path, f.file.ModTime.UnixNano())
-			_, err = io.Copy(sum, f)
-			f.Close()
-		}
-		if _, faulty := errors.AsType[*fileError](err); err != nil && !faulty {
+		modTime, err := pace.read(ctx, source, importplan.File{Path: registered.Path, SizeBytes: registered.SizeBytes}, sum)
+		if err != nil && !isFileError(err) {
 			return 0, err
 		}
+		times.Add(registered.Path, modTime.UnixNano())
 		if err != nil || digest.FromHash(digest.SHA256, sum).Hex() != registered.SHA256 {
 			return i + 1, nil
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -57,6 +58,11 @@ type fileError struct {
 
 func (e *fileError) Error() string { return e.err.Error() }
 
+func isFileError(err error) bool {
+	_, ok := errors.AsType[*fileError](err)
+	return ok
+}
+
 var errChanged = message.New("imports.file_changed")
 
 func blame(ctx context.Context, path string, err error) error {
@@ -104,6 +110,24 @@ func (p *pacer) open(ctx context.Context, source *importplan.Source, planned imp
 	}
 	return &pacedFile{ctx, p, f, planned.Path, planned.SizeBytes}, nil
 }
+
+// read writes a whole file to a hash, and returns its time of modification.
+func (p *pacer) read(ctx context.Context, source *importplan.Source, planned importplan.File, hash io.Writer) (time.Time, error) {
+	f, err := p.open(ctx, source, planned)
+	if err != nil {
+		return time.Time{}, err
+	}
+	defer f.Close()
+
+	buf := readBuffers.Get().(*readBuffer)
+	defer readBuffers.Put(buf)
+	_, err = io.CopyBuffer(hash, f, buf[:])
+	return f.file.ModTime.UTC(), err
+}
+
+type readBuffer [1 << 20]byte
+
+var readBuffers = sync.Pool{New: func() any { return new(readBuffer) }}
 
 func (f *pacedFile) Read(b []byte) (int, error) {
 	if f.left == 0 {

@@ -32,6 +32,7 @@ func (s *Service) Export() (all []json.RawMessage, _ error) {
 	left := maxExportedBytes
 	for _, t := range slices.Backward(s.all()) {
 		st := t.current().state
+		st.TakeOver = takeOver{} // a new plan lists what is left of it
 		st.PlannedAt, st.Outcome, st.Answers = time.Time{}, outcome{ending: st.Outcome.ending}, confirmedOnly(st.Answers)
 		text, err := json.Marshal(st)
 		if err != nil {

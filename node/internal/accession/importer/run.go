@@ -26,8 +26,13 @@ const (
 	maxInFlightBytes = 8 << 30
 )
 
-// RunAll runs the approved imports until nothing of them waits, or they are paused or outside their hours.
+// RunAll takes over the approved changes, and runs the approved imports.
 func (s *Service) RunAll(ctx context.Context) error {
+	return errors.Join(s.each(ctx, progress.takingOver, s.takeOverAll), s.runApproved(ctx))
+}
+
+// runApproved runs imports until nothing of them waits, or they are paused or outside their hours.
+func (s *Service) runApproved(ctx context.Context) error {
 	return s.each(ctx, progress.runnable, func(ctx context.Context, t *task) error {
 		s.running.Store(t)
 		defer s.running.Store(nil)

@@ -26,7 +26,7 @@ import (
 	"dengbei/registry/reconciliation"
 )
 
-// Server is the gRPC services Imports and ImportChecks.
+// Server is the gRPC services Imports, ImportChecks and ImportChanges.
 type Server struct {
 	nodepb.UnimplementedImportsServer
 	nodepb.UnimplementedImportChecksServer
@@ -175,9 +175,10 @@ func (s Server) Problems(ctx context.Context, req *nodepb.ListImportProblemsRequ
 // Preconditions returns the checks of the methods that need two officers.
 func (s *Service) Preconditions() call.Checks {
 	return call.Checks{
-		nodepb.Imports_Start_FullMethodName:       call.CheckOf(s.CheckStart),
-		nodepb.Imports_Answer_FullMethodName:      call.CheckOf(s.CheckAnswer),
-		nodepb.ImportChecks_Cancel_FullMethodName: call.CheckOf(s.CheckCancel),
+		nodepb.Imports_Start_FullMethodName:          call.CheckOf(s.CheckStart),
+		nodepb.Imports_Answer_FullMethodName:         call.CheckOf(s.CheckAnswer),
+		nodepb.ImportChecks_Cancel_FullMethodName:    call.CheckOf(s.CheckCancel),
+		nodepb.ImportChanges_TakeOver_FullMethodName: call.CheckOf(s.CheckTakeOver),
 	}
 }
 
@@ -299,7 +300,7 @@ func (s *Service) report(ctx context.Context, t *task) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := importreport.Figures{Status: s.status(t), Problems: p.plan.Problems}
+	f := importreport.Figures{Status: s.status(t), Problems: p.plan.Problems, Item: p.plan.Item}
 	if f.Groups, err = p.plan.Groups(); err != nil {
 		return nil, err
 	}

@@ -27,6 +27,7 @@ import (
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/holdings/search"
@@ -65,6 +66,8 @@ type Config struct {
 	Ingest       *ingest.Service
 	Exclusions   *exclusion.Service
 	Viewer       Viewer
+	Scans        *rescan.Service
+	Correct      Corrector
 
 	Restricted func() bool           // after a rollback
 	FreeBytes  func() (int64, error) // for new submissions
@@ -212,5 +215,8 @@ func (s *Service) catchUp(ctx context.Context) error {
 	if err := errors.Join(s.c.Exclusions.CatchUp(ctx), s.excludeAll(ctx)); err != nil {
 		return err
 	}
-	return s.index.catchUp(ctx)
+	if err := s.index.catchUp(ctx); err != nil {
+		return err
+	}
+	return s.index.addAliases(ctx)
 }

@@ -63,7 +63,7 @@ type standing struct {
 }
 
 func (v *standings) of(key importplan.Key, code string) (st standing, err error) {
-	e, err := v.index.find(key)
+	e, own, err := v.resolve(key)
 	if err != nil {
 		return st, err
 	}
@@ -81,7 +81,7 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 			return standing{Known: importplan.Known{Standing: importplan.Cleared}, lost: rec}, nil
 		default:
 			st.Known = importplan.Known{
-				Standing: importplan.Imported, Record: rec.GetNumber(), Ordinal: e.ordinal, Unverified: isOldRecord(rec),
+				Standing: importplan.Imported, Key: own, Record: rec.GetNumber(), Ordinal: e.ordinal, Unverified: isOldRecord(rec),
 				At: time.UnixMilli(max(rec.GetReceivedAtMillis(), e.comparedAtMillis)), Times: importplan.Times(e.times),
 			}
 			st.Unasked = st.Unverified && len(v.answers[key.String()].Fingerprint) == 0
@@ -192,7 +192,7 @@ func (v *standings) All(visit func(importplan.Key, string) error) error {
 	}
 	for _, key := range keys {
 		st, err := v.of(key, "")
-		if err == nil && st.Standing == importplan.Imported {
+		if err == nil && st.Standing == importplan.Imported && st.Key == key {
 			err = visit(key, st.Record)
 		}
 		if err != nil {

@@ -26,6 +26,7 @@ func (s *Service) status(t *task) *nodepb.ImportStatus {
 		v.ApprovedBy, v.StartedAtMillis = p.Approval.Names, call.MillisOf(p.Approval.At)
 	}
 	v.Id, v.Settings, v.Limits, v.FreeBytes = t.id, p.Settings, p.Limits, -1
+	v.TakeOver = p.TakeOver.view()
 	if free, err := s.c.RoomBytes(); err == nil {
 		v.FreeBytes = free
 	}
@@ -51,7 +52,7 @@ func (s *Service) stateOf(t *task, p progress, v *nodepb.ImportStatus) (state st
 		return "waiting", message.New("imports.reinstated").Wrap(why)
 	case !p.planned() && why != nil && p.Approval.Plan != "":
 		return "waiting", why
-	case !p.planned():
+	case !p.planned(), p.takingOver():
 		return "planning", why
 	case p.Outcome.Outdated != nil:
 		return "planned", p.Outcome.Outdated

@@ -28,6 +28,7 @@ type state struct {
 	Settings  *nodepb.ImportSettings `json:"settings"`
 	Limits    *nodepb.ImportLimits   `json:"limits,omitempty"`
 	Approval  approval               `json:"approval,omitzero"`
+	TakeOver  takeOver               `json:"take_over,omitzero"`
 	Answers   map[string]answer      `json:"answers,omitempty"` // by the item's key
 	Outcome   outcome                `json:"outcome,omitzero"`
 	PlannedAt time.Time              `json:"planned_at,omitzero"` // zero: a plan is to be made, unless that has failed
@@ -174,6 +175,7 @@ func (t *task) replan(change func(*state)) error {
 	defer t.mu.Unlock()
 	err := t.updateLocked(func(st *state) {
 		change(st)
+		st.TakeOver.end(true) // it was approved for the plan that goes
 		st.PlannedAt, st.Outcome = time.Time{}, outcome{}
 	})
 	if err == nil {
@@ -263,7 +265,7 @@ func (p progress) approved() bool {
 func (p progress) inHours() bool { return config.Link{Hours: p.Limits.GetHours()}.Fits(time.Now()) }
 
 func (p progress) runnable() bool {
-	return p.approved() && !p.Limits.GetPaused() && p.inHours() && (p.Outcome.EndedAt.IsZero() || waiting(p.plan.Summary()) > 0)
+	return p.approved() && !p.takingOver() && !p.Limits.GetPaused() && p.inHours() && (p.Outcome.EndedAt.IsZero() || waiting(p.plan.Summary()) > 0)
 }
 
 func waiting(s *nodepb.ImportStatus) uint64 { return s.GetSums().GetWaiting().GetItems() }

@@ -26,22 +26,27 @@ import (
 // total so far and may keep it. A [Plan] that has the file open must be closed before it is opened again.
 func Build(ctx context.Context, file string, source *Source, settings *nodepb.ImportSettings, registered Registered,
 	progress func(total *nodepb.ImportCount)) error {
+	defer os.Remove(unfinishedPath(file))
+	b := &builder{ctx: ctx, source: source, registered: registered, progress: progress}
+	if err := b.buildInto(unfinishedPath(file), settings); err != nil {
+		return err
+	}
+	return publish(unfinishedPath(file), file)
+}
+
+func unfinishedPath(file string) string { return file + ".new" }
+
+func (b *builder) buildInto(file string, settings *nodepb.ImportSettings) error {
 	defer debug.FreeOSMemory() // the cells of a million rows
-	unfinished := file + ".new"
-	defer os.Remove(unfinished)
-	db, err := createDatabase(unfinished, "journal_mode(OFF)", "synchronous(OFF)", "cache_size(-8000)")
+	db, err := createDatabase(file, "journal_mode(OFF)", "synchronous(OFF)", "cache_size(-8000)")
 	if err != nil {
 		return err
 	}
 	err = write(db, func(w *writer) error {
-		b := &builder{ctx: ctx, writer: w, source: source, registered: registered, progress: progress, summary: newSummary(), seen: map[Key]bool{}}
-		b.past = newPast(registered)
+		b.writer, b.summary, b.seen, b.past = w, newSummary(), map[Key]bool{}, newPast(b.registered)
 		return b.build(settings)
 	})
-	if err := errors.Join(err, db.Close()); err != nil {
-		return err
-	}
-	return publish(unfinished, file)
+	return errors.Join(err, db.Close())
 }
 
 func publish(unfinished, file string) error {
@@ -78,6 +83,9 @@ type builder struct {
 	held     sum          // of the files
 	seen     map[Key]bool // imported items that have a row
 	steps    int
+
+	wanted  map[Key]bool // see [ReadChanges]
+	changes map[Key]*Change
 
 	listOf int32  // the row of the latest file
 	list   []byte // its files that are not stored yet
@@ -146,7 +154,7 @@ func (b *builder) withhold() error {
 			if err != nil {
 				return err
 			}
-			r.isNew, r.withheld = known.Standing == New, known.Standing != New && known.Standing != Cleared
+			r.isNew, r.withheld = known.Standing == New, known.Standing != New && known.Standing != Cleared && !b.wanted[known.Key]
 			r.keptOut = known.Standing == Ended || known.Standing == Confirmed
 		}
 		if err := b.step(); err != nil {

@@ -1,6 +1,7 @@
 package importplan
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -82,7 +83,10 @@ func (b *builder) judged(n int64) (*draft, error) {
 	if err := b.recognise(d); err != nil {
 		return nil, err
 	}
-	return d, b.judge(d)
+	if err := b.judge(d); err != nil {
+		return nil, err
+	}
+	return d, b.noteChange(d)
 }
 
 func (b *builder) addJudged(d *draft) error {
@@ -150,6 +154,7 @@ func (b *builder) draft(n int64) (d *draft, err error) {
 	if d.key = key[:]; !r.isNew {
 		d.known, err = b.registered.Lookup(key, d.fields.Code)
 	}
+	key = cmp.Or(d.known.Key, key) // and with it d.key
 	if d.known.Standing != New {
 		b.seen[key] = true
 	}

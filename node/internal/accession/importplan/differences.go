@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -60,12 +61,12 @@ func (b *builder) differences(d *draft) (changes []*message.Message, changed boo
 		if err != nil {
 			return nil, false, err
 		}
-		if was := list.At(d.known.Ordinal); was != nil {
+		if was := list.VersionsAt(d.known.Ordinal); was != nil {
 			files, err := b.differingFiles(d, was)
 			if err != nil {
 				return nil, false, err
 			}
-			fields, changes, changed = append(fields, differingFields(d, was, list)...), append(changes, files...), false
+			fields, changes, changed = append(fields, d.newFields(was, list)...), append(changes, files...), false
 		}
 	}
 
@@ -133,19 +134,14 @@ func (c *fileCount) add(index int) {
 }
 
 // differingFiles looks for the files of a registered item in the source. The plan has only the sums of the row's files.
-func (b *builder) differingFiles(d *draft, was *item.Item) (changes []*message.Message, _ error) {
-	var then identity
-	var sizeBytes int64
-	for _, f := range was.Files {
-		then.addFile(f.Path, f.SizeBytes)
-		sizeBytes += f.SizeBytes
-	}
-	if then.paths == d.identity.paths && sizeBytes == d.sizeBytes {
+func (b *builder) differingFiles(d *draft, v *itemlist.Versions) (changes []*message.Message, _ error) {
+	if d.hasFilesOf(v) {
 		return nil, nil
 	}
 
+	newest := v.Files[len(v.Files)-1]
 	var absent, elsewhere, resized fileCount
-	for i, old := range was.Files {
+	for i, old := range newest {
 		f, err := b.source.Open(b.ctx, old.Path)
 		if b.endsBuild(err) {
 			return nil, err
@@ -162,8 +158,8 @@ func (b *builder) differingFiles(d *draft, was *item.Item) (changes []*message.M
 		f.Close()
 	}
 
-	added := int(d.files) - (len(was.Files) - absent.n - elsewhere.n)
-	if absent.n == len(was.Files) && added == absent.n && sizeBytes == d.sizeBytes {
+	added := int(d.files) - (len(newest) - absent.n - elsewhere.n)
+	if absent.n == len(newest) && added == absent.n && sizeOf(newest) == d.sizeBytes {
 		return []*message.Message{message.New("import_plan.files_moved")}, nil
 	}
 	if c := resized; c.n > 0 {

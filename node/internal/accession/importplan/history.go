@@ -2,14 +2,12 @@ package importplan
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"errors"
-	"io"
 	"slices"
 	"strconv"
 	"strings"
 
-	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -39,23 +37,34 @@ type Registration struct {
 
 // List is the item list of a record.
 type List struct {
-	items   []*item.Item
+	items   []*itemlist.Versions
 	columns map[string]bool // the names of their elements
 }
 
-// Add appends an item.
-func (l *List) Add(it *item.Item) {
-	if l.columns == nil {
-		l.columns = map[string]bool{}
+// NewList returns that of some items.
+func NewList(items []*itemlist.Versions) *List {
+	l := &List{items: items, columns: map[string]bool{}}
+	for _, v := range items {
+		for _, e := range v.First.Metadata {
+			l.columns[e.Name] = true
+		}
 	}
-	for _, e := range it.Metadata {
-		l.columns[e.Name] = true
-	}
-	l.items = append(l.items, it)
+	return l
 }
 
-// At returns the item with an ordinal, or nil.
+// All returns the items in their order.
+func (l *List) All() []*itemlist.Versions { return l.items }
+
+// At returns the item with an ordinal as it was first registered, or nil.
 func (l *List) At(ordinal int) *item.Item {
+	if v := l.VersionsAt(ordinal); v != nil {
+		return v.First
+	}
+	return nil
+}
+
+// VersionsAt returns those of the item with an ordinal, or nil.
+func (l *List) VersionsAt(ordinal int) *itemlist.Versions {
 	if l == nil || ordinal < 1 || ordinal > len(l.items) {
 		return nil
 	}
@@ -165,7 +174,7 @@ func (b *builder) recognise(d *draft) error {
 			continue
 		}
 
-		sameRow := !slices.ContainsFunc(differingFields(d, was, list), describesContent)
+		sameRow := !slices.ContainsFunc(d.newFields(list.VersionsAt(c.Ordinal), list), describesContent)
 		if same, err := b.isSameItem(d, own.Files, was, sameRow, c.SameSource, sums); err != nil {
 			return err
 		} else if same {
@@ -246,14 +255,9 @@ func (b *builder) hasContentOf(files []File, was *item.Item, sums map[string]str
 // isFileOf reports whether a registered item has the content of a file. sums keeps the digests of those that were read.
 func (b *builder) isFileOf(path string, was *item.Item, sums map[string]string) (bool, error) {
 	if _, read := sums[path]; !read {
-		hash := digest.SHA256.New()
-		f, err := b.source.Open(b.ctx, path)
-		if err == nil {
-			_, err = io.Copy(hash, f)
-			f.Close()
-		}
+		sum, err := b.source.Digest(b.ctx, path)
 		if sums[path] = ""; err == nil {
-			sums[path] = hex.EncodeToString(hash.Sum(nil))
+			sums[path] = sum.Hex()
 		} else if b.endsBuild(err) {
 			return false, err
 		}

@@ -118,6 +118,7 @@ type Known struct {
 	Fingerprint Fingerprint // with Imported and Cleared
 
 	// With Imported:
+	Key        Key       // under which it was registered; zero stands for the one that was looked up
 	Ordinal    int       // in its record
 	At         time.Time // when its files were last known to be the registered ones
 	Times      Times     // that they had then; 0 = not known

@@ -15,6 +15,7 @@ import (
 	"syscall"
 	"time"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
 	"dengbei/node/message"
 )
@@ -254,4 +255,17 @@ func patiently[T any](ctx context.Context, allowed string, call func() (T, error
 		hanging.Delete(allowed)
 	}()
 	return none, away(allowed)
+}
+
+// Digest returns the SHA-256 of a file.
+func (s *Source) Digest(ctx context.Context, path string) (digest.Digest, error) {
+	f, err := s.Open(ctx, path)
+	if err != nil {
+		return digest.Digest{}, err
+	}
+	defer f.Close()
+
+	sum := digest.SHA256.New()
+	_, err = io.CopyBuffer(sum, f, make([]byte, min(f.Size()+1, 1<<20)))
+	return digest.FromHash(digest.SHA256, sum), err
 }

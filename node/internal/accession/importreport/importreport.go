@@ -16,7 +16,6 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/item"
 	"dengbei/registry/reconciliation"
 	"dengbei/registry/registrypb"
 )
@@ -44,6 +43,8 @@ type Figures struct {
 	Records    []string                   // numbers of the records with items of this source, whether or not they are in force
 	// Problems lists the plan's problems.
 	Problems func(*nodepb.ListImportProblemsRequest) (*nodepb.ListImportProblemsReply, error)
+	// Item returns one of the plan.
+	Item func(importplan.Key) (*importplan.Item, error)
 }
 
 // Sign returns the report as a file. It reads the item list of every record. The run must stand still, and the plan know of all that
@@ -59,7 +60,7 @@ func (s Signer) Sign(ctx context.Context, f Figures) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := s.countRegistry(ctx, r, f.Records, outdated); err != nil {
+	if err := s.countRegistry(ctx, r, f, outdated); err != nil {
 		return nil, err
 	}
 	r.Origin, r.Centre, r.LogSize, r.IssuedAt = network.GetOrigin(), s.Centre, state.Size(), time.Now().UTC().Truncate(time.Second)
@@ -140,10 +141,10 @@ type part struct {
 }
 
 // countRegistry adds to r what the records have in force.
-func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, numbers []string, outdated map[string]bool) error {
+func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, f Figures, outdated map[string]bool) error {
 	s.Lists.Await(ctx)
 	parts := map[part]reconciliation.Count{}
-	for _, number := range slices.Compact(slices.Sorted(slices.Values(numbers))) {
+	for _, number := range slices.Compact(slices.Sorted(slices.Values(f.Records))) {
 		rec, err := s.Ledger.State().RecordByNumber(number)
 		if errors.Is(err, registry.ErrNotFound) { // the difference shows it
 			continue
@@ -158,7 +159,7 @@ func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, num
 				r.ApprovedBy = append(r.ApprovedBy, name)
 			}
 		}
-		counts, err := s.countItems(ctx, rec, outdated)
+		counts, err := s.countItems(ctx, rec, f, outdated)
 		if ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {
@@ -185,24 +186,30 @@ func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, num
 	return nil
 }
 
-func (s Signer) countItems(ctx context.Context, rec *registrypb.Record, outdated map[string]bool) (map[part]reconciliation.Count, error) {
+func (s Signer) countItems(ctx context.Context, rec *registrypb.Record, f Figures, outdated map[string]bool) (map[part]reconciliation.Count, error) {
+	list, err := s.Lists.Versions(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+
 	counts, counted := map[part]reconciliation.Count{}, map[string]bool{}
-	return counts, s.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+	for i, v := range list {
+		key, _ := importplan.Identify(v.First)
+		p, files, err := f.asInSource(key, v)
+		if err != nil {
+			return nil, err
+		}
+
 		c := reconciliation.Count{Items: 1}
-		for _, f := range it.Files {
-			if !counted[f.Path] { // a shared file counts for its first item, as in the plan
-				c.Files, c.SizeBytes, counted[f.Path] = c.Files+1, c.SizeBytes+f.SizeBytes, true
+		for _, file := range files {
+			if !counted[file.Path] { // a shared file counts for its first item, as in the plan
+				c.Files, c.SizeBytes, counted[file.Path] = c.Files+1, c.SizeBytes+file.SizeBytes, true
 			}
 		}
-		if it.Accompanying || !registry.ItemInForce(rec, id.Ordinal) {
-			return nil
-		}
-		var p part
-		if p.fonds, p.year, p.retention = importplan.GroupOf(it); len(outdated) > 0 {
-			key, _ := importplan.Identify(it)
+		if !v.First.Accompanying && registry.ItemDestroyedAt(rec, i+1) == 0 {
 			p.outdated = outdated[key.String()]
+			counts[p] = counts[p].Plus(c)
 		}
-		counts[p] = counts[p].Plus(c)
-		return nil
-	})
+	}
+	return counts, nil
 }

@@ -1,0 +1,78 @@
+package imports
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/spf13/cobra"
+
+	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+func takeOverCommand(a *cli.App) *cobra.Command {
+	var reason string
+	cmd := onImport(a, &cobra.Command{
+		Use: "take-over ID", Short: "take over the items that have changed in the source; needs a second officer",
+		Long: `Register what the plan lists as changed, once a second officer has approved: rows as corrections (更正著录), and files as new scans.
+The items keep their IDs and their old files. This runs in the background, and a new plan follows; "dengbei import show ID" has the result.`,
+	}, func(ctx context.Context, c *rpc.Client, s *nodepb.ImportStatus) (err error) {
+		req := &nodepb.TakeOverRequest{Id: s.GetId(), Name: s.GetSettings().GetName(), Plan: s.GetPlan(), Reason: reason, ToConfirm: s.GetToConfirm()}
+		for _, p := range s.GetProblems() {
+			if p.GetKind() == "changed" {
+				req.Items = p.GetCount()
+			}
+		}
+
+		if last := s.GetTakeOver(); last.GetRunning() || last != nil && req.GetItems() == 0 { // as when it is repeated after its approval
+			a.Note("nothing new was asked for; this is the last take-over")
+		} else if s, err = c.ImportChanges.TakeOver(ctx, req); err != nil {
+			return err
+		}
+		return printStatus(ctx, a, c, s, false)
+	})
+	cmd.Flags().StringVar(&reason, "reason", "", "the `REASON` (required)")
+	return cmd
+}
+
+type takeOverView struct {
+	Running   bool       `json:"running"`
+	Outdated  bool       `json:"outdated"`
+	Corrected uint64     `json:"corrected"`
+	Scanned   uint64     `json:"scanned"`
+	Left      uint64     `json:"left"`
+	FirstLeft []leftView `json:"first_left"`
+}
+
+type leftView struct {
+	Item   string `json:"item"`
+	Reason string `json:"reason"`
+}
+
+func takeOverOf(x *nodepb.ImportTakeOver) *takeOverView {
+	if x == nil {
+		return nil
+	}
+	v := &takeOverView{x.GetRunning(), x.GetOutdated(), x.GetCorrected(), x.GetScanned(), x.GetLeft(), []leftView{}}
+	for _, left := range x.GetFirstLeft() {
+		v.FirstLeft = append(v.FirstLeft, leftView{left.GetItem(), left.GetReason()})
+	}
+	return v
+}
+
+func (v *takeOverView) text(w io.Writer) {
+	state := "has ended"
+	if v.Running {
+		state = "is running"
+	} else if v.Outdated {
+		state = "has stopped, since the source or the plan is no longer the approved one"
+	}
+
+	fmt.Fprintf(w, "the take-over of changed items %s: %d corrected, %d with a new scan, %d left\n", state, v.Corrected, v.Scanned, v.Left)
+	for _, left := range v.FirstLeft {
+		fmt.Fprintf(w, "%s\t%s\n", left.Item, message.Code("left."+left.Reason).Label("en"))
+	}
+}

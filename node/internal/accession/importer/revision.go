@@ -1,0 +1,186 @@
+package importer
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/accession/importplan"
+	"dengbei/node/internal/accession/rescan"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/host/call"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+)
+
+// Correction is the whole new metadata of an item.
+type Correction struct {
+	ID       item.ID
+	Metadata []item.Element
+}
+
+// Corrector registers corrections together, and returns the items whose new description it has refused.
+type Corrector func(ctx context.Context, reason string, officers []string, all []Correction) (refused map[item.ID]bool, _ error)
+
+// These bound one registration. A record of scans is inspected again in halves if one of them has a fault.
+const (
+	maxCorrections = 10_000
+	maxScanFiles   = 2000
+	maxScanItems   = 200
+	maxScanBytes   = 1 << 30
+)
+
+// revision is one attempt at a take-over.
+type revision struct {
+	*Service
+	t      *task
+	source *importplan.Source
+	word   takeOver
+}
+
+func (r *revision) save(ctx context.Context) error {
+	return r.t.updateFor(ctx, func(st *state) { st.TakeOver = r.word })
+}
+
+// correctAll comes before the scans, which take their labels from the corrected items.
+func (r *revision) correctAll(ctx context.Context, byRecord [][]*importplan.Change) error {
+	var changes []*importplan.Change
+	var corrections []Correction
+	for i, ofRecord := range byRecord {
+		list, err := r.readList(ctx, ofRecord[0].ID.Record)
+		if err != nil {
+			return err
+		}
+		for _, c := range ofRecord {
+			if v := list.VersionsAt(c.ID.Ordinal); v != nil && len(c.Fields) > 0 {
+				changes, corrections = append(changes, c), append(corrections, Correction{c.ID, withChange(v.Now.Metadata, c)})
+			}
+		}
+		if len(changes) == 0 || len(changes) < maxCorrections && i < len(byRecord)-1 {
+			continue
+		}
+
+		refused, err := r.c.Correct(ctx, r.word.Reason, []string{call.AccountOf(r.word.By), call.AccountOf(r.word.Second)}, corrections)
+		if err != nil {
+			return err
+		}
+		for _, c := range changes {
+			if refused[c.ID] {
+				c.Left = importplan.LeftDescription
+			}
+		}
+		r.word.Corrected += len(changes) - len(refused)
+		if err := r.save(ctx); err != nil {
+			return err
+		}
+		changes, corrections = nil, nil
+	}
+	return nil
+}
+
+// scanAll registers the new files of one record's items, and notes the changes that are left.
+func (r *revision) scanAll(ctx context.Context, changes []*importplan.Change) error {
+	number := changes[0].ID.Record
+	list, err := r.readList(ctx, number)
+	if err != nil {
+		return err
+	}
+
+	var scans []rescan.Scan
+	var files int
+	var sizeBytes int64
+	for i, c := range changes {
+		found, err := r.newFiles(ctx, c, list.VersionsAt(c.ID.Ordinal))
+		if err != nil {
+			return err
+		} else if c.Left != "" {
+			r.word.leave(c.ID, c.Left)
+		} else if len(found) > 0 {
+			scans = append(scans, rescan.Scan{Ordinal: c.ID.Ordinal, Replaces: true, Files: found})
+		}
+		for _, f := range found {
+			files, sizeBytes = files+1, sizeBytes+f.SizeBytes
+		}
+
+		if len(scans) > 0 && (len(scans) == maxScanItems || files >= maxScanFiles || sizeBytes >= maxScanBytes || i == len(changes)-1) {
+			if err := r.register(ctx, number, scans); err != nil {
+				return err
+			}
+			scans, files, sizeBytes = nil, 0, 0
+		}
+	}
+	return ctx.Err()
+}
+
+// newFiles returns the hashed files of a change, unless the item has had them or the change is left. Unchanged files are among them, so
+// that the scan is the whole item; a repository stores their bytes once.
+func (r *revision) newFiles(ctx context.Context, c *importplan.Change, v *itemlist.Versions) (files []intake.File, _ error) {
+	if c.Left != "" || len(c.Files) == 0 || v == nil {
+		return nil, nil
+	}
+	for _, planned := range c.Files {
+		pair := digest.NewPair()
+		modTime, err := (&pacer{t: r.t, anyTime: true}).read(ctx, r.source, planned, pair)
+		if isFileError(err) {
+			c.Left = importplan.LeftFiles
+			return nil, nil
+		} else if err != nil {
+			return nil, err
+		}
+
+		f := intake.File{Path: planned.Path, SizeBytes: planned.SizeBytes, ModTime: modTime}
+		f.SHA256, f.SM3 = pair.Sums()
+		files = append(files, f)
+	}
+
+	same := func(a intake.File, b item.File) bool { return a.Path == b.Path && a.SHA256.Hex() == b.SHA256 }
+	if slices.ContainsFunc(v.Files, func(had []item.File) bool { return slices.EqualFunc(files, had, same) }) {
+		return nil, nil
+	}
+	if slices.ContainsFunc(v.First.Metadata, func(e item.Element) bool { return e.Name == item.SharedPagesElement }) {
+		c.Left = importplan.LeftShared // its scan would show the other items
+		return nil, nil
+	}
+	return files, nil
+}
+
+func (r *revision) register(ctx context.Context, number string, scans []rescan.Scan) error {
+	sizes := map[string]int64{}
+	for _, scan := range scans {
+		for _, f := range scan.Files {
+			sizes[f.Path] = f.SizeBytes
+		}
+	}
+	open := func(path string) (io.ReadCloser, error) {
+		return (&pacer{t: r.t, anyTime: true}).open(ctx, r.source, importplan.File{Path: path, SizeBytes: sizes[path]})
+	}
+
+	outcomes, err := r.c.Scans.Register(ctx, rescan.Batch{Record: number, Scans: scans, Reason: r.word.Reason, By: r.word.By, Open: open}, r.word.Second)
+	for i, outcome := range outcomes {
+		switch id := (item.ID{Record: number, Ordinal: scans[i].Ordinal}); outcome {
+		case rescan.Registered:
+			r.word.Scanned++
+		case rescan.AtDesk:
+			r.word.leave(id, importplan.LeftDesk)
+		default:
+			r.word.leave(id, importplan.LeftFiles)
+		}
+	}
+	return errors.Join(err, r.save(ctx))
+}
+
+// withChange returns an item's metadata with a change. Elements keep their places.
+func withChange(metadata []item.Element, c *importplan.Change) (changed []item.Element) {
+	rest := slices.Clone(c.Elements)
+	for _, e := range metadata {
+		if !slices.Contains(c.Fields, e.Name) {
+			changed = append(changed, e)
+		} else if i := slices.IndexFunc(rest, func(x item.Element) bool { return x.Name == e.Name }); i >= 0 {
+			changed = append(changed, rest[i])
+			rest = slices.Delete(rest, i, i+1)
+		}
+	}
+	return append(changed, rest...)
+}

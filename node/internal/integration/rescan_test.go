@@ -1,0 +1,219 @@
+package integration
+
+import (
+	"context"
+	"errors"
+	"io"
+	"slices"
+	"strings"
+	"testing"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
+	"dengbei/node/internal/access/retrieval"
+	"dengbei/node/internal/accession/rescan"
+	"dengbei/node/internal/custody/correction"
+	"dengbei/node/internal/custody/opening"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/search"
+	"dengbei/node/nodepb"
+	"dengbei/node/recipient"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/appraisal"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// scanning is an archive with one record in its custody, and one that is still its unit's.
+type scanning struct {
+	*servicetest.ItemDisposal
+	t          *testing.T
+	staff      context.Context
+	rec, units *registrypb.Record
+}
+
+func newScanning(t *testing.T) *scanning {
+	c := &scanning{ItemDisposal: servicetest.NewItemDisposal(t, servicetest.NewCentre(t, servicetest.Waiting(0))), t: t}
+	c.staff = c.Caller(t, "registrar", identity.Registrar)
+	c.units = c.Listed("", map[string]string{"a.txt": "未移交"})
+	c.rec = c.Listed("table", map[string]string{
+		"目录.csv": "档号,题名,日期,保管期限,密级\nA,章程,19900305,永久,\nB,通知,19900305,10年,\nC,报价,19900305,永久,商业秘密\n",
+		"A.txt":  "一", "B.txt": "二", "C.txt": "三",
+	})
+	c.Transferred(t, c.rec.GetNumber())
+	jobs := slices.Concat(c.Ingest.Jobs(), c.Lister.Jobs())
+	fixture.RunUntilEnd(t, func(ctx context.Context) { c.Scheduler.Run(ctx, jobs...) })
+	return c
+}
+
+func (c *scanning) id(n int) string { return servicetest.ItemID(c.rec, n) }
+
+// batch has a replacing scan for each text that is not empty, in a file of that name.
+func (c *scanning) batch(texts ...string) rescan.Batch {
+	b := rescan.Batch{Record: c.rec.GetNumber(), Reason: "模糊", By: c.Officer("registrar"), Open: func(path string) (io.ReadCloser, error) {
+		return io.NopCloser(strings.NewReader(strings.TrimSuffix(path, ".txt"))), nil
+	}}
+	for i, text := range texts {
+		if f := (intake.File{Path: text + ".txt", SizeBytes: int64(len(text)), SHA256: digest.Of([]byte(text)), SM3: digest.OfSM3([]byte(text))}); text != "" {
+			b.Scans = append(b.Scans, rescan.Scan{Ordinal: i + 1, Replaces: true, Files: []intake.File{f}})
+		}
+	}
+	return b
+}
+
+// scan registers a batch, and returns its record.
+func (c *scanning) scan(texts ...string) *registrypb.Record {
+	c.t.Helper()
+	outcomes, err := c.Rescan.Register(c.staff, c.batch(texts...), c.Officer("deputy"))
+	if err != nil || !slices.Equal(slices.Compact(outcomes), []rescan.Outcome{rescan.Registered}) {
+		c.t.Fatalf("Register(%q) = %v, %v", texts, outcomes, err)
+	}
+	fixture.Until(c.t, "the scans are listed", func() bool { return errorOf(c.Lists.Scans(c.staff, c.Current(c.rec))) == nil })
+	rec, err := c.Ledger.State().RecordBySeq(slices.Max(c.Current(c.rec).GetScans()))
+	must(c.t, err)
+	return rec
+}
+
+func (c *scanning) show(id string) *nodepb.Item {
+	c.t.Helper()
+	x, err := c.Items().Show(c.staff, &nodepb.ShowItemRequest{Id: id})
+	must(c.t, err)
+	return x
+}
+
+// wantServed serves the first item to a reader, with an approval if it takes one.
+func (c *scanning) wantServed(want string) {
+	c.t.Helper()
+	u, err := retrieval.ReadersServer{Service: c.Retrieval}.Serve(c.staff, &nodepb.ServeReaderRequest{
+		Id: c.Asks("330000/unit", &nodepb.Selection{}).GetId(), Items: []string{c.id(1)}, Recipient: "王建国", Purpose: "查考",
+	})
+	if err == nil && !u.GetOpened() {
+		custodian := c.Caller(c.t, "custodian", identity.Custodian)
+		_, err = retrieval.UsesServer{Service: c.Retrieval}.Decide(custodian, &nodepb.DecideUseRequest{Id: u.GetId(), Approve: true})
+	}
+	stream, saved := &itemStream{ctx: c.staff}, &savedItems{}
+	must(c.t, err, c.Items().Get(&nodepb.GetItemsRequest{Use: u.GetId(), WithScans: true}, stream))
+	must(c.t, recipient.ReceiveItems(&itemReplies{left: stream.replies}, saved))
+	if got := strings.Join(*saved, " "); got != want {
+		c.t.Errorf("the reader gets %q; want %q", got, want)
+	}
+}
+
+func (c *scanning) open(id string) {
+	c.t.Helper()
+	s := opening.Server{Service: c.Openings}
+	due, err := s.List(c.staff, &nodepb.ListOpeningsRequest{Ids: []string{id}, State: "due"})
+	if err != nil || len(due.GetItems()) != 1 {
+		c.t.Fatalf("due for the review: %v, %v; want %s", due, err, id)
+	}
+	items := []*nodepb.ReviewedItem{due.GetItems()[0].GetItem()}
+	must(c.t, errorOf(s.Decide(c.staff, &nodepb.DecideOpeningRequest{Items: items, Decision: "opened", Reason: "期满"})))
+}
+
+func correctByHand(t *testing.T, c *servicetest.Centre, id item.ID, name, value string) {
+	t.Helper()
+	rec, err := c.Ledger.State().RecordByNumber(id.Record)
+	must(t, err)
+	found, err := c.Lists.Find(t.Context(), rec, id.Ordinal)
+	must(t, err)
+	metadata := slices.DeleteFunc(found[0].Item.Metadata, func(e item.Element) bool { return e.Name == name })
+	must(t, c.Corrections.Apply(t.Context(), correction.Batch{
+		Reason: "笔误", Officers: []string{"a@330000", "b@330000"},
+		Changes: []correction.Change{{ID: id, Metadata: append(metadata, item.Element{Name: name, Value: value})}},
+	}))
+}
+
+func TestANewScanTakesTwoOfficersAndIsAsClosedAsItsItem(t *testing.T) {
+	t.Parallel()
+	c := newScanning(t)
+	c.open(c.id(1))
+	id, err := c.Rescan.Submit(c.staff, c.batch("清晰", "", "底价"))
+	must(t, err)
+	fixture.Until(t, "it is inspected", func() bool { return c.State(t, id).Phase == intake.Inspected })
+	if err := c.Pipeline.Decide(id, "accept", c.Officer("registrar"), nil); !errors.Is(err, rpc.ErrState) {
+		t.Fatalf("its submitter accepts it: %v", err)
+	}
+	scans := c.scan("清晰", "", "底价")
+	scan := servicetest.ItemID(scans, 1)
+
+	changed := func(change func(*rescan.Batch)) error {
+		b := c.batch("另一份")
+		change(&b)
+		return errorOf(c.Rescan.Submit(c.staff, b))
+	}
+	wantErrors(t, []refusal{
+		{"the same files", errorOf(c.Rescan.Submit(c.staff, c.batch("清晰"))), rpc.ErrState},
+		{"no reason", changed(func(b *rescan.Batch) { b.Reason = " " }), rpc.ErrInvalid},
+		{"an item of a unit", changed(func(b *rescan.Batch) { b.Record = c.units.GetNumber() }), rpc.ErrState},
+		{"a scan of a scan", changed(func(b *rescan.Batch) { b.Record = scans.GetNumber() }), rpc.ErrState},
+		{"no such item", changed(func(b *rescan.Batch) { b.Scans[0].Ordinal = 9 }), rpc.ErrNotFound},
+		{"other bytes", changed(func(b *rescan.Batch) { b.Scans[0].Files[0].SHA256 = digest.Of(nil) }), intake.ErrRule},
+	})
+
+	if x := c.show(c.id(1)); len(x.GetScans()) != 1 || x.GetScans()[0].GetId() != scan || x.GetScans()[0].GetClosed() != "" || x.GetFiles()[0].GetPath() != "A.txt" {
+		t.Errorf("the item is %v; want its old file, and a scan that staff can view", x)
+	}
+	if x := c.show(servicetest.ItemID(scans, 2)); x.GetClosed() != "trade-secret" || x.GetScanOf() != c.id(3) {
+		t.Errorf("the scan of a trade secret is %v", x)
+	}
+	c.wantServed("A.txt=一")
+	c.open(scan)
+	c.wantServed("A.txt=一 清晰.txt=清晰")
+	must(t, errorOf(opening.Server{Service: c.Openings}.Withdraw(c.staff, &nodepb.WithdrawOpeningRequest{Ids: []string{c.id(1)}, Reason: "有误"})))
+	if c.show(scan).GetOpened() {
+		t.Error("the scan of a withdrawn item is opened")
+	}
+	c.wantServed("A.txt=一 清晰.txt=清晰")
+
+	c.Indexed(t, c.Search)
+	correctByHand(t, c.Centre, item.ID{Record: c.rec.GetNumber(), Ordinal: 1}, "密级", "商业秘密")
+	c.Indexed(t, c.Search)
+	found, err := search.Server{Service: c.Search}.List(c.staff, &nodepb.ListItemsRequest{Text: "章程"})
+	public := slices.ContainsFunc(found.GetHits(), func(h *nodepb.ItemHit) bool { return !h.GetItem().GetTradeSecret() })
+	if x := c.show(scan); x.GetClosed() != "trade-secret" || err != nil || len(found.GetHits()) != 2 || public {
+		t.Errorf("after its item became a trade secret, the scan is %v, and a search gives %v, %v", x, found, err)
+	}
+}
+
+func TestScansAreHeldDestroyedAndPurgedWithTheirItems(t *testing.T) {
+	t.Parallel()
+	c := newScanning(t)
+	both := c.scan("新章程", "新通知")
+	early, err := c.Decide(appraisal.Destroy, c.id(2))
+	must(t, err)
+	later := c.scan("", "再扫通知")
+	wantErrors(t, []refusal{
+		{"an appraisal before a scan", errorOf(c.Release(early)), rpc.ErrState},
+		{"a scan alone", errorOf(c.Decide(appraisal.Destroy, later.GetNumber())), rpc.ErrState},
+	})
+	must(t, errorOf(c.Server.Stop(c.staff, &nodepb.DecideDisposalRequest{Id: early.GetId(), Reason: "重新鉴定"})))
+
+	d, err := c.Decide(appraisal.Destroy, c.id(2))
+	hold := &nodepb.HoldRecordRequest{Number: c.rec.GetNumber(), Reason: "诉讼"}
+	must(t, err, errorOf(c.Server.Hold(c.staff, hold)))
+	if _, err := c.Release(d); !errors.Is(err, registry.ErrHeld) {
+		t.Fatalf("a release while the items are held: %v", err)
+	}
+	must(t, errorOf(c.Server.Lift(c.staff, hold)), errorOf(c.Server.Lift(c.Caller(t, "deputy", identity.Registrar), hold)), errorOf(c.Release(d)))
+	if own := c.Sound(t); servicetest.Has(own, "新通知") || servicetest.Has(own, "再扫通知") || !servicetest.Has(own, "新章程") {
+		t.Error("want the scans of the destroyed item gone, and the other one kept")
+	}
+
+	p := c.Block(t, c.scan("误传").GetNumber())
+	if _, err := c.Rescan.Submit(c.staff, c.batch("误传")); !errors.Is(err, rpc.ErrState) {
+		t.Errorf("a blocked scan comes again: %v", err)
+	}
+	c.FinishPurge(t, p)
+	if got, err := c.Rescan.Register(c.staff, c.batch("误传"), c.Officer("deputy")); err != nil || got[0] != rescan.AtDesk {
+		t.Errorf("a purged scan comes again: %v, %v; want a question", got, err)
+	}
+
+	c.FinishPurge(t, c.Block(t, c.rec.GetNumber()))
+	must(t, c.Rescan.EraseUnwanted(c.staff))
+	if c.Current(both).GetPurgedAtMillis() == 0 || c.Pipeline.Waiting() != 0 {
+		t.Errorf("after the purge of their items the scans are %v, and %d wait", c.Current(both), c.Pipeline.Waiting())
+	}
+}
