@@ -24,6 +24,7 @@ import (
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/node/use"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -382,6 +383,24 @@ func (c *usedCentre) importHoldings() {
 		c.note("Corrections.id", servicetest.ItemID(rec, 1))
 		return false
 	}))
+	c.addScan(c.values["Corrections.id"][0])
+}
+
+// addScan gives an item a further page, which its answers then list.
+func (c *usedCentre) addScan(item string) {
+	page := []byte("补扫的一页")
+	scan := &nodepb.NewScan{Item: item, Reason: "漏扫", Files: []*nodepb.ItemFile{
+		{Path: "补.txt", SizeBytes: uint64(len(page)), Sha256: digest.Of(page).Hex(), Sm3: digest.OfSM3(page).Hex()},
+	}}
+	var id string
+	var err error
+	await(c.t, "the item's list", func() bool {
+		id, err = c.people["custodian"].AddScan(c.t.Context(), scan, func(int) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(page)), nil })
+		return rpc.Reason(err) != "NOT_PUBLISHED"
+	})
+	fixture.Must(c.t, err)
+	c.awaitSubmission(id, func(s *nodepb.Submission) bool { return s.GetInspection() != "" })
+	c.accept(id)
 }
 
 func (c *usedCentre) correctItem() {

@@ -287,11 +287,11 @@ func (b *browser) fill(pairs ...string) *browser {
 	return b
 }
 
-func (b *browser) choose(selector, path string) *browser {
+func (b *browser) choose(selector string, paths ...string) *browser {
 	b.t.Helper()
 	var input *runtime.RemoteObject
 	b.do(chromedp.Evaluate(fmt.Sprintf("document.querySelector(%q)", selector), &input))
-	return b.do(dom.SetFileInputFiles([]string{path}).WithObjectID(input.ObjectID))
+	return b.do(dom.SetFileInputFiles(paths).WithObjectID(input.ObjectID))
 }
 
 // press is for what leaves the page in place, click for what leads to another.

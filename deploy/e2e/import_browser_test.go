@@ -82,6 +82,7 @@ func TestImportInBrowser(t *testing.T) {
 	x.wantReport(items-spoilt+4, 0)
 	b.until(`/登记后来源有改动\s+1\s.*第 %d 行（登记号 330100-/.test(document.body.innerText)`, rowChangedLater+1)
 
+	x.takeOver()
 	x.askToLetIn()
 	x.as(identity.Custodian, x.page).click("#change").until(`document.querySelectorAll("[name=field]")[1].value == "题名"`)
 	x.wantNoTrace(h.code(rowClassified), classifiedTitle)
@@ -98,6 +99,7 @@ func TestImportInBrowser(t *testing.T) {
 		return nil
 	})
 	x.as(identity.Custodian, "items/"+item).sees("第二页.jpg")
+	x.addScan(item)
 	x.correctItem(item)
 	x.wantGoodPages()
 }
@@ -184,6 +186,39 @@ func (x *importing) answerQuestions() {
 	x.as(identity.Custodian, x.page)
 	x.awaitState("done")
 	x.look("import-done")
+}
+
+// takeOver has two officers take over the page that was replaced after its registration.
+func (x *importing) takeOver() {
+	x.as(identity.Custodian, x.page).fill("[name=take_over_reason]", "重新扫描")
+	x.look("import-changed").click("#take-over button").sees("已提请采用来源的改动")
+	x.as(identity.Registrar, "reviews").sees("1 件的改动").click("[value=approve]")
+	x.as(identity.Custodian, x.page).sees("登记新扫描件 1 件，未办完 0 件")
+	x.awaitState("done").until(`!document.querySelector("[data-kind=changed]")`)
+}
+
+// addScan submits two further pages on an item's page, and has the registrar accept them.
+func (x *importing) addScan(item string) {
+	dir := x.t.TempDir()
+	pages := []string{filepath.Join(dir, "补2.jpg"), filepath.Join(dir, "补1.jpg")}
+	for i, path := range pages {
+		must(x.t, os.WriteFile(path, scannedPage(x.t, 2001+i), 0o600))
+	}
+	x.b.click("#add-scan").fill("[name=scan_mode]", "add", "[name=reason]", "漏扫").choose("[name=scan_files]", pages...)
+	x.look("item-scan").click("#job .main").sees("补充扫描件")
+
+	reloadUntil := func(role identity.Role, page, condition string) {
+		network.Until(x.t, browserWait, condition, func(context.Context) error {
+			if x.as(role, page).text("String(!!("+condition+"))") != "true" {
+				return errors.New(x.b.text("document.body.innerText"))
+			}
+			return nil
+		})
+	}
+	reloadUntil(identity.Registrar, "submissions/"+x.here(), `document.querySelector("[value=accept]")`)
+	x.look("item-scan-submission").fill("[name=acknowledgement]", "本馆扫描").click("[value=accept]")
+	reloadUntil(identity.Custodian, "items/"+item, `document.querySelector("#scans")?.innerText.includes("补充扫描，2 个文件")`)
+	x.look("item-scanned")
 }
 
 // askToLetIn has one officer clear the item that was confirmed as classified. The second is told why it is out, and leaves it so.

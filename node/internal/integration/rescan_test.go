@@ -84,21 +84,23 @@ func (c *scanning) show(id string) *nodepb.Item {
 	return x
 }
 
-// wantServed serves the first item to a reader, with an approval if it takes one.
+// wantServed serves the first item to a reader, as an opened one.
 func (c *scanning) wantServed(want string) {
 	c.t.Helper()
 	u, err := retrieval.ReadersServer{Service: c.Retrieval}.Serve(c.staff, &nodepb.ServeReaderRequest{
 		Id: c.Asks("330000/unit", &nodepb.Selection{}).GetId(), Items: []string{c.id(1)}, Recipient: "王建国", Purpose: "查考",
 	})
-	if err == nil && !u.GetOpened() {
-		custodian := c.Caller(c.t, "custodian", identity.Custodian)
-		_, err = retrieval.UsesServer{Service: c.Retrieval}.Decide(custodian, &nodepb.DecideUseRequest{Id: u.GetId(), Approve: true})
-	}
+	must(c.t, err)
+	c.wantGiven(u.GetId(), want)
+}
+
+func (c *scanning) wantGiven(use, want string) {
+	c.t.Helper()
 	stream, saved := &itemStream{ctx: c.staff}, &savedItems{}
-	must(c.t, err, c.Items().Get(&nodepb.GetItemsRequest{Use: u.GetId(), WithScans: true}, stream))
+	must(c.t, c.Items().Get(&nodepb.GetItemsRequest{Use: use, WithScans: true}, stream))
 	must(c.t, recipient.ReceiveItems(&itemReplies{left: stream.replies}, saved))
 	if got := strings.Join(*saved, " "); got != want {
-		c.t.Errorf("the reader gets %q; want %q", got, want)
+		c.t.Errorf("given out is %q; want %q", got, want)
 	}
 }
 
@@ -130,6 +132,11 @@ func TestANewScanTakesTwoOfficersAndIsAsClosedAsItsItem(t *testing.T) {
 	t.Parallel()
 	c := newScanning(t)
 	c.open(c.id(1))
+	approved := func() string {
+		req := c.Asks("330000/unit", &nodepb.Selection{Items: []string{c.id(1)}})
+		return c.Approved(t, c.staff, &nodepb.UseRequest{Id: req.GetId(), Selection: req.GetSelection(), Recipient: "王建国", Purpose: "查考", Basis: "介绍信"})
+	}
+	early := approved()
 	id, err := c.Rescan.Submit(c.staff, c.batch("清晰", "", "底价"))
 	must(t, err)
 	fixture.Until(t, "it is inspected", func() bool { return c.State(t, id).Phase == intake.Inspected })
@@ -166,7 +173,8 @@ func TestANewScanTakesTwoOfficersAndIsAsClosedAsItsItem(t *testing.T) {
 	if c.show(scan).GetOpened() {
 		t.Error("the scan of a withdrawn item is opened")
 	}
-	c.wantServed("A.txt=一 清晰.txt=清晰")
+	c.wantGiven(early, "A.txt=一")
+	c.wantGiven(approved(), "A.txt=一 清晰.txt=清晰")
 
 	c.Indexed(t, c.Search)
 	correctByHand(t, c.Centre, item.ID{Record: c.rec.GetNumber(), Ordinal: 1}, "密级", "商业秘密")

@@ -285,6 +285,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Losses: p.Losses,
 		Repositories: l.Repos, Lists: s.Lists, Records: s.Records, Search: s.Search, Units: s.Units, Ingest: s.Ingest, Viewer: s.Viewer,
 		Exclusions: s.Exclusions, FreeBytes: p.FreeBytes, RoomBytes: l.VolumeSet.RoomForOwn, Audit: p.Oversight.Note,
+		Scans: s.Rescan, Correct: s.CorrectImported,
 		Restricted: func() bool { return p.Rollback.Restricted() || s.inspectionWaits() != nil },
 	})
 	if err != nil {

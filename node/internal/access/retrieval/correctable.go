@@ -20,5 +20,5 @@ func (s *Service) Entry(ctx context.Context, id item.ID) (*itemlist.Entry, error
 
 // Correctable reports whether an item is in force and in this archive's custody, so that the archive answers for its description.
 func (s *Service) Correctable(rec *registrypb.Record, ordinal int) bool {
-	return registry.ItemInForce(rec, ordinal) && rec.GetSeries() == "" && s.inCustody(rec)
+	return registry.ItemInForce(rec, ordinal) && rec.GetSeries() == "" && rec.GetScanOf() == nil && s.inCustody(rec)
 }

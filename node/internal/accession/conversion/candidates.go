@@ -125,7 +125,10 @@ func (s *Service) candidates(ctx context.Context, rec *registrypb.Record) ([]*ca
 			if err != nil {
 				return err
 			}
-			it.Title, it.Metadata, it.Files = shown.Title, nil, nil
+			if revisions := it.Revisions(); len(revisions) == 0 || revisions[0].Before.Title == it.Title {
+				it.Title = shown.Title
+			}
+			it.Metadata, it.Files = nil, nil
 			all = append(all, c)
 		}
 		return nil

@@ -66,6 +66,14 @@ func (s *Service) storedTags(ctx context.Context, rec *registrypb.Record) ([]Tag
 		return nil, err
 	}
 	codes, err := bag.Codes(ctx, fournature.ArchivalCodes)
+	if err == nil && rec.GetCorrections() != 0 { // a catalogue may have the corrected codes by now
+		err = s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
+			if it.Correction != nil && it.Code != "" {
+				codes = append(codes, it.Code)
+			}
+			return nil
+		})
+	}
 
 	tags := fileTags(files)
 	for _, code := range codes {

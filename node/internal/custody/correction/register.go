@@ -105,10 +105,13 @@ func (s *Service) draft(ctx context.Context, b Batch, changes recordChanges) (*d
 		if metadata, ok := changes.metadata[id.Ordinal]; ok {
 			found++
 			r, err := s.revise(rec, label, id, it, metadata)
-			if err != nil {
-				return err
+			if err == nil {
+				it, err = d.add(r, base)
+			} else if b.Refused != nil {
+				b.Refused(id)
+				err = nil
 			}
-			if it, err = d.add(r, base); err != nil {
+			if err != nil {
 				return err
 			}
 		}

@@ -44,6 +44,9 @@ type Batch struct {
 	Reason   string
 	Officers []string // as "<account>@<code>"; some changes take two
 	Changes  []Change // one for an item at most
+
+	// Refused, if set, is told of each change that is refused, perhaps twice. The others are then registered without it.
+	Refused func(item.ID)
 }
 
 // Change gives an item its whole new metadata.

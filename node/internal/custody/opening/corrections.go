@@ -52,6 +52,9 @@ func (s *Service) dropClosedSince(seq uint64, last map[int]*decision) error {
 // quietKey names what is noted about the due dates of a record's transfer. A correction of the record makes it another.
 func (s *Service) quietKey(h held) string {
 	rec, _ := s.c.Ledger.State().RecordBySeq(h.GetSeq()) // reading its items reports the failure
+	if x := rec.GetScanOf(); x != nil {                  // scans have the dates of their items
+		rec, _ = s.c.Ledger.State().RecordBySeq(x.GetSeq())
+	}
 	if rec.GetCorrections() == 0 {
 		return fmt.Sprintf("%x", h.transfer.GetId())
 	}

@@ -86,6 +86,9 @@ func (x *Index) readSpan(tx *sql.Tx) (s span, err error) {
 	s.records = before(s.next, s.records, (*registrypb.Record).GetSeq)
 	s.roots = before(s.next, s.roots, (*registrypb.ItemRoot).GetSeq)
 	s.corrected = before(s.next, s.corrected, (*registrypb.Corrections).GetSeq)
+	if errCorrected == nil {
+		s.corrected, errCorrected = withScanRecords(log, s.corrected)
+	}
 	s.ended = before(s.next, s.ended, endedAt)
 	return s, errors.Join(errRecord, errRoot, errEnded, errCorrected)
 }

@@ -75,12 +75,16 @@ func (l *Lists) EachLine(ctx context.Context, rec *registrypb.Record, visit func
 	if err != nil {
 		return err
 	}
+	scanned, err := l.scannedItems(ctx, rec)
+	if err != nil {
+		return err
+	}
 	_, _, err = l.read(ctx, rec, func(ordinal int, line []byte) error {
 		it, err := parse(rec, line)
 		if err != nil {
 			return err
 		}
-		return visit(item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, corrected.applyTo(it, ordinal), line)
+		return visit(item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, scanned.describe(corrected.applyTo(it, ordinal), ordinal), line)
 	})
 	return err
 }
@@ -116,6 +120,10 @@ func (l *Lists) Find(ctx context.Context, rec *registrypb.Record, ordinals ...in
 	if err != nil {
 		return nil, err
 	}
+	scanned, err := l.scannedItems(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
 	var found []*Entry
 	for _, ordinal := range ordinals {
 		e := &Entry{ID: item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, Record: rec, line: lines[ordinal], root: root, tree: tree, corrected: corrected}
@@ -125,7 +133,7 @@ func (l *Lists) Find(ctx context.Context, rec *registrypb.Record, ordinals ...in
 		if e.Item, err = parse(rec, e.line); err != nil {
 			return nil, fmt.Errorf("item %s: %w", e.ID, err)
 		}
-		e.Item = corrected.applyTo(e.Item, ordinal)
+		e.Item = scanned.describe(corrected.applyTo(e.Item, ordinal), ordinal)
 		found = append(found, e)
 	}
 	return found, nil

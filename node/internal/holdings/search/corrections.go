@@ -46,7 +46,7 @@ func (s *Service) correctedItems(ctx context.Context, list itemindex.List) (map[
 
 	items, lost := map[int]*item.Item{}, false
 	err = s.eachIndexed(ctx, rec, func(id item.ID, it *item.Item) error {
-		if it.Correction != nil {
+		if it.Correction != nil || rec.GetScanOf() != nil {
 			items[id.Ordinal], lost = it, lost || itemlist.HasLostCorrection(it)
 		}
 		return nil

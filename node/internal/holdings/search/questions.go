@@ -198,6 +198,16 @@ func (s *Service) withholdScans(ctx context.Context, x *registrypb.ScanOf, withh
 	return err
 }
 
+// listsScan reports whether the item of a new scan is known to be in force and not withheld. The index knows that only of the item itself.
+func (s *Service) listsScan(ctx context.Context, scans *registrypb.Record, ordinal int) bool {
+	x, withheld := scans.GetScanOf(), Withheld{}
+	original, err := s.cfg.Ledger.State().RecordBySeq(x.GetSeq())
+	if err != nil || ordinal > len(x.GetOrdinals()) || s.withholdScans(ctx, x, withheld) != nil {
+		return false
+	}
+	return !withheld.Has(ordinal) && registry.ItemInForce(original, int(x.GetOrdinals()[ordinal-1]))
+}
+
 // ask withholds an item for the marks on some pages of its file, unless an officer has cleared them.
 func (r *recordFiles) ask(ctx context.Context, e *itemindex.Extraction, file int, scans ...render.Scan) error {
 	q := itemindex.Question{Record: e.Record, Ordinal: e.Ordinal, SinceMillis: time.Now().UnixMilli()}

@@ -55,14 +55,15 @@ func (s Server) List(ctx context.Context, req *nodepb.ListItemsRequest) (*nodepb
 	if err != nil {
 		return nil, invalidIfQuery(err)
 	}
-	reply, err := s.page(s.caller(ctx, req.GetLimits()), scope, q, result)
+	reply, err := s.page(ctx, s.caller(ctx, req.GetLimits()), scope, q, result)
 	if err == nil && req.GetTree() {
 		reply.Tree, err = s.tree(ctx, scope, q, itemindex.Branch{Terms: true, Limit: call.MaxPageSize})
 	}
 	return reply, err
 }
 
-func (s *Service) page(caller visibility.Caller, scope itemindex.Scope, q itemindex.Query, result itemindex.Result) (*nodepb.ListItemsReply, error) {
+func (s *Service) page(ctx context.Context, caller visibility.Caller, scope itemindex.Scope, q itemindex.Query,
+	result itemindex.Result) (*nodepb.ListItemsReply, error) {
 	reply := &nodepb.ListItemsReply{Count: uint32(result.Count), CountCapped: result.Capped, Sorted: result.Sorted}
 	reply.Coverage = coverage(scope, result.Status)
 	sizeBytes := 0
@@ -76,6 +77,9 @@ func (s *Service) page(caller visibility.Caller, scope itemindex.Scope, q itemin
 		mayQuote := result.Status.Behind && scope.Text == itemindex.AllText
 		kept := d.Allows(visibility.Content) || d.Allows(visibility.Description) && !mayQuote
 		listed := rec.GetEnded() == nil || registry.ItemLeftOut(rec, hit.ID.Ordinal) && rec.GetDestroyedAtMillis() == 0
+		if rec.GetScanOf() != nil {
+			kept = kept && s.listsScan(ctx, rec, hit.ID.Ordinal)
+		}
 		if kept && (listed && !registry.Blocked(rec) || q.Record != nil && storage.NotDestroyed(rec) == nil) {
 			view := hitView(hit)
 			view.Item.UnitName = unitName(s.cfg.Ledger, hit.Unit)
