@@ -146,7 +146,7 @@ func (w *orderNetwork) hasText(t *testing.T, dir, text string) bool {
 		blobs, err := own.Repo.OpenHeader(b[end-int(binary.LittleEndian.Uint32(b[end:])):end], int64(len(b)))
 		fixture.Must(t, err)
 		for _, blob := range blobs {
-			plain, err := own.Repo.OpenEnvelope(b[blob.Offset:][:blob.Length], blob)
+			plain, err := own.Repo.DecodeBlob(nil, b[blob.Offset:][:blob.Length], blob)
 			if err == nil && bytes.Contains(plain, []byte(text)) { // nobody reads a blob that has rotted
 				return true
 			}
