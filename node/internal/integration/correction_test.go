@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"dengbei/chunkstore/chunktest"
 	"dengbei/chunkstore/digest"
@@ -16,13 +17,16 @@ import (
 	"dengbei/chunkstore/restore"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/correction"
+	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/use"
 	"dengbei/registry"
 	"dengbei/registry/appraisal"
 	"dengbei/registry/certificate"
@@ -197,6 +201,54 @@ func TestCorrectionsWaitForOlderMembers(t *testing.T) {
 	if err := servicetest.StartCentre(t, cfg).Corrections.Apply(t.Context(), correction.Batch{}); !errors.Is(err, registry.ErrLevel) {
 		t.Errorf("Apply = %v; want it to wait for the upgrade", err)
 	}
+}
+
+func TestConversionIsClosedWithItsItem(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	rec := c.Delivered(t, intake.Record{Title: "文书", Form: "table"}, twoItemsKeptFor("永久"))
+	c.ListItems(t)
+	c.Transferred(t, rec.GetNumber())
+	conversion := c.convertedAs(t, rec.GetNumber(), "当夜无事", "Quiet night", "present") + "-0001"
+
+	c.Corrected(t, servicetest.ItemID(rec, 2), "密级=商业秘密")
+	if x := c.ShownItem(t, conversion); x.GetClosed() != "" {
+		t.Errorf("another item has closed the conversion: %v", x)
+	}
+	c.Corrected(t, servicetest.ItemID(rec, 1), "密级=商业秘密", "全宗号=J002")
+	if x := c.ShownItem(t, conversion); x.GetClosed() == "" || x.GetFonds() != "J002" {
+		t.Errorf("the conversion is %v; want it closed, and in the new fonds", x)
+	}
+}
+
+func TestReaderGetsACorrectionOnlyAfterItsReview(t *testing.T) {
+	t.Parallel()
+	c, rec := newCorrectable(t, twoItemsKeptFor("永久"))
+	officer, openings, ids := c.Caller(t, "custodian", identity.Custodian), opening.Server{Service: c.Openings}, []string{servicetest.ItemID(rec, 1)}
+	review := func() {
+		listed, err := openings.List(officer, &nodepb.ListOpeningsRequest{Ids: ids})
+		must(t, err)
+		items := []*nodepb.ReviewedItem{listed.GetItems()[0].GetItem()}
+		must(t, errorOf(openings.Decide(officer, &nodepb.DecideOpeningRequest{Items: items, Decision: "opened", Reason: "期满"})))
+	}
+	wantTitle := func(want bool) {
+		form := &nodepb.ServeReaderRequest{Id: use.NewID(time.Now()), Items: ids, Recipient: "读者", Purpose: "编修"}
+		served, err := retrieval.ReadersServer{Service: c.Retrieval}.Serve(officer, form)
+		stream := &itemStream{ctx: officer}
+		must(t, err, c.Items().Get(&nodepb.GetItemsRequest{Use: served.GetId()}, stream))
+
+		got := stream.replies[1].GetItem()
+		if strings.Contains(got.GetItem().GetTitle(), "王建国") != want || bytes.Contains(got.GetProof(), []byte("王建国")) != want {
+			t.Errorf("the reader gets %v; want the new title: %t", got, want)
+		}
+	}
+
+	review()
+	c.Corrected(t, ids[0], "题名=王建国值班记录")
+	c.ListItems(t)
+	wantTitle(false)
+	review()
+	wantTitle(true)
 }
 
 func TestLongerTermStopsTheAppraisalAndKeepsTheRecord(t *testing.T) {

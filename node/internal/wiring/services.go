@@ -257,7 +257,8 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses, Repositories: l.Repos,
 		Holdings: l.Holdings, Catalogue: s.Catalogue, Asks: s.asks, Offsite: s.Offsite, Records: s.Records, Certificates: s.Certificates,
 		Units: s.Units, Lists: s.Lists, Peers: p.Peers, Accounts: p.Accounts, Search: s.Search,
-		Opened: func(rec *registrypb.Record) (map[int]bool, error) { return s.Openings.Opened(rec) },
+		Opened:   func(rec *registrypb.Record) (map[int]bool, error) { return s.Openings.Opened(rec) },
+		Reviewed: func(e *itemlist.Entry) (bool, error) { return s.Openings.Reviewed(e) },
 	})
 	s.Ingest = ingest.New(ingest.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses,
@@ -305,7 +306,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Corrections = correction.New(correction.Config{
 		Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage, Lists: s.Lists, Retrieval: s.Retrieval,
-		Preservation: s.Preservation,
+		Preservation: s.Preservation, Records: s.Records,
 	})
 	s.Guard = guard.New(guard.Config{Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage})
 	s.Purge = purge.New(purge.Config{

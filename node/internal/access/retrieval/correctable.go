@@ -22,3 +22,21 @@ func (s *Service) Entry(ctx context.Context, id item.ID) (*itemlist.Entry, error
 func (s *Service) Correctable(rec *registrypb.Record, ordinal int) bool {
 	return registry.ItemInForce(rec, ordinal) && rec.GetSeries() == "" && rec.GetScanOf() == nil && s.inCustody(rec)
 }
+
+// dropUnreviewedText gives a reader whose request nobody has approved no correction that still waits for its opening review. A new scan is
+// described by its item, so it goes as it was registered too.
+func (s *Service) dropUnreviewedText(g *grant, items []*itemlist.Entry) error {
+	if g.use == nil || !g.use.isOpened() {
+		return nil
+	}
+	for i, e := range items {
+		reviewed, err := s.reviewed(e)
+		if err != nil {
+			return err
+		}
+		if !reviewed || e.Record.GetScanOf() != nil {
+			items[i] = e.WithoutCorrection()
+		}
+	}
+	return nil
+}

@@ -32,6 +32,9 @@ func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetSer
 	if err != nil {
 		return err
 	}
+	if err := s.dropUnreviewedText(g, items); err != nil {
+		return err
+	}
 	found := &selection{}
 	for _, e := range items {
 		if at := registry.ItemDestroyedAt(e.Record, e.ID.Ordinal); at != 0 {

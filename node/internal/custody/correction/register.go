@@ -29,10 +29,11 @@ type recordChanges struct {
 
 // draft is the next list of a record's corrections.
 type draft struct {
-	record  *registrypb.Record
-	entry   *registrypb.Corrections
-	content bytes.Buffer
-	voiding []uint32 // the items whose appraisals do not hold any more
+	record   *registrypb.Record
+	entry    *registrypb.Corrections
+	content  bytes.Buffer
+	voiding  []uint32   // the items whose appraisals do not hold any more
+	narrowed []*revised // those that somebody may no longer see
 }
 
 // apply returns the IDs of the appraisals that it has stopped.
@@ -146,6 +147,9 @@ func (d *draft) add(r *revised, revision item.Revision) (*item.Item, error) {
 	if extended {
 		d.entry.Extended = append(d.entry.Extended, ordinal)
 	}
+	if hasStricterLabel(r.now, known) || r.now.Fonds != known.Fonds {
+		d.narrowed = append(d.narrowed, r)
+	}
 	if takesTwo || extended {
 		d.voiding = append(d.voiding, ordinal)
 	}
@@ -172,6 +176,9 @@ func (s *Service) register(ctx context.Context, b Batch, records []recordChanges
 	}
 
 	for _, d := range drafts {
+		if err := s.narrowConversions(ctx, b, d); err != nil {
+			return nil, err
+		}
 		if err := s.sign(d); err != nil {
 			return nil, err
 		}

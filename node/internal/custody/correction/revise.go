@@ -141,3 +141,16 @@ func differences(it *item.Item, metadata []item.Element) (changes []item.Change)
 	}
 	return changes
 }
+
+// withElement sets an element, or removes one without a value. It keeps its place.
+func withElement(metadata []item.Element, e item.Element) []item.Element {
+	named := func(other item.Element) bool { return other.Name == e.Name }
+	at := slices.IndexFunc(metadata, named)
+	if at < 0 {
+		at = len(metadata)
+	}
+	if metadata = slices.DeleteFunc(metadata, named); e.Value != "" {
+		metadata = slices.Insert(metadata, at, e)
+	}
+	return metadata
+}

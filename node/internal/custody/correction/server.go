@@ -126,7 +126,7 @@ func (s *Service) read(ctx context.Context, req *nodepb.CorrectItemRequest) (*re
 	return s.revise(e.Record, label, id, e.Item, metadata)
 }
 
-// edit returns metadata with typed values. An element keeps its place.
+// edit returns metadata with typed values.
 func edit(id item.ID, metadata []item.Element, changes []*nodepb.ElementChange) ([]item.Element, error) {
 	edited, seen := slices.Clone(metadata), map[string]bool{}
 	for _, c := range changes {
@@ -138,15 +138,7 @@ func edit(id item.ID, metadata []item.Element, changes []*nodepb.ElementChange) 
 			return nil, message.New("correction.request").Wrap(rpc.ErrInvalid)
 		}
 		seen[e.Name] = true
-
-		named := func(other item.Element) bool { return other.Name == e.Name }
-		at := slices.IndexFunc(edited, named)
-		if at < 0 {
-			at = len(edited)
-		}
-		if edited = slices.DeleteFunc(edited, named); e.Value != "" {
-			edited = slices.Insert(edited, at, e)
-		}
+		edited = withElement(edited, e)
 	}
 	return edited, nil
 }

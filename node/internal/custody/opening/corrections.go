@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/registry/item"
 )
 
@@ -27,6 +28,16 @@ func (d *decision) reviewedDescription(it *item.Item) *item.Item {
 		return nil
 	}
 	return it
+}
+
+// Reviewed reports whether the last decision on an item has seen all its corrections.
+func (s *Service) Reviewed(e *itemlist.Entry) (bool, error) {
+	if e.Item.Correction == nil {
+		return true, nil
+	}
+	last, err := s.decisions(e.Record.GetSeq())
+	d := last[e.ID.Ordinal]
+	return d != nil && d.reviewedDescription(e.Item) == e.Item, err
 }
 
 func (e entry) hasUnreviewedText() bool { return e.state == stateOpened && e.public != e.it }

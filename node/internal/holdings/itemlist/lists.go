@@ -145,9 +145,10 @@ func (l *Lists) Prove(e *Entry) ([]byte, *tlog.Policy, error) {
 		e.corrected.proofOf(e.ID.Ordinal))
 }
 
-// WithoutCorrection returns the entry whose proof shows the item only as it was registered.
+// WithoutCorrection returns the entry whose description and proof show the item only as it was registered. It decides no rights.
 func (e Entry) WithoutCorrection() *Entry {
 	e.corrected = &corrections{}
+	e.Item, _ = parse(e.Record, e.line) // it was parsed when it was found
 	return &e
 }
 
