@@ -163,6 +163,46 @@ func TestADocumentHasOnlyItsOwnPagesOfAVolume(t *testing.T) {
 	}
 }
 
+func TestACopyHasANewScanOnceThatIsOpened(t *testing.T) {
+	t.Parallel()
+	c := newScanning(t)
+	c.open(c.id(1))
+	scan := c.scan("新")
+	u, err := retrieval.ReadersServer{Service: c.Retrieval}.Serve(c.staff, &nodepb.ServeReaderRequest{
+		Id: use.NewID(time.Now()), Items: []string{c.id(1)}, Recipient: "读者", Purpose: "查考",
+	})
+	must(t, err)
+	page := func(request string) string {
+		r, err := c.Viewer.RecordPage(c.staff, &nodepb.RecordPageRequest{Number: c.rec.GetNumber(), Item: c.id(1), Use: request, Copy: request != ""})
+		must(t, err)
+		return fmt.Sprint(filepath.Base(r.GetPath()), " ", r.GetPages(), slices.Contains(r.GetNotes(), "scan-omitted"))
+	}
+
+	wantEqual(t, "for staff", page(""), "新.txt 1 false")
+	wantEqual(t, "for the reader", page(u.GetId()), "A.txt 1 true")
+	c.open(servicetest.ItemID(scan, 1))
+	wantEqual(t, "after its review", page(u.GetId()), "新.txt 1 false")
+}
+
+func TestACopyOfASharedFileTakesAllItsItems(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	rec := c.Delivered(t, intake.Record{Title: "文书", Form: "table"}, map[string]string{
+		"目录.csv": "档号,题名,文件名\nZ1-1,章程,a.txt\nZ1-2,名册,a.txt\n", "a.txt": "一",
+	})
+	c.ListItems(t)
+	c.Transferred(t, rec.GetNumber())
+	officer, ids := c.Caller(t, "zhao", identity.Registrar), []string{servicetest.ItemID(rec, 1), servicetest.ItemID(rec, 2)}
+
+	for named, want := range map[int]string{1: "DENIED", 2: "1/1"} {
+		request := c.Approved(t, officer, &nodepb.UseRequest{
+			Id: use.NewID(time.Now()), Selection: &nodepb.Selection{Items: ids[:named]}, Recipient: "读者", Purpose: "查考", Basis: "介绍信",
+		})
+		got := outcomeOf(c.Viewer.RecordPage(officer, &nodepb.RecordPageRequest{Number: rec.GetNumber(), Item: ids[0], Use: request, Copy: true}))
+		wantEqual(t, fmt.Sprint("a request for ", named), got, want)
+	}
+}
+
 func TestTheRegisterOfReaders(t *testing.T) {
 	t.Parallel()
 	c := newCounter(t)

@@ -11,9 +11,11 @@ import (
 
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/item"
@@ -22,16 +24,25 @@ import (
 // document is the files of an item as one caller reads them, with their pages numbered through.
 type document struct {
 	*Server
-	entry *itemlist.Entry
-	files *payload.Files
-	check *retrieval.ViewCheck
+	*retrieval.Document
+	req *nodepb.RecordPageRequest
 
+	parts    []*part
 	sections []section
 	pages    int
 }
 
+// part is the item itself or a new scan of it, each in a record of its own.
+type part struct {
+	*itemlist.Entry
+	hidden keyring.Hidden
+	files  *payload.Files
+	check  *retrieval.ViewCheck
+}
+
 // section is the item's pages in one file. A file that cannot be shown has one page, which says why.
 type section struct {
+	*part
 	file   item.File
 	before int // pages of the document
 	first  int // page of the file
@@ -40,21 +51,19 @@ type section struct {
 }
 
 // documentPage draws a page of the item that a request names.
-func (s *Server) documentPage(ctx context.Context, hidden keyring.Hidden, files *payload.Files, req *nodepb.RecordPageRequest) (*nodepb.FilePageReply, error) {
-	entry, err := s.c.Retrieval.Item(ctx, req.GetItem())
-	if err != nil {
+func (s *Server) documentPage(ctx context.Context, req *nodepb.RecordPageRequest) (_ *nodepb.FilePageReply, err error) {
+	d := &document{Server: s, req: req}
+	if d.Document, err = s.c.Retrieval.Document(ctx, req); err != nil {
 		return nil, err
 	}
-	var copied *nodepb.ReaderCopy
-	if req.GetCopy() {
-		if copied, err = s.c.Retrieval.ReaderCopy(ctx, req.GetUse(), entry); err != nil {
+	defer d.close()
+	for _, e := range d.Parts {
+		if err := d.add(ctx, e); err != nil {
 			return nil, err
 		}
 	}
-
-	d := &document{Server: s, entry: entry, files: files, check: s.c.Retrieval.Viewing(ctx, entry.Record, req.GetUse(), nodepb.ReadLevel_LINEARIZABLE)}
-	if err := d.layOut(ctx); err != nil {
-		return nil, err
+	if d.pages == 0 {
+		return nil, message.New("use.no_files", "item", req.GetItem()).Wrap(rpc.ErrState)
 	}
 
 	page, found := max(1, int(req.GetPage())), ""
@@ -63,35 +72,51 @@ func (s *Server) documentPage(ctx context.Context, hidden keyring.Hidden, files 
 			return nil, err
 		}
 	}
-	reply, err := d.page(ctx, hidden, page, req)
+	reply, err := d.page(ctx, page)
 	if err != nil {
 		return nil, err
 	}
 	reply.Page, reply.Pages, reply.FirstPage, reply.LastPage = uint32(page), uint32(d.pages), 0, 0
-	reply.Found, reply.Copy = found, copied
+	reply.Found, reply.Copy = found, d.Copy
+	if d.ScanOmitted {
+		reply.Notes = append(reply.Notes, "scan-omitted")
+	}
 	return reply, nil
 }
 
-// layOut numbers the pages. It fails if the caller may not see one of the files.
-func (d *document) layOut(ctx context.Context) error {
-	if len(d.entry.Item.Files) == 0 {
-		return fmt.Errorf("item %s has no files: %w", d.entry.ID, rpc.ErrState)
+func (d *document) close() {
+	for _, p := range d.parts {
+		_ = p.files.Close() // they were only read
 	}
+}
 
-	for _, f := range inReadingOrder(d.entry.Item.Files) {
-		sight, err := d.sight(ctx, f, 0)
+// add numbers the pages of a part. It fails if the caller may not see one of its files.
+func (d *document) add(ctx context.Context, e *itemlist.Entry) error {
+	rec, hidden, err := d.record(ctx, e.ID.Record)
+	if err != nil {
+		return err
+	}
+	files, err := d.filesOfRecord(ctx, rec)
+	if err != nil {
+		return err
+	}
+	p := &part{Entry: e, hidden: hidden, files: files, check: d.c.Retrieval.Viewing(ctx, rec, d.req.GetUse(), nodepb.ReadLevel_LINEARIZABLE)}
+	d.parts = append(d.parts, p)
+
+	for _, f := range inReadingOrder(e.Item.Files) {
+		sec := section{part: p, file: f, before: d.pages, first: 1}
+		sight, err := d.sight(ctx, sec, 0)
 		if err != nil {
 			return err
 		}
 
-		sec := section{file: f, before: d.pages, first: 1}
 		switch {
 		case sight.First > 0:
 			sec.first, sec.pages = sight.First, sight.Last-sight.First+1
 		case sight.Closed != nil:
 			sec.closed = true
 		default:
-			if sec.pages, err = d.count(ctx, f); err != nil {
+			if sec.pages, err = d.count(ctx, sec); err != nil {
 				return err
 			}
 		}
@@ -101,17 +126,18 @@ func (d *document) layOut(ctx context.Context) error {
 	return nil
 }
 
-func (d *document) sight(ctx context.Context, f item.File, page int) (retrieval.Sight, error) {
-	return d.check.Page(f.FullPath(), d.entry.ID.Ordinal, page, func() (int, error) { return d.count(ctx, f) })
+func (d *document) sight(ctx context.Context, sec section, page int) (retrieval.Sight, error) {
+	path := sec.file.FullPath()
+	return d.ForReader(sec.check, path).Page(path, sec.ID.Ordinal, page, func() (int, error) { return d.count(ctx, sec) })
 }
 
-func (d *document) count(ctx context.Context, f item.File) (int, error) {
-	if pages, ok := d.counts.get(f); ok {
+func (d *document) count(ctx context.Context, sec section) (int, error) {
+	if pages, ok := d.counts.get(sec.file); ok {
 		return pages, nil
 	}
-	pages, final, err := d.countPages(ctx, d.files, f.FullPath())
+	pages, final, err := d.countPages(ctx, sec.files, sec.file.FullPath())
 	if final {
-		d.counts.put(f, pages)
+		d.counts.put(sec.file, pages)
 	}
 	return pages, err
 }
@@ -127,47 +153,45 @@ func (s *Server) countPages(ctx context.Context, files *payload.Files, path stri
 
 // find returns the page with some words, and the API's word for how exact that is.
 func (d *document) find(ctx context.Context, words string) (page int, found string, _ error) {
-	var open []item.File
-	for _, sec := range d.sections {
-		if !sec.closed {
-			open = append(open, sec.file)
-		}
+	open := slices.DeleteFunc(slices.Clone(d.sections), func(sec section) bool { return sec.closed })
+	files := make([]search.ItemFile, len(open))
+	for i, sec := range open {
+		files[i] = search.ItemFile{Record: sec.Record.GetSeq(), Ordinal: sec.ID.Ordinal, File: sec.file}
 	}
-	place, err := d.c.Search.Locate(ctx, d.entry.Record.GetSeq(), d.entry.ID.Ordinal, open, words)
-	i := slices.IndexFunc(d.sections, func(sec section) bool { return sec.file.FullPath() == place.Path })
-	if err != nil || i < 0 {
+	place, err := d.c.Search.Locate(ctx, files, words)
+	if err != nil || place.Words == 0 {
 		return 1, "nothing", err
 	}
 
-	sec, found := d.sections[i], "page"
+	sec, found := open[place.File], "page"
 	if place.Page == 0 && sec.pages > 1 {
 		found = "file"
 	}
 	offset := min(max(0, place.Page-sec.first), sec.pages-1)
-	if sight, err := d.sight(ctx, sec.file, sec.first+offset); err != nil || sight.Closed != nil {
+	if sight, err := d.sight(ctx, sec, sec.first+offset); err != nil || sight.Closed != nil {
 		return 1, "nothing", err
 	}
 	return sec.before + offset + 1, found, nil
 }
 
-func (d *document) page(ctx context.Context, hidden keyring.Hidden, page int, req *nodepb.RecordPageRequest) (*nodepb.FilePageReply, error) {
+func (d *document) page(ctx context.Context, page int) (*nodepb.FilePageReply, error) {
 	i := slices.IndexFunc(d.sections, func(sec section) bool { return page <= sec.before+sec.pages })
 	if i < 0 {
 		return &nodepb.FilePageReply{Problem: problemOf(render.ErrNoPage), Detail: render.ErrNoPage.Error()}, nil
 	}
 	sec, path := d.sections[i], d.sections[i].file.FullPath()
-	sight, err := d.sight(ctx, sec.file, sec.first+page-sec.before-1)
+	sight, err := d.sight(ctx, sec, sec.first+page-sec.before-1)
 	if err != nil {
 		return nil, err
 	}
-	if sight.Item = d.entry.ID.String(); req.GetCopy() {
-		sight.Use = req.GetUse()
+	if sight.Item = d.req.GetItem(); d.Copy != nil {
+		sight.Use = d.req.GetUse()
 	}
 
-	inFile := &nodepb.RecordPageRequest{Path: path, Page: uint32(sight.Page), Large: req.GetLarge()}
-	reply, err := d.show(ctx, d.files, inFile, subject{
-		owner: d.entry.Record.GetNumber(), reference: recordReference(hidden, path), sight: sight,
-		itemPage: page, rotation: int(req.GetRotation()), copy: req.GetCopy(),
+	inFile := &nodepb.RecordPageRequest{Path: path, Page: uint32(sight.Page), Large: d.req.GetLarge()}
+	reply, err := d.show(ctx, sec.files, inFile, subject{
+		owner: sec.ID.Record, reference: recordReference(sec.hidden, path), sight: sight,
+		itemPage: page, rotation: int(d.req.GetRotation()), copy: d.Copy != nil,
 	})
 	if err != nil {
 		return nil, err

@@ -157,18 +157,12 @@ func (s *Server) RecordPage(ctx context.Context, req *nodepb.RecordPageRequest) 
 	if err != nil {
 		return nil, err
 	}
-	bag, err := s.c.Repositories.OpenReadableBag(ctx, rec)
-	if err != nil {
-		return nil, err
-	}
 	differing, err := s.c.Records.DifferingConversions([]uint64{rec.GetSeq()})
 	if err != nil {
 		return nil, err
 	}
 
-	files := payload.Stored(ctx, bag, s.c.Node.Path())
-	defer files.Close()
-	reply, err := s.pageOfRecord(ctx, rec, hidden, files, req)
+	reply, err := s.pageOfRecord(ctx, rec, hidden, req)
 	if err == nil && len(differing) > 0 {
 		reply.Notes = append(reply.Notes, "conversion-differs")
 	}
@@ -176,18 +170,21 @@ func (s *Server) RecordPage(ctx context.Context, req *nodepb.RecordPageRequest) 
 }
 
 // pageOfRecord draws a page of the file that a request names, or else of its item.
-func (s *Server) pageOfRecord(
-	ctx context.Context, rec *registrypb.Record, hidden keyring.Hidden, files *payload.Files, req *nodepb.RecordPageRequest,
-) (*nodepb.FilePageReply, error) {
+func (s *Server) pageOfRecord(ctx context.Context, rec *registrypb.Record, hidden keyring.Hidden, req *nodepb.RecordPageRequest) (*nodepb.FilePageReply, error) {
 	switch id, _ := item.ParseID(req.GetItem()); {
 	case req.GetRotation()%90 != 0 || req.GetRotation() >= 360:
 		return nil, fmt.Errorf("rotation by %d degrees, want 0, 90, 180 or 270: %w", req.GetRotation(), rpc.ErrInvalid)
 	case req.GetPath() == "" && id.Record == rec.GetNumber():
-		return s.documentPage(ctx, hidden, files, req)
+		return s.documentPage(ctx, req)
 	case req.GetCopy() || req.GetFind() != "":
 		return nil, fmt.Errorf("copy and find take an item of record %s, and no path: %w", rec.GetNumber(), rpc.ErrInvalid)
 	}
 
+	files, err := s.filesOfRecord(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	defer files.Close()
 	sight, err := s.sight(ctx, rec, files, req)
 	if err != nil {
 		return nil, err
@@ -195,6 +192,14 @@ func (s *Server) pageOfRecord(
 	return s.show(ctx, files, req, subject{
 		owner: rec.GetNumber(), reference: recordReference(hidden, req.GetPath()), sight: sight, rotation: int(req.GetRotation()),
 	})
+}
+
+func (s *Server) filesOfRecord(ctx context.Context, rec *registrypb.Record) (*payload.Files, error) {
+	bag, err := s.c.Repositories.OpenReadableBag(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	return payload.Stored(ctx, bag, s.c.Node.Path()), nil
 }
 
 // sight returns the page that a request means, if the caller may see it.
