@@ -33,10 +33,10 @@ func amendedTable(rows ...string) map[string]string {
 }
 
 func amendOneOfThree(t *testing.T, c *servicetest.Centre) *registrypb.Record {
-	old := c.Delivered(t, intake.Record{Title: "文书", Form: "table"}, amendedTable("J1-1,招工,a.txt", "J1-2,退体,b.txt", "J1-3,调资,c.txt"))
+	old := c.Delivered(t, intake.Record{Title: "文书", Form: "table"}, amendedTable("J-1,招工,a.txt", "J-2,退体,b.txt", "J-3,调资,c.txt"))
 	c.ListItems(t)
 	c.Indexed(t, c.Search)
-	c.Delivered(t, intake.Record{Title: "更正", Form: "table", Amends: old.GetNumber()}, amendedTable("J1-2,退休,b.txt"))
+	c.Delivered(t, intake.Record{Title: "更正", Form: "table", Amends: old.GetNumber()}, amendedTable("J-2,退休,b.txt"))
 	c.ListItems(t)
 	return old
 }
