@@ -34,7 +34,9 @@ func (c *console) chooseAgain(v *visit, err error, method string) error {
 }
 
 func (v *visit) restoreRequest() *nodepb.RestoreRequest {
-	return &nodepb.RestoreRequest{Use: v.value("use"), Selection: v.selection(), Reason: v.value("reason"), Payload: v.value("layout") == string(recipient.Files)}
+	req := &nodepb.RestoreRequest{Use: v.value("use"), Selection: v.selection(), Reason: v.value("reason"), Catalogue: v.value("layout") == "catalogue"}
+	req.Payload = req.GetCatalogue() || v.value("layout") == string(recipient.Files)
+	return req
 }
 
 func (c *console) planRestore(v *visit) error {
@@ -50,7 +52,7 @@ func (c *console) restore(v *visit) error {
 // that the browser keeps no part for the whole.
 func (c *console) sendRestore(v *visit, req *nodepb.RestoreRequest) error {
 	layout := recipient.Records
-	if req.GetPayload() {
+	if req.GetPayload() || req.GetCatalogue() {
 		layout = recipient.Files
 	}
 	var id string

@@ -17,6 +17,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/registry"
+	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/restored"
 )
@@ -121,7 +122,8 @@ type Recipient struct {
 	at      *file // begun
 	have    int64 // bytes of it; without at, of the file behind last
 	list    hash.Hash
-	files   []intake.File // for one bag
+	files   []intake.File   // for one bag
+	rows    []delivery.Item // of the catalogue
 
 	Summary
 }
@@ -132,6 +134,7 @@ type Summary struct {
 	SizeBytes uint64
 	Gaps      []Gap    // what is missing
 	Records   []string // numbers, in the order of their arrival; missing ones too
+	Items     int      // rows of the catalogue, if one was asked for
 
 	Renamed []restored.Rename // files under safe names, by their paths below the target
 
@@ -342,6 +345,9 @@ func (r *Recipient) Finish(at time.Time) error {
 	}
 	if len(r.Destroyed) > 0 {
 		tags = append(tags, listGaps(destroyedName, r.Destroyed))
+	}
+	if len(r.rows) > 0 {
+		tags = append(tags, r.catalogue())
 	}
 	mappings := r.mappings()
 	for _, name := range slices.Sorted(maps.Keys(mappings)) {

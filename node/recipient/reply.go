@@ -14,6 +14,9 @@ import (
 func (r *Recipient) Take(m *nodepb.RestoreReply) (err error) {
 	switch part := m.GetPart().(type) {
 	case *nodepb.RestoreReply_Start:
+		r.rows, r.Items = nil, 0 // each connection brings all of them
+	case *nodepb.RestoreReply_Row:
+		err = r.addRow(part.Row)
 	case *nodepb.RestoreReply_End: // a file can still be asked for again
 		err = r.noteAll(r.early.flush())
 	case *nodepb.RestoreReply_File:

@@ -28,6 +28,7 @@ type Holdings struct {
 	Headings       *table.Headings // the first: Row, and Columns with Heading and Element
 	Entries        []table.Entry   // each has its Row from 0, its Cells, and the Value of an element
 	Skipped        []SkippedRows   // the other rows that are not empty, but for the headings and their titles
+	Files          [][]string      // in a catalogue of [WriteExported], the paths of each entry; nil in any other
 
 	listing *listing
 	row     row
@@ -45,9 +46,12 @@ func ReadHoldings(ctx context.Context, name string, content []byte, columns map[
 
 // Read is [ReadHoldings] with the memo fields of a dBASE table. It also returns the sheets that it has passed over.
 func (f HoldingsFile) Read(ctx context.Context, columns map[string]string, memoryBytes *int64) (all []*Holdings, passed []SkippedSheet, _ error) {
-	sheets, err := table.ReadLarge(ctx, f.Content, f.Memo, (*table.Budget)(memoryBytes))
+	sheets, err := f.sheets(ctx, (*table.Budget)(memoryBytes))
 	if err != nil {
 		return nil, nil, err
+	}
+	if isExported(sheets) {
+		return []*Holdings{f.readExported(ctx, &sheets[0])}, nil, ctx.Err()
 	}
 	table.KeepRows(sheets)
 	names := table.Corrected(sheets, columns)

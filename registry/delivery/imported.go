@@ -23,6 +23,21 @@ var (
 // WriteImported returns a CSV catalogue of items that is to lie at path, and the [Options.Columns] with which [Read] gives each item exactly
 // its metadata and files. items[n] is row n+2.
 func WriteImported(path string, items []Item) (content []byte, columns map[string]string) {
+	rows := literalRows(items, "文件路径")
+	for _, cells := range rows {
+		for i, cell := range cells {
+			if cell != "" && strings.IndexByte("=+-@\t'", cell[0]) >= 0 { // or a spreadsheet would compute it
+				cells[i] = "'" + cell
+			}
+		}
+	}
+	b := bytes.NewBufferString("\uFEFF")
+	_ = csv.NewWriter(b).WriteAll(rows) // a buffer takes all
+	return b.Bytes(), map[string]string{columnImported: path}
+}
+
+// literalRows returns the headings and a row for each item: a column for each element, and a last one with the heading paths.
+func literalRows(items []Item, paths string) [][]string {
 	var headings []string
 	columnsOf := map[string][]int{} // an element may come several times in a row
 	rows := make([][]string, len(items)+1)
@@ -44,17 +59,8 @@ func WriteImported(path string, items []Item) (content []byte, columns map[strin
 		}
 		rows[n+1] = slices.Concat(rows[n+1], make([]string, len(headings)-len(rows[n+1])), []string{strings.Join(list, "|")})
 	}
-	rows[0] = append(headings, "文件路径")
-	for _, cells := range rows {
-		for i, cell := range cells {
-			if cell != "" && strings.IndexByte("=+-@\t'", cell[0]) >= 0 { // or a spreadsheet would compute it
-				cells[i] = "'" + cell
-			}
-		}
-	}
-	b := bytes.NewBufferString("\uFEFF")
-	_ = csv.NewWriter(b).WriteAll(rows) // a buffer takes all
-	return b.Bytes(), map[string]string{columnImported: path}
+	rows[0] = append(headings, paths)
+	return rows
 }
 
 // isWithoutFiles reports an entry that an import has registered although it is not digitised.

@@ -77,6 +77,9 @@ at once, and is named. What cannot be had is named too, with whom to ask; the re
 A request for use (利用申请) that the archive has approved says what may be restored: see "dengbei use". --use names it; numbers and the other flags take
 less than all of it. A custodian can do without, as after a disaster, once a second officer has approved ("dengbei review"): say why with --reason.
 
+With --catalogue only the files of the items in force are written, with one catalogue, 目录.csv, that has their present descriptions and paths.
+"dengbei import" reads it back, at any centre.
+
 A name that the target refuses or takes for another, as exFAT does with "a:b" or with "A" beside "a", is replaced by a safe one and listed in
 renamed.txt, which verification understands. Exit status 0 says that every file was read back from DIR or FILE and has its certified digest.
 
@@ -93,6 +96,12 @@ also compared with its certificate here. With --drill (演练) all of this is do
 				if err := use.CheckSelection(r.req.GetSelection()); err != nil {
 					return term.Usagef("%v", err)
 				}
+			}
+			if r.req.GetCatalogue() {
+				if r.layout != "" || r.policy != "" || len(s.Files) > 0 {
+					return term.Usagef("--catalogue writes whole items in a layout of its own: leave --layout, --policy and --file out")
+				}
+				r.layout = string(recipient.Files)
 			}
 			if r.layout == "" {
 				r.layout = string(recipient.Records)
@@ -123,6 +132,7 @@ also compared with its certificate here. With --drill (演练) all of this is do
 	f.StringVarP(&r.output, "output", "o", "", "tar `FILE` to write; - for standard output")
 	f.StringVar(&r.layout, "layout", "",
 		"how it lies there, `LAYOUT`: records (each as the bag that was registered), files (what was handed in, by number) or bag (one bag of all files)")
+	f.BoolVar(&r.req.Catalogue, "catalogue", false, "write the items in force, with one catalogue of all their columns and paths")
 	f.BoolVar(&r.req.Drill, "drill", false, "restore, compare and throw away")
 	f.BoolVar(&dry, "dry-run", false, "restore nothing; say how much it is, from where it comes, and how long it takes")
 	f.StringVar(&r.req.Reason, "reason", "", "`WHY` there is no request for use; sealed")
@@ -145,7 +155,8 @@ type restoreView struct {
 	Restore  string          `json:"restore"`
 	Target   string          `json:"target,omitempty"` // none after a drill
 	Records  int             `json:"records"`
-	Files    uint64          `json:"files"` // of what was handed in
+	Items    int             `json:"items,omitempty"` // in the catalogue
+	Files    uint64          `json:"files"`           // of what was handed in
 	Bytes    uint64          `json:"bytes"`
 	List     string          `json:"list"` // SHA-256 of the list of files
 	Healed   []HealedView    `json:"healed"`
@@ -185,7 +196,11 @@ func (r *restoreOptions) alone() string {
 
 // of says what a run restores, so that the next one knows whether it goes on with the same.
 func (r *restoreOptions) of(c *rpc.Client) string {
-	return fmt.Sprintf("%s: %s; use %s, layout %s, drill %t", c.Subject, use.Words(r.req.GetSelection()), r.req.GetUse(), r.layout, r.req.GetDrill())
+	layout := r.layout
+	if r.req.GetCatalogue() {
+		layout += " with a catalogue"
+	}
+	return fmt.Sprintf("%s: %s; use %s, layout %s, drill %t", c.Subject, use.Words(r.req.GetSelection()), r.req.GetUse(), layout, r.req.GetDrill())
 }
 
 func restore(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions) (err error) {
@@ -308,7 +323,7 @@ func receive(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions, 
 			}
 			v.Number, v.numbers, v.Records, v.Files, v.Bytes, v.List = r.alone(), to.Records, len(to.Records), to.Files, to.SizeBytes, to.List().Hex()
 			v.Healed, v.Missing, v.Renamed = HealedOf(end.GetHealed()), term.OrEmpty(to.Gaps), term.OrEmpty(to.Renamed)
-			v.Destroyed = to.Destroyed
+			v.Destroyed, v.Items = to.Destroyed, to.Items
 			return v, nil
 		case ctx.Err() != nil:
 			return v, fmt.Errorf("restore: %w", ctx.Err())
@@ -371,7 +386,10 @@ func receiveOnce(ctx context.Context, c *rpc.Client, r *restoreOptions, to *reci
 			// A request for use may name files too. The node then announces no totals.
 			v.Partial = len(r.req.GetSelection().GetFiles()) > 0 || r.req.GetUse()+r.req.GetSelection().GetFonds() != "" && part.Start.GetFiles() == 0
 			v.Differ = part.Start.GetDifferingConversions()
-			err = began(part.Start.GetRestore())
+			if r.req.GetCatalogue() && !part.Start.GetCatalogue() {
+				return nil, errors.New("the node's release writes no catalogue: upgrade it")
+			}
+			err = errors.Join(to.Take(m), began(part.Start.GetRestore()))
 		case *nodepb.RestoreReply_End:
 			return part.End, to.Take(m)
 		default:
@@ -451,6 +469,9 @@ func showRestored(a *cli.App, out *term.Console, v *restoreView) error {
 			to = " and removed again"
 		}
 		fmt.Fprintf(w, "%s restored%s: %d files, %s\n", what, to, v.Files, term.ByteCount(v.Bytes))
+		if v.Items > 0 {
+			fmt.Fprintf(w, "目录.csv describes %d items in force\n", v.Items)
+		}
 		for _, h := range v.Healed {
 			fmt.Fprintf(w, "healed\t%s from %s\n", term.Safe(h.File), h.Source)
 		}
@@ -481,7 +502,7 @@ func showRestored(a *cli.App, out *term.Console, v *restoreView) error {
 			fmt.Fprintln(w, "every file that was written equals its certificate")
 		case v.Verified:
 			fmt.Fprintln(w, "every file equals its certificate")
-		case v.Files > 0:
+		case v.Files > 0 && v.Items == 0: // --policy needs the bags
 			fmt.Fprintln(w, "every file is as the node says that it was certified: --policy FILE has the certificates checked here")
 		}
 	})

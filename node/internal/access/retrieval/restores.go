@@ -55,6 +55,9 @@ type grant struct {
 	unit       string // whose records alone; empty for any
 	by, note   string
 	check      func(records []uint64) error // has the last word, if it is set
+
+	catalogue bool   // the items in force, with a row for each
+	before    uint64 // with catalogue: scans from this position of the log on are no part of it
 }
 
 // grant is [Service.anyGrant] for a restore of records.
@@ -62,6 +65,9 @@ func (s *Service) grant(ctx context.Context, req *nodepb.RestoreRequest) (grant,
 	g, err := s.anyGrant(ctx, req)
 	if err == nil && g.namesItems() {
 		err = errItemsOnly
+	}
+	if g.catalogue = req.GetCatalogue(); err == nil && g.catalogue && g.partly() {
+		err = message.New("use.catalogue_of_files").Wrap(rpc.ErrInvalid)
 	}
 	return g, err
 }
@@ -128,6 +134,14 @@ type selection struct {
 	partly  bool     // some of them also have items of another fonds than the one that is meant
 }
 
+// end returns the position behind the last record.
+func (s *selection) end() uint64 {
+	if len(s.records) == 0 {
+		return 0
+	}
+	return s.records[len(s.records)-1] + 1
+}
+
 // selected returns the records before a position of the log that a grant is about.
 func (s *Service) selected(ctx context.Context, g grant, before uint64) (*selection, error) {
 	in, err := s.candidates(ctx, g, before)
@@ -151,6 +165,11 @@ func (s *Service) selected(ctx context.Context, g grant, before uint64) (*select
 	if asked := use.Numbers(g.selections[0]); len(in) < len(asked) {
 		return nil, fmt.Errorf("only %d of these %d records are among what was approved and this account may see, leave the others out: %w", len(in), len(asked),
 			rpc.ErrDenied)
+	}
+	if g.catalogue {
+		if err := s.keepInForce(in, before); err != nil {
+			return nil, err
+		}
 	}
 	out := &selection{records: slices.Sorted(maps.Keys(in)), partly: partly}
 	if err := s.noneBlocked(out.records); err != nil {
@@ -270,6 +289,9 @@ func (s *selection) of(g *grant) string {
 	if s.partly {
 		fmt.Fprintf(h, "%q", g.fonds())
 	}
+	if g.catalogue {
+		fmt.Fprint(h, "catalogue")
+	}
 	return hex.EncodeToString(h.Sum(nil))
 }
 
@@ -388,7 +410,7 @@ func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_Resto
 	if err != nil {
 		return err
 	}
-	start := &nodepb.RestoreStart{Restore: hex.EncodeToString(r.GetId()), Records: uint64(len(found.records))}
+	start := &nodepb.RestoreStart{Restore: hex.EncodeToString(r.GetId()), Records: uint64(len(found.records)), Catalogue: g.catalogue}
 	if !g.partly() && !found.partly {
 		start.Files, start.SizeBytes = found.files, found.sizeBytes
 	}
@@ -416,13 +438,17 @@ func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_Resto
 		}
 		records = records[at:]
 	}
-	out := &outlet{service: s.Service, stream: stream, whole: !g.partly() && !found.partly && from == nil}
+	g.before = found.end()
+	out := &outlet{service: s.Service, stream: stream, whole: !g.partly() && !found.partly && !g.catalogue && from == nil}
 	options := dispatch.Options{Ahead: min((runtime.GOMAXPROCS(0)+1)/2, maxBatchesAhead), SkipSM3: rpc.CallerChecksSM3(ctx),
 		Stream: rpc.CallerDiscards(ctx)}
 	tally, err := options.Send(ctx, s.outgoing(ctx, records, &g, req.GetPayload()), dispatch.Place{Number: from.GetNumber(), Path: from.GetPath(),
 		Offset: int64(min(from.GetOffset(), intake.MaxFileBytes))}, out)
+	if err == nil && g.catalogue {
+		err = s.sendRows(ctx, found.records, &g, out)
+	}
 	out.settle("")
-	if errors.Is(err, dispatch.ErrBroken) || err == nil && (out.failed || out.payload == 0 && req.GetRestore() == "") {
+	if errors.Is(err, dispatch.ErrBroken) || err == nil && (out.failed || out.payload+out.rows == 0 && req.GetRestore() == "") {
 		s.refund(ctx, r)
 	}
 	switch {
@@ -432,11 +458,13 @@ func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_Resto
 		return fmt.Errorf("%w: %w", rpc.ErrState, err)
 	case err != nil:
 		return err
-	case out.payload == 0 && tally.Missing > 0 && from == nil: // nothing came of it
+	case out.payload+out.rows == 0 && tally.Missing > 0 && from == nil: // nothing came of it
 		if errors.Is(tally.First, rpc.ErrLost) {
 			return fmt.Errorf("%w; %w", tally.First, ledger.LostRemedy())
 		}
 		return tally.First
+	case out.rows == 0 && g.catalogue && from == nil:
+		return message.New("use.none_in_force").Wrap(rpc.ErrNotFound)
 	case out.payload == 0 && g.partly() && from == nil:
 		return fmt.Errorf("none of these files belongs to these records (%s): %w", g.note, rpc.ErrNotFound)
 	}
@@ -489,6 +517,9 @@ type outlet struct {
 	gap     bool   // something of it is not given out, lost or not
 	ask     []string
 	failed  bool // the centre could not deliver something of any record
+
+	rows       uint64   // of the catalogue
+	passedOver []string // numbers of the records that are named as missing
 }
 
 // settle notes how the record before went.
@@ -532,6 +563,9 @@ func (o *outlet) Missing(number, path string, why error) error {
 	if path != "" && path == o.begun { // it broke off
 		o.payload--
 	}
+	if path == "" {
+		o.passedOver = append(o.passedOver, number)
+	}
 	o.failed = o.failed || isFailure(why)
 	lost := errors.Is(why, rpc.ErrLost) || errors.Is(why, digest.ErrMismatch)
 	missing := &nodepb.MissingFile{Number: number, Path: path, Why: why.Error(), Reason: rpc.ReasonOf(why)}
@@ -566,7 +600,12 @@ func (s *Service) outgoing(ctx context.Context, records []uint64, g *grant, payl
 			}
 			supply.bring(ctx, next)
 			for _, rec := range next {
-				if !yield(&dispatch.Record{Number: rec.GetNumber(), Files: s.outgoingFiles(ctx, rec, g, payload), Load: s.loader(rec)}, nil) {
+				files, members := s.outgoingFiles(ctx, rec, g, payload), &memberReader{lists: s.lists, record: rec}
+				if g.catalogue {
+					files = s.leavingFiles(ctx, members, g)
+				}
+				more := yield(&dispatch.Record{Number: rec.GetNumber(), Files: files, Load: s.loader(rec)}, nil)
+				if members.close(); !more {
 					return
 				}
 			}
@@ -765,7 +804,8 @@ func (s UsesServer) Plan(ctx context.Context, req *nodepb.RestoreRequest) (*node
 	if plan.Titles = s.titles(found.records, plannedTitles); len(found.records) == 0 {
 		return plan, nil
 	}
-	if g.partly() {
+	g.before = found.end()
+	if g.partly() || g.catalogue {
 		if plan.Files, plan.SizeBytes, err = s.count(ctx, found.records, &g); err != nil {
 			return nil, err
 		}
@@ -813,7 +853,9 @@ func (s *Service) count(ctx context.Context, records []uint64, g *grant) (files,
 			return 0, 0, err
 		}
 		for f, err := range rec.Files {
-			if err != nil {
+			if err != nil && g.catalogue { // the restore names the record, and goes on
+				break
+			} else if err != nil {
 				return 0, 0, err
 			}
 			if !errors.Is(f.Err, registry.ErrItemDestroyed) {

@@ -64,6 +64,9 @@ func (b *builder) addItem(n int64) error {
 	if b.isPartOfItems(r) || r.added {
 		return nil
 	}
+	if r.shares && r.sheet.isExported() {
+		return b.addSharing(b.sharingWith(int32(n)))
+	}
 	if r.shares {
 		return b.addSharing(&b.volumes[r.inVolume])
 	}
@@ -113,6 +116,9 @@ func (b *builder) unfit(r *row) *message.Message {
 // isWithoutFiles reports a row that is to be registered as not digitised. One that names a file has lost it, and a file of
 // its volume that no row has may be its own.
 func (b *builder) isWithoutFiles(r *row) bool {
+	if r.sheet.isExported() {
+		return len(r.sheet.Files[r.entry]) == 0 && r.rival == 0
+	}
 	if v := &b.volumes[r.inVolume]; v.hasUnknownFiles && v.isStated() {
 		return false
 	}
@@ -139,7 +145,9 @@ func (b *builder) draft(n int64) (d *draft, err error) {
 		}
 		d.fields = it.Fields()
 	}
-	if d.metadata = it.Metadata; r.shares {
+	if d.metadata = it.Metadata; r.sheet.isExported() {
+		d.metadata = append(d.metadata, b.exportedMarks(r)...)
+	} else if r.shares {
 		d.metadata = append(d.metadata, b.sharedPages(r, int32(n)))
 	} else if b.isWithoutFiles(r) {
 		d.metadata = append(d.metadata, intake.Element{Name: item.DigitisationElement, Value: item.NotDigitised})
@@ -212,7 +220,7 @@ func (b *builder) judgeNew(d *draft) error {
 		return nil
 	}
 
-	var missing []string
+	missing := b.missingExported(d.row)
 	if b.hasNames(d.row) {
 		missing = b.names.missing(d.row)
 	}
@@ -230,7 +238,7 @@ func (b *builder) judgeNew(d *draft) error {
 		}
 	case d.files > maxItemFiles || d.pathBytes >= maxCatalogueBytes:
 		d.note(KindBadFile, message.New("import_plan.many_files", "n", strconv.Itoa(min(int(d.files)-1, maxItemFiles))))
-	case d.blocked || len(missing) > 0:
+	case d.blocked || len(missing) > 0, d.sheet.isExported():
 	case hasSize && d.files == 1 && d.value(fieldFileName) != "" && stated != d.sizeBytes:
 		d.note(KindBadValue, message.New("import_plan.size", "want", strconv.FormatInt(stated, 10), "n", strconv.FormatInt(d.sizeBytes, 10)))
 	default:

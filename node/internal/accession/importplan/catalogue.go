@@ -137,7 +137,7 @@ func (c *catalogues) propose() string {
 	switch hasCodes := has(fieldCode) || has(fieldVolumeCode); {
 	case c.settings.GetPattern() != "":
 		return matchPattern
-	case has(fieldFileName) && (c.mostNameFiles() || !hasCodes):
+	case has(fieldFileName) && (c.mostNameFiles() || !hasCodes), !slices.ContainsFunc(c.sheets, func(s *sheet) bool { return !s.isExported() }):
 		return matchPath
 	case hasCodes:
 		return matchCode
@@ -169,6 +169,7 @@ func (c *catalogues) unread(s *sheet) *message.Message {
 		return message.New("import_plan.no_headings")
 	case !s.Taken:
 		return message.New("import_plan.sheet_unread")
+	case s.isExported():
 	case s.Volumes && hasItems: // the items have the files
 	case c.match == matchPattern && c.settings.GetPattern() == "":
 		if c.settings.GetMatch() == "" { // it was only proposed, for want of a column

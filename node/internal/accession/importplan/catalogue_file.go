@@ -111,6 +111,9 @@ func (s *Source) memoNames(ctx context.Context, folder string) (names []string, 
 // ownFiles returns the paths of the catalogues and their memo files, which are no holdings.
 func (c *catalogues) ownFiles() []string {
 	paths := slices.Clone(c.settings.GetCatalogues())
+	for _, s := range c.sheets {
+		paths = append(paths, s.restoreLists()...)
+	}
 	for _, memo := range c.memos {
 		paths = append(paths, memo.path)
 	}

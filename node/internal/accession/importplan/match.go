@@ -24,6 +24,7 @@ type matcher struct {
 	codes    *delivery.Keys
 	patterns *delivery.Keys
 	names    *names
+	exported map[string]*exportedFile // by path
 
 	volumes    []volume       // the first is a dummy
 	volumeKeys *delivery.Keys // to a place in volumes; unused if rows name their files
@@ -33,7 +34,7 @@ type matcher struct {
 func newMatcher(c *catalogues, rows []row, source *Source) *matcher {
 	m := &matcher{
 		catalogues: c, rows: rows, source: source, codes: delivery.NewKeys(false), patterns: delivery.NewKeys(true), names: newNames(),
-		volumes: make([]volume, 1), volumeKeys: delivery.NewKeys(c.match == matchPattern),
+		exported: map[string]*exportedFile{}, volumes: make([]volume, 1), volumeKeys: delivery.NewKeys(c.match == matchPattern),
 	}
 	if top := filepath.Base(source.folder); strings.ContainsFunc(top, unicode.IsLetter) {
 		m.top = top + "/"
@@ -44,6 +45,7 @@ func newMatcher(c *catalogues, rows []row, source *Source) *matcher {
 	for n := int32(1); int(n) < len(rows); n++ {
 		r := &rows[n]
 		m.link(m.codes.Add(r.code(), n), n, true)
+		m.wantExported(n)
 		if m.hasNames(r) {
 			m.names.want(r)
 		}
@@ -88,7 +90,7 @@ func (m *matcher) groupVolumes() {
 // volumeKey returns what the files of an item's volume are found by, or "" if it lies in none.
 func (m *matcher) volumeKey(r *row) string {
 	switch {
-	case r.sheet.Volumes:
+	case r.sheet.Volumes, r.sheet.isExported():
 		return ""
 	case m.match == matchPattern:
 		return m.fill(r)
@@ -133,7 +135,7 @@ func (m *matcher) leadsToVolumes() bool {
 
 // hasNames reports whether the files that a row names are its own. Those of a row with a secrecy level always are.
 func (m *matcher) hasNames(r *row) bool {
-	return (m.match == matchPath || r.classified) && r.value(fieldFileName) != ""
+	return (m.match == matchPath || r.classified) && r.value(fieldFileName) != "" && !r.sheet.isExported()
 }
 
 // link notes that two rows have the same code or files. A secrecy level of one holds for both.
@@ -308,6 +310,10 @@ func ownedBy(n int32) owners {
 func (m *matcher) find(file string) owners {
 	v, f, contradicting := m.volumeOf(file)
 	found, settled := owners{}, false
+	if named := m.exported[file]; named != nil {
+		named.seen, found, settled = true, owners{rows: named.rows}, true
+		v, contradicting = nil, ""
+	}
 	if v != nil {
 		found, settled = m.findInVolume(v, f)
 	}
@@ -381,6 +387,8 @@ func (m *matcher) findByKey(file string) owners {
 	switch {
 	case at.Row == 0, r.classified:
 		return ownedBy(at.Row)
+	case r.sheet.isExported(): // it does not name the file
+		return owners{}
 	case r.hasItems && m.match != matchPath: // its items' files were not found by its code
 		return owners{}
 	case isOtherItem(file, at.Rest):

@@ -37,7 +37,7 @@ func (c *catalogues) findVolumeTables() error {
 		if len(named) > 0 {
 			volumes[i] = slices.ContainsFunc(named, s.namedBy)
 		} else {
-			volumes[i] = s.Taken && (s.Volumes && s.column(fieldPageNumber) < 0 || c.isReferredTo(s))
+			volumes[i] = s.Taken && !s.isExported() && (s.Volumes && s.column(fieldPageNumber) < 0 || c.isReferredTo(s))
 		}
 	}
 	for i, s := range c.sheets {

@@ -1,0 +1,232 @@
+package retrieval
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/search"
+	"dengbei/node/internal/holdings/visibility"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// A restore with a catalogue gives out the holdings as they are now, rather than the records as they were registered: the files of the items
+// in force, and then a row for each item. See docs/formats/restored.md.
+
+// keepInForce narrows the records of such a restore to those that may have items in force, and adds the records with their new scans. The
+// centre's own conversions are left out: they repeat their originals, and can be made again.
+func (s *Service) keepInForce(records map[uint64]payload, before uint64) error {
+	selected := len(records)
+	var scans []*registrypb.Record
+	for seq := range records {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		if err != nil {
+			return err
+		}
+		hidden, _ := s.keys.OpenRecord(rec) // without its batch it is no conversion
+		_, converted := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch])
+		if converted || rec.GetScanOf() != nil || !registry.MayHaveItemsInForce(rec) && !registry.Blocked(rec) { // a blocked one is refused later
+			delete(records, seq)
+			continue
+		}
+
+		own, err := recordinfo.ScanRecords(s.ledger.State(), rec)
+		if err != nil {
+			return err
+		}
+		scans = append(scans, own...)
+	}
+
+	for _, rec := range scans {
+		if rec.GetSeq() < before && registry.MayHaveItemsInForce(rec) {
+			hidden, _ := s.keys.OpenRecord(rec) // only for an estimate
+			files, sizeBytes := hidden.Payload()
+			records[rec.GetSeq()] = payload{files, sizeBytes}
+		}
+	}
+	if selected > 0 && len(records) == 0 {
+		return message.New("use.none_in_force").Wrap(rpc.ErrNotFound)
+	}
+	return nil
+}
+
+// leavingItem is an item that has a row in the catalogue.
+type leavingItem struct {
+	*itemlist.Entry
+	parts []*itemlist.Entry // that have its present files: itself, its new scans, or both
+}
+
+// leaving is what such a restore takes of a record and its scans.
+type leaving struct {
+	items  []leavingItem
+	closed map[fileOf]error // files that are not given out, because of any item that has them
+}
+
+// fileOf names a file of an item by the position of its record and its path in the restore.
+type fileOf struct {
+	seq  uint64
+	path string
+}
+
+// leavingPath returns the path of a file in the restore. A container becomes a folder.
+func leavingPath(f item.File) string {
+	if f.Container == "" {
+		return pathInBag(f)
+	}
+	return pathInBag(f) + "/" + f.Path
+}
+
+func (l *leaving) close(e *itemlist.Entry, why error) {
+	for i := 0; why != nil && i < len(e.Item.Files); i++ {
+		l.closed[fileOf{e.Record.GetSeq(), leavingPath(e.Item.Files[i])}] = why
+	}
+}
+
+// leavingOf reads the items of a record, or for a record of scans those of its original.
+func (s *Service) leavingOf(ctx context.Context, rec *registrypb.Record, g *grant) (_ *leaving, err error) {
+	if x := rec.GetScanOf(); x != nil {
+		if rec, err = s.ledger.State().RecordBySeq(x.GetSeq()); err != nil {
+			return nil, err
+		}
+	}
+	if g.unit != "" && g.unit != registry.CurrentUnit(rec) { // it was assigned during the restore
+		return nil, rpc.ErrDenied
+	}
+	scans, err := s.lists.Scans(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+
+	decide, l := s.restoreDecider(ctx), &leaving{closed: map[fileOf]error{}}
+	return l, s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+		if it.Accompanying {
+			return nil
+		}
+		e := &itemlist.Entry{ID: id, Item: it, Record: rec}
+		own, err := decide(e, it.Fonds)
+		if err != nil {
+			return err
+		}
+		why, wanted := own.Require(visibility.Content), s.inFonds(rec, it.Fonds, g.fonds())
+		if !wanted {
+			why = message.New("fonds.shared").Wrap(ErrShared)
+		}
+		l.close(e, why)
+		if !wanted || !own.Allows(visibility.Description) || !registry.ItemInForce(rec, id.Ordinal) {
+			return nil
+		}
+
+		later := func(scan itemlist.Scan) bool { return scan.Record.GetSeq() >= g.before }
+		parts := slices.DeleteFunc(scans[id.Ordinal], later).Current(e)
+		for _, part := range parts {
+			d, err := decide(part, it.Fonds)
+			if err != nil {
+				return err
+			}
+			l.close(part, d.Require(visibility.Content))
+			l.close(part, why)
+		}
+		l.items = append(l.items, leavingItem{e, parts})
+		return nil
+	})
+}
+
+// restoreDecider returns a function that decides about an item, or about a scan of an item of some fonds.
+func (s *Service) restoreDecider(ctx context.Context) func(e *itemlist.Entry, fonds string) (visibility.Decision, error) {
+	caller, withheld := s.records.Caller(ctx, visibility.Restore), map[uint64]search.Withheld{}
+	return func(e *itemlist.Entry, fonds string) (_ visibility.Decision, err error) {
+		marked, known := withheld[e.Record.GetSeq()]
+		if !known {
+			marked, err = s.search.Withheld(ctx, e.Record)
+			withheld[e.Record.GetSeq()] = marked
+		}
+		facts := visibility.Of(e.Record, e.ID.Ordinal, e.Item).WithheldIf(marked.Has(e.ID.Ordinal))
+		facts.Fonds = fonds
+		return caller.Decide(facts), err
+	}
+}
+
+// filesPerRow keeps a message small, however many files an item has.
+const filesPerRow = 200
+
+// sendRows sends the catalogue. A record whose list cannot be read is named as missing, unless it is already.
+func (s *Service) sendRows(ctx context.Context, records []uint64, g *grant, out *outlet) error {
+	for _, seq := range records {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		if err != nil {
+			return err
+		}
+		if rec.GetScanOf() != nil {
+			continue
+		}
+
+		switch l, why := s.leavingOf(ctx, rec, g); {
+		case ctx.Err() != nil:
+			return ctx.Err()
+		case why == nil:
+			for i := 0; i < len(l.items) && err == nil; i++ {
+				err = out.row(l.items[i])
+			}
+		case !slices.Contains(out.passedOver, rec.GetNumber()):
+			err = out.Missing(rec.GetNumber(), "", why)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *outlet) row(it leavingItem) error {
+	var files []*nodepb.RestorePlace
+	for _, part := range it.parts {
+		for _, f := range part.Item.Files {
+			files = append(files, &nodepb.RestorePlace{Number: part.ID.Record, Path: leavingPath(f)})
+		}
+	}
+
+	o.rows++
+	for elements := it.elements(); elements != nil || len(files) > 0; elements = nil {
+		n := min(len(files), filesPerRow)
+		row := &nodepb.RestoredRow{Item: it.ID.String(), Elements: elements, Files: files[:n]}
+		if err := o.stream.Send(&nodepb.RestoreReply{Part: &nodepb.RestoreReply_Row{Row: row}}); err != nil {
+			return err
+		}
+		files = files[n:]
+	}
+	return nil
+}
+
+// appraisedElement tells the next archive of a term that an appraisal has given.
+const appraisedElement = "鉴定后保管至"
+
+// elements returns an item's present description, without what new scans have made untrue.
+func (it leavingItem) elements() []*nodepb.ItemElement {
+	replaced := it.parts[0] != it.Entry
+	scanned := replaced || len(it.parts) > 1
+
+	elements := []*nodepb.ItemElement{}
+	for _, e := range itemlist.Elements(it.Item) {
+		outdated := replaced && (e.Name == item.SharedPagesElement || e.Name == "计算机文件大小" || e.Name == "格式信息") ||
+			scanned && e == item.Element{Name: item.DigitisationElement, Value: item.NotDigitised}
+		if !outdated {
+			elements = append(elements, &nodepb.ItemElement{Name: e.Name, Value: e.Value})
+		}
+	}
+
+	given := []int64{it.Record.GetKeepUntilMillis(), registry.ItemsKeptUntil(it.Record, uint32(it.ID.Ordinal))}
+	if slices.Contains(given, registry.KeptForEver) {
+		elements = append(elements, &nodepb.ItemElement{Name: appraisedElement, Value: "永久"})
+	} else if until := slices.Max(given); until > 0 {
+		elements = append(elements, &nodepb.ItemElement{Name: appraisedElement, Value: strconv.Itoa(registry.Year(until - 1))})
+	}
+	return elements
+}
