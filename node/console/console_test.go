@@ -53,7 +53,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"part":    "proof items transfer digests backup inspection lists report list certificate kit sheet",
 		"suspect": "empty collapsed reload-failed",
 		"target":  "reached open missed", "volume.state": "new ready draining drained unreachable read-only",
-		"problem": "unsupported damaged encrypted limit no-page shared", "note": "text-only truncated font-missing incomplete",
+		"problem": "unsupported damaged encrypted limit no-page shared", "note": "text-only truncated font-missing scan-omitted incomplete",
 	} {
 		for _, code := range strings.Fields(codes) {
 			asked[family+"."+code] = true
