@@ -36,11 +36,14 @@ func (c *console) lookAt(v *visit, id string) (*itemPage, error) {
 	}
 	code, _, _ := strings.Cut(x.GetRecord(), "-")
 	p := &itemPage{Is: x, Here: c.divisions(v).CentreOf(code) == c.me.GetCode()}
-	p.Views = p.Here && len(x.GetFiles()) > 0 && x.GetDestroyedAtMillis() == 0 && x.GetClosed() == "" && c.may("Viewer/RecordPage")
+	p.Views = p.Here && len(x.GetFiles())+len(x.GetScans()) > 0 && x.GetDestroyedAtMillis() == 0 && x.GetClosed() == "" && c.may("Viewer/RecordPage")
 	if !p.Views || v.live != nil || v.r.Method == http.MethodHead || v.r.Header.Get("Sec-Purpose")+v.r.Header.Get("Purpose") != "" { // a prefetch
 		return p, nil
 	}
-	first := &viewerPage{Path: x.GetFiles()[0].GetPath()}
+	first := &viewerPage{}
+	if len(x.GetScans()) == 0 { // else the node knows which file comes first
+		first.Path = x.GetFiles()[0].GetPath()
+	}
 	if first.FilePageReply, err = c.Viewer.RecordPage(v.ctx, &nodepb.RecordPageRequest{Number: x.GetRecord(), Path: first.Path, Item: x.GetId()}); err != nil {
 		p.Failure, first = new(problemOf(err)), nil
 	}

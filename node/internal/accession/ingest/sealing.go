@@ -172,6 +172,9 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 			return nil, bag, fmt.Errorf("retention of its items: %w", err)
 		}
 	}
+	if recordinfo.IsScan(a.Sub.Batch) { // their items have the deadlines
+		terms = intake.Terms{}
+	}
 	hidden.SealTerms(rec, terms)
 	contents, imported := &item.Contents{}, recordinfo.IsImport(a.Sub.Batch)
 	var tags []byte

@@ -165,7 +165,7 @@ func among(ordinals []uint32) func(*keptItem) bool {
 // mayMixTerms reports whether the items of a record can have different terms.
 func mayMixTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
 	uniform := []string{delivery.FormFolder, delivery.FormCase, delivery.FormDocument, delivery.FormStream}
-	return rec.GetSeries() == "" && (len(rec.GetItemVerdicts()) > 0 || rec.GetCorrections() != 0 || !slices.Contains(uniform, records.PackageForm(hidden)))
+	return rec.GetSeries() == "" && rec.GetScanOf() == nil && (len(rec.GetItemVerdicts()) > 0 || rec.GetCorrections() != 0 || !slices.Contains(uniform, records.PackageForm(hidden)))
 }
 
 // lastItemEnd returns the end of an item's term that the record's own may fall short of; 0 if there is none. That is a term that an item was
