@@ -26,7 +26,7 @@ func nodeGroups() []group {
 		{"network", []string{"reach", "checkpoint", "cluster", "integrity", "offsite"}},
 		{"holdings", []string{"inspection", "suspect", "scheduling", "visibility", "recordinfo", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "settings"}},
-		{"accession", []string{"importplan", "importreport", "exclusion", "amendment", "series", "ingest", "conversion", "rescan", "importer"}},
+		{"accession", []string{"importfolder", "importplan", "importreport", "exclusion", "amendment", "series", "ingest", "conversion", "rescan", "importer"}},
 		{"access", []string{"verification", "papercheck", "retrieval", "viewer"}},
 		{"custody", []string{"preservation", "transfer", "opening", "correction", "purge"}},
 		{"disaster", []string{"snapshot", "replacement", "recovery", "offline", "readiness", "rollback", "reinstate", "reseal", "decisions"}},

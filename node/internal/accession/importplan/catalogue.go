@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/internal/accession/importfolder"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry/delivery"
@@ -86,7 +87,7 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 			return nil, err
 		}
 		dir := ""
-		if rel, ok := below(source.folder, file); ok {
+		if rel, ok := importfolder.Below(source.folder, file); ok {
 			dir, _ = delivery.NameKey(path.Dir(rel))
 		}
 		for _, h := range sheets {

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"dengbei/node/internal/accession/importfolder"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )
@@ -35,7 +36,7 @@ func (m *matcher) exportedPaths(r *row) (paths []string) {
 		return nil
 	}
 	dir := ""
-	if rel, ok := below(m.source.folder, r.sheet.catalogue); ok {
+	if rel, ok := importfolder.Below(m.source.folder, r.sheet.catalogue); ok {
 		dir = path.Dir(rel)
 	}
 	for _, name := range r.sheet.Files[r.entry] {

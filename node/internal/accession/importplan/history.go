@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dengbei/node/internal/accession/importfolder"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
@@ -321,5 +322,5 @@ func (b *builder) classifiedProblems(d *draft) (problems []*nodepb.ImportProblem
 
 // Overlap reports whether the folder of one import is, or lies in, that of another.
 func Overlap(a, b *nodepb.ImportSettings) bool {
-	return within(a.GetFolder(), b.GetFolder()) || within(b.GetFolder(), a.GetFolder())
+	return importfolder.Within(a.GetFolder(), b.GetFolder()) || importfolder.Within(b.GetFolder(), a.GetFolder())
 }

@@ -17,6 +17,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
+	"dengbei/node/internal/accession/importfolder"
 	"dengbei/node/message"
 )
 
@@ -36,7 +37,7 @@ func OpenSource(ctx context.Context, cfg *config.Config, folder string) (*Source
 	if err != nil {
 		return nil, err
 	}
-	if slices.ContainsFunc(s.protected, func(p string) bool { return within(s.real, p) }) {
+	if slices.ContainsFunc(s.protected, func(p string) bool { return importfolder.Within(s.real, p) }) {
 		err = invalid(message.New("import_plan.protected", "path", s.folder))
 	} else {
 		err = s.probe(ctx)
@@ -49,12 +50,12 @@ func OpenSource(ctx context.Context, cfg *config.Config, folder string) (*Source
 
 // openFolder is [OpenSource] for a folder that is not walked, and so may be empty or have protected ones in it.
 func openFolder(ctx context.Context, cfg *config.Config, folder string) (*Source, error) {
-	allowed, rel, err := allowedFolder(cfg, folder)
+	allowed, rel, err := importfolder.Allowed(cfg, folder)
 	if err != nil {
 		return nil, err
 	}
 	return patiently(ctx, allowed, func() (*Source, error) {
-		s := &Source{cfg: cfg, folder: filepath.Clean(folder), allowed: allowed, real: resolved(allowed), protected: protected(cfg)}
+		s := &Source{cfg: cfg, folder: filepath.Clean(folder), allowed: allowed, real: importfolder.Resolved(allowed), protected: importfolder.Protected(cfg)}
 		top, err := os.OpenRoot(s.real)
 		if err == nil {
 			defer top.Close()
@@ -74,7 +75,7 @@ func openFolder(ctx context.Context, cfg *config.Config, folder string) (*Source
 
 // isProtected reports whether a name on disk lies among the node's own files.
 func (s *Source) isProtected(raw string) bool {
-	return slices.ContainsFunc(s.protected, func(p string) bool { return within(p, filepath.Join(s.real, raw)) })
+	return slices.ContainsFunc(s.protected, func(p string) bool { return importfolder.Within(p, filepath.Join(s.real, raw)) })
 }
 
 // Close releases the folder.

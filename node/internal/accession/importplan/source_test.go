@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 
 	"dengbei/node/config"
+	"dengbei/node/internal/accession/importfolder"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -38,7 +39,7 @@ func TestOnlyAllowedFoldersAreASource(t *testing.T) {
 
 func TestBindMountsAreProtected(t *testing.T) {
 	const table = "1 0 8:1 / / rw\n2 1 8:1 /var/lib/data/keys /nas/a\\040b rw\n3 1 8:1 /var /nas/var rw\n4 1 8:2 / /nas/other rw\n5 1 8:1 /srv /nas/srv rw\n"
-	got := slices.Compact(withBindMounts([]string{"/var/lib/data"}, table))
+	got := slices.Compact(importfolder.WithBindMounts([]string{"/var/lib/data"}, table))
 	if want := []string{"/var/lib/data", "/nas/a b", "/nas/var/lib/data"}; !slices.Equal(got, want) {
 		t.Errorf("protected are %q; want %q", got, want)
 	}

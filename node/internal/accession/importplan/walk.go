@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"dengbei/node/config"
+	"dengbei/node/internal/accession/importfolder"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
@@ -135,7 +136,7 @@ func (s *Source) faultOf(ctx context.Context, cause error) (fault, _ error) {
 func (s *Source) walk(ctx context.Context, catalogues []string, visit func(*entry) error) error {
 	own := map[string]bool{}
 	for _, c := range catalogues {
-		if rel, ok := below(s.folder, c); ok {
+		if rel, ok := importfolder.Below(s.folder, c); ok {
 			own[rel] = true
 		}
 	}
@@ -199,7 +200,7 @@ func Browse(ctx context.Context, cfg *config.Config, folder string) (*nodepb.Imp
 	list := &nodepb.ImportFolder{}
 	if folder == "" {
 		for _, allowed := range cfg.Import.Folders {
-			list.Folders = append(list.Folders, absolute(allowed))
+			list.Folders = append(list.Folders, importfolder.Absolute(allowed))
 		}
 		return list, nil
 	}
