@@ -82,11 +82,11 @@ func TestImportInBrowser(t *testing.T) {
 	x.wantReport(items-spoilt+4, 0)
 	b.until(`/登记后来源有改动\s+1\s.*第 %d 行（登记号 330100-/.test(document.body.innerText)`, rowChangedLater+1)
 
-	x.takeOver()
 	x.askToLetIn()
 	x.as(identity.Custodian, x.page).click("#change").until(`document.querySelectorAll("[name=field]")[1].value == "题名"`)
 	x.wantNoTrace(h.code(rowClassified), classifiedTitle)
 	x.inEnglish()
+	x.takeOver()
 	x.as(identity.Custodian, x.page).press("#cancel summary").click("#cancel button").until(`document.querySelector("#cancel[open] .problem")`)
 	x.as(identity.Custodian, x.page).press("#discard summary").click("#discard button").until(`document.querySelector("#discard[open] .problem")`).
 		press("[name=sure]").click("#discard button").sees("还没有导入过")
@@ -192,7 +192,8 @@ func (x *importing) answerQuestions() {
 func (x *importing) takeOver() {
 	x.as(identity.Custodian, x.page).fill("[name=take_over_reason]", "重新扫描")
 	x.look("import-changed").click("#take-over button").sees("已提请采用来源的改动")
-	x.as(identity.Registrar, "reviews").sees("1 件的改动").click("[value=approve]")
+	review := x.b.text(`document.querySelector("#take-over .notice a").hash`)
+	x.as(identity.Registrar, "reviews").sees("1 件的改动").click(review + " [value=approve]")
 	x.as(identity.Custodian, x.page).sees("登记新扫描件 1 件，未办完 0 件")
 	x.awaitState("done").until(`!document.querySelector("[data-kind=changed]")`)
 }
