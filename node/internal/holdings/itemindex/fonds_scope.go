@@ -93,11 +93,14 @@ func (x *Index) RecordsOfFonds(ctx context.Context, numbers []string) (func(seq 
 			return func(uint64) bool { return true }, err
 		}
 
-		query := fmt.Sprintf("SELECT %d - (rowid >> %d) FROM metadata_terms(?) UNION SELECT seq FROM waiting UNION SELECT seq FROM record WHERE destroyed = ?",
-			maxSeq, ordinalBits)
+		query := fmt.Sprintf("SELECT %d - (rowid >> %d) FROM metadata_terms(?) UNION SELECT seq FROM waiting UNION SELECT seq FROM corrected "+
+			"UNION SELECT seq FROM record WHERE destroyed = ?", maxSeq, ordinalBits)
 		found, err := column[uint64](ctx, tx, query, anyOf(labels), withheld) // a block may just have ended
 		for _, root := range unseen.roots {
 			found = append(found, root.GetRecord())
+		}
+		for _, list := range unseen.corrected {
+			found = append(found, list.GetRecord())
 		}
 		slices.Sort(found)
 
