@@ -8,12 +8,14 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
+	"dengbei/node/internal/custody/correction"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -90,5 +92,39 @@ func TestAFondsIsNamedByAnOfficerItsCatalogueOrItsUnit(t *testing.T) {
 		if got := strings.Join(names, " "); got != tt.want || !errors.Is(refusal, tt.wantErr) {
 			t.Errorf("Put(%q, %q) = %v, and the names are %q; want %v and %q", tt.fonds, tt.name, refusal, got, tt.wantErr, tt.want)
 		}
+	}
+}
+
+func TestLimitsAndFileListsFollowACorrection(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewItemDisposal(t, servicetest.NewCentre(t))
+	c.RealReports = true // the list of files comes from the report
+	rec := c.Listed("table", twoFonds())
+	c.Transferred(t, rec.GetNumber())
+	c.Indexed(t, c.Search)
+	officer := c.Caller(t, "custodian", identity.Custodian)
+	listed := func() string {
+		files, err := c.Viewer.RecordFiles(officer, &nodepb.RecordFilesRequest{Number: rec.GetNumber()})
+		must(t, err)
+		return files.GetFiles()[0].GetTitle()
+	}
+	before := listed()
+
+	metadata := []item.Element{{Name: "题名", Value: "用工通知"}, {Name: "全宗号", Value: "J003"}, {Name: "密级", Value: "内部"}}
+	batch := correction.Batch{Reason: "错归", Officers: []string{"a@330000", "b@330000"}}
+	for ordinal := range 2 {
+		batch.Changes = append(batch.Changes, correction.Change{ID: item.ID{Record: rec.GetNumber(), Ordinal: ordinal + 1}, Metadata: metadata})
+	}
+	must(t, c.Corrections.Apply(t.Context(), batch))
+
+	if now := listed(); before != "招工通知" || now != "用工通知" {
+		t.Errorf("the file list has %q, and then %q; want each title in its time", before, now)
+	}
+	if !c.Info.MayHaveFonds(t.Context(), "J003")(rec) {
+		t.Error("the index rules the record out of its new fonds before it has read the correction")
+	}
+	_, err := c.Info.FindRecord(withLimits(officer, identity.Limits{PublicOnly: true}), &nodepb.ShowRecordRequest{Number: rec.GetNumber()})
+	if !errors.Is(err, rpc.ErrDenied) {
+		t.Errorf("a record without a public item, for a public account: %v; want ErrDenied", err)
 	}
 }

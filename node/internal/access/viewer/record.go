@@ -111,7 +111,8 @@ func (s *Server) listRecord(
 	if err != nil {
 		return nil, err
 	}
-	s.addTitles(ctx, reply.GetFiles(), rec.GetNumber(), func(visit func(int, *item.Item)) error {
+	version := fmt.Sprint(rec.GetNumber(), " ", s.c.Records.LastCorrection(rec)) // titles are cached
+	s.addTitles(ctx, reply.GetFiles(), version, func(visit func(int, *item.Item)) error {
 		return s.eachDescribable(ctx, rec, func(it *item.Item) { visit(ordinal, it) })
 	})
 	return reply, s.markDestroyed(ctx, rec, reply.GetFiles())

@@ -88,7 +88,7 @@ func (s *Reader) KeepLists(ctx context.Context, records []*registrypb.Record, ro
 
 func (s *Reader) readList(ctx context.Context, rec *registrypb.Record) (*printedList, error) {
 	list := &printedList{}
-	return list, s.c.Items.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
+	err := s.c.Items.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
 		row := len(list.Rows)
 		list.Add(it)
 		if list.AddRow(it, TitleWithheld(it)); len(list.Rows) == row {
@@ -96,6 +96,18 @@ func (s *Reader) readList(ctx context.Context, rec *registrypb.Record) (*printed
 		}
 		if list.RowFonds = append(list.RowFonds, it.Fonds); it.Restricted {
 			list.Restricted = append(list.Restricted, row)
+		}
+		return nil
+	})
+	if err != nil || rec.GetCorrections() == 0 {
+		return list, err
+	}
+
+	// The rows stay as they were certified, but limits go by the fonds that their items are in now.
+	list.RowFonds = nil
+	return list, s.c.Items.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
+		if !it.Accompanying && len(list.RowFonds) < len(list.Rows) {
+			list.RowFonds = append(list.RowFonds, it.Fonds)
 		}
 		return nil
 	})

@@ -45,6 +45,13 @@ func (s *Reader) recordWithin(ctx context.Context, rec *registrypb.Record, mayHa
 		return false
 	case caller.DependsOnItems(all) && !within(all.Labelled(s.labelOf(rec))):
 		return false
+	case caller.DependsOnItems(all) && rec.GetCorrections() != 0 && s.Keeps(rec): // its title may be that of its only item, which is closed now
+		some := false
+		err := s.c.Items.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+			some = some || !it.Accompanying && within(all.With(id.Ordinal, it))
+			return nil
+		})
+		return some && err == nil
 	case !caller.DependsOnFonds(all):
 		return true
 	}
@@ -68,6 +75,12 @@ func (s *Reader) WhollyWithin(ctx context.Context, rec *registrypb.Record) error
 		}
 		return nil
 	})
+}
+
+// MayDescribe reports whether the caller may know the description of every item in the record of one.
+func (s *Reader) MayDescribe(ctx context.Context, id item.ID) bool {
+	rec, err := s.c.Ledger.State().RecordByNumber(id.Record)
+	return err == nil && s.Caller(ctx, visibility.Look).Decide(visibility.In(rec)).Allows(visibility.Description) && s.WhollyWithin(ctx, rec) == nil
 }
 
 // SubmissionWithin is about all items of a submission: they are reported and decided on together. What cannot be found out is not within.

@@ -120,6 +120,14 @@ func (s *Reader) lookUp(number string) (*registrypb.Record, error) {
 	return records[0], nil
 }
 
+// LastCorrection returns a number that changes with the descriptions of a record's items. New scans have those of their originals.
+func (s *Reader) LastCorrection(rec *registrypb.Record) uint64 {
+	if x := rec.GetScanOf(); x != nil {
+		rec, _ = s.c.Ledger.State().RecordBySeq(x.GetSeq()) // without it the items cannot be read either
+	}
+	return rec.GetCorrections()
+}
+
 // Keeps reports whether this centre is responsible for a record.
 func (s *Reader) Keeps(rec *registrypb.Record) bool {
 	return s.c.Ledger.State().Keeps(s.c.Node.Centre, rec)

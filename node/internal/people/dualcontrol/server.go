@@ -55,14 +55,14 @@ func (s Server) List(ctx context.Context, req *nodepb.ListReviewsRequest) (*node
 	}
 	caller, now := rpc.CallerOf(ctx).Subject, time.Now()
 	if req.GetId() != "" {
-		return s.one(req.GetId(), caller)
+		return s.one(ctx, req.GetId(), caller)
 	}
 	all, reply := s.cfg.Store.List(now), &nodepb.ListReviewsReply{}
 	for _, r := range all[slices.IndexFunc(all, func(r review.Review) bool { return r.ID == req.GetAfter() })+1:] {
 		if !concerns(r, caller) || !current(r, now) && !req.GetAll() {
 			continue
 		}
-		if reply.Reviews = append(reply.Reviews, s.view(r)); len(reply.Reviews) == call.DefaultPageSize {
+		if reply.Reviews = append(reply.Reviews, s.viewFor(ctx, r)); len(reply.Reviews) == call.DefaultPageSize {
 			reply.NextAfter = r.ID
 			break
 		}
@@ -70,13 +70,13 @@ func (s Server) List(ctx context.Context, req *nodepb.ListReviewsRequest) (*node
 	return reply, nil
 }
 
-func (s Server) one(id string, caller identity.Subject) (*nodepb.ListReviewsReply, error) {
+func (s Server) one(ctx context.Context, id string, caller identity.Subject) (*nodepb.ListReviewsReply, error) {
 	r, err := s.cfg.Store.Get(id, time.Now())
 	if err != nil || !concerns(r, caller) {
 		return nil, fmt.Errorf("review %.12q: %w", id, review.ErrUnknown)
 	}
-	v := s.view(r)
-	if r.By == caller.Account {
+	v := s.viewFor(ctx, r)
+	if r.By == caller.Account && v.GetRequest() == r.Request { // else the call has what was left out
 		if _, v.Call, err = split(r.Call); err == nil {
 			_, v.Result, err = split(r.Outcome.Result)
 		}

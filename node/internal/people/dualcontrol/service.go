@@ -24,6 +24,7 @@ import (
 	"dengbei/node/oversight"
 	"dengbei/node/review"
 	"dengbei/node/rpc"
+	"dengbei/registry/item"
 )
 
 // Config is what the service depends on.
@@ -45,6 +46,9 @@ type Config struct {
 	Oversee  func(rpc.Call, error) (rpc.End, error)
 	Audit    func(logbook.Entry) error
 	Digest   func(kind, id string) string
+
+	// MayDescribe reports whether the caller may know the description of an item.
+	MayDescribe func(context.Context, item.ID) bool
 
 	StandIn func() string                              // "<account>@<code>"; empty if there is none
 	Tell    func(r review.Review, approved bool) error // the officers, of her decision

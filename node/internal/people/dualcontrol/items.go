@@ -1,0 +1,43 @@
+package dualcontrol
+
+import (
+	"context"
+
+	"dengbei/node/nodepb"
+	"dengbei/node/review"
+	"dengbei/registry/item"
+)
+
+// viewFor is [Service.view] without the descriptions of items that the caller may not know. An auditor lists every review, and a record
+// may have been blocked since.
+func (s *Service) viewFor(ctx context.Context, r review.Review) *nodepb.Review {
+	v, hidden := s.view(r), false
+	hide := func(text string, values ...*string) {
+		if id, err := item.ParseID(text); err != nil || !s.cfg.MayDescribe(ctx, id) {
+			for _, value := range values {
+				*value, hidden = item.More, true
+			}
+		}
+	}
+
+	request, _ := decode(r.Call) // a review without its call is of neither kind
+	switch req := request.(type) {
+	case *nodepb.DecideOpeningRequest:
+		for _, x := range req.GetItems() {
+			hide(x.GetId(), &x.Title)
+		}
+	case *nodepb.CorrectItemRequest:
+		values := []*string{&req.Title}
+		for _, c := range req.GetChanges() {
+			values = append(values, &c.From, &c.To)
+		}
+		hide(req.GetId(), values...)
+	}
+
+	if hidden {
+		v.Request = review.Describe(request)
+		v.SentenceZh = Sentence("zh-CN", r.Method, request, s.cfg.Centre, s.cfg.Name)
+		v.SentenceEn = Sentence("en", r.Method, request, s.cfg.Centre, s.cfg.Name)
+	}
+	return v
+}
