@@ -681,7 +681,9 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 				if !part.wants(name) || !g.wants(strings.TrimPrefix(name, BagPayload), f.SHA256, f.SM3) {
 					return nil
 				}
-				f.Err = cmp.Or(withheld[name], part.refusal(name))
+				if f.Err = withheld[name]; f.Err == nil {
+					f.Err = part.refusal(name)
+				}
 			}
 			for _, id := range node.Content {
 				f.Blobs = append(f.Blobs, id.Digest())
