@@ -358,6 +358,9 @@ func (c *usedCentre) importHoldings() {
 	c.approvedBy("registrar")(custodian.Imports.Start(ctx, start))
 	awaitImport("two items", func() bool { return status.GetSums().GetRegistered().GetItems() == 2 })
 
+	_, err = c.people["registrar"].Browsers.Invite(ctx, &nodepb.InviteBrowserRequest{Unit: usedCode + "/archive"})
+	waitingID(c.t, err) // its first key would open what was imported
+
 	questions, err := custodian.Imports.Problems(ctx, &nodepb.ListImportProblemsRequest{Id: id, Kind: importplan.KindQuestion})
 	if err != nil || len(questions.GetProblems()) != 3 {
 		c.t.Fatalf("the questions are %v, %v; want three", questions, err)

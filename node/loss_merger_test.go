@@ -98,11 +98,11 @@ func (c *liveCentre) holds(owner *liveCentre) {
 }
 
 // newUnit enters a unit, and returns a function that registers a text of it in a backup of its own.
-func (c *liveCentre) newUnit() (submit func(text string) *registrypb.Record) {
+func (c *liveCentre) newUnit() (submit func(text string, change ...func(*intake.Record)) *registrypb.Record) {
 	return c.newUnitAs("unit")
 }
 
-func (c *liveCentre) newUnitAs(name string) (submit func(text string) *registrypb.Record) {
+func (c *liveCentre) newUnitAs(name string) (submit func(text string, change ...func(*intake.Record)) *registrypb.Record) {
 	t, code := c.t, c.cfg.Centre
 	desk := &testCentre{c.node(), servicetest.Bare(c.cfg)}
 	desk.share()
@@ -111,9 +111,12 @@ func (c *liveCentre) newUnitAs(name string) (submit func(text string) *registryp
 		Id: code + "/" + name, Authority: code, Name: "某单位", PublicKey: desk.Unit.Public().(ed25519.PublicKey), CredentialSha256: digest.Of(nil).Bytes(),
 	}}}})
 
-	return func(text string) *registrypb.Record {
+	return func(text string, change ...func(*intake.Record)) *registrypb.Record {
 		sub := fixture.Submission(text)
 		sub.Registrant, sub.Authority = code+"/"+name, code
+		for _, f := range change {
+			f(&sub.Records[0])
+		}
 		id := desk.Receive(t, sub, text)
 		desk.Pipeline.Poke()
 		await(t, "the inspection", func() bool { return desk.State(t, id).Phase == intake.Inspected })

@@ -41,7 +41,7 @@ func WriteExported(items []Item) []byte {
 // sheets reads the cells of a file. A catalogue as [WriteExported] has made it is read without guessing its separator.
 func (f HoldingsFile) sheets(ctx context.Context, budget *table.Budget) ([]Sheet, error) {
 	text, hasMark := bytes.CutPrefix(f.Content, []byte("\uFEFF"))
-	if !hasMark || !bytes.HasPrefix(text, []byte(exportedID+",")) {
+	if !hasMark || !bytes.HasPrefix(text, []byte(exportedID+",")) || !bytes.HasSuffix(text, []byte("\n")) {
 		return table.ReadLarge(ctx, f.Content, f.Memo, budget)
 	}
 
@@ -61,7 +61,8 @@ func (f HoldingsFile) sheets(ctx context.Context, budget *table.Budget) ([]Sheet
 // isExported reports an exported catalogue, also one that a spreadsheet has saved again.
 func isExported(sheets []Sheet) bool {
 	hasRows := func(s Sheet) bool { return len(s.Rows) > 0 }
-	return len(sheets) > 0 && hasRows(sheets[0]) && slices.Contains(sheets[0].Rows[0], exportedPaths) && !slices.ContainsFunc(sheets[1:], hasRows)
+	isPaths := func(heading string) bool { return strings.TrimSpace(heading) == exportedPaths }
+	return len(sheets) > 0 && hasRows(sheets[0]) && slices.ContainsFunc(sheets[0].Rows[0], isPaths) && !slices.ContainsFunc(sheets[1:], hasRows)
 }
 
 // readExported takes each heading for the element of its name, and each row for an item.
@@ -70,6 +71,9 @@ func (f HoldingsFile) readExported(ctx context.Context, s *Sheet) *Holdings {
 		for i, cell := range cells {
 			cells[i] = strings.TrimPrefix(cell, "'")
 		}
+	}
+	for i, heading := range s.Rows[0] {
+		s.Rows[0][i] = strings.TrimSpace(heading)
 	}
 	headings := table.Literal(0, s.Rows[0])
 	ids, paths := headings.Index(exportedID), headings.Index(exportedPaths)
@@ -91,7 +95,7 @@ func (f HoldingsFile) readExported(ctx context.Context, s *Sheet) *Holdings {
 		}
 
 		take(cells, ids)
-		files := strings.FieldsFunc(take(cells, paths), func(c rune) bool { return c == '|' })
+		files := strings.FieldsFunc(strings.TrimLeft(take(cells, paths), " "), func(c rune) bool { return c == '|' })
 		for i, name := range files {
 			files[i] = fromList.Replace(name)
 		}

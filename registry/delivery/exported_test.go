@@ -24,7 +24,11 @@ func TestExportedCatalogueIsReadAsWritten(t *testing.T) {
 		t.Fatalf("catalogue %q, %v; want one without a formula", written, err)
 	}
 
-	for name, content := range map[string][]byte{"as written": written, "in GBK": savedAgain} {
+	for name, content := range map[string][]byte{
+		"as written": written, "in GBK": savedAgain,
+		"with CR":     bytes.ReplaceAll(bytes.ReplaceAll(written, []byte("\n"), []byte("\r")), []byte("乙\r"), []byte("乙\n")),
+		"with blanks": bytes.Replace(written, []byte(exportedPaths), []byte(" "+exportedPaths+" "), 1),
+	} {
 		sheets, err := ReadHoldings(t.Context(), "目录.csv", content, nil, new(int64(1<<20)))
 		if err != nil || len(sheets) != 1 || len(sheets[0].Files) != 2 {
 			t.Fatalf("%s: %v, %v; want one sheet of two items", name, sheets, err)

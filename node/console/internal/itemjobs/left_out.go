@@ -31,7 +31,7 @@ func withdrawLeftOut(r routine.Builder) error {
 	}
 	s := r.Section("")
 	if r.Fact(s, "column.number", req.GetNumber()); more {
-		s.Text = []string{r.Text("left_out.more")}
+		s.Text = []string{r.Text("amendment.unlisted")}
 	}
 
 	var choices []routine.Choice

@@ -57,7 +57,8 @@ func (w Words) Decided(b *nodepb.BreakInDecisions) (rows [][]widget.Cell) {
 	names := map[string]string{
 		"access": "later.access", "mark": "later.mark", "opening": "later.opening", "lift": "later.lift", "unblock": "later.unblock",
 		"appraisal": "later.appraisal", "cancellation": "later.cancellation", "assignment": "later.assignment", "transfer": "later.transfer",
-		"version": "later.version",
+		"withdrawal": "later.withdrawal",
+		"version":    "later.version",
 	}
 	for _, d := range b.GetDecisions() {
 		what := widget.Cell{Text: w.Text(names[d.GetKind()]), Note: w.Note(d.GetNote())}

@@ -2,8 +2,10 @@ package routine
 
 import (
 	"crypto/ed25519"
+	"crypto/sha256"
+	"fmt"
 	"path"
-	"strconv"
+	"strings"
 
 	"dengbei/node/console/internal/unitkeys"
 	"dengbei/node/identity"
@@ -17,19 +19,19 @@ func issueCredential(r *Request) error {
 	if err != nil {
 		return err
 	}
+	seed, forget := r.Seed(r.id())
+	key, signing, err := unitkeys.FromSeed(seed)
+	if err != nil {
+		return err
+	}
+
 	f := r.form()
-	// A first key may wait for an approval, after which the unit has one: the repeated form must not replace it.
-	replace := f.Hidden("first", strconv.FormatBool(!e.GetRegistrant())) != "true" && e.GetRegistrant()
+	replace := e.GetRegistrant() && !r.wasFirstKey(signing.Public().(ed25519.PublicKey))
 	if replace {
 		f.Confirm("replace_credential")
 	}
 	if !f.Accepted() {
 		return nil
-	}
-	seed, forget := r.Seed(r.id())
-	key, signing, err := unitkeys.FromSeed(seed)
-	if err != nil {
-		return err
 	}
 	req := &nodepb.AddRegistrantRequest{Id: r.id(), PublicKey: signing.Public().(ed25519.PublicKey), Replace: replace}
 	if req.Csr, err = identity.CSR(key); err != nil {
@@ -51,4 +53,20 @@ func issueCredential(r *Request) error {
 	forget()
 	r.result(good, r.Text("credential.made", unitName(e), day(credential.NotAfter().UnixMilli())), r.Text("credential.secret")).Files = []File{{Name: name + ".zip", Content: archive}}
 	return nil
+}
+
+// wasFirstKey reports whether a second officer has approved a key as its unit's first. The unit then has it, and the form only fetches it.
+func (r *Request) wasFirstKey(public ed25519.PublicKey) bool {
+	sum := fmt.Sprintf("%x", sha256.Sum256(public))
+	for req := (&nodepb.ListReviewsRequest{All: true}); ; {
+		page, _ := r.Reviews.List(r.Ctx, req) // without an answer the form replaces the key, which is reviewed again
+		for _, x := range page.GetReviews() {
+			if x.GetState() == "done" && strings.Contains(x.GetRequest(), sum) {
+				return !strings.Contains(x.GetRequest(), "\nreplace")
+			}
+		}
+		if req.After = page.GetNextAfter(); req.GetAfter() == "" {
+			return false
+		}
+	}
 }

@@ -118,7 +118,7 @@ func appraise(r *Request, withoutTerm bool) error {
 			hint = r.Text("disposals.ended", hint, day(rec.GetUntilMillis()-1))
 		}
 		if rec.GetLeftOut() {
-			hint += " · " + r.Text("left_out.due")
+			hint += " · " + r.Text("disposals.left_out")
 		}
 		f.Label(cmp.Or(rec.GetTitle(), rec.GetNumber()), hint)
 		verdicts = appendVerdict(verdicts, rec.GetNumber(), verdict)
