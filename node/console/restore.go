@@ -35,7 +35,7 @@ func (c *console) chooseAgain(v *visit, err error, method string) error {
 
 func (v *visit) restoreRequest() *nodepb.RestoreRequest {
 	req := &nodepb.RestoreRequest{Use: v.value("use"), Selection: v.selection(), Reason: v.value("reason"), Catalogue: v.value("layout") == "catalogue"}
-	req.Payload = req.GetCatalogue() || v.value("layout") == string(recipient.Files)
+	req.Payload = v.value("layout") == string(recipient.Files)
 	return req
 }
 

@@ -115,7 +115,7 @@ also compared with its certificate here. With --drill (演练) all of this is do
 			case r.policy != "" && (layout != recipient.Records || r.output != ""):
 				return term.Usagef("--policy compares bags in a directory: leave --layout and -o out")
 			}
-			r.req.Payload = r.layout != string(recipient.Records)
+			r.req.Payload = r.layout != string(recipient.Records) && !r.req.GetCatalogue()
 			defer debug.SetGCPercent(debug.SetGCPercent(400)) // every message is garbage, and little else is on the heap
 			return a.WithNode(cmd.Context(), cli.AsCustodian, func(c *rpc.Client) error {
 				if dry {
