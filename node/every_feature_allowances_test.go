@@ -17,12 +17,15 @@ func volatile() []allowance {
 		{names: "Logbooks/Read Logbook.entries Logbook.head Logbook.published LowerLogbooks/Read Operation/Metrics Dossier.file"},
 		{leaves: those(func(row *nodepb.DossierRow) bool { return row.GetId() == "log" })},
 		{names: "Record.applied_index MembersReply.applied_index StatusReply.applied_index StatusReply.state_chain"},
-		{names: "MemberHealth.behind"}, // as the leader last sampled it, possibly while an entry was on its way
 
 		// Measurements of the disk and of this process.
 		{names: "Volume.free_bytes Volume.used_bytes SafetyReply.free_bytes OfflineFolder.free_bytes ImportStatus.free_bytes"},
 		{names: "OfflineSets/Run"}, // the progress of a run; OfflineSets/Show has its result
 		{names: "StatusReply.jobs MemberHealth.last_contact_millis RestorePlan.seconds FullTextStatus.seconds_per_page ImportStatus.measured"},
+
+		// Samples of how fast the members keep up. A busy machine changes them, and a restart takes new ones.
+		{names: "MemberHealth.behind MemberHealth.healthy MemberHealth.since_millis HealthReply.healthy HealthReply.failure_tolerance"},
+		{names: "SafetyReply.lag_seconds Day.lag_seconds"},
 
 		// When a paper was printed, and when this process first saw a condition.
 		{names: "Alarm.since_millis PurgeReport.file"}, // that paper is signed anew; PurgeReport.purge has its facts
@@ -73,7 +76,7 @@ func (c *usedCentre) lostWithTheMachine(lostID string) (all []allowance) {
 	replaced := map[datadir.Store][]allowance{
 		datadir.Enrolment: {
 			{texts: ownIDs},
-			{names: "MeReply.serial Member.serial Member.enrolled_at_millis MemberHealth.since_millis Appointed.serial"},
+			{names: "MeReply.serial Member.serial Member.enrolled_at_millis Appointed.serial"},
 			{names: "CentreGuard.suspended"},                  // the lost server was revoked
 			{names: "Member.longitude_e6 Member.latitude_e6"}, // as enrolled; distances follow the location that has come back
 			{names: "Logbooks/List OfflinePlan.size_bytes"},   // there are two audit logs now, and more to write
