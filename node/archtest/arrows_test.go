@@ -51,9 +51,8 @@ func arrows() map[string][]string {
 		"registry/certificate":       {"registry/page", "registry/internal/cms", "registry/typed", "registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
 		"registry/appraisal":         {"registry/page", "registry/item", "registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
 		"registry/annual":            {"registry/typed"},                                                                                 // a form that people fill in, whatever a registry is
-		"registry/intake":            {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life"},
+		"registry/intake":            {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life", "registry/restored"},
 		"registry/delivery":          {"registry/item", "registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack", "registry/internal/email", "registry/internal/secrecy"},
-		"registry/zipname":           {"registry/intake", "registry/restored"},
 		"registry/plainxml":          {},
 		"registry/transfer":          {}, // names that whoever packs and whoever reads share
 		"registry/fournature":        {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure", "registry/internal/litter", "registry/internal/unpack", "registry/internal/secrecy"},
@@ -136,7 +135,7 @@ func arrows() map[string][]string {
 			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/form", "registry/fournature", "registry/transfer",
 			"registry/appraisal", "registry/page", "registry/item", "node/rpc", "node/internal/host/beijing",
 		},
-		"node/recipient": {"registry/delivery", "registry/zipname", "registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake", "registry/item"},
+		"node/recipient": {"registry/delivery", "registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake", "registry/item"},
 		"node/console": { // a client like the command line: it shows what these have
 			"node/rpc", "node/access", "node/alarm", "node/config", "node/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
 			"node/coverage", "node/handover", "node/review", "node/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
@@ -159,7 +158,7 @@ func arrows() map[string][]string {
 		"node/console/internal/widget":    {"registry/typed"},
 		"node/console/internal/offered":   {"node/console/internal/widget", "node/nodepb", "registry", "registry/..."},
 		"node/console/internal/sharefile": {"node/escrow", "node/identity", "registry/typed"},
-		"node/console/internal/unitkeys":  {"registry/zipname", "node/identity", "node/console/internal/widget"},
+		"node/console/internal/unitkeys":  {"registry/intake", "node/identity", "node/console/internal/widget"},
 		"node/console/internal/routine": {
 			"node/console/internal/later", "node/console/internal/offered", "node/console/internal/sharefile", "node/console/internal/unitkeys",
 			"node/account", // for its test of similar names
@@ -179,10 +178,10 @@ func arrows() map[string][]string {
 
 		"cmd/dengbei/term":     {},
 		"cmd/dengbei/loopback": {},
-		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/term", "node/durable", "registry/intake", "registry/typed"},      // it hands in through an interface
-		"cmd/dengbei/repo":     {"registry/zipname", "registry/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
+		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/term", "node/durable", "registry/intake", "registry/typed"},     // it hands in through an interface
+		"cmd/dengbei/repo":     {"registry/intake", "registry/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
 		// The office's side: no node, no network.
-		"cmd/dengbei/packing": {"registry/zipname", "registry/typed", "registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
+		"cmd/dengbei/packing": {"registry/typed", "registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
 		"cmd/dengbei/clerk":   {"registry/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},
 		"cmd/dengbei-signer":  {"registry/typed"},
 		"cmd/dengbei-pack":    {"cmd/dengbei/clerk", "cmd/dengbei/term"},

@@ -14,9 +14,9 @@ import (
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
+	"dengbei/registry/intake"
 	"dengbei/registry/restored"
 	"dengbei/registry/tlog"
-	"dengbei/registry/zipname"
 )
 
 // itemPage is an item with its preview.
@@ -140,7 +140,7 @@ type download struct {
 	files  uint64
 	begun  bool // the answer has
 	zip    *zip.Writer
-	names  zipname.Names
+	names  intake.ZipNames
 	folder string
 	mark   string // precedes the name of a single file, or of the folder
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/klauspost/compress/flate"
 
 	"dengbei/node/internal/host/beijing"
-	"dengbei/registry/zipname"
+	"dengbei/registry/intake"
 )
 
 // NewZip is [NewTar] for a ZIP file, which has its directory only after Finish. Names are UTF-8, and sizes beyond 4 GiB ZIP64. A file that
@@ -27,7 +27,7 @@ func NewZip(w io.Writer, layout Layout) *Recipient {
 type zipFormat struct {
 	io.Writer // of the entry that began last
 	file      *zip.Writer
-	names     zipname.Names
+	names     intake.ZipNames
 }
 
 func (z *zipFormat) create(name string, it *Item) (_ string, err error) {

@@ -15,13 +15,12 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/form"
 	"dengbei/registry/intake"
-	"dengbei/registry/zipname"
 )
 
 // unsafeInZIP stops a package with files that Windows could not unpack. They get no safe names here: those would be registered, and the
 // unit's catalogue would not have them.
 func (p *plan) unsafeInZIP() (advice []Advice) {
-	var names zipname.Names
+	var names intake.ZipNames
 	for _, f := range p.files {
 		if names.File(f.Path) != f.Path {
 			advice = append(advice, Advice{Stops: true, Path: cmp.Or(p.origin[f.Path], f.Path), Text: both("zip_name")})
@@ -66,7 +65,7 @@ func (o *Order) writeZIP(ctx context.Context, w *workshop, p *plan, file string,
 	for i := range p.files {
 		done.BytesTotal += p.files[i].SizeBytes
 	}
-	folder := new(zipname.Names).Folder(o.name()) + "/"
+	folder := new(intake.ZipNames).Folder(o.name()) + "/"
 	for i := range p.files {
 		if err := store(ctx, w, out, folder, &p.files[i]); err != nil {
 			return fmt.Errorf("%s: %w", p.files[i].Path, err)

@@ -7,12 +7,12 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/registry/zipname"
+	"dengbei/registry/intake"
 )
 
 // writeZip writes an archive that Windows can unpack, and says which files have other names for that.
 func (r *commands) writeZip(ctx context.Context, repo *repository.Repository, tree repository.ID, prefix string, w io.Writer) ([]restore.Outcome, error) {
-	var names zipname.Names
+	var names intake.ZipNames
 	missing, err := restore.WriteZipRenamed(ctx, repo, tree, prefix, w, func(name string, isDir bool) string {
 		if isDir {
 			return names.Folder(name)

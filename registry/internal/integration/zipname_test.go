@@ -7,11 +7,10 @@ import (
 
 	"dengbei/registry/intake"
 	"dengbei/registry/restored"
-	"dengbei/registry/zipname"
 )
 
 func TestZipNamesAreSafeOnWindows(t *testing.T) {
-	var names zipname.Names
+	var names intake.ZipNames
 	seen := map[string]bool{}
 	place := func(wanted string, kept bool) {
 		t.Helper()

@@ -18,7 +18,7 @@ import (
 
 	"dengbei/node/console/internal/widget"
 	"dengbei/node/identity"
-	"dengbei/registry/zipname"
+	"dengbei/registry/intake"
 )
 
 // FromSeed returns the credential's key and the signing key.
@@ -45,7 +45,7 @@ func Archive(dir string, c *identity.Credential, key, signing crypto.Signer) ([]
 		return nil, fmt.Errorf("credential: %w", err)
 	}
 	var b bytes.Buffer
-	var names zipname.Names
+	var names intake.ZipNames
 	archive := zip.NewWriter(&b)
 	for _, file := range []widget.File{
 		{Name: "client.crt", Content: certificates(append([]*x509.Certificate{c.Leaf, c.CA}, c.Former...)...)},

@@ -21,7 +21,6 @@ import (
 	"dengbei/registry/restored"
 	names "dengbei/registry/transfer"
 	"dengbei/registry/typed"
-	"dengbei/registry/zipname"
 )
 
 const (
@@ -44,7 +43,7 @@ type tree struct {
 	now  time.Time
 
 	codes     map[string]item.ID // the item that has each code, by [typed.CodeKey]
-	paths     zipname.Names
+	paths     intake.ZipNames
 	files     []intake.File
 	sizeBytes int64
 	entries   [][]intake.Element // of the catalogue

@@ -1,25 +1,23 @@
-// Package zipname is the one rule for names in ZIP files: a name that Windows refuses, or takes for an earlier one, gets a safe name of
-// package restored.
-package zipname
+package intake
 
 import (
 	"path"
 	"strconv"
 	"strings"
 
-	"dengbei/registry/intake"
 	"dengbei/registry/restored"
 )
 
-// Names gives out the names of one ZIP file. Paths are relative and slash separated. The zero value is ready for use.
-type Names struct {
+// ZipNames gives out the names of one ZIP file. A name that Windows refuses, or takes for an earlier one, gets a safe name of package
+// restored. Paths are relative and slash separated. The zero value is ready for use.
+type ZipNames struct {
 	folders map[string]string // where each lies, by the path that was asked for
 	taken   map[string]bool   // in upper case, as Windows compares them
 	renamed []restored.Rename
 }
 
 // File returns the path of a new file. No two calls give the same, whatever the case.
-func (n *Names) File(wanted string) string {
+func (n *ZipNames) File(wanted string) string {
 	actual := n.reserve(wanted)
 	if actual != wanted {
 		n.renamed = append(n.renamed, restored.Rename{Path: actual, Registered: wanted})
@@ -28,7 +26,7 @@ func (n *Names) File(wanted string) string {
 }
 
 // Folder returns the path of a folder, which is the same each time.
-func (n *Names) Folder(wanted string) string {
+func (n *ZipNames) Folder(wanted string) string {
 	actual, known := n.folders[wanted]
 	if !known {
 		actual = n.reserve(wanted)
@@ -38,9 +36,9 @@ func (n *Names) Folder(wanted string) string {
 }
 
 // Renamed returns the files that did not get the paths that were asked for.
-func (n *Names) Renamed() []restored.Rename { return n.renamed }
+func (n *ZipNames) Renamed() []restored.Rename { return n.renamed }
 
-func (n *Names) reserve(wanted string) string {
+func (n *ZipNames) reserve(wanted string) string {
 	if n.taken == nil {
 		n.folders, n.taken = map[string]string{}, map[string]bool{}
 	}
@@ -49,7 +47,7 @@ func (n *Names) reserve(wanted string) string {
 		folder = n.Folder(strings.TrimSuffix(folder, "/")) + "/"
 	}
 
-	if intake.CheckPath(name) == nil && intake.PathWarnings(name) == nil && n.take(folder+name) {
+	if CheckPath(name) == nil && PathWarnings(name) == nil && n.take(folder+name) {
 		return folder + name
 	}
 	safe := restored.SafeNames(name)
@@ -65,7 +63,7 @@ func (n *Names) reserve(wanted string) string {
 	}
 }
 
-func (n *Names) take(name string) (free bool) {
+func (n *ZipNames) take(name string) (free bool) {
 	key := strings.ToUpper(name)
 	free, n.taken[key] = !n.taken[key], true
 	return free
