@@ -251,6 +251,20 @@ func TestReaderGetsACorrectionOnlyAfterItsReview(t *testing.T) {
 	wantTitle(true)
 }
 
+func TestCancelledImportDoesNotUndoARestrictionUnasked(t *testing.T) {
+	t.Parallel()
+	h := imported(t, 3, nil)
+	h.wantOnce(1, 2, 3)
+	h.Corrected(t, servicetest.ItemID(h.records()[0], 1), "密级=商业秘密")
+	h.Corrected(t, servicetest.ItemID(h.records()[0], 2), "责任者=乙科")
+
+	h.cancel(false)
+	h.want("planned 0/2/1/0 after_deletion:2")
+	h.answer("after_deletion", 2, "cleared")
+	h.planAll()
+	h.want("planned 0/3/0/0")
+}
+
 func TestLongerTermStopsTheAppraisalAndKeepsTheRecord(t *testing.T) {
 	t.Parallel()
 	c, rec := newCorrectable(t, twoItemsKeptFor("10年"))

@@ -13,6 +13,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
+	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -114,8 +115,14 @@ func (v *standings) afterEnd(rec *registrypb.Record, ordinal int, a answer) (imp
 	case withheld:
 		why := withParam(errWithheld(rec.GetNumber()), withheldParam, "true")
 		ended.Problems = []*nodepb.ImportProblem{importplan.NewProblem(importplan.KindAfterDeletion, "", why)}
-	case a.takesAgain(rec), v.mayReturn(rec, ordinal):
+	case a.takesAgain(rec):
 		return importplan.Known{}, nil
+	case v.mayReturn(rec, ordinal):
+		if restricted, err := v.c.Lists.RestrictedByCorrection(rec, ordinal); err != nil || !restricted {
+			return importplan.Known{}, err
+		}
+		why := message.New("imports.corrected_before", "record", rec.GetNumber(), "item", item.ID{Record: rec.GetNumber(), Ordinal: ordinal}.String())
+		ended.Problems = []*nodepb.ImportProblem{importplan.NewProblem(importplan.KindAfterDeletion, "", why)}
 	}
 	return ended, nil
 }

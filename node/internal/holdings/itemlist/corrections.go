@@ -176,6 +176,14 @@ func (l *Lists) CorrectedAfter(rec *registrypb.Record, ordinal int, seq uint64) 
 	return 0, err
 }
 
+// RestrictedByCorrection reports whether a correction has ever given an item a stricter label or a longer term.
+func (l *Lists) RestrictedByCorrection(rec *registrypb.Record, ordinal int) (bool, error) {
+	all, err := l.ledger.State().CorrectionsOf(rec.GetSeq())
+	return slices.ContainsFunc(all, func(list *registrypb.Corrections) bool {
+		return hasOrdinal(list.GetClosed(), ordinal) || hasOrdinal(list.GetExtended(), ordinal)
+	}), err
+}
+
 func hasOrdinal(ordinals []uint32, ordinal int) bool {
 	_, ok := slices.BinarySearch(ordinals, uint32(ordinal))
 	return ok
