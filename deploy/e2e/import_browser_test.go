@@ -27,7 +27,7 @@ import (
 
 // isImportPage reports whether a page is one that [TestImportInBrowser] has to use.
 func isImportPage(p console.Page) bool {
-	return strings.Contains(p.Pattern, " /imports") || strings.HasSuffix(p.Pattern, " /items/correct")
+	return strings.Contains(p.Pattern, " /imports") || strings.HasSuffix(p.Pattern, " /items/correct") || strings.HasSuffix(p.Pattern, " /items/scan")
 }
 
 // importing is a lone centre whose custodian imports old holdings.
@@ -198,6 +198,15 @@ func (x *importing) takeOver() {
 	x.awaitState("done").until(`!document.querySelector("[data-kind=changed]")`)
 }
 
+func (x *importing) reloadUntil(role identity.Role, page, condition string) {
+	network.Until(x.t, browserWait, condition, func(context.Context) error {
+		if x.as(role, page).text("String(!!("+condition+"))") != "true" {
+			return errors.New(x.b.text("document.body.innerText"))
+		}
+		return nil
+	})
+}
+
 // addScan submits two further pages on an item's page, and has the registrar accept them.
 func (x *importing) addScan(item string) {
 	dir := x.t.TempDir()
@@ -208,17 +217,9 @@ func (x *importing) addScan(item string) {
 	x.b.click("#add-scan").fill("[name=scan_mode]", "add", "[name=reason]", "漏扫").choose("[name=scan_files]", pages...)
 	x.look("item-scan").click("#job .main").sees("补充扫描件")
 
-	reloadUntil := func(role identity.Role, page, condition string) {
-		network.Until(x.t, browserWait, condition, func(context.Context) error {
-			if x.as(role, page).text("String(!!("+condition+"))") != "true" {
-				return errors.New(x.b.text("document.body.innerText"))
-			}
-			return nil
-		})
-	}
-	reloadUntil(identity.Registrar, "submissions/"+x.here(), `document.querySelector("[value=accept]")`)
+	x.reloadUntil(identity.Registrar, "submissions/"+x.here(), `document.querySelector("[value=accept]")`)
 	x.look("item-scan-submission").fill("[name=acknowledgement]", "本馆扫描").click("[value=accept]")
-	reloadUntil(identity.Custodian, "items/"+item, `document.querySelector("#scans")?.innerText.includes("补充扫描，2 个文件")`)
+	x.reloadUntil(identity.Custodian, "items/"+item, `document.querySelector("#scans")?.innerText.includes("补充扫描，2 个文件")`)
 	x.look("item-scanned")
 }
 
