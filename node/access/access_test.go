@@ -108,7 +108,7 @@ func TestReviewed(t *testing.T) {
 
 func TestPageIsTheTable(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/rights.md")
-	if err != nil || !strings.HasSuffix(string(page), Markdown()) {
-		t.Errorf("docs/reference/rights.md does not end with what `dengbei account rights` prints (%v)", err)
+	if err != nil || !strings.Contains(string(page), Markdown()+"\n## Items\n") {
+		t.Errorf("docs/reference/rights.md lacks what `dengbei account rights` prints, before its rule for items (%v)", err)
 	}
 }
