@@ -2,15 +2,11 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"testing"
-
-	"google.golang.org/grpc"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
@@ -64,16 +60,7 @@ func TestDeletionLeavesNeitherTitle(t *testing.T) {
 func TestRecoveryKeepsCorrectionsOrWhatTheyRestricted(t *testing.T) {
 	t.Parallel()
 	w := newOrderNetwork(t)
-	var away atomic.Bool
-	holder := w.enrolHolder(t, "330100", 0)
-	toOwner := holder.base.Holdings.Conn
-	holder.base.Holdings.Conn = func(id string) (grpc.ClientConnInterface, error) {
-		if away.Load() {
-			return nil, errors.New("no route")
-		}
-		return toOwner(id)
-	}
-	w.startHolder(t, holder)
+	away := w.addHolderWithSwitch(t)
 	secret := identity.Secret{1}
 	fixture.Must(t, w.services.Recovery.Escrow(t.Context(), secret, 2, 3))
 
@@ -135,11 +122,7 @@ func TestLostCorrectionsCostNoRecord(t *testing.T) {
 
 func TestSuccessorKeepsAndMakesCorrections(t *testing.T) {
 	t.Parallel()
-	centres, _ := newLiveNetwork(t, false)
-	holder, successor, county := centres[0], centres[1], centres[0].admit("330127", false)
-	awaitWhole(t, holder, successor, county)
-	holder.holds(county)
-	holder.holds(successor)
+	holder, successor, county := newMergerNetwork(t)
 
 	rec := county.newUnitAs("archive")("正文")
 	id := servicetest.ItemID(rec, 1)

@@ -13,11 +13,7 @@ import (
 
 func TestSuccessorKeepsAndWithdrawsLeftOutItems(t *testing.T) {
 	t.Parallel()
-	centres, _ := newLiveNetwork(t, false)
-	holder, successor, county := centres[0], centres[1], centres[0].admit("330127", false)
-	awaitWhole(t, holder, successor, county)
-	holder.holds(county)
-	holder.holds(successor)
+	holder, successor, county := newMergerNetwork(t)
 
 	submit := county.newUnit()
 	old := submit("招工通知", func(r *intake.Record) { r.Metadata = []intake.Element{{Name: "档号", Value: "J1-1"}} })

@@ -20,11 +20,7 @@ import (
 // A merger takes whole nodes, so one repository has all losses of the table at once.
 func TestMergerAfterLosses(t *testing.T) {
 	t.Parallel()
-	centres, _ := newLiveNetwork(t, false)
-	holder, successor, county := centres[0], centres[1], centres[0].admit("330127", false)
-	awaitWhole(t, holder, successor, county)
-	holder.holds(county)
-	holder.holds(successor)
+	holder, successor, county := newMergerNetwork(t)
 
 	type backup struct {
 		*registrypb.Record
@@ -81,6 +77,16 @@ func TestMergerAfterLosses(t *testing.T) {
 	if int(closure.GetFaults()) != lost || int(closure.GetRecords()) != len(backups)+1-lost {
 		t.Errorf("the takeover found %v; want %d records lost, and the others verified", closure, lost)
 	}
+}
+
+// newMergerNetwork returns a county, the centre that it can merge into, and the holder of the copies of both.
+func newMergerNetwork(t *testing.T) (holder, successor, county *liveCentre) {
+	centres, _ := newLiveNetwork(t, false)
+	holder, successor, county = centres[0], centres[1], centres[0].admit("330127", false)
+	awaitWhole(t, holder, successor, county)
+	holder.holds(county)
+	holder.holds(successor)
+	return holder, successor, county
 }
 
 func (c *liveCentre) propose(command *registrypb.Command) {

@@ -18,11 +18,7 @@ import (
 
 func TestSuccessorKeepsAndAddsScans(t *testing.T) {
 	t.Parallel()
-	centres, _ := newLiveNetwork(t, false)
-	holder, successor, county := centres[0], centres[1], centres[0].admit("330127", false)
-	awaitWhole(t, holder, successor, county)
-	holder.holds(county)
-	holder.holds(successor)
+	holder, successor, county := newMergerNetwork(t)
 
 	rec := county.newUnitAs("archive")("正文")
 	county.awaitCopy(rec)

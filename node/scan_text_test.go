@@ -353,10 +353,8 @@ func TestTextThatCannotBeTracedKeepsThePaperOpen(t *testing.T) {
 	})
 }
 
-// The holder has every record, and the centre burns before it has the text.
-func TestTextWithoutACopyLowersNoCount(t *testing.T) {
-	t.Parallel()
-	w := newOrderNetwork(t)
+// addHolderWithSwitch adds a holder that cannot reach the owner while the result is true.
+func (w *orderNetwork) addHolderWithSwitch(t *testing.T) *atomic.Bool {
 	var away atomic.Bool
 	holder := w.enrolHolder(t, "330100", 0)
 	toOwner := holder.base.Holdings.Conn
@@ -367,6 +365,14 @@ func TestTextWithoutACopyLowersNoCount(t *testing.T) {
 		return toOwner(id)
 	}
 	w.startHolder(t, holder)
+	return &away
+}
+
+// The holder has every record, and the centre burns before it has the text.
+func TestTextWithoutACopyLowersNoCount(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	away := w.addHolderWithSwitch(t)
 	secret := identity.Secret{1}
 	fixture.Must(t, w.services.Recovery.Escrow(t.Context(), secret, 2, 3))
 	rec := w.scans(t, "欧阳明")[0]
