@@ -43,7 +43,7 @@ type survey struct {
 
 func (c *usedCentre) survey() *survey {
 	s := &survey{usedCentre: c, asked: c.questions()}
-	s.before = c.askAll(s.asked)
+	s.askUntilSettled()
 	c.t.Logf("%d calls", len(s.asked))
 
 	answered := map[string]bool{}
@@ -56,6 +56,27 @@ func (c *usedCentre) survey() *survey {
 		}
 	}
 	return s
+}
+
+// askUntilSettled repeats the survey until two rounds agree. An answer that a job was about to change would never come again.
+func (s *survey) askUntilSettled() {
+	await(s.t, "the registered secrecy question", func() bool { // it then has the time of its event
+		waiting, err := s.node().services.ItemIndex.Unregistered(s.t.Context(), 1)
+		return err == nil && len(waiting) == 0
+	})
+
+	const mostRepeats = 3
+	c := newComparison(volatile())
+	s.before = s.askAll(s.asked)
+	for range mostRepeats {
+		now, settled := s.askAll(s.asked), true
+		for i, q := range s.asked {
+			settled = settled && len(c.differences(q, s.before[i], now[i])) == 0
+		}
+		if s.before = now; settled {
+			return
+		}
+	}
 }
 
 // wantSame waits until every question has had its former answer. What was refused must not be answered meanwhile.
