@@ -12,6 +12,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -23,10 +24,12 @@ func TestDemoServesASignedInConsole(t *testing.T) {
 	if os.Getenv(network.EnvRun) != "1" {
 		t.Skipf("starts five nodes: set %s=1 to run it", network.EnvRun)
 	}
-	input := t.TempDir()
+	input, dir := t.TempDir(), t.TempDir()
 	must(t, os.WriteFile(filepath.Join(input, "通知.txt"), []byte("关于退休的通知\n"), 0o600))
+	must(t, os.WriteFile(filepath.Join(input, "目录.csv"), []byte("档号,题名\nJ001-WS·1995·Y-0001,关于退休的通知\n"), 0o600))
 	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Minute)
-	cmd := exec.CommandContext(ctx, programs.Dengbei, "demo", "--serve", "--input", input, "--dir", t.TempDir())
+	cmd := exec.CommandContext(ctx, programs.Dengbei, "demo", "--serve", "--input", input, "--dir", dir)
+	cmd.Env = append(os.Environ(), "LC_ALL=zh_CN.UTF-8")
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	out, err := cmd.StdoutPipe()
 	must(t, err)
@@ -48,6 +51,16 @@ func TestDemoServesASignedInConsole(t *testing.T) {
 	if len(addresses) != 6 {
 		t.Fatalf("the demo printed no address for each role and a unit:\n%s", printed)
 	}
+	if !strings.Contains(printed, "330282 慈溪市只有两名工作人员") || strings.Contains(printed, "%!") {
+		t.Errorf("the timeline does not tell of the small county in Chinese:\n%s", printed)
+	}
+	for account, stays := range map[string]bool{"operator": true, "registrar": true, "security": false, "auditor": false, "custodian": false} {
+		ask := exec.CommandContext(ctx, programs.Dengbei, "account", "sessions", "--as", account, "--config", filepath.Join(dir, "config", "330282.yaml"))
+		if said, err := ask.CombinedOutput(); (err == nil) != stays {
+			t.Errorf("the small county's %s can work: %t; want %t\n%s", account, err == nil, stays, said)
+		}
+	}
+
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	for _, tt := range []struct{ who, page, want string }{
 		{"registrar", "records", `(?s)登记员.*\d{6}-\d{4}-\d{6}-`},

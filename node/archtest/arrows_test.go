@@ -240,7 +240,7 @@ func arrows() map[string][]string {
 			"chunkstore", "chunkstore/digest", "chunkstore/repository", "cmd/dengbei/internal/backup", "cmd/dengbei/internal/cli",
 			"cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload", "cmd/dengbei/loopback", "cmd/dengbei/term", "node/config",
 			"node/console", "node/launch", "node/nodepb", "node/rpc", "node/staff", "registry/certificatepdf", "registry/fournature",
-			"registry/intake",
+			"registry/intake", "registry/locale", "cmd/dengbei/internal/help",
 		},
 		"cmd/dengbei": {
 			"cmd/dengbei/...", "node", "node/account", "node/identity", "node/recipient", "node/rpc", "node/version", "registry",

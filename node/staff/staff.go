@@ -48,13 +48,23 @@ var waiting = regexp.MustCompile("have the role (.+) run `dengbei review approve
 
 // ByTwo calls do. If its error says that a second officer has to approve, he does, and do is called again.
 func ByTwo(ctx context.Context, cfg config.Config, do func() error) error {
+	return ByTwoOf(ctx, cfg, nil, do)
+}
+
+// ByTwoOf is [ByTwo] in a small archive, where the first of the accounts that did not prepare the action approves it.
+// With nil, the accounts are those named after the roles that may approve.
+func ByTwoOf(ctx context.Context, cfg config.Config, accounts []string, do func() error) error {
 	err := do()
 	said := waiting.FindStringSubmatch(fmt.Sprint(err))
 	if said == nil {
 		return err
 	}
-	for role := range strings.SplitSeq(said[1], " or ") {
-		if err = approve(ctx, Target(cfg, identity.Role(role)), said[2]); rpc.Reason(err) != "OWN_REVIEW" {
+
+	if accounts == nil {
+		accounts = strings.Split(said[1], " or ")
+	}
+	for _, name := range accounts {
+		if err = approve(ctx, Target(cfg, identity.Role(name)), said[2]); rpc.Reason(err) != "OWN_REVIEW" {
 			break
 		}
 	}

@@ -24,6 +24,7 @@ const (
 	demoQuorum  = "2" // of three voters
 	founderCode = "330000"
 	lostCentre  = "330102"
+	smallCentre = "330282" // has a staff of two
 )
 
 // demoCentre is one archive centre of the demonstration.
@@ -40,16 +41,17 @@ type demoCentre struct {
 	proc     *launch.Process
 	operator *rpc.Client
 	officer  *rpc.Client // with the registrar's credential
+	officers []string    // the accounts of a small archive; nil where each role has its own
 }
 
 // demoCentres are a province, two cities and two counties. Every one's backups go to two other places, never to the same city alone.
 func demoCentres() []*demoCentre {
 	return []*demoCentre{
-		{code: founderCode, level: "province", name: "浙江省", voter: true, place: [2]float64{120.153, 30.267}, holders: []string{"330200", "330282"}},
+		{code: founderCode, level: "province", name: "浙江省", voter: true, place: [2]float64{120.153, 30.267}, holders: []string{"330200", smallCentre}},
 		{code: "330100", level: "city", name: "杭州市", voter: true, place: [2]float64{120.209, 30.246}, holders: []string{founderCode, "330200"}},
 		{code: "330200", level: "city", name: "宁波市", voter: true, place: [2]float64{121.622, 29.860}, holders: []string{founderCode, "330100"}},
 		{code: lostCentre, level: "county", name: "杭州市上城区", place: [2]float64{120.170, 30.250}, holders: []string{founderCode, "330200"}},
-		{code: "330282", level: "county", name: "慈溪市", place: [2]float64{121.266, 30.170}, holders: []string{founderCode, "330100"}},
+		{code: smallCentre, level: "county", name: "慈溪市", place: [2]float64{121.266, 30.170}, holders: []string{founderCode, "330100"}},
 	}
 }
 
@@ -102,11 +104,11 @@ func (d *demo) found(ctx context.Context) error {
 	}
 	d.say("five centres run as five processes:")
 	for _, c := range d.centres {
-		role := "non-voter"
+		role := d.text("non-voter")
 		if c.voter {
-			role = "voter"
+			role = d.text("voter")
 		}
-		d.more("%s  %-8s  %-9s  pid %-7d  peer %s  %s", c.code, c.level, role, c.proc.PID(), c.config.Peer.Listen, c.name)
+		d.more("%s  %-8s  %-9s  pid %-7d  peer %s  %s", c.code, d.word(c.level), role, c.proc.PID(), c.config.Peer.Listen, c.name)
 	}
 	return nil
 }
@@ -224,6 +226,29 @@ func (d *demo) everybodyThere(ctx context.Context) error {
 		}
 		return voters == 3, err
 	})
+}
+
+// reduceStaff makes a small archive of one county. Enrolment by command gives it five officers: two take all the roles, and the others leave.
+func (d *demo) reduceStaff(ctx context.Context) error {
+	c := d.centre(smallCentre)
+	for _, args := range [][]string{
+		{"account", "staffing", "small", "--as", "security"},
+		{"account", "roles", "operator", "operator", "security", "registrar", "custodian"},
+		{"account", "roles", "registrar", "registrar", "custodian", "operator", "security", "auditor"},
+	} {
+		if err := d.byTwo(ctx, c, nil, args...); err != nil {
+			return err
+		}
+	}
+
+	c.officers = []string{"operator", "registrar"}
+	for _, leaver := range []string{"security", "auditor", "custodian"} {
+		if err := d.byTwo(ctx, c, nil, "account", "close", leaver); err != nil {
+			return err
+		}
+	}
+	d.say("%s %s has a staff of two (小型档案馆): they share the five roles, and each approves what the other prepares", c.code, c.name)
+	return nil
 }
 
 // agree registers who holds for whom, and the units that will hand in.

@@ -57,7 +57,7 @@ func (d *demo) copies(ctx context.Context) error {
 	}
 	var lines []string
 	for r, n := range rows {
-		lines = append(lines, fmt.Sprintf("%3d records of %s: at home and at %s", n, r.owner, r.holders))
+		lines = append(lines, d.text("%3d records of %s: at home and at %s", n, r.owner, r.holders))
 	}
 	slices.Sort(lines)
 	for _, l := range lines {

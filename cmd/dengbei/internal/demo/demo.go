@@ -73,6 +73,7 @@ type demo struct {
 	exe      string // this program
 	verifier string // dengbei-verify
 	started  time.Time
+	texts    map[string]string // translations by their English format; nil for English
 
 	launcher *launch.Launcher
 	centres  []*demoCentre
@@ -167,7 +168,7 @@ func runDemo(ctx context.Context, a *cli.App, o demoOptions, run Runner) error {
 	pipe := make(chan os.Signal, 1)
 	signal.Notify(pipe, syscall.SIGPIPE)
 	defer signal.Stop(pipe)
-	d := &demo{app: a, dengbei: run, opt: o, started: time.Now(), certs: map[string]string{}}
+	d := &demo{app: a, dengbei: run, opt: o, started: time.Now(), texts: textsFor(a), certs: map[string]string{}}
 	d.report.Recovery.Sources, d.report.Recovery.Lost = map[string]uint64{}, []string{}
 	if err := d.prepare(); err != nil {
 		return err
@@ -232,20 +233,21 @@ type demoStep struct {
 func (d *demo) run(ctx context.Context) error {
 	d.launcher = launch.New()
 	for _, s := range []demoStep{
-		{"find the input", d.gather},
-		{"found the network and start five centres", d.found},
-		{"make agreements and registrants", d.agree},
-		{"put the county's keys into its officers' hands", d.escrow},
-		{"hand everything in", d.submitAll},
-		{"wait for the off-site copies", d.copies},
-		{"collect certificates", d.collect},
-		{"look for the refused bytes", d.searchRefused},
-		{"destroy " + lostCentre, d.destroy},
-		{"bring " + lostCentre + " back", d.recover},
-		{"restore and compare", d.compare},
-		{"finish what came in during the disaster", d.finishArrivals},
-		{"verify every certificate without a network", d.verifyAll},
-		{"describe what is there", d.describe},
+		{d.text("find the input"), d.gather},
+		{d.text("found the network and start five centres"), d.found},
+		{d.text("leave one county two officers"), d.reduceStaff},
+		{d.text("make agreements and registrants"), d.agree},
+		{d.text("put the county's keys into its officers' hands"), d.escrow},
+		{d.text("hand everything in"), d.submitAll},
+		{d.text("wait for the off-site copies"), d.copies},
+		{d.text("collect certificates"), d.collect},
+		{d.text("look for the refused bytes"), d.searchRefused},
+		{d.text("destroy %s", lostCentre), d.destroy},
+		{d.text("bring %s back", lostCentre), d.recover},
+		{d.text("restore and compare"), d.compare},
+		{d.text("finish what came in during the disaster"), d.finishArrivals},
+		{d.text("verify every certificate without a network"), d.verifyAll},
+		{d.text("describe what is there"), d.describe},
 	} {
 		if err := s.do(ctx); err != nil {
 			if ctx.Err() != nil {
@@ -259,12 +261,12 @@ func (d *demo) run(ctx context.Context) error {
 
 // say prints one line of the timeline.
 func (d *demo) say(format string, args ...any) {
-	d.line(fmt.Sprintf("%6.1f s  %s\n", time.Since(d.started).Seconds(), fmt.Sprintf(format, args...)))
+	d.line(fmt.Sprintf("%6.1f s  %s\n", time.Since(d.started).Seconds(), d.text(format, args...)))
 }
 
 // more prints a line that belongs to the one before.
 func (d *demo) more(format string, args ...any) {
-	d.line(fmt.Sprintf("          %s\n", fmt.Sprintf(format, args...)))
+	d.line(fmt.Sprintf("          %s\n", d.text(format, args...)))
 }
 
 func (d *demo) line(text string) {
@@ -282,7 +284,7 @@ func (d *demo) line(text string) {
 
 // progress starts a bar; lines of the timeline go above it until its end.
 func (d *demo) progress(title string, total int) *term.Progress {
-	p := d.app.NewProgress(title, int64(total), false)
+	p := d.app.NewProgress(d.word(title), int64(total), false)
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.bar = p
@@ -324,7 +326,7 @@ func (d *demo) serve(ctx context.Context) error {
 	}
 	d.say("five centres are running; Ctrl-C ends them. Try:")
 	for _, c := range d.centres {
-		d.more("%s %s network status --config %s", c.code, d.exe, c.file)
+		d.more("%s %s", c.code, d.exe+" network status --config "+c.file)
 	}
 	d.more("%s submit FOLDER --node %s --credential %s --wait offsite", d.exe, unit.centre.config.Peer.Listen, unit.dir)
 	g, ctx := errgroup.WithContext(ctx)
@@ -383,7 +385,11 @@ func (d *demo) cli(ctx context.Context, into any, args ...string) error {
 
 // byTwo is [demo.cli] at a centre for what a second officer has to approve, who does.
 func (d *demo) byTwo(ctx context.Context, at *demoCentre, into any, args ...string) error {
-	return staff.ByTwo(ctx, at.config, func() error { return d.cli(ctx, into, append(args, "--config", at.file)...) })
+	do := func() error { return d.cli(ctx, into, append(args, "--config", at.file)...) }
+	if at.officers != nil {
+		return staff.ByTwoOf(ctx, at.config, at.officers, do)
+	}
+	return staff.ByTwo(ctx, at.config, do)
 }
 
 // asUnit is [demo.cli] with a unit's credential.

@@ -259,7 +259,13 @@ func (d *demo) split(ctx context.Context) error {
 		}
 		d.deliveries = append(d.deliveries, &demoDelivery{
 			registrant: r,
-			delivery:   upload.Request{Folders: []string{folder}, Titles: []string{fmt.Sprintf("%s 第%d部分（共%d部分）", name, i+1, n)}, Class: upload.DefaultClass, Opening: intake.OpeningControlled},
+			delivery: upload.Request{
+				Form:    "folder", // the split can separate a catalogue from its files
+				Folders: []string{folder},
+				Titles:  []string{fmt.Sprintf("%s 第%d部分（共%d部分）", name, i+1, n)},
+				Class:   upload.DefaultClass,
+				Opening: intake.OpeningControlled,
+			},
 		})
 	}
 	return nil

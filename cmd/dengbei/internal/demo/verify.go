@@ -63,7 +63,7 @@ func (d *demo) verify(ctx context.Context, args ...string) ([]verifierLine, erro
 	args = append([]string{"--json", "--policy", d.policy}, args...)
 	out, err := d.runVerifier(ctx, withoutNetwork(os.Getuid(), os.Getgid()), args)
 	if isNotPermitted(err) {
-		d.noteVerifier("this system does not let the demo take the network away from a process: " + err.Error())
+		d.noteVerifier(d.text("this system does not let the demo take the network away from a process: %v", err))
 		out, err = d.runVerifier(ctx, nil, args)
 	} else if err == nil {
 		d.noteVerifier("")
