@@ -28,8 +28,6 @@ all-packages:
 # screenshots puts a picture of every page of the console into dist/.
 screenshots:
 	DENGBEI_E2E=1 DENGBEI_SCREENSHOTS=$(CURDIR)/dist/screenshots go test -tags e2e -count=1 -timeout 30m ./deploy/e2e -run '^(TestConsole|TestStart|TestImportInBrowser)$$'
-	for f in docs/zh/images/*.png; do cp "dist/screenshots/zh-CN-1280-$${f##*/}" "$$f" || exit; done
-	$(MAKE) reference
 
 test:
 	go test ./...

@@ -9,22 +9,22 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/russross/blackfriday/v2"
 )
 
-// A node serves the Chinese guides itself, and Go embeds only what is below a package, so they are copied there as pages.
+// A node serves the handbook itself, and Go embeds only what is below a package, so it is copied there as pages.
 const (
-	guideSources = "docs/zh"
+	guideSources = "docs/handbook"
 	guideTarget  = "node/console/static/guide"
 )
 
-var guideNames = []string{"clerk", "officer", "items", "import", "operator", "recovery"}
+// guideMenu has the pages that every page links to, in order.
+var guideMenu = []string{"README", "install", "set-up", "import", "receive", "find", "verify", "copies", "dispose", "alarms", "recover"}
 
 var guideLayout = template.Must(template.New("").Parse(`<!doctype html>
-<html lang="zh-CN">
+<html lang="{{.Lang}}">
 <head>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
@@ -33,7 +33,7 @@ var guideLayout = template.Must(template.New("").Parse(`<!doctype html>
 <link rel="stylesheet" href="../guide.css">
 </head>
 <body>
-<nav aria-label="使用指南">{{range .All}}<a href="{{.Name}}.html"{{if eq .Name $.Name}} aria-current="page"{{end}}>{{.Title}}</a>{{end}}</nav>
+<nav>{{range .Menu}}<a href="{{.File}}"{{if eq .File $.File}} aria-current="page"{{end}}>{{.Title}}</a>{{end}}</nav>
 <main>
 {{.Body}}</main>
 </body>
@@ -41,10 +41,10 @@ var guideLayout = template.Must(template.New("").Parse(`<!doctype html>
 `))
 
 type guide struct {
-	Name, Title string
-	Body        template.HTML
-	All         []*guide
-	images      []string // relative to the guide
+	File, Lang, Title string
+	Body              template.HTML
+	Menu              []*guide
+	images            []string // relative to the root of the tree
 }
 
 // guides compares the pages that a node serves with the guides, or rewrites them.
@@ -81,22 +81,31 @@ func guides(write bool) (findings []string, err error) {
 
 // guideFiles returns the content of each page and picture by its name.
 func guideFiles() (files map[string][]byte, err error) {
-	all := make([]*guide, len(guideNames))
-	for i, name := range guideNames {
-		if all[i], err = readGuide(name); err != nil {
-			return nil, fmt.Errorf("%s/%s.md: %w", guideSources, name, err)
+	sources, _ := fs.Glob(os.DirFS("."), guideSources+"/*/*.md") // the pattern is valid
+	all := map[string]*guide{}
+	for _, source := range sources {
+		if all[source], err = readGuide(source); err != nil {
+			return nil, err
 		}
 	}
+
 	files = map[string][]byte{}
-	for _, g := range all {
+	for source, g := range all {
+		for _, name := range guideMenu {
+			other := path.Join(path.Dir(source), name+".md")
+			if all[other] == nil {
+				return nil, fmt.Errorf("%s: %w", other, fs.ErrNotExist)
+			}
+			g.Menu = append(g.Menu, all[other])
+		}
+
 		var page bytes.Buffer
-		g.All = all
 		if err := guideLayout.Execute(&page, g); err != nil {
 			return nil, err
 		}
-		files[g.Name+".html"] = page.Bytes()
+		files[g.File] = page.Bytes()
 		for _, image := range g.images {
-			if files[path.Base(image)], err = os.ReadFile(filepath.Join(guideSources, image)); err != nil {
+			if files[path.Base(image)], err = os.ReadFile(image); err != nil {
 				return nil, err
 			}
 		}
@@ -104,30 +113,49 @@ func guideFiles() (files map[string][]byte, err error) {
 	return files, nil
 }
 
-func readGuide(name string) (*guide, error) {
-	source, err := os.ReadFile(filepath.Join(guideSources, name+".md"))
+// servedAs returns the name under which a node serves a page of the handbook, and the page's language.
+func servedAs(source string) (file, lang string) {
+	name := strings.TrimSuffix(path.Base(source), ".md")
+	if name == "README" {
+		name = "contents"
+	}
+	if path.Base(path.Dir(source)) == "en" {
+		return name + ".en.html", "en"
+	}
+	return name + ".html", "zh-CN"
+}
+
+func readGuide(source string) (*guide, error) {
+	text, err := os.ReadFile(source)
 	if err != nil {
 		return nil, err
 	}
-	heading, _, _ := strings.Cut(string(source), "\n")
-	g := &guide{Name: name, Title: strings.TrimPrefix(heading, "# ")}
+	heading, _, _ := strings.Cut(string(text), "\n")
+	g := &guide{Title: strings.TrimPrefix(heading, "# ")}
+	g.File, g.Lang = servedAs(source)
+
 	var body bytes.Buffer
 	renderer := blackfriday.NewHTMLRenderer(blackfriday.HTMLRendererParameters{})
-	page := blackfriday.New(blackfriday.WithExtensions(blackfriday.Tables | blackfriday.FencedCode)).Parse(source)
+	page := blackfriday.New(blackfriday.WithExtensions(blackfriday.Tables | blackfriday.FencedCode | blackfriday.AutoHeadingIDs)).Parse(text)
 	page.Walk(func(n *blackfriday.Node, entering bool) blackfriday.WalkStatus {
-		switch target := string(n.Destination); {
-		case entering && n.Type == blackfriday.Image:
+		relative, _, _ := strings.Cut(string(n.Destination), "#")
+		target := path.Join(path.Dir(source), relative)
+		switch {
+		case n.Type == blackfriday.Image && entering:
 			g.images = append(g.images, target)
 			n.Destination = []byte(path.Base(target))
-		case entering && n.Type == blackfriday.Link:
-			other := strings.TrimSuffix(target, ".md")
-			if !slices.Contains(guideNames, other) {
-				err = fmt.Errorf("the link to %s would not work offline: link only to whole guides", target)
+		case n.Type != blackfriday.Link || relative == "":
+		case !strings.HasPrefix(target, guideSources+"/"): // a node does not serve the other books, so the page names the file
+			if !entering {
+				fmt.Fprintf(&body, " (<code>%s</code>)", template.HTMLEscapeString(target))
 			}
-			n.Destination = []byte(other + ".html")
+			return blackfriday.GoToNext
+		case entering:
+			file, _ := servedAs(target)
+			n.Destination = append([]byte(file), n.Destination[len(relative):]...)
 		}
 		return renderer.RenderNode(&body, n, entering)
 	})
 	g.Body = template.HTML(body.String())
-	return g, err
+	return g, nil
 }

@@ -1,7 +1,7 @@
 // Command docscheck holds documentation to the programs: every dengbei and dengbei-verify command in a shell block or in
 // backquotes of a Markdown file must exist with the flags shown, every relative link must lead to a file of the tree and to the
 // heading it names, and every test, Go file and package.Name in backquotes must be there. The pages on commands, configuration
-// and rights must be what the programs print, and the guides that a node serves what docs/zh says; -write rewrites them. Every direct
+// and rights must be what the programs print, and the handbook that a node serves what docs/handbook says; -write rewrites them. Every direct
 // dependency must have a row on the page of dependencies.
 //
 //	docscheck [-write] [FILE|DIR…]

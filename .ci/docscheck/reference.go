@@ -31,7 +31,7 @@ func (p programs) reference(write bool) (findings []string, err error) {
 		{"configuration.md", "# Configuration\n\nEvery key of a node's configuration with its default, as `dengbei config doc` prints it. " +
 			"After a change, run\n`dengbei config check` and restart the node.\n\n```yaml\n" + config + "```\n"},
 		{"rights.md", "# Rights\n\nThe output of `dengbei account rights`. Each method further restricts callers to their own centre or unit, " +
-			"and to the\n[limits](../guide/accounts.md#manage-accounts) of their account.\n\n" + rights + itemRights},
+			"and to the\n[limits](rules/accounts.md#limits) of their account.\n\n" + rights + itemRights},
 	} {
 		path, want := filepath.Join("docs", "reference", page.name), generatedNote+page.text
 		if write {

@@ -78,7 +78,7 @@ func TestGuidesCommandsAtASmallArchive(t *testing.T) {
 	w.as(again, identity.Operator, "due/recovered").sees("逐页查找密级标志").sees("允许导入的文件夹").look("proposals")
 }
 
-const operatorGuide, lossRunbook = "../../docs/zh/operator.md", "../../docs/operations/runbook/most-voters-lost.md"
+const operatorGuide, lossRunbook = "../../docs/handbook/zh/verify.md", "../../docs/operations/runbook/most-voters-lost.md"
 
 // guideShell is the first officer of the centre c at its server.
 type guideShell struct {

@@ -18,7 +18,7 @@ import (
 	"dengbei/node/launch"
 )
 
-// TestTutorial runs the shell blocks of docs/tutorial.md in one shell, as a reader would. Only the ports differ.
+// TestTutorial runs the shell blocks of docs/operations/rehearsal.md in one shell, as a reader would. Only the ports differ.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(network.EnvRun) != "1" {
@@ -26,10 +26,7 @@ func TestTutorial(t *testing.T) {
 	}
 	needs(t, "bash")
 	var script string
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(textOf(t, "../../docs/tutorial.md"), -1) {
-		if strings.HasPrefix(block[1], "dengbei start") { // it runs until Ctrl+C; TestStart follows its pages
-			block[1] = strings.TrimSpace(block[1]) + " >start.txt &\nuntil grep /setup/ start.txt; do kill -0 $!; sleep 0.2; done; kill $!; wait $!\n"
-		}
+	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(textOf(t, "../../docs/operations/rehearsal.md"), -1) {
 		script += block[1]
 	}
 	script = regexp.MustCompile(`\b74\d\d\b`).ReplaceAllStringFunc(script, func(string) string {
@@ -50,7 +47,7 @@ func TestTutorial(t *testing.T) {
 	if err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
-	for _, want := range []string{"/setup/?token=", "certificate.txt: holds", "2 off-site copies", "every file compared equals its certificate", "are exactly as registered"} {
+	for _, want := range []string{"certificate.txt: holds", "2 off-site copies", "every file compared equals its certificate", "are exactly as registered"} {
 		if !strings.Contains(string(out), want) {
 			t.Errorf("the tutorial never printed %q:\n%s", want, out)
 		}

@@ -108,7 +108,20 @@ func routes(mux *http.ServeMux, handler func(page func(*console, *visit) error) 
 	}
 	mux.Handle("GET /static/{file}", http.FileServerFS(static))
 	mux.HandleFunc("GET /static/guide/{file}", serveGuide)
+	mux.HandleFunc("GET /submissions/{id}/confirm", backToSubmission)
+	mux.HandleFunc("GET /submissions/{id}/decide", backToSubmission)
 	return http.NewCrossOriginProtection().Handler(mux)
+}
+
+// backToSubmission answers a reload of a form that was refused, whose address is the one that it was posted to.
+func backToSubmission(w http.ResponseWriter, r *http.Request) {
+	redirectRelative(w, "../"+url.PathEscape(r.PathValue("id")))
+}
+
+// redirectRelative lets the browser resolve target. [http.Redirect] would use the request's path, which has lost the console's prefix.
+func redirectRelative(w http.ResponseWriter, target string) {
+	w.Header().Set("Location", target)
+	w.WriteHeader(http.StatusFound)
 }
 
 func (c *console) open(v *visit, p Page) error {

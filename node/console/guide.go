@@ -7,33 +7,71 @@ import (
 	"dengbei/node/identity"
 )
 
-// guidePolicy is the Content-Security-Policy of the guides, which `make reference` writes to static/guide from docs/zh.
+// guidePolicy is the Content-Security-Policy of the handbook, which `make reference` writes to static/guide from docs/handbook.
 const guidePolicy = "default-src 'none'; style-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'"
 
+// formerGuides leads from the addresses of release 0.4's guides into the handbook.
+var formerGuides = map[string]string{
+	"clerk":    "receive",
+	"items":    "find",
+	"officer":  "contents",
+	"operator": "set-up",
+	"recovery": "recover",
+}
+
 func serveGuide(w http.ResponseWriter, r *http.Request) {
+	if page, ok := formerGuides[strings.TrimSuffix(r.PathValue("file"), ".html")]; ok {
+		redirectRelative(w, page+".html")
+		return
+	}
+
 	w.Header().Set("Content-Security-Policy", guidePolicy)
 	http.FileServerFS(static).ServeHTTP(w, r)
 }
 
-// guideName returns the guide that explains a page to someone with a role, which is empty before signing in.
-func guideName(path string, role identity.Role) string {
-	first, _, _ := strings.Cut(strings.TrimPrefix(path, "/"), "/")
-	switch {
-	case first == "items", first == "reader":
-		return "items"
-	case role == identity.Registrant, role == "" && first == "enrol":
-		return "clerk"
+// guideFile returns the page of the handbook that explains a path to someone with a role, which is empty before signing in.
+func guideFile(path string, role identity.Role, lang string) string {
+	if lang == "en" {
+		return guideName(path, role) + ".en.html"
 	}
-	switch first {
+	return guideName(path, role) + ".html"
+}
+
+func guideName(path string, role identity.Role) string {
+	path = strings.TrimPrefix(path, "/")
+	switch path { // these belong to another task than the rest of their section
+	case "copies/guard", "copies/countersign", "records/purge", "records/purge-progress":
+		return "dispose"
+	case "copies/lost", "due/recovered", "due/reinstate", "members/later-decisions", "members/lost":
+		return "recover"
+	}
+
+	section, _, _ := strings.Cut(path, "/")
+	switch section {
+	case "full-text", "items", "openings", "reader", "restore", "uses":
+		return "find"
+	case "verifications":
+		return "verify"
+	}
+	if role == identity.Registrant || path == "enrol" { // an officer's enrolment has a token in its path
+		return "receive"
+	}
+
+	switch section {
+	case "addresses", "enrol", "members", "network", "people", "reviews", "settings", "share":
+		return "set-up"
 	case "imports":
 		return "import"
-	case "recovery", "share":
-		return "recovery"
-	case "addresses", "agreements", "copies", "divisions", "escrow", "keys", "members", "network", "people", "recipients", "settings", "volumes":
-		return "operator"
+	case "browsers", "decision", "hand-in", "inspection", "policy", "records", "submissions", "transfers", "units":
+		return "receive"
+	case "agreements", "conversions", "copies", "drills", "escrow", "media", "volumes":
+		return "copies"
+	case "disposals":
+		return "dispose"
+	case "alarms", "audit", "calendar", "due", "recipients":
+		return "alarms"
+	case "recovery":
+		return "recover"
 	}
-	if role == identity.Operator || role == identity.Security || role == identity.Auditor {
-		return "operator"
-	}
-	return "officer"
+	return "contents"
 }

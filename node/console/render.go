@@ -82,7 +82,7 @@ func (r *renderer) functions() template.FuncMap {
 		"may":          func(method string) bool { return r.c.may(method) },
 		"me":           func() *nodepb.MeReply { return r.c.me },
 		"jobs":         func(id string, paths ...string) []routine.Link { return r.c.jobLinks(r.v, id, paths) },
-		"guide":        func() string { return guideName(r.v.r.URL.Path, r.c.mainRole()) },
+		"guide":        func() string { return guideFile(r.v.r.URL.Path, r.c.mainRole(), r.v.l.lang) },
 		"roles":        func(first string, all []string) string { return routine.RoleNames(jobConsole{r.c, r.v}, first, all) },
 		"icon":         menu.Icon,
 		"technician":   func() bool { return r.c.technician() },

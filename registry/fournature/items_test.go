@@ -349,7 +349,7 @@ func TestFormatPageNamesEveryField(t *testing.T) {
 
 // TestPageOfSchemesHolds reads the schemes that the page for centres shows.
 func TestPageOfSchemesHolds(t *testing.T) {
-	page, err := os.ReadFile("../../docs/guide/inspection.md")
+	page, err := os.ReadFile("../../docs/reference/rules/inspection.md")
 	if err != nil {
 		t.Fatal(err)
 	}

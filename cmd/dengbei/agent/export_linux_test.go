@@ -43,7 +43,7 @@ func TestExport(t *testing.T) {
 
 // The examples of the manual load, and dumps are versions of a series while watched folders are not.
 func TestExportExamples(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/guide/exports.md")
+	page, err := os.ReadFile("../../../docs/reference/rules/exports.md")
 	chunktest.Must(t, err)
 	text := "node: 192.0.2.1:7400\ncredential: unit\nstate: state\njobs:\n  - {name: 公文, folder: outgoing}\n"
 	for _, block := range strings.Split(string(page), "```yaml\n")[1:] {

@@ -118,7 +118,7 @@ func TestOfficeChildrenEndOnlyWithAnUnfinishedExport(t *testing.T) {
 }
 
 func TestChineseGuideHasValidConfigurations(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/zh/windows.md")
+	page, err := os.ReadFile("../../../docs/handbook/zh/windows.md")
 	noError(t, err)
 	text := ""
 	for _, block := range strings.Split(string(page), "```yaml\n")[1:] {

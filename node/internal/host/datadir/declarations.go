@@ -221,7 +221,7 @@ func decisionStores() []Declaration {
 		Damage:   Damage{Effect: "it decides nothing, with an alarm", Unreported: Deletion},
 		Recovery: Proposed, Merger: Ends, Purge: NoContent,
 	}, {
-		Store: Appointments, Name: "[appointments at the superior](../guide/superior.md), and reports of lower centres", Kind: Decision,
+		Store: Appointments, Name: "[appointments at the superior](rules/superior.md), and reports of lower centres", Kind: Decision,
 		Damage:   Damage{Effect: "nobody is appointed, and an alarm asks to appoint again", Unreported: Deletion},
 		Recovery: Proposed, Merger: Ends, Purge: NoContent,
 	}, {
