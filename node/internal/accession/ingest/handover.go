@@ -32,10 +32,12 @@ func (s *Service) addHandover(ctx context.Context, v *nodepb.Submission, id dige
 	for _, rec := range all {
 		h.Later = append(h.Later, recordinfo.LaterEvents(rec, 0)...)
 	}
+	if len(v.GetPackages()) == 0 || v.GetInspection() == "" { // a lost record is not inspected when it is submitted again
+		h.Checks = s.info.Checks(ctx, all[0])
+	}
 	if v.Handover = h; len(v.GetPackages()) > 0 {
 		return nil
 	}
-	h.Checks = s.info.Checks(ctx, all[0])
 	var size uint64
 	sized := true
 	for _, rec := range all {

@@ -127,6 +127,12 @@ func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 	if s.losses.Has(v.GetNumbers()...) {
 		v.LastError, v.LastErrorParts = ledger.LostRemedy().Text, rpc.PartsOf(ledger.LostRemedy())
 	}
+
+	// A lost record that was submitted again has a second receipt here. Its form and its certificate state the first hand-over.
+	if first := records[0]; v.GetReceivedAtMillis() != first.GetReceivedAtMillis() {
+		v.ReceivedAtMillis, v.DecidedBy = first.GetReceivedAtMillis(), s.historyOf(first).DecidedBy
+	}
+
 	v.Published = true
 	for i, rec := range records {
 		if registry.Blocked(rec) && i == 0 {
