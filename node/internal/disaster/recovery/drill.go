@@ -157,12 +157,31 @@ func (s *Service) tryCopies(ctx context.Context, r *drill.Report, keep func(dril
 			if err != nil {
 				return err
 			}
+			if t.Cause == drill.NoneHit {
+				if emptied, err := s.dropIfEmptied(id); err != nil {
+					return err
+				} else if emptied {
+					break
+				}
+			}
 			if err := keep(EnterTrial(r, t)); err != nil {
 				return err
 			}
 		}
 	}
 	return nil
+}
+
+// dropIfEmptied reports whether all records of a repository are destroyed, lost or stored elsewhere. Such a repository would leave every
+// drill incomplete. Its earlier results are dropped, since no later trial could clear a failure.
+func (s *Service) dropIfEmptied(id string) (bool, error) {
+	kept := func(rec *registrypb.Record) bool {
+		return rec.GetRepository() == id && rec.GetDestroyedAtMillis() == 0 && rec.GetPurgedAtMillis() == 0 && !registry.Lost(rec)
+	}
+	for _, err := range s.recordsWhere(kept) {
+		return false, err
+	}
+	return true, datadir.SaveProgress(s.cfg, datadir.Drilled, id, map[string]offsite.Drilled{})
 }
 
 // EnterTrial puts a trial into a report, in the place of what was said of the same copy before.
@@ -261,6 +280,10 @@ func detailOf(err error) string {
 
 // recordsAt returns this centre's records that lie in a holder's copy.
 func (s *Service) recordsAt(x *registrypb.Receipt) iter.Seq2[*registrypb.Record, error] {
+	return s.recordsWhere(func(rec *registrypb.Record) bool { return isAt(rec, x) })
+}
+
+func (s *Service) recordsWhere(fits func(*registrypb.Record) bool) iter.Seq2[*registrypb.Record, error] {
 	return func(yield func(*registrypb.Record, error) bool) {
 		for seq := uint64(0); ; {
 			page, err := s.ledger.State().Records(seq, 256)
@@ -273,7 +296,7 @@ func (s *Service) recordsAt(x *registrypb.Receipt) iter.Seq2[*registrypb.Record,
 			}
 			for _, rec := range page {
 				seq = rec.GetSeq() + 1
-				if isAt(rec, x) && !yield(rec, nil) {
+				if fits(rec) && !yield(rec, nil) {
 					return
 				}
 			}
