@@ -108,7 +108,10 @@ func (s *Service) deleted(x *registrypb.Release, deletions []*registrypb.Deletio
 // lastToHold returns the serial of a holder's newest machine that has signed for a backup from before an order, or 0.
 func lastToHold(history []*registrypb.Receipt, x *registrypb.Release) (serial uint64) {
 	for _, h := range history {
-		if h.GetManifestSequence() < x.GetManifestSequence() {
+		// A new holder that cannot get everything signs for the first backups, without their released files. Whoever may have fetched
+		// those before a destruction is among its fetchers.
+		later := storage.IsDestruction(x) && h.GetVerifiedAtMillis() > x.GetReleasedAtMillis()
+		if h.GetManifestSequence() < x.GetManifestSequence() && !later {
 			serial = max(serial, h.GetHolderSerial())
 		}
 	}

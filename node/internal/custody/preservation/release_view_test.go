@@ -24,3 +24,15 @@ func TestOnlyAMachineThatHadTheFilesConfirmsTheirDeletion(t *testing.T) {
 		}
 	}
 }
+
+func TestAReceiptAfterAPurgeShowsNoCopyOfItsFiles(t *testing.T) {
+	purge := &registrypb.OrderTerms{Reason: registrypb.OrderReason_ORDER_REASON_PURGE, Purge: &registrypb.PurgeTerms{}}
+	order := &registrypb.Release{ManifestSequence: 5, ReleasedAtMillis: 1000, Terms: purge}
+
+	for signedAt, want := range map[int64]uint64{999: 8, 1001: 0} {
+		history := []*registrypb.Receipt{{ManifestSequence: 1, HolderSerial: 8, VerifiedAtMillis: signedAt}}
+		if got := lastToHold(history, order); got != want {
+			t.Errorf("with a receipt at %d, machine %d had the files; want %d", signedAt, got, want)
+		}
+	}
+}
