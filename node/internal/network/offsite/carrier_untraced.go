@@ -24,14 +24,23 @@ func (s *Service) hasLostCopy(e *carrier.Entry, x *registrypb.Release) (bool, er
 		if rec.GetLostAtMillis() != 0 && e.Repository == rec.GetRepository() && hasBackup(e, rec.GetManifestSequence()) {
 			return true, nil
 		}
-		// The first place of a record that was stored again is not known any more. The two clocks may differ, hence the day.
-		if rec.GetRelocatedAtMillis() != 0 && rec.GetRegisteredAtMillis() <= e.Written.AddDate(0, 0, 1).UnixMilli() {
+		// The first place of a record that was stored again is not known any more.
+		if rec.GetRelocatedAtMillis() != 0 && s.writerKept(e, rec) {
 			if has, err := s.hasLostBackup(e); has || err != nil {
 				return has, err
 			}
 		}
 	}
 	return false, nil
+}
+
+// writerKept reports whether the centre that wrote a carrier may have kept a record by then: as its own, or after a merger.
+func (s *Service) writerKept(e *carrier.Entry, rec *registrypb.Record) bool {
+	since := rec.GetRegisteredAtMillis()
+	if e.Centre != rec.GetAuthority() {
+		since = s.ledger.State().Closure(rec.GetAuthority()).GetClosedAtMillis()
+	}
+	return since != 0 && since <= e.Written.AddDate(0, 0, 1).UnixMilli() // the two clocks may differ, hence the day
 }
 
 func hasBackup(e *carrier.Entry, sequence uint64) bool {
