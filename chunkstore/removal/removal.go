@@ -31,6 +31,9 @@ type Store struct {
 	Lost map[chunkstore.Name]bool
 	// Partial says that a snapshot is missing whose name is not known.
 	Partial bool
+	// Destroyed reports whether a path was destroyed while a snapshot that has it could not be rewritten. [Salvage] brings nothing of it
+	// back. It may be nil.
+	Destroyed func(path string) (bool, error)
 }
 
 // Move is a snapshot of which something was taken out.

@@ -66,7 +66,7 @@ func (s Store) salvage(ctx context.Context) (names []chunkstore.Name, err error)
 		if err := v.cutAgain(ctx, sn); err != nil {
 			return nil, fmt.Errorf("%s: %w", sn.Name(), err)
 		}
-		if err := v.walk(ctx, sn.Tree); err != nil {
+		if err := v.walk(ctx, sn.Tree, ""); err != nil {
 			return nil, fmt.Errorf("%s: %w", sn.Name(), err)
 		}
 	}
@@ -180,7 +180,7 @@ func (v *salvager) load(ctx context.Context, id repository.ID) (*repository.Tree
 	return repository.DecodeTree(content)
 }
 
-func (v *salvager) walk(ctx context.Context, id repository.ID) error {
+func (v *salvager) walk(ctx context.Context, id repository.ID, dir string) error {
 	if v.seen[id] {
 		return nil
 	}
@@ -194,13 +194,22 @@ func (v *salvager) walk(ctx context.Context, id repository.ID) error {
 	}
 
 	for _, n := range t.Nodes {
+		path := dir + "/" + n.Name
+		if v.Destroyed != nil {
+			if destroyed, err := v.Destroyed(path); err != nil {
+				return err
+			} else if destroyed {
+				continue
+			}
+		}
+
 		for _, id := range n.Content {
 			if err := v.save(ctx, blobName{repository.DataBlob, id}); err != nil {
 				return err
 			}
 		}
 		if n.Subtree != nil {
-			if err := v.walk(ctx, *n.Subtree); err != nil {
+			if err := v.walk(ctx, *n.Subtree, path); err != nil {
 				return err
 			}
 		}

@@ -166,6 +166,9 @@ func (s BackupsServer) Check(req *nodepb.CheckRequest, replies nodepb.Backups_Ch
 				s.log.Warn("a pack is in no index, and only takes room", "repository", r.GetId(), "file", f.Name.String())
 				continue
 			}
+			if s.repos.LacksOnlyDestroyed(r.GetId(), f) {
+				continue
+			}
 			found[f.Name.String()] = true
 			if s.repos.DeclaredLost(r.GetId(), f.Name.String()) { // its records are reported as lost, and the others are sound
 				continue

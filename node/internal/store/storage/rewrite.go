@@ -230,6 +230,7 @@ func (k *Repositories) removalStore(id string, files volumes.Files, set manifest
 		return s, nil, fmt.Errorf("password of repository %s: %w", id, err)
 	}
 	s = removal.Store{Files: k.healing(id, files), Stays: inSet(set)}
+	s.Destroyed = func(path string) (bool, error) { return k.wasDestroyed(id, path) }
 	if s.Lost, s.Partial, err = k.losses(id, set); err != nil {
 		return s, nil, err
 	}
