@@ -181,7 +181,7 @@ func (s *Service) otherClocks(ctx context.Context) []time.Duration {
 				s.Heed(registry.MemberID(m), err)
 				return // who does not answer does not count
 			}
-			d := time.UnixMilli(reply.GetNowMillis()).Sub(asked.Add(time.Since(asked) / 2))
+			d := clockOffset(time.UnixMilli(reply.GetNowMillis()), asked, time.Now())
 			answers[i] = &d
 		})
 	}
@@ -193,4 +193,11 @@ func (s *Service) otherClocks(ctx context.Context) []time.Duration {
 		}
 	}
 	return out
+}
+
+// clockOffset returns how far another clock is ahead at least. It was read at some time during a call, in which this machine may have
+// been suspended, or its clock corrected.
+func clockOffset(other, asked, answered time.Time) time.Duration {
+	a, b := other.Sub(asked), other.Sub(answered)
+	return max(min(a, b), min(max(a, b), 0))
 }

@@ -70,3 +70,18 @@ func TestWrongClockProposesNothing(t *testing.T) {
 		t.Errorf("leadership was left %d times, with %d alarms; want once, and one", left, alarms)
 	}
 }
+
+func TestClockOffset(t *testing.T) {
+	for name, c := range map[string]struct{ other, answered, want time.Duration }{
+		"ahead":                        {time.Hour, time.Second, time.Hour - time.Second},
+		"behind":                       {-time.Hour, time.Second, -time.Hour},
+		"suspended before the reading": {time.Hour, time.Hour, 0},
+		"suspended after the reading":  {0, time.Hour, 0},
+		"corrected meanwhile":          {-time.Hour, -time.Hour, 0},
+	} {
+		asked := time.Unix(2e9, 0)
+		if got := clockOffset(asked.Add(c.other), asked, asked.Add(c.answered)); got != c.want {
+			t.Errorf("%s: %v, want %v", name, got, c.want)
+		}
+	}
+}
