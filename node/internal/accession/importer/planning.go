@@ -17,6 +17,8 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/item"
 )
 
@@ -75,6 +77,8 @@ func (s *Service) plan(ctx context.Context, t *task) error {
 			st.PlannedAt, st.Outcome = began, result
 		})
 	case t.current().unattended(), errors.Is(err, errOutdated):
+		return err
+	case errors.Is(err, rpc.ErrNoLeader), errors.Is(err, rpc.ErrOutcomeUnknown), errors.Is(err, registry.ErrClosed): // staff have nothing to correct
 		return err
 	}
 	return t.updateFor(ctx, func(st *state) { st.Outcome.Failure = message.Of(err) })

@@ -26,7 +26,8 @@ func (s *Service) isQuiet(h held) bool {
 func (s *Service) Job() job.Job {
 	return job.Job{
 		Name: "openings", Delay: time.Minute, Every: time.Hour, Changed: func() <-chan struct{} { return s.wake },
-		Run: job.Plain(s.findDue), Failure: job.Warn("the items that are due for opening review are not known"),
+		Retry: job.Backoff{First: time.Second, Max: time.Hour}, // after a start, the replica may still replay its log
+		Run:   job.Plain(s.findDue), Failure: job.Warn("the items that are due for opening review are not known"),
 	}
 }
 
