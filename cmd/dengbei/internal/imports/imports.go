@@ -133,7 +133,7 @@ goes on after a restart or when the source is back. "dengbei import show ID --wa
 			a.Note("this plan is approved already; `dengbei import limit` changes its hours and rate")
 			return printStatus(ctx, a, c, s, wait)
 		}
-		s, err := c.Imports.Start(ctx, &nodepb.StartImportRequest{
+		s, err := start(ctx, c.Imports, &nodepb.StartImportRequest{
 			Id: s.GetId(), Plan: cmp.Or(plan, s.GetPlan()), Limits: limits.over(s),
 			Name: s.GetSettings().GetName(), Folder: s.GetSettings().GetFolder(), Sums: s.GetSums(),
 			Readings: s.GetReadings(), ToConfirm: s.GetToConfirm(),
@@ -147,6 +147,20 @@ goes on after a restart or when the source is back. "dengbei import show ID --wa
 	cmd.Flags().StringVar(&plan, "plan", "", "start only if the plan still has this `DIGEST`")
 	cmd.Flags().BoolVar(&wait, "wait", false, "return when the run has ended")
 	return cmd
+}
+
+// start asks for a plan to be run. The node answers a repeated request with the stored result of its last approval, which a new plan may
+// have ended since. The request after that asks for another approval.
+func start(ctx context.Context, c nodepb.ImportsClient, req *nodepb.StartImportRequest) (*nodepb.ImportStatus, error) {
+	if _, err := c.Start(ctx, req); err != nil {
+		return nil, err
+	}
+
+	now, err := c.Show(ctx, &nodepb.ImportRequest{Id: req.GetId()})
+	if err != nil || isStarted(now) {
+		return now, err
+	}
+	return c.Start(ctx, req)
 }
 
 func setLimits(ctx context.Context, a *cli.App, c *rpc.Client, id string, limits *nodepb.ImportLimits) error {
