@@ -596,7 +596,7 @@ type ConversionFailure struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Item  string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`   // ID; a registration number if the record's items cannot be read
 	Title string                 `protobuf:"bytes,2,opt,name=title,proto3" json:"title,omitempty"` // once the run has ended
-	// one of those in docs/guide/conversion.md
+	// one of those in docs/reference/conversion.md
 	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`
 	Detail        string `protobuf:"bytes,4,opt,name=detail,proto3" json:"detail,omitempty"` // the package to install, figures that differ, or items of the inspection
 	unknownFields protoimpl.UnknownFields

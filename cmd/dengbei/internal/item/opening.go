@@ -20,7 +20,7 @@ import (
 func openingCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "opening", Short: "review items for opening (开放审核), and publish their catalogue",
-		Long: `Items in the archive's custody are due 25 years after their date. Opening puts an item into the public catalogue, and gives nobody its files.`,
+		Long: `Items in the archive's custody are due 25 years after their date. Opening puts an item into the public catalogue, and lets officers serve it without an approval.`,
 	}
 	cmd.AddCommand(openingListCommand(a), openingDecideCommand(a), openingWithdrawCommand(a), openingPublishCommand(a))
 	return cmd
