@@ -45,6 +45,7 @@ type Spec struct {
 	Program   string   // that runs its node from the next start on; empty = the network's
 	Bare      bool     // takes no records: it has no auto-approval policy and no registrant
 	Host      string   // of its ports, in a network namespace; empty = loopback
+	Majority  bool     // as the founder, it has certificates signed by a majority of the voters, not by two
 }
 
 func (s *Spec) class() string { return cmp.Or(s.Class, "standard") }
@@ -184,8 +185,11 @@ func (n *Network) found(ctx context.Context, specs []Spec) error {
 		}
 		n.Centres = append(n.Centres, c)
 	}
-	first := n.Centres[0]
-	if err := n.CLI(ctx, nil, "network", "init", "--config", first.File, "--name", name, "--origin", origin, "--quorum", strconv.Itoa(min(quorum, len(specs)))); err != nil {
+	first, cosignatures := n.Centres[0], min(quorum, len(specs))
+	if first.Majority {
+		cosignatures = 0
+	}
+	if err := n.CLI(ctx, nil, "network", "init", "--config", first.File, "--name", name, "--origin", origin, "--quorum", strconv.Itoa(cosignatures)); err != nil {
 		return err
 	}
 	if err := first.start(ctx); err != nil {

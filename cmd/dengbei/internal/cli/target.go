@@ -138,6 +138,10 @@ func (a *App) Dial(ctx context.Context, def Role) (*rpc.Client, error) {
 
 // WithNode runs do with a client of the node that the flags name.
 func (a *App) WithNode(ctx context.Context, def Role, do func(*rpc.Client) error) error {
+	if a.Client != nil {
+		return do(a.Client)
+	}
+
 	c, err := a.Dial(ctx, def)
 	if err != nil {
 		return err

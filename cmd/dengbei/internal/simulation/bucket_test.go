@@ -91,7 +91,7 @@ var errRotten = errors.New("checksum mismatch")
 // readObject fails for a damaged pack, as a store with checksums does.
 func readObject(path string) ([]byte, error) {
 	body, err := os.ReadFile(path)
-	if err == nil && packPath.MatchString(path) && fmt.Sprintf("%x", sha256.Sum256(body)) != filepath.Base(path) {
+	if err == nil && isPack(path) && fmt.Sprintf("%x", sha256.Sum256(body)) != filepath.Base(path) {
 		err = errRotten
 	}
 	return body, err

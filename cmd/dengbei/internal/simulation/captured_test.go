@@ -17,6 +17,7 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/archive"
 	"dengbei/chunkstore/repository"
+	"dengbei/deploy/e2e/network"
 	"dengbei/node/alarm"
 )
 
@@ -24,14 +25,14 @@ import (
 // deletion order. It then follows docs/operations/runbook/taken-over.md. It is in this package for the clock.
 func TestCopiesOutliveACapturedCounty(t *testing.T) {
 	needNodes(t)
-	c := &capture{world: &world{ctx: t.Context(), log: t.Output(), router: newRouter(), random: rand.New(rand.NewPCG(1, 0))}}
+	c := &capture{world: newWorld(t.Context(), usualLayout(), t.Output())}
 	failure := catch(func() {
 		for _, step := range []func(){c.found, c.before, c.takeOver, c.claimLosses, c.askToDestroy, c.orderTheRest, c.decide, c.replaceKeys,
 			c.stopAndRevert, c.recoverCounty, c.checkDecisions, c.resume} {
 			step()
 		}
 	})
-	if err := c.close(failure != nil); err != nil || failure != nil {
+	if err := c.close(failure != nil && os.Getenv(network.EnvKeep) == "1"); err != nil || failure != nil {
 		t.Fatal(failure, err)
 	}
 }
@@ -47,18 +48,6 @@ type capture struct {
 	approvals []string // of the break-in: the thief's, and a genuine one
 	late      *record  // sealed to the thief's key
 	lateDir   string
-}
-
-type guardsShown struct {
-	Requests []struct{ ID, Reason string }
-	Orders   []struct {
-		Repository string
-		WholeCopy  bool `json:"whole_copy"`
-	}
-}
-
-func (c *centre) guards() guardsShown {
-	return decode[guardsShown](c.registrar.do("disposal guard show"))
 }
 
 func (c *capture) add(expired bool) {
@@ -192,7 +181,7 @@ func (c *capture) leaveUnusedFiles() {
 	_, err = archive.Backup(c.ctx, repo, archive.Options{Time: today(), Roots: []archive.Root{{Path: "/junk", Source: junk}}})
 	must(err)
 	c.start(c.owner)
-	c.eventually(c.quiet)
+	c.awaitQuiet()
 }
 
 // orderTheRest has the node's own jobs order what needs no person: a junk version lets the good one expire, an unregistered backup
@@ -209,7 +198,7 @@ func (c *capture) orderTheRest() {
 		})
 	}
 	awaitOrders("expiry and unused files", func(g guardsShown) bool { return len(g.Orders) == 2 })
-	c.agree(c.guardian)
+	c.agree(c.owner, c.guardian)
 	for _, a := range decode[[]struct{ ID, Owner, Holder string }](c.owner.operator.do("agreement list")) {
 		if a.Owner == county && a.Holder == hangzhou {
 			c.owner.operator.do("agreement end", a.ID)

@@ -11,7 +11,10 @@ import (
 )
 
 func carrierEvents() []event {
-	return []event{{"carrier", 2, (*world).plainCarrier}, {"offline-set", 3, (*world).offlineSet}, {"destroy-carriers", 2, (*world).destroyCarriers}}
+	return []event{
+		{"carrier", 2, (*world).plainCarrier}, {"offline-set", 3, (*world).offlineSet}, {"destroy-carriers", 2, (*world).destroyCarriers},
+		{"seed", 2, (*world).seed},
+	}
 }
 
 // The complete sets of each centre.
@@ -30,6 +33,10 @@ type carrier struct {
 func (w *world) addCarrier(c *centre, dir, set string) *carrier {
 	k := &carrier{filepath.Base(dir), dir, set, w.marksIn(dir)}
 	c.carriers, c.numbered = append(c.carriers, k), append(c.numbered, k.number)
+	w.touch(c)
+	for _, mark := range w.keptOut() {
+		expect(k.marks[mark] == nil, staysOut, "%s is in %v", mark, k.marks[mark])
+	}
 	return k
 }
 
@@ -132,7 +139,10 @@ func (w *world) destroyOutdated(c *centre) {
 			w.writeSet(c, k.set)
 			written = append(written, k.set)
 		}
-		c.custodian.do("carrier destroy --witness 甲 --witness 乙 --method 粉碎", k.number, fmt.Sprint("--unreplaced=", k.set == ""))
+
+		// No new medium can replace one with a lost record, so the custodian has to give that up too.
+		hasLost := slices.ContainsFunc(w.recordsOf(c), func(r *record) bool { return r.lost && k.marks[r.files[0].mark] != nil })
+		c.custodian.do("carrier destroy --witness 甲 --witness 乙 --method 粉碎", k.number, fmt.Sprint("--unreplaced=", k.set == "" || hasLost))
 		must(os.RemoveAll(k.dir))
 		c.carriers = filter(c.carriers, func(other *carrier) bool { return other != k })
 		w.reprintWith(k.number)
@@ -145,4 +155,37 @@ func (w *world) destroyOutdated(c *centre) {
 			expect(k.marks[mark] == nil, "every carrier with destroyed content is listed for destruction", "%s is in %v", mark, k.marks[mark])
 		}
 	}
+}
+
+// seed brings an import to a holder by drive. The drive may have lost a pack on its way, and the holder may restart meanwhile.
+func (w *world) seed() {
+	need(w.whole())
+	c := pick(w, w.owners(), func(c *centre) bool { return len(c.partners) <= wantedHolders })
+	holder := oneOf(w, c.holders()...)
+
+	c.custodian.do("carrier seed announce", holder.Code)
+	s := w.addRows(c)
+	w.startImport(s)
+	w.finishImport(s)
+
+	drive := filepath.Join(w.dir, "media", w.name("drive"))
+	must(os.MkdirAll(drive, 0o700))
+	out := c.custodian.do("carrier seed write --own-disk", holder.Code, "--to", drive)
+	for _, number := range decode[struct{ Media []string }](out).Media {
+		w.addCarrier(c, filepath.Join(drive, number), "")
+	}
+
+	if w.oneIn(3) {
+		w.restart(holder)
+	}
+	r := w.records[len(w.records)-1]
+	shown := r.show()
+	expect(!slices.Contains(w.countedAt(shown, c.safety()), holder), "a copy that travels does not count", "%s at %s", r.number, holder.Code)
+
+	if w.oneIn(3) {
+		pack := w.marksIn(drive)[r.files[0].mark][0]
+		defer writeFile(pack, readFile(pack)) // later checks of the carrier expect it
+		must(os.Remove(pack))
+	}
+	w.eventually(func() { holder.custodian.do("carrier seed load", drive) })
 }

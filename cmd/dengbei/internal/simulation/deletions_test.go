@@ -49,7 +49,7 @@ func (w *world) appraise() {
 		for _, f := range w.filesOf(id) {
 			expect(f.expired, "nothing permanent is due", "%s", row)
 		}
-		if r := w.record(id); r.usable() && !r.held && today().Sub(r.converted) > keepConverted && len(a.records) < 3 && (len(a.records) == 0 || w.oneIn(2)) {
+		if r := w.record(id); r.usable() && !r.held && !r.leftOut && today().Sub(r.converted) > keepConverted && len(a.records) < 3 && (len(a.records) == 0 || w.oneIn(2)) {
 			verdicts += id + ",销毁" + rest
 			a.records, r.appraised = append(a.records, r), true
 		}
@@ -64,7 +64,7 @@ func (w *world) appraise() {
 }
 
 func (w *world) destroy() {
-	w.release(pick(w, w.appraisals, func(a *appraisal) bool { return !a.done }))
+	w.release(pick(w, w.appraisals, func(a *appraisal) bool { return !a.done && w.canDelete(a.place()) }))
 }
 
 // release orders a destruction. It must finish unless the model knows what it waits for.
@@ -76,6 +76,7 @@ func (w *world) release(a *appraisal) {
 	registrar, waited := a.records[0].centre.registrar, today().Sub(a.approved)
 	waits := waited < disposalWait+time.Hour || slices.ContainsFunc(a.records, func(r *record) bool { return r.kept() && (r.held || r.blocked) })
 	w.eventually(func() {
+		w.agreeToRequests()
 		_, err := registrar.try("disposal release", a.id, "--witness", "甲", "--witness", "乙")
 		shown := decode[struct {
 			State          string
@@ -92,6 +93,7 @@ func (w *world) release(a *appraisal) {
 		a.done = shown.State == "done"
 		expect(a.done || waits, "a destruction finishes", "%s is %+v: %v", a.id, shown, err)
 	})
+	w.awaitEarlierOrders()
 }
 
 // isReference reports whether later versions are judged by the size of r, which a purge would erase.
@@ -99,7 +101,9 @@ func (w *world) isReference(r *record) bool {
 	return r.version && !r.failed && slices.ContainsFunc(w.laterVersions(r), func(later *record) bool { return later.failed })
 }
 
-func (w *world) block() { pick(w, w.records, w.stable).block() }
+func (w *world) block() {
+	pick(w, w.records, func(r *record) bool { return w.stable(r) || r.lost && !r.blocked }).block()
+}
 
 func (r *record) block() {
 	r.centre.registrar.do("record purge", r.number, "--reason", "保密局通知")
@@ -117,7 +121,16 @@ func (r *record) unblock() {
 
 // purge erases a record, which may have been destroyed before: its title is still there.
 func (w *world) purge() {
-	r := pick(w, w.records, func(r *record) bool { return !r.purged && !r.held && !w.isReference(r) })
+	r := pick(w, w.records, w.canPurge)
+	r.approvePurge()
+	w.awaitOrder(r)
+}
+
+func (w *world) canPurge(r *record) bool {
+	return !r.purged && !r.held && !r.lost && !w.isReference(r) && w.canDelete(r.centre)
+}
+
+func (r *record) approvePurge() {
 	if !r.blocked {
 		r.block()
 	}

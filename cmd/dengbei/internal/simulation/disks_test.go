@@ -35,7 +35,7 @@ func (w *world) onFaultyDisk(c *centre, dir string, f func(*faultyDisk)) {
 	c.Env = append(slices.Clone(plain), envMounts+"="+d.namespace)
 	w.restart(c)
 	c.Env = plain
-	w.eventually(w.quiet)
+	w.awaitQuiet()
 	f(d)
 	w.restart(c)
 	w.disk = nil
@@ -46,7 +46,7 @@ func (w *world) onFaultyDisk(c *centre, dir string, f func(*faultyDisk)) {
 func (w *world) failLeader(fault diskFault) {
 	need(w.whole())
 	r, dir := w.newRecord(pick(w, w.units, (*unit).active))
-	c := pick(w, w.centres, (*centre).votes)
+	c := pick(w, w.centres, func(c *centre) bool { return c.votes() && w.canSpare(c) && c != r.centre })
 	w.needFUSE()
 	w.onFaultyDisk(c, c.Config.DataDir, func(d *faultyDisk) {
 		id, logged := c.status().GetServerId(), len(readFile(c.LogFile()))
@@ -72,7 +72,7 @@ func (w *world) failLeader(fault diskFault) {
 // and it must go on without a restart.
 func (w *world) failVolume(fault diskFault) {
 	need(w.whole())
-	c := pick(w, w.centres, (*centre).stores)
+	c := pick(w, w.centres, w.stores)
 	w.needFUSE()
 	if len(c.volumes) == 0 || c.usesBucket() {
 		w.addDisk(c)

@@ -30,17 +30,28 @@ func (h history) String() string {
 	return strings.Join(words, " ")
 }
 
-// parseHistory reads what String writes. A missing seed is 0.
-func parseHistory(text string) (h history, _ error) {
-	for word := range strings.FieldsSeq(text) {
+// in returns the text of a history with its layout.
+func (h history) in(l layout) string { return l.String() + " " + h.String() }
+
+// parseHistory reads what [history.in] writes. The layout may be missing, and a missing seed is 0.
+func parseHistory(text string) (l layout, h history, err error) {
+	l, words := usualLayout(), strings.Fields(text)
+	if len(words) > 0 && strings.HasPrefix(words[0], "@") {
+		if l, err = parseLayout(words[0]); err != nil {
+			return l, nil, err
+		}
+		words = words[1:]
+	}
+
+	for _, word := range words {
 		name, number, _ := strings.Cut(word, ":")
 		seed, err := strconv.ParseUint(cmp.Or(number, "0"), 10, 64)
 		if _, known := eventNamed(name); err != nil || !known {
-			return nil, fmt.Errorf("%q is not EVENT:SEED", word)
+			return l, nil, fmt.Errorf("%q is not EVENT:SEED", word)
 		}
 		h = append(h, step{name, seed})
 	}
-	return h, nil
+	return l, h, nil
 }
 
 // source yields the steps to try in a world.
@@ -48,12 +59,22 @@ type source func(*world) iter.Seq[step]
 
 func (h history) steps(*world) iter.Seq[step] { return slices.Values(h) }
 
-// randomSteps draws steps until so many events have happened. They span a year for every ten.
-func randomSteps(seed uint64, count int) source {
-	var weighted []string
-	for _, e := range filter(events(), func(e event) bool { return !slices.Contains(strings.Split(*without, ","), e.name) }) {
-		weighted = append(weighted, slices.Repeat([]string{e.name}, e.weight)...)
+// randomKinds returns the names of the events that a history draws from, each as often as its weight says. It leaves out a third of the
+// kinds, so that the rare ones among the rest meet (swarm testing).
+func randomKinds(seed uint64, without []string) (weighted []string) {
+	random := rand.New(rand.NewPCG(seed, 2))
+	for _, e := range events() {
+		chosen := random.IntN(3) > 0 || e.name == "submit" || e.name == "resume" // without these little else can happen
+		if chosen && !slices.Contains(without, e.name) {
+			weighted = append(weighted, slices.Repeat([]string{e.name}, e.weight)...)
+		}
 	}
+	return weighted
+}
+
+// randomSteps draws steps until so many events have happened. They span a year for every ten.
+func randomSteps(seed uint64, count int, without []string) source {
+	weighted := randomKinds(seed, without)
 	return func(w *world) iter.Seq[step] {
 		return func(yield func(step) bool) {
 			random := rand.New(rand.NewPCG(seed, 0))
@@ -88,7 +109,7 @@ func shrink(h history, fails func(history) history) history {
 }
 
 func TestShrink(t *testing.T) {
-	h, err := parseHistory(strings.Repeat("submit:1 kill:2 ", 20) + "hold:3 " + strings.Repeat("days:4 ", 30) + "purge:5 submit")
+	_, h, err := parseHistory(strings.Repeat("submit:1 kill:2 ", 20) + "hold:3 " + strings.Repeat("days:4 ", 30) + "purge:5 submit")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,10 +3,6 @@
 package simulation
 
 import (
-	"fmt"
-	"os/exec"
-	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +15,7 @@ import (
 func institutionEvents() []event {
 	return []event{
 		{"add-unit", 2, withCA((*world).addUnit)}, {"rename-unit", 2, (*world).renameUnit}, {"merge-unit", 2, withCA((*world).mergeUnit)}, {"end-unit", 1, (*world).endUnit},
-		{"rename-county", 1, withCA((*world).renameCounty)}, {"merge-county", 2, withCA((*world).mergeCounty)}, {"close-county", 2, (*world).closeCounty},
+		{"rename-county", 1, withCA((*world).renameCounty)}, {"merge-county", 2, withCA((*world).mergeCounty)}, {"close-county", 5, (*world).closeCounty},
 		{"assign-records", 9, (*world).assignRecords}, {"archive-records", 6, (*world).archiveRecords},
 		{"replace-officer", 2, withCA((*world).replaceOfficer)}, {"replace-credential", 1, withCA((*world).replaceCredential)},
 		{"rotate-keys", 3, (*world).rotateKeys}, {"retire-keys", 2, (*world).retireKeys}, {"rotate-ca", 1, withCA((*world).rotateCA)},
@@ -39,33 +35,14 @@ func (w *world) addCentre(node *network.Centre) *centre {
 	w.centres = append(w.centres, c)
 	w.firstOfficers(c)
 	w.split(c)
-	if c.hasUnits() {
+	if c.hasDeputy() {
 		w.hire(c)
 	}
 	return c
 }
 
-var ageRecipient = regexp.MustCompile(`age1\w+`)
-
-func (w *world) split(c *centre) { c.shares = w.splitKeys(c) }
-
-func (w *world) splitKeys(c *centre, args ...string) (dir string) {
-	for _, key := range w.shareKeys {
-		args = append(args, "--officer", ageRecipient.FindString(readFile(key)))
-	}
-	w.eventually(func() {
-		dir = w.path("shares") // a split that an election interrupts leaves its shares
-		c.operator.do("escrow split --threshold 2 --shares 2", append(args, "--out", dir)...)
-	})
-	return dir
-}
-
-// present has two officers of a centre present the shares in a directory.
-func (w *world) present(c *centre, shares string) {
-	for i, officer := range []*person{c.registrar, c.custodian} {
-		officer.do("escrow present", filepath.Join(shares, fmt.Sprintf("share-%d.age", i+1)), "--identity", w.shareKeys[i])
-	}
-}
+// hasDeputy reports whether the second registrar is a person with a credential of her own.
+func (c *centre) hasDeputy() bool { return c.hasUnits() && !c.small }
 
 func (w *world) hire(c *centre) {
 	c.deputyAccount = w.name("deputy")
@@ -87,7 +64,7 @@ func (w *world) revoke(p *person) {
 	}
 }
 
-func (w *world) replaceOfficer() { w.replaceDeputy(pick(w, w.centres, (*centre).hasUnits)) }
+func (w *world) replaceOfficer() { w.replaceDeputy(pick(w, w.centres, (*centre).hasDeputy)) }
 
 func (w *world) replaceDeputy(c *centre) {
 	c.operator.do("account close", c.deputyAccount)
@@ -118,7 +95,7 @@ func (w *world) replaceCredential() { w.equip(pick(w, w.units, (*unit).active), 
 
 // replaceCredentials replaces those that people keep themselves, and that were issued before an instant. Nodes renew the others.
 func (w *world) replaceCredentials(before time.Time) {
-	for _, c := range filter(w.centres, (*centre).hasUnits) {
+	for _, c := range filter(w.centres, (*centre).hasDeputy) {
 		if c.deputy.issued.Before(before) {
 			w.replaceDeputy(c)
 		}
@@ -224,7 +201,7 @@ func (w *world) renameCounty() {
 
 func (w *world) mergeCounty() {
 	c := w.centre(county)
-	need(!c.merged && c.up())
+	need(!c.merged && c.up() && w.centre(district) != nil)
 	w.ca.operator.do("network division set", county, "--until", strconv.Itoa(today().Year()), "--successor", district)
 	w.eventually(func() { c.operator.do("network division consent") })
 	c.merged = true
@@ -233,19 +210,28 @@ func (w *world) mergeCounty() {
 // closeCounty passes the merged county's records to the district, where a new unit succeeds its units.
 func (w *world) closeCounty() {
 	c, successor := w.centre(county), w.centre(district)
-	need(c.merged && !c.closed && w.whole())
+	need(c.merged && !c.closed && w.whole() && c != w.ca && w.canSpare(c))
 	w.endTransfers(func(t *transfer) bool { return t.unit.centre == c })
 	w.check()
+	if c.Voter {
+		w.eventually(func() { w.ca.operator.do("network demote", c.Code) })
+		c.Voter = false
+	}
 	c.lastID = c.status().GetServerId()
 	w.retired = append(w.retired, c.lastID)
 	c.operator.do("network division close")
 	w.present(successor, c.shares)
-	w.eventually(func() { successor.operator.do("network division take-over", county) })
+	w.fetchClosed(successor, c)
 	w.switchOff(c) // nobody wipes its disks
 	must(w.net.Remove(c.Centre))
 	w.split(successor) // it has new passwords
 	c.closed = true
 	w.inheritCarriers(successor, c)
+	successor.hasLostFiles = successor.hasLostFiles || c.hasLostFiles
+	successor.partners = filter(successor.partners, (*centre).up)
+	for _, s := range filter(w.sources, func(s *importSource) bool { return s.centre == c }) {
+		s.centre, s.id = successor, "" // imports are not taken over
+	}
 	w.verifyAgain(c)
 	for _, r := range w.records {
 		r.centre = successor
@@ -263,25 +249,16 @@ func (w *world) closeCounty() {
 	}
 }
 
-func (w *world) rotateKeys() {
-	c := pick(w, w.centres, (*centre).up)
-	command := oneOf(w, "key rotate", "key rotate", "key rotate-credential", "key rotate-log", "key rotate-gossip")
-	if command == "key rotate-log" || command == "key rotate-gossip" {
-		need(w.whole())
-		c = w.ca
+// fetchClosed has a successor fetch a closed centre's records. It must miss only those that were lost before.
+func (w *world) fetchClosed(successor, closed *centre) {
+	type closure struct {
+		State  string
+		Faults int
 	}
-	need(command != "key rotate-credential" || w.ca.up())
-	c.operator.do(command)
-}
+	want := closure{"checked", len(filter(w.recordsOf(closed), func(r *record) bool { return r.lost }))}
 
-func (w *world) rotateCA() {
-	w.ca.operator.do("key rotate-ca")
-	w.ca.operator.do("key rotate-ca --copy", w.copyCA())
-	w.caShares = w.splitKeys(w.ca, "--ca")
-}
-
-func (w *world) copyCA() (dir string) {
-	dir = w.path("ca")
-	must(exec.CommandContext(w.ctx, "cp", "-a", w.ca.Config.Path("ca"), dir).Run()) // with its modes
-	return dir
+	w.eventually(func() {
+		out, err := successor.operator.try("network division take-over", closed.Code)
+		expect(len(out) > 0 && slices.Contains(decode[struct{ Centres []closure }](out).Centres, want), "a merger loses nothing", "%v: %s", err, out)
+	})
 }

@@ -4,28 +4,22 @@ package simulation
 
 import (
 	"errors"
-	"fmt"
-	"io/fs"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
-
-	"dengbei/node/alarm"
+	"time"
 )
 
 func lossEvents() []event {
 	return []event{
 		{"lose-centre", 3, (*world).loseCentre}, {"lose-ca", 1, func(w *world) { w.lose(w.ca) }},
 		{"lose-two", 2, (*world).loseTwo}, {"lose-voters", 1, (*world).loseVoters},
+		{"lose-uncopied", 3, (*world).loseUncopied}, {"lose-in-purge", 2, (*world).loseInPurge},
+		{"lose-in-import", 2, (*world).loseInImport}, {"lose-in-recovery", 1, (*world).loseInRecovery},
 	}
 }
 
-func (w *world) loseCentre() {
-	c := w.centre(oneOf(w, county, county, district, district, hangzhou, ningbo))
-	need(c.up())
-	w.lose(c)
-}
+func (w *world) loseCentre() { w.lose(oneOf(w, append(w.running(), w.owners()...)...)) }
 
 // loseTwo loses a centre with units together with any other, so that a single copy of its records may be left.
 func (w *world) loseTwo() {
@@ -34,17 +28,112 @@ func (w *world) loseTwo() {
 	w.lose(oneOf(w, []*centre{owner, other}, []*centre{other, owner})...)
 }
 
-// loseVoters loses two of the three voters.
+// loseVoters loses all voters but one.
 func (w *world) loseVoters() {
+	need(len(w.voters()) > 1)
 	survivor := pick(w, w.centres, (*centre).votes)
-	w.lose(filter(w.centres, func(c *centre) bool { return c.votes() && c != survivor })...)
+	w.lose(filter(w.voters(), func(c *centre) bool { return c != survivor })...)
 }
 
-// lose destroys the machines and volumes of some centres at once. They are enrolled again and recovered one after the other.
+// lose destroys some centres at once, when all their records have copies.
 func (w *world) lose(lost ...*centre) {
 	need(w.whole())
+	if len(w.running()) == 1 {
+		w.loseOnlyCentre()
+		return
+	}
+	for _, c := range filter(lost, (*centre).hasUnits) {
+		sure := min(wantedHolders, len(c.partners)) // so many of its partners have each record
+		need(len(filter(c.partners, func(h *centre) bool { return slices.Contains(lost, h) })) < sure)
+	}
+
+	w.settle()
+	w.loseNow(recoveryPlan{}, lost...)
+}
+
+// settle lets a day pass, in which all backups are copied and the centres register their profiles.
+func (w *world) settle() {
 	w.pass(day)
-	offlineCA := w.copyCA()
+	w.eventually(w.checkStates)
+	w.eventually(w.checkCopies)
+}
+
+// loseUncopied loses a centre just after a registration, at times with its links paused. What it had called safe must come back.
+func (w *world) loseUncopied() {
+	need(w.whole())
+	r, dir := w.newRecord(pick(w, w.units, func(u *unit) bool { return u.active() && len(u.centre.partners) > 0 }))
+	c := r.centre
+	w.settle()
+
+	paused := filter(c.partners, func(*centre) bool { return !w.oneIn(5) })
+	for _, holder := range paused {
+		holder.operator.do("backup pause", c.Code)
+	}
+	w.handIn(r, dir)()
+
+	plan := recoveryPlan{paused: paused}
+	if !w.isCalledSafe(r) {
+		plan.mayLose = []*record{r}
+	}
+	w.loseNow(plan, c)
+}
+
+// isCalledSafe reports whether a page says that a record would survive its centre.
+func (w *world) isCalledSafe(r *record) bool {
+	safety := r.centre.safety()
+	elsewhere := slices.ContainsFunc(w.countedAt(r.show(), safety), func(c *centre) bool { return c != r.centre })
+	return elsewhere || slices.Contains([]string{"ready", "at_risk"}, safety.GetRecoverability().GetState())
+}
+
+// loseInPurge loses the owner or a holder in the first moments of a purge.
+func (w *world) loseInPurge() {
+	need(w.whole())
+	r := pick(w, w.records, func(r *record) bool { return w.canPurge(r) && len(r.centre.partners) > 0 })
+	c := oneOf(w, r.centre, r.centre, oneOf(w, r.centre.partners...))
+	w.settle()
+
+	r.approvePurge()
+	w.loseNow(recoveryPlan{delay: w.upTo(time.Second)}, c)
+	w.awaitOrder(r)
+}
+
+// loseInImport loses a centre while its import runs. Running it again must leave every item registered once, and none lost.
+func (w *world) loseInImport() {
+	need(w.whole())
+	c := pick(w, w.owners(), func(c *centre) bool { return len(c.partners) > 0 })
+	w.settle()
+
+	earlier, policy := len(w.records), w.policy
+	w.addRows(c)
+	s := w.addRows(c)
+	w.startImport(s)
+	w.loseNow(recoveryPlan{delay: w.upTo(time.Second), importing: true}, c)
+
+	w.startImport(s)
+	w.finishImport(s)
+	for _, r := range w.records[earlier:] {
+		if w.policy != policy { // it may have been certified under either, or under one between them
+			r.policy = ""
+		}
+	}
+}
+
+// loseInRecovery loses a centre, and then its new machine while that fetches the records.
+func (w *world) loseInRecovery() {
+	need(w.whole())
+	c := pick(w, w.records, func(r *record) bool { return len(r.centre.partners) > 0 }).centre
+	w.settle()
+
+	w.loseNow(recoveryPlan{interrupted: true}, c)
+	w.loseNow(recoveryPlan{}, c)
+}
+
+func (w *world) upTo(longest time.Duration) time.Duration {
+	return time.Duration(w.random.Int64N(int64(longest)))
+}
+
+// destroyMachines kills nodes, and deletes their data directories and volumes.
+func (w *world) destroyMachines(lost ...*centre) {
 	for _, c := range lost {
 		w.retired = append(w.retired, c.status().GetServerId())
 	}
@@ -54,118 +143,31 @@ func (w *world) lose(lost ...*centre) {
 		writeFile(c.File, before)
 		c.volumes, c.incidents = nil, nil
 	}
-	voters := filter(w.centres, func(c *centre) bool { return c.votes() && !slices.Contains(lost, c) })
-	if len(voters) == 1 {
-		w.recoverNetwork(voters[0], lost, offlineCA)
-	} else if slices.Contains(lost, w.ca) {
-		w.recoverCA(oneOf(w, voters...))
-	}
-	for _, c := range lost {
-		w.enrolAgain(c, len(voters) > 1)
-		w.recoverCentre(c)
-	}
-	w.eventually(func() { // the next event may take another voter away
-		for _, c := range filter(lost, (*centre).votes) {
-			h := w.ca.healthOf(c.status().GetServerId())
-			expect(h.GetRaftRole() == "voter" || h.GetRaftRole() == "leader", "a recovered voter votes again", "%v", h)
-		}
-	})
-	if len(voters) == 1 { // the lost ones could not countersign the next policy
-		w.fetchPolicy()
-	}
+	w.touched.all = true
+	w.disconnect()
 }
 
-// takeCA brings the CA to a voter whose node is stopped.
-func (w *world) takeCA(c *centre, from ...string) {
-	_, err := w.command("", append([]string{"network", "take-ca", "--config", c.File}, from...)...)
-	expect(err == nil, "another voter can take the CA", "%s: %v", c.Code, err)
-	must(os.Chtimes(c.Config.Path("ca", "taken"), today(), today())) // the node compares that time with the CA's last move
-	w.ca = c
-	all, i := w.net.Centres, slices.Index(w.net.Centres, c.Centre)
-	all[0], all[i] = all[i], all[0] // the first one invites
-}
+// awaited reports whether a record is lost and still in the inbox.
+func (r *record) awaited() bool { return r.lost && !r.givenUp }
 
-// recoverCA takes the CA from its shares, and replaces it.
-func (w *world) recoverCA(c *centre) {
-	var args []string
-	for i, key := range w.shareKeys {
-		args = append(args, "--share", filepath.Join(w.caShares, fmt.Sprintf("share-%d.age", i+1)), "--identity", key)
+func (c *centre) lostNumbers() (all []string) {
+	for _, r := range decode[struct{ Records []struct{ Number string } }](c.registrar.do("backup lost")).Records {
+		all = append(all, r.Number)
 	}
-	must(c.End())
-	w.takeCA(c, args...)
-	w.restart(c)
-	w.eventually(func() {
-		_, err := os.Stat(c.Config.Path("ca", "taken"))
-		expect(errors.Is(err, fs.ErrNotExist), "the network learns where its CA is", "%s", c.Code)
-	})
-	w.awaitAlarm(c, alarm.Keys)
-	w.rotateCA()
+	return all
 }
 
-// recoverNetwork has the last voter go on alone.
-func (w *world) recoverNetwork(c *centre, lost []*centre, offlineCA string) {
-	w.awaitAlarm(c, alarm.Quorum)
-	c.security.signIn() // her password may have expired
-	must(c.End())
-	if c != w.ca {
-		w.takeCA(c, offlineCA)
-	}
-	w.eventually(func() {
-		args := []string{"network", "recover", "--config", c.File}
-		out, err := w.command("", args...)
-		expect(err == nil, "the last voter can survey the network", "%v\n%s", err, out)
-		if code, _, newer := strings.Cut(decode[struct {
-			From string `json:"log_taken_from"`
-		}](out).From, "-"); newer {
-			args = append(args, "--log-from", code)
-		}
-		args = append(args, "--yes", "--reason", "火灾", "--lost", lost[0].Code, "--lost", lost[1].Code)
-		_, err = w.command(c.operator.password+"\n"+c.security.password+"\n", args...)
-		expect(err == nil, "the last voter can recover the network", "%v", err)
-	})
-	w.restart(c)
-}
-
-// enrolAgain starts a centre on an empty machine. replace says that its lost node is still a member.
-func (w *world) enrolAgain(c *centre, replace bool) {
-	var token string
-	w.eventually(func() {
-		token = decode[struct{ Token string }](w.ca.operator.do("network invite", c.Code, fmt.Sprint("--replace=", replace), fmt.Sprint("--voter=", c.Voter))).Token
-	})
-	_, err := w.command(token, "node", "enrol", "--config", c.File, "--token", "-")
-	expect(err == nil, "a lost centre is enrolled again", "%v", err)
-	w.start(c)
-	w.firstOfficers(c)
-	w.eventually(func() { c.registrar.do("record list --level linearizable") })
-}
-
-func (w *world) recoverCentre(c *centre) {
-	c.registrar.do("due")
-	w.present(c, c.shares)
-	if encrypted := filter(c.carriers, func(k *carrier) bool { return k.set != readableSet }); len(encrypted) > 0 && w.oneIn(2) {
-		for _, k := range encrypted {
-			c.operator.do("carrier recover", k.dir)
+// checkLost wants exactly the lost records listed as lost, and without a copy.
+func (w *world) checkLost() {
+	for _, c := range filter(w.owners(), w.touched.hasLists) {
+		listed := c.lostNumbers()
+		for _, r := range w.recordsOf(c) {
+			named := slices.Contains(listed, r.number)
+			expect(r.lost || !named, "a loss harms only the records that needed the file", "%s is called lost", r.number)
+			if r.lost {
+				shown := r.show()
+				expect(named && shown.Lost && len(shown.Copies) == 0, "a lost record says so", "%s: listed %t, %+v", r.number, named, shown)
+			}
 		}
 	}
-	c.operator.do("recover")
-	w.split(c)
-	if c.hasUnits() {
-		w.reinstate(c)
-	}
-	w.revoked = append(w.revoked, filter(w.former, func(p *person) bool { return p.centre == c })...)
-	w.verifyAgain(c)
-}
-
-// reinstate confirms the second registrar of a recovered centre, and declines its lost volumes. No former officer may be proposed.
-func (w *world) reinstate(c *centre) {
-	args := []string{"officer:" + c.deputyAccount}
-	for _, p := range decode[struct{ Proposals []struct{ ID string } }](c.operator.do("node recovered")).Proposals {
-		if p.ID != args[0] {
-			expect(!strings.HasPrefix(p.ID, "officer:deputy"), "nothing revoked returns", "%s", p.ID)
-			args = append(args, "--decline", p.ID)
-		}
-	}
-	c.operator.do("node reinstate", args...)
-	w.revoke(c.deputy)
-	w.equipDeputy(c, "--replace")
 }

@@ -3,7 +3,6 @@
 package simulation
 
 import (
-	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -18,7 +17,7 @@ func machineEvents() []event {
 	return []event{
 		{"kill", 3, (*world).kill}, {"add-holder", 1, (*world).addHolder}, {"drain-holder", 1, (*world).drainHolder},
 		{"add-volume", 1, (*world).addVolume}, {"add-bucket", 2, (*world).addBucket},
-		{"full-disk", 1, (*world).fullDisk}, {"full-bucket", 2, (*world).fullBucket}, {"rot", 3, (*world).rot},
+		{"full-disk", 1, (*world).fullDisk}, {"full-bucket", 2, (*world).fullBucket},
 	}
 }
 
@@ -30,6 +29,7 @@ func (w *world) start(c *centre) {
 func (w *world) restart(c *centre) {
 	must(c.End())
 	w.start(c)
+	w.touch(c)
 	c.incidents = append(c.incidents, alarm.Interrupted)
 }
 
@@ -46,23 +46,27 @@ func (w *world) addHolder() {
 	need(w.whole() && w.centre(wenzhou) == nil)
 	w.ca.operator.signIn()
 	w.ca.registrar.signIn()
-	node, err := w.net.Join(w.ctx, w.spec(len(w.centres)+1, wenzhou, 120.699, 27.994))
+	node, err := w.net.Join(w.ctx, w.spec(len(w.centres), wenzhou))
 	expect(err == nil, "a centre can join", "%v", err)
-	w.agree(w.addCentre(node))
+
+	holder := w.addCentre(node)
+	for _, owner := range w.owners() {
+		w.agree(owner, holder)
+		w.touch(owner)
+	}
 }
 
-// agree lets a centre hold copies for those that have units.
-func (w *world) agree(holder *centre) {
-	for _, c := range filter(w.centres, (*centre).hasUnits) {
-		id := w.name("copies-")
-		w.eventually(func() { c.operator.do("agreement propose", id, "--owner", c.Code, "--holder", holder.Code) })
-		w.eventually(func() { holder.operator.do("agreement approve", id) })
-	}
+// agree lets a centre hold copies for another.
+func (w *world) agree(owner, holder *centre) {
+	id := w.name("copies-")
+	w.eventually(func() { owner.operator.do("agreement propose", id, "--owner", owner.Code, "--holder", holder.Code) })
+	w.eventually(func() { holder.operator.do("agreement approve", id) })
+	owner.partners = append(owner.partners, holder)
 }
 
 func (w *world) drainHolder() {
 	need(w.whole())
-	c := w.centre(hangzhou)
+	c := pick(w, w.centres, func(c *centre) bool { return w.stores(c) && !c.hasUnits() && w.canSpare(c) })
 	w.eventually(func() { c.operator.do("network drain", c.Code) })
 	c.draining, c.lacks = true, filter(w.centres, func(o *centre) bool { return !w.hasRecords(o) })
 }
@@ -70,9 +74,7 @@ func (w *world) drainHolder() {
 // volumesOf is the directory of a centre's further disks, and its bucket.
 func (w *world) volumesOf(c *centre) string { return filepath.Join(w.bucket.dir, "centre-"+c.Code) }
 
-func (c *centre) stores() bool { return c.up() && (c.hasUnits() || c.Code == province) }
-
-func (w *world) addVolume() { w.addDisk(pick(w, w.centres, (*centre).stores)) }
+func (w *world) addVolume() { w.addDisk(pick(w, w.centres, w.stores)) }
 
 func (w *world) addDisk(c *centre) {
 	name := w.name("disk")
@@ -82,7 +84,7 @@ func (w *world) addDisk(c *centre) {
 }
 
 func (w *world) addBucket() {
-	c, name, keys := pick(w, w.centres, (*centre).stores), w.name("bucket"), w.path("keys")
+	c, name, keys := pick(w, w.centres, w.stores), w.name("bucket"), w.path("keys")
 	writeFile(keys, "AWS_ACCESS_KEY_ID=test\nAWS_SECRET_ACCESS_KEY=test\n")
 	w.moveTo(c, name, fmt.Sprintf("endpoint: %q, bucket: centre-%s, prefix: %s, capacity_bytes: 1000000000000, credentials_file: %q", w.bucket.URL, c.Code, name, keys))
 }
@@ -136,31 +138,4 @@ func (w *world) fullBucket() {
 	})
 	w.bucket.full.Store(false)
 	await()
-}
-
-// rot damages a pack that other centres have too. The next scrub must repair it.
-func (w *world) rot() {
-	r := pick(w, w.records, func(r *record) bool { return r.usable() && !r.version && !r.files[0].destroyed })
-	c := oneOf(w, r.centre, r.centre, w.centre(province))
-	need(c.up())
-	path := oneOf(w, filter(w.marksAt(c)[r.files[0].mark], packPath.MatchString)...)
-	inUse := func(x heldCopy) bool { return strings.Contains(path, "/"+x.Repository+"/") }
-	need(c == r.centre || w.relies(r.centre, c, inUse)) // nobody repairs a surplus copy
-	sound := readFile(path)
-	damaged := []byte(sound)
-	damaged[len(damaged)/3] ^= 1
-	must(errors.Join(os.Chmod(path, 0o600), os.WriteFile(path, damaged, 0o600)))
-	w.pass(day)
-	w.pass(31 * day)
-	w.eventually(func() {
-		now, err := os.ReadFile(path)
-		expect(string(now) == sound, "the scrub repairs damage", "%s: %v", path, err)
-	})
-	if c != r.centre {
-		w.pass(day) // a copy that has failed its audits counts again after the next
-	}
-	c.incidents = append(c.incidents, alarm.Healed)
-	for _, source := range filter(w.centres, func(o *centre) bool { return o != c && c != r.centre }) { // it sees a holder repair its copy
-		source.tolerated = append(source.tolerated, alarm.Holder)
-	}
 }

@@ -4,14 +4,12 @@ package simulation
 
 import (
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strconv"
 	"testing"
-	_ "unsafe" // for go:linkname
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +17,7 @@ import (
 	"dengbei/cmd/dengbei/internal/admin"
 	"dengbei/cmd/dengbei/internal/backup"
 	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/internal/imports"
 	itemcmd "dengbei/cmd/dengbei/internal/item"
 	recordcmd "dengbei/cmd/dengbei/internal/record"
 	"dengbei/cmd/dengbei/internal/registrant"
@@ -26,20 +25,26 @@ import (
 	"dengbei/cmd/dengbei/term"
 )
 
-// TestMain runs the tests. In their child processes it stands in for the program, on the same clock.
+// TestMain runs the tests. In their child processes it runs a history, and in those of a history it stands in for the program.
 func TestMain(m *testing.M) {
-	run := func() error { return runTests(m) }
-	if os.Getenv(envClock) != "" {
-		run = runProgram
+	var err error
+	switch {
+	case slices.Equal(os.Args[1:], []string{taskArgument}):
+		err = withOwnClock(runTask)
+	case os.Getenv(envClock) != "":
+		err = runProgram()
+	default:
+		ramdisk.Use()
+		err = withOwnClock(func() error { m.Run(); return nil })
 	}
-	if err := run(); err != nil {
+
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-func runTests(m *testing.M) error {
-	ramdisk.Use()
+func withOwnClock(run func() error) error {
 	f, err := os.CreateTemp("", "dengbei-clock-")
 	if err != nil {
 		return err
@@ -48,20 +53,8 @@ func runTests(m *testing.M) error {
 	if err := errors.Join(f.Close(), os.Setenv(envClock, f.Name()), useClock(f.Name(), 0)); err != nil {
 		return err
 	}
-	useCheapHash() // commands on a stopped node check passwords too
-	m.Run()
-	return nil
-}
-
-//go:linkname argon2Key golang.org/x/crypto/argon2.deriveKey
-func argon2Key(mode int, password, salt, secret, data []byte, passes, memory uint32, threads uint8, size uint32) []byte
-
-// useCheapHash replaces Argon2, which would take a sixth of the run: officers sign in after every move of the clock.
-func useCheapHash() {
-	patches.ApplyFunc(argon2Key, func(_ int, password, salt, _, _ []byte, _, _ uint32, _ uint8, _ uint32) []byte {
-		sum := sha256.Sum256(slices.Concat(salt, password))
-		return sum[:]
-	})
+	useCheapCrypto() // commands on a stopped node check passwords too
+	return run()
 }
 
 func runProgram() error {
@@ -72,17 +65,16 @@ func runProgram() error {
 	if err := useClock(os.Getenv(envClock), slot); err != nil {
 		return err
 	}
-	useCheapHash()
-	return execute(context.Background(), os.Args[1:], &term.Console{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Env: os.Getenv})
+	useCheapCrypto()
+	return execute(context.Background(), os.Args[1:], &cli.App{Console: &term.Console{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Env: os.Getenv}})
 }
 
 // execute runs a command line in this process, which takes a tenth of the time of starting one.
-func execute(ctx context.Context, args []string, c *term.Console) error {
-	a := &cli.App{Console: c}
+func execute(ctx context.Context, args []string, a *cli.App) error {
 	root := &cobra.Command{Use: "dengbei", SilenceUsage: true, SilenceErrors: true}
 	root.PersistentFlags().BoolVar(&a.JSON, "json", false, "")
 	root.AddCommand(slices.Concat(submission.Commands(a), registrant.Commands(a), recordcmd.Commands(a), backup.Commands(a), admin.Commands(a))...)
-	root.AddCommand(itemcmd.Command(a))
+	root.AddCommand(itemcmd.Command(a), imports.Command(a))
 	root.SetArgs(args)
 	return root.ExecuteContext(ctx)
 }

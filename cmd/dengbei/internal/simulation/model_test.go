@@ -20,12 +20,15 @@ type model struct {
 	appraisals []*appraisal
 	transfers  []*transfer
 	papers     []*paper
+	sources    []*importSource
+	refused    []*file   // of deliveries, confirmed as classified
 	revoked    []*person // whose credentials have not been tried since they ended, or since a recovery
 	former     []*person // all whose credentials have ended
 	shareKeys  []string
-	ca         *centre  // that has the CA
-	caShares   string   // directory
+	ca         *centre // that has the CA
+	caShares   []share
 	retired    []string // server IDs of the machines that were lost or closed
+	machines   int      // that were ever enrolled
 }
 
 type centre struct {
@@ -34,17 +37,23 @@ type centre struct {
 
 	deputy        *person // a second registrar, where there are units
 	deputyAccount string
-	shares        string // directory
+	enrolled      int       // orders the machines by age
+	small         bool      // operator and registrar are its whole staff
+	partners      []*centre // that have agreed to hold its copies
+	shares        []share
 	volumes       []string
 	carriers      []*carrier
 	numbered      []string // the numbers of all carriers that it has written
 
-	silent   bool
-	silentAt time.Duration // world.passed
-	draining bool
-	lacks    []*centre // that had no records when it began to drain
-	merged   bool
-	closed   bool
+	silent     bool
+	silentAt   time.Duration // world.passed
+	draining   bool
+	recovering bool      // its new machine lacks its keys or records
+	lacks      []*centre // that had no records when it began to drain
+	merged     bool
+
+	hasLostFiles bool // so that the remains of a lost record may hide whose a blob is
+	closed       bool
 
 	lastID  string              // its server ID when it fell silent or closed
 	remains map[string][]string // the marks on its disks, while it is so
@@ -55,8 +64,19 @@ type centre struct {
 
 func (c *centre) up() bool       { return !c.silent && !c.closed }
 func (c *centre) hasUnits() bool { return c.up() && (c.Code == county || c.Code == district) }
-func (c *centre) holds() bool    { return c.Code == province || c.Code == hangzhou || c.Code == wenzhou }
-func (c *centre) votes() bool    { return c.Voter }
+
+// wantedHolders is what the standard protection class asks for.
+const wantedHolders = 2
+
+// holders returns the running partners.
+func (c *centre) holders() []*centre { return filter(c.partners, (*centre).up) }
+
+// isRemote reports whether a centre lies outside the city of the county and the district.
+func (c *centre) isRemote() bool { return c.Code[:4] != ningbo[:4] }
+
+func (c *centre) isSuperior() bool { return c.Code == province || c.Code == ningbo }
+
+func (c *centre) votes() bool { return c.Voter && !c.closed }
 
 // located is what events happen to. They need its centre to run.
 type located interface{ place() *centre }
@@ -67,16 +87,23 @@ func (r *record) place() *centre    { return r.centre }
 func (a *appraisal) place() *centre { return a.records[0].centre }
 func (t *transfer) place() *centre  { return t.records[0].centre }
 
-func (m *model) holders() []*centre {
-	return filter(m.centres, func(c *centre) bool { return c.up() && c.holds() })
+func (m *model) running() []*centre { return filter(m.centres, (*centre).up) }
+func (m *model) owners() []*centre  { return filter(m.centres, (*centre).hasUnits) }
+func (m *model) voters() []*centre  { return filter(m.centres, (*centre).votes) }
+
+// ownersAt returns the running centres for which one has agreed to hold copies.
+func (m *model) ownersAt(holder *centre) []*centre {
+	return filter(m.owners(), func(o *centre) bool { return slices.Contains(o.partners, holder) })
 }
 
-// superior returns a running centre that sees all records.
-func (m *model) superior() *centre {
-	if c := m.centre(province); c.up() {
-		return c
-	}
-	return m.centre(ningbo)
+// stores reports whether a centre has repositories, its own or held ones.
+func (m *model) stores(c *centre) bool { return c.hasUnits() || len(m.ownersAt(c)) > 0 }
+
+// canSpare reports whether the others have a quorum without a centre.
+func (m *model) canSpare(c *centre) bool { return !c.votes() || len(m.voters()) >= 3 }
+
+func (m *model) recordsOf(c *centre) []*record {
+	return filter(m.records, func(r *record) bool { return r.centre == c })
 }
 
 func (m *model) hasRecords(c *centre) bool {
@@ -116,6 +143,8 @@ type file struct {
 	mark          string // a word that only this content has
 	expired       bool   // its retention term has ended
 	opened        bool
+	replaced      bool     // by an item of an amendment
+	corrections   []string // the marks that have been added to its title; the last is in force
 	destroyed     bool
 }
 
@@ -126,7 +155,7 @@ type record struct {
 	unit               *unit // that has the rights to it; nobody once they have passed to the archive
 	files              []*file
 	registered         time.Time
-	policy             string // world.policy at that time
+	policy             string // world.policy at that time; empty if it is not known
 	converted          time.Time
 	code               string // for /verify, from its first certificate
 	answered           answer // by /verify, when it was last asked
@@ -142,6 +171,15 @@ type record struct {
 
 	linked bool // to an amendment or conversion, with which it is assigned
 
+	imported  bool     // only its items have the title
+	submitted []string // the arguments with which its unit has submitted it
+	submitter *unit
+
+	lost, givenUp bool
+	leftOut       bool // superseded, while its items stay in the holdings
+
+	checked string // its fingerprint at the last check
+
 	held, blocked, superseded bool
 	appraised, inTransfer     bool
 	inCustody                 bool
@@ -149,7 +187,7 @@ type record struct {
 }
 
 func (r *record) kept() bool   { return !r.destroyed && !r.purged }
-func (r *record) usable() bool { return r.kept() && !r.blocked }
+func (r *record) usable() bool { return r.kept() && !r.blocked && !r.lost }
 
 // current reports whether the record can be amended, converted or transferred.
 func (r *record) current() bool { return r.usable() && !r.superseded && !r.version }

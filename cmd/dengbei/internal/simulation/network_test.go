@@ -25,7 +25,7 @@ func networkEvents() []event {
 
 func (w *world) leader() (c *centre) {
 	w.eventually(func() {
-		code, _, _ := strings.Cut(w.superior().status().GetLeader(), "-")
+		code, _, _ := strings.Cut(w.running()[0].status().GetLeader(), "-")
 		c = w.centre(code)
 		expect(c != nil && c.up(), "the network has a leader", "%q", code)
 	})
@@ -46,7 +46,8 @@ func (w *world) partition() {
 	need(w.whole())
 	r, dir := w.newRecord(pick(w, w.units, (*unit).active))
 	voter := pick(w, w.centres, (*centre).votes)
-	minority := oneOf(w, []*centre{voter}, []*centre{r.centre}, []*centre{voter, r.centre})
+	minority := slices.Compact(oneOf(w, []*centre{voter}, []*centre{r.centre}, []*centre{voter, r.centre}))
+	need(2*len(filter(minority, (*centre).votes)) < len(w.voters()))
 	w.lead(voter)
 	w.router.separate(minority...)
 	await, cutOff := w.handIn(r, dir), slices.Contains(minority, r.centre)
@@ -70,7 +71,7 @@ func (w *world) partition() {
 // told: of the lag after a day, and of the unanswered audits after a week.
 func (w *world) silence() {
 	need(w.whole())
-	c := pick(w, w.centres, (*centre).up)
+	c := pick(w, w.centres, w.canSpare)
 	// Nobody gets a credential while her centre or the CA is off.
 	w.replaceCredentials(today().Add(longestPass + 30*day - identity.CredentialLifetime))
 	owners := filter(w.centres, func(o *centre) bool {
@@ -79,9 +80,10 @@ func (w *world) silence() {
 	c.lastID = c.status().GetServerId()
 	w.switchOff(c)
 	c.silent, c.silentAt = true, w.passed
-	w.eventually(w.quiet)
+	w.awaitQuiet()
 	var lagging *centre
-	if units := filter(w.units, (*unit).active); len(units) > 0 && c.holds() {
+	copied := func(u *unit) bool { return u.active() && slices.Contains(u.centre.partners, c) }
+	if units := filter(w.units, copied); len(units) > 0 {
 		u := oneOf(w, units...)
 		w.handIn(w.newRecord(u))()
 		if w.relies(u.centre, c, func(x heldCopy) bool { return x.Sequence < x.Newest }) {
@@ -105,8 +107,8 @@ func (w *world) silence() {
 
 // relies reports whether a holder is to keep an owner's records. Where placement has a choice, the owner must list a copy there that fits.
 func (w *world) relies(owner, holder *centre, fits func(heldCopy) bool) bool {
-	if w.centre(wenzhou) == nil {
-		return holder.holds() && w.hasRecords(owner)
+	if len(owner.partners) <= wantedHolders {
+		return slices.Contains(owner.partners, holder) && w.hasRecords(owner)
 	}
 	return slices.ContainsFunc(owner.copies(), func(x heldCopy) bool { return x.Centre == holder.Code && fits(x) })
 }
@@ -142,7 +144,7 @@ func (w *world) resume(c *centre) {
 	if c.silent {
 		w.restart(c)
 		c.silent, c.remains = false, nil
-		for _, owner := range filter(w.centres, func(o *centre) bool { return o.hasUnits() && c.holds() }) {
+		for _, owner := range w.ownersAt(c) {
 			owner.tolerated = append(owner.tolerated, alarm.Holder)
 		}
 	}
@@ -171,7 +173,7 @@ func (w *world) moveAndInvite() {
 func (w *world) move(c *centre) {
 	ports, err := launch.FreePorts(2)
 	must(err)
-	moved := strings.NewReplacer(c.Config.Peer.Listen, fmt.Sprint("127.0.0.1:", ports[0]), c.Config.Gossip.Listen, fmt.Sprint("127.0.0.1:", ports[1]))
+	moved := strings.NewReplacer(c.Config.Peer.Listen, fmt.Sprint(c.Host, ":", ports[0]), c.Config.Gossip.Listen, fmt.Sprint(c.Host, ":", ports[1]))
 	writeFile(c.File, moved.Replace(readFile(c.File)))
 	c.Config, err = config.Load(c.File)
 	must(err)

@@ -43,9 +43,17 @@ func (w *world) print(p *paper) string {
 	return strings.TrimSpace(text)
 }
 
-// checkPapers prints every paper again. Only a purge changes one: it takes the title out, and leaves the verdicts.
+// isDue reports whether this check prints a paper.
+func (w *world) isDue(p *paper) bool {
+	if !p.records[0].centre.up() || slices.ContainsFunc(p.records, func(r *record) bool { return r.lost }) {
+		return false
+	}
+	return p.text == "" || slices.ContainsFunc(p.records, w.touched.hasRecord)
+}
+
+// checkPapers prints papers again. Only a purge changes one: it takes the title out, and leaves the verdicts.
 func (w *world) checkPapers() {
-	for _, p := range filter(w.papers, func(p *paper) bool { return p.records[0].centre.up() }) {
+	for _, p := range filter(w.papers, w.isDue) {
 		purged := filter(p.records, func(r *record) bool { return r.purged })
 		if slices.ContainsFunc(p.records, func(r *record) bool { return r.blocked && !w.hasPaper(purgeCommand, r.number) }) {
 			w.checkWithheld(p)

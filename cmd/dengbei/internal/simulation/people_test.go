@@ -14,6 +14,8 @@ import (
 	"strings"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/identity"
@@ -40,11 +42,31 @@ func (w *world) newPerson(c *centre) *person {
 
 // firstOfficers notes the initial accounts of a centre, which have just signed in.
 func (w *world) firstOfficers(c *centre) {
+	w.machines++
+	c.enrolled, c.small = w.machines, false
+
 	officer := func(role identity.Role) *person {
 		return &person{w: w, centre: c, target: staff.Target(c.Config, role), password: c.Password, signedIn: today()}
 	}
 	c.operator, c.security, c.auditor = officer(identity.Operator), officer(identity.Security), officer(identity.Auditor)
 	c.registrar, c.custodian = officer(identity.Registrar), officer(identity.Custodian)
+
+	if w.layout.small && c.hasUnits() {
+		w.reduceStaff(c)
+	}
+}
+
+// reduceStaff leaves two people, with the roles that the set-up proposes for them.
+func (w *world) reduceStaff(c *centre) {
+	c.security.do("account staffing small")
+	c.security.do("account roles registrar registrar custodian operator security")
+	c.security.do("account roles operator operator registrar custodian security auditor")
+
+	c.security, c.small = c.registrar, true
+	c.auditor, c.custodian, c.deputy = c.operator, c.operator, c.operator
+	for _, account := range []string{"security", "auditor", "custodian"} {
+		c.operator.do("account close", account)
+	}
 }
 
 // node is the target at the centre's present address.
@@ -79,10 +101,16 @@ func (p *person) signIn() {
 }
 
 func (w *world) command(input string, args ...string) ([]byte, error) {
+	return w.commandOver(nil, input, args)
+}
+
+// commandOver runs a command over an open connection. With nil the command makes its own.
+func (w *world) commandOver(client *rpc.Client, input string, args []string) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(w.ctx, 2**patience)
 	defer cancel()
 	var out bytes.Buffer
-	err := execute(ctx, append(args, "--json"), &term.Console{In: strings.NewReader(input), Out: &out, Err: io.Discard, Env: func(string) string { return "" }})
+	console := &term.Console{In: strings.NewReader(input), Out: &out, Err: io.Discard, Env: func(string) string { return "" }}
+	err := execute(ctx, append(args, "--json"), &cli.App{Console: console, Client: client})
 	return out.Bytes(), err
 }
 
@@ -97,7 +125,7 @@ func (p *person) try(command string, args ...string) ([]byte, error) {
 	}
 	second := p.centre.deputy
 	for _, o := range []*person{p.centre.operator, p.centre.security, p.centre.registrar, p.centre.custodian} {
-		if o != p && strings.Contains(review[1], o.target.Name) {
+		if o != p && (p.centre.small || strings.Contains(review[1], o.target.Name)) {
 			second = o
 		}
 	}
@@ -112,7 +140,8 @@ func (p *person) alone(command string, args []string) ([]byte, error) {
 	p.signIn()
 	line := slices.Concat(strings.Fields(command), args, []string{"--config", p.centre.File, "--credential", p.target.CredentialDir, "--as", p.target.Name})
 	for end := realTime() + *patience; ; time.Sleep(200 * time.Millisecond) {
-		if out, err := p.w.command("", line...); rpc.Reason(err) != "NO_LEADER" || realTime() > end {
+		out, err := p.w.commandOver(p.connect(), "", line)
+		if rpc.Reason(err) != "NO_LEADER" || realTime() > end {
 			return out, err
 		}
 	}
@@ -137,12 +166,26 @@ func ask[T any](p *person, call func(context.Context, *rpc.Client) (T, error)) T
 	p.signIn()
 	ctx, cancel := context.WithTimeout(p.w.ctx, *patience)
 	defer cancel()
-	client, err := rpc.Dial(ctx, p.node())
-	must(err)
-	defer client.Close()
+	client := p.connect()
+	expect(client != nil, "officers' credentials are valid", "%s at %s", p.target.Name, p.centre.Code)
 	reply, err := call(ctx, client)
 	expect(err == nil, "nodes answer", "%s: %v", p.centre.Code, err)
 	return reply
+}
+
+// callByTwo has the operator call a method that only the console offers, and the registrar approve.
+func (c *centre) callByTwo(method string, request, reply proto.Message) {
+	call := func() error {
+		c.operator.signIn()
+		return c.operator.connect().Conn().Invoke(c.operator.w.ctx, method, request, reply)
+	}
+
+	err := call()
+	if review := awaitsReview.FindStringSubmatch(fmt.Sprint(err)); review != nil {
+		c.registrar.do("review approve", review[2])
+		err = call()
+	}
+	expect(err == nil, method+" succeeds", "at %s: %v", c.Code, err)
 }
 
 func (c *centre) status() *nodepb.StatusReply {

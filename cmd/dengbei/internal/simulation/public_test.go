@@ -35,7 +35,7 @@ func (r *record) itemID(f *file) string {
 
 // open tries to open an item in the archive's custody.
 func (w *world) open() {
-	r := pick(w, w.records, func(r *record) bool { return r.inCustody })
+	r := pick(w, w.records, func(r *record) bool { return r.inCustody && !r.lost })
 	f := oneOf(w, filter(r.files, func(f *file) bool { return !f.opened })...)
 	_, err := r.centre.registrar.try("item opening decide opened", r.itemID(f), "--reason", "期满")
 	f.opened = r.current() && !r.tradeSecret && !f.destroyed
@@ -52,7 +52,7 @@ func (w *world) withdrawOpening() {
 
 // checkCatalogues publishes the catalogue of each centre that has records in custody.
 func (w *world) checkCatalogues() {
-	for _, c := range filter(w.centres, (*centre).hasUnits) {
+	for _, c := range filter(w.owners(), w.touched.hasLists) {
 		if !slices.ContainsFunc(w.records, func(r *record) bool { return r.centre == c && r.inCustody }) {
 			continue
 		}
@@ -127,7 +127,7 @@ func (w *world) expectAnswer(want answer, r *record, code, file string) {
 	}
 	expect(got == want, "/verify says how a record stands", "%s with code %q and file %q: %s; want %s", r.number, code, file, got, want)
 	var titles []string
-	if want != noMatch {
+	if want != noMatch && !r.imported {
 		titles = []string{r.title}
 	}
 	expect(slices.Equal(marksOf(page), titles), "/verify shows what the paper does", "%s: %v; want %v", r.number, marksOf(page), titles)
@@ -135,7 +135,9 @@ func (w *world) expectAnswer(want answer, r *record, code, file string) {
 
 // checkAnswers asks about the records whose standing or machine has changed. The page's rate limit does not allow for all.
 func (w *world) checkAnswers() {
-	for _, r := range filter(w.records, func(r *record) bool { return r.centre.up() && r.answered != r.answer() && (!r.usable() || w.stable(r)) }) {
+	for _, r := range filter(w.records, func(r *record) bool {
+		return r.centre.up() && !r.lost && r.answered != r.answer() && (!r.usable() || w.stable(r))
+	}) {
 		if r.code == "" {
 			r.code = r.printedCode()
 		}
@@ -152,7 +154,7 @@ func (w *world) verifyAgain(c *centre) {
 
 // verify asks about an old certificate: with a wrong code, with one of its files, and with a forged file.
 func (w *world) verify() {
-	r := pick(w, w.records, func(r *record) bool { return !r.usable() || w.stable(r) })
+	r := pick(w, w.records, func(r *record) bool { return !r.lost && (!r.usable() || w.stable(r)) })
 	f := oneOf(w, r.files...)
 	digest := func(content string) string { return fmt.Sprintf("sha256:%x", sha256.Sum256([]byte(content))) }
 	w.inTime(time.Minute, func() {

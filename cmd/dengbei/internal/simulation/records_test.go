@@ -35,7 +35,7 @@ func (w *world) newRecord(u *unit) (r *record, dir string) {
 			term = "10年"
 		}
 		if others := filter(w.records, (*record).current); i == 1 && len(others) > 0 && w.oneIn(3) {
-			if shared := oneOf(w, others...).files[0]; !shared.destroyed {
+			if shared := oneOf(w, others...).files[0]; !shared.destroyed && !w.wasPurged(shared) && !shared.hasSecrecyMark() {
 				f.mark = shared.mark
 			}
 		}
@@ -69,13 +69,21 @@ type submitted struct {
 
 // handIn submits a record and has it accepted. The returned function waits for its certificate.
 func (w *world) handIn(r *record, dir string, flags ...string) (await func()) {
-	args := r.submitArgs(dir, flags...)
+	r.deliver(dir, flags...)
+	return w.accept(r)
+}
+
+func (r *record) deliver(dir string, flags ...string) {
+	r.submitted, r.submitter = r.submitArgs(dir, flags...), r.unit
+	r.submission = decode[submitted](r.unit.clerk.do("submit", r.submitted...)).Submissions[0].ID
+}
+
+func (w *world) accept(r *record) (await func()) {
 	r.registered, r.policy = today(), w.policy
-	r.submission = decode[submitted](r.unit.clerk.do("submit", args...)).Submissions[0].ID
 	w.eventually(func() { r.centre.registrar.do("record accept", r.submission) })
 	return func() {
 		w.eventually(func() {
-			s := decode[submitted](r.unit.clerk.do("submit", args...)).Submissions[0].Submission
+			s := decode[submitted](r.unit.clerk.do("submit", r.submitted...)).Submissions[0].Submission
 			expect(s.Published && len(s.Numbers) == 1, "an accepted submission is registered once", "%s: %+v", r.submission, s)
 			r.number = s.Numbers[0]
 		})
@@ -135,18 +143,24 @@ func (w *world) follow(flag string) *record {
 	return old
 }
 
-// amend submits other items in the place of a record's. Those that it leaves out are withdrawn, or the record could not be destroyed.
+// amend submits other items in the place of a record's. The old ones stay in the holdings until they are withdrawn.
 func (w *world) amend() {
 	old := w.follow("--amends")
+	amendment := w.records[len(w.records)-1]
+
 	old.superseded = true
-	_, _ = old.centre.registrar.try("item withdraw", old.number, "--reason", "整批重新移交") // refused if none is left
+	for _, f := range old.files {
+		// An item with the same content is taken for its correction.
+		f.replaced = slices.ContainsFunc(amendment.files, func(other *file) bool { return other.mark == f.mark })
+		old.leftOut = old.leftOut || !f.replaced
+	}
 }
 
 func (w *world) convert() { w.follow("--converts").converted = today() }
 
 // request has every unit of a centre ask for a record. Only the one with the rights gets it.
 func (w *world) request() {
-	r := pick(w, w.records, func(r *record) bool { return !r.usable() || w.stable(r) })
+	r := pick(w, w.records, func(r *record) bool { return !r.lost && (!r.usable() || w.stable(r)) })
 	for _, u := range filter(w.units, func(u *unit) bool { return u.clerk != nil && u.centre == r.centre }) {
 		if u == r.unit && r.usable() && !r.withheld {
 			w.restore(u.clerk, []*record{r})
@@ -162,7 +176,10 @@ func (w *world) request() {
 	}
 }
 
-func transferable(r *record) bool { return r.current() && !r.inTransfer }
+// transferable leaves out a record with a secrecy mark, about which a transfer would ask again.
+func transferable(r *record) bool {
+	return r.current() && !r.inTransfer && !r.imported && !r.files[0].hasSecrecyMark()
+}
 
 func (w *world) signTransfer() {
 	u := pick(w, w.records, func(r *record) bool { return transferable(r) && r.unit.active() }).unit

@@ -16,6 +16,11 @@ func (m *model) gone() map[string][]*record {
 			gone[r.title] = []*record{r}
 		}
 		for _, f := range r.files {
+			for _, title := range f.corrections {
+				if r.purged {
+					gone[title] = []*record{r}
+				}
+			}
 			if f.destroyed || r.purged {
 				gone[f.mark] = append(gone[f.mark], r)
 			} else {
@@ -31,16 +36,31 @@ func (m *model) gone() map[string][]*record {
 
 // checkDeleted searches the disks of the running centres.
 func (w *world) checkDeleted() {
-	gone := w.gone()
-	for _, c := range filter(w.centres, func(c *centre) bool { return c.up() && len(gone) > 0 }) {
+	gone, keptOut := w.gone(), w.keptOut()
+	if len(gone)+len(keptOut) == 0 || !w.touchedDisks() {
+		return
+	}
+
+	for _, c := range w.running() {
 		for mark, paths := range w.marksAt(c) {
 			expect(gone[mark] == nil, "what was destroyed is at no centre", "%s of %v is in %v", mark, numbers(gone[mark]), paths)
+			expect(!slices.Contains(keptOut, mark), staysOut, "%s is in %v", mark, paths)
 		}
 	}
 }
 
+// touchedDisks reports whether the event has deleted something, or could have brought something back.
+func (w *world) touchedDisks() bool {
+	deleted := func(r *record) bool { return r.purged || r.appraised }
+	return w.touched.all || len(w.touched.centres) > 0 || slices.ContainsFunc(w.touched.records, deleted)
+}
+
 // checkRemains searches what no order reaches: silent and closed centres, and carriers. The reports must name each one that has anything left.
 func (w *world) checkRemains() {
+	if !w.touchedDisks() {
+		return
+	}
+
 	gone, named := w.gone(), map[*record][]string{}
 	search := func(place string, marks map[string][]string) {
 		names := func(r *record) bool {
@@ -67,11 +87,12 @@ func (w *world) checkRemains() {
 
 // confirmation is what a report says of one machine.
 type confirmation struct {
-	Centre    string
-	DeletedAt string `json:"deleted_at"`
-	ErasedAt  string `json:"erased_at"`
-	HadFiles  bool   `json:"had_files"`
-	Away      bool
+	Centre     string
+	DeletedAt  string `json:"deleted_at"`
+	ErasedAt   string `json:"erased_at"`
+	HadFiles   bool   `json:"had_files"`
+	Away       bool
+	Incomplete bool
 }
 
 type deletionOrder struct {

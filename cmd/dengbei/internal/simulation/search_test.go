@@ -4,6 +4,7 @@ package simulation
 
 import (
 	"bytes"
+	"crypto/sha256"
 	"io/fs"
 	"iter"
 	"os"
@@ -16,10 +17,7 @@ import (
 	"dengbei/chunkstore/repository"
 )
 
-var (
-	markPattern = regexp.MustCompile(markPrefix + `\d+x`)
-	packPath    = regexp.MustCompile(`^(.*)/data/[0-9a-f]{2}/([0-9a-f]{64})$`)
-)
+var markPattern = regexp.MustCompile(markPrefix + `\d+x`)
 
 // filesBelow yields paths and sizes. It skips what a node removes meanwhile.
 func filesBelow(dir string) iter.Seq2[string, int64] {
@@ -40,6 +38,32 @@ func (w *world) marksAt(c *centre) map[string][]string {
 	return w.marksIn(c.Config.DataDir, w.volumesOf(c))
 }
 
+// storesOf returns the directories that have a centre's repositories.
+func (w *world) storesOf(c *centre) []string {
+	return []string{c.Config.Path("repositories"), c.Config.Path("held"), w.volumesOf(c)}
+}
+
+// packsAt returns the packs that have each mark.
+func (w *world) packsAt(c *centre) map[string][]string {
+	found := map[string][]string{}
+	for _, dir := range w.storesOf(c) {
+		for path := range filesBelow(dir) {
+			if !isPack(path) {
+				continue
+			}
+			for _, mark := range w.marksInPack(path) {
+				found[mark] = append(found[mark], path)
+			}
+		}
+	}
+	return found
+}
+
+func isPack(path string) bool {
+	name := filepath.Base(path)
+	return len(name) == 2*sha256.Size && strings.HasSuffix(path, "/data/"+name[:2]+"/"+name)
+}
+
 // marksIn returns the files that have each mark: as plain bytes, or in a pack, whether or not an index names that.
 func (w *world) marksIn(dirs ...string) map[string][]string {
 	found := map[string][]string{}
@@ -48,7 +72,7 @@ func (w *world) marksIn(dirs ...string) map[string][]string {
 			marks, known := w.packs[filepath.Base(path)]
 			switch {
 			case known, filepath.Base(path) == "reserve":
-			case packPath.MatchString(path):
+			case isPack(path):
 				marks = w.marksInPack(path)
 			default:
 				content, _ := os.ReadFile(path) // a node may have removed it
@@ -74,15 +98,32 @@ func marksOf(content []byte) (marks []string) {
 	return marks
 }
 
-func (w *world) marksInPack(path string) []string {
-	dir := packPath.FindStringSubmatch(path)[1]
-	passwords, _ := filepath.Glob(w.net.Path("centres", "*", "keys", "repository-"+filepath.Base(dir)+".password"))
-	expect(len(passwords) > 0, "every repository has a password at some centre", "%s", dir)
+func (w *world) openRepository(dir string) *repository.Repository {
 	files, err := chunkstore.Open(dir)
 	must(err)
+	id := filepath.Base(dir)
+	if key, known := w.keys[id]; known {
+		repo, err := repository.OpenWithKey(w.ctx, files, key, repository.Options{})
+		must(err)
+		return repo
+	}
+
+	passwords, _ := filepath.Glob(w.net.Path("centres", "*", "keys", "repository-"+id+".password"))
+	expect(len(passwords) > 0, "every repository has a password at some centre", "%s", dir)
 	repo, err := repository.Open(w.ctx, files, strings.TrimSpace(readFile(passwords[0])), repository.Options{})
 	must(err)
-	for e, err := range files.List(w.ctx, chunkstore.Pack) {
+	w.keys[id] = repo.MasterKey()
+	return repo
+}
+
+func (w *world) marksInPack(path string) []string {
+	if marks, known := w.packs[filepath.Base(path)]; known {
+		return marks
+	}
+
+	dir := filepath.Join(path, "../../..")
+	repo := w.openRepository(dir)
+	for e, err := range repo.Files().List(w.ctx, chunkstore.Pack) {
 		must(err)
 		id := e.Name.ID.Hex()
 		if _, known := w.packs[id]; known {

@@ -3,12 +3,15 @@
 package simulation
 
 import (
-	"context"
 	"flag"
 	"fmt"
 	"io"
 	"os"
+	"runtime"
 	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -21,6 +24,7 @@ var (
 	runFor    = flag.Duration("for", 0, "run random histories for so long in place of -histories, and shrink none; the last is cut short")
 	length    = flag.Int("events", 25, "in each random history; ten take a year")
 	without   = flag.String("without", "", "events to leave out of random histories, separated by commas")
+	lanes     = flag.Int("side-by-side", 2*runtime.NumCPU(), "how many random histories run at once")
 	replay    = flag.String("history", "", "steps to replay in place of random histories")
 	shrinkFor = flag.Duration("shrink", 3*time.Minute, "how long a failing history is shrunk")
 	patience  = flag.Duration("patience", 90*time.Second, "how long the network may take to become quiet")
@@ -35,7 +39,7 @@ type event struct {
 
 func events() []event {
 	return slices.Concat(recordEvents(), deletionEvents(), institutionEvents(), machineEvents(), timeEvents(),
-		carrierEvents(), publicEvents(), networkEvents(), lossEvents(), diskEvents())
+		carrierEvents(), publicEvents(), networkEvents(), lossEvents(), diskEvents(), fileEvents(), importEvents(), itemEvents(), guardEvents())
 }
 
 func eventNamed(name string) (event, bool) {
@@ -49,36 +53,67 @@ func eventNamed(name string) (event, bool) {
 
 func needNodes(t *testing.T) {
 	if os.Getenv(network.EnvRun) != "1" {
-		t.Skipf("starts five nodes: set %s=1 to run it", network.EnvRun)
+		t.Skipf("starts up to seven nodes: set %s=1 to run it", network.EnvRun)
 	}
 }
 
 func TestYears(t *testing.T) {
 	needNodes(t)
 	if *replay != "" {
-		simulate(t, mustParse(t, *replay).steps)
+		simulate(t, task{History: *replay})
 		return
 	}
-	counts, end := map[string]int{}, realTime()+*runFor
-	var failed []uint64
-	seed := *firstSeed
-	for ; realTime() < end || *runFor == 0 && seed < *firstSeed+uint64(*histories); seed++ {
-		steps := randomSteps(seed, *length)
-		if *runFor > 0 {
-			steps = steps.until(end)
-		}
-		held := t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			done := simulate(t, steps).done
-			for _, s := range done {
-				counts[s.event]++
+
+	var (
+		began   = realTime()
+		drawn   atomic.Uint64
+		total   tally
+		running sync.WaitGroup
+	)
+	for range *lanes {
+		running.Go(func() {
+			for n := drawn.Add(1); realTime() < began+*runFor || *runFor == 0 && n <= uint64(*histories); n = drawn.Add(1) {
+				next := task{Seed: *firstSeed + n - 1, Events: *length, Without: *without}
+				if *runFor > 0 {
+					next.Until = began + *runFor
+				}
+				t.Run(fmt.Sprint("seed=", next.Seed), func(t *testing.T) { total.add(next.Seed, simulate(t, next)) })
 			}
-			t.Logf("seed %d: %d events", seed, len(done))
 		})
-		if !held {
-			failed = append(failed, seed)
-		}
 	}
-	t.Logf("seeds %d to %d, of which failed: %v\nevents: %v", *firstSeed, seed-1, failed, counts)
+	running.Wait()
+	t.Log(total.report(realTime() - began))
+}
+
+// tally adds up random histories. add is safe for concurrent use.
+type tally struct {
+	mu           sync.Mutex
+	held, failed []uint64 // seeds
+	steps        history
+}
+
+func (t *tally) add(seed uint64, o outcome) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+
+	_, done, _ := parseHistory(o.History) // a process that has crashed reports none
+	t.steps = append(t.steps, done...)
+	if o.Rule == "" {
+		t.held = append(t.held, seed)
+	} else {
+		t.failed = append(t.failed, seed)
+	}
+}
+
+func (t *tally) report(took time.Duration) string {
+	var counts []string
+	for _, e := range events() {
+		counts = append(counts, fmt.Sprint(e.name, " ", len(filter(t.steps, func(s step) bool { return s.event == e.name }))))
+	}
+	slices.Sort(t.held)
+	slices.Sort(t.failed)
+	return fmt.Sprintf("seeds that held: %v\nseeds that failed: %v\n%d events in %v, %.0f an hour\n%s",
+		t.held, t.failed, len(t.steps), took.Round(time.Second), float64(len(t.steps))/took.Hours(), strings.Join(counts, ", "))
 }
 
 // TestKnownHistories replays histories that have found faults. Several are joined, to save starting a network for each.
@@ -86,9 +121,15 @@ func TestKnownHistories(t *testing.T) {
 	replayAll(t, map[string]string{
 		"clock and keys": "version failed-export block unblock rotate-keys submit:2 wrong-year:4 wrong-year:2 months wrong-clock silence submit:3 purge resume",
 		"deletions":      "submit:5 submit:6 submit:7 appraise appraise:1 purge months destroy destroy lose-centre",
-		"amended":        "submit:6 amend appraise",
+		"amended":        "submit:6 amend withdraw-items appraise",
 		"expired form":   "version version days",
 		"mergers":        "submit:3 purge submit:2 submit:3 offline-set:6 offline-set:1 sign-transfer accept-transfer merge-county merge-unit assign-records replace-credential lose-centre close-county carrier block purge",
+
+		"form of a lost record":          "@330282v submit lose-file-everywhere:17 submit-again",
+		"drill of an emptied repository": "@330282v,330000 submit version purge drill",
+		"import started again":           "@330282v import:1 import-again:1 answer-import",
+		"carrier of the successor":       "@330205v,330282 submit submit:1 carrier:1 lose-file-everywhere:23 lose-file-everywhere:17 submit-again purge merge-county close-county",
+		"purged record on a carrier":     "@330282v submit submit:1 carrier lose-file-everywhere:23 submit-again purge:1 lose-centre submit:2 lose-file-everywhere:6",
 	})
 }
 
@@ -97,75 +138,68 @@ func TestRareEvents(t *testing.T) {
 	replayAll(t, map[string]string{
 		"faults":  "hung-leader read-only-volume:1 partition:1 lose-two:3 move-and-invite",
 		"remains": "submit:5 sign-transfer accept-transfer open verify offline-set silence:4 purge",
+
+		"one centre":      "@330282v,small import correct import:1 import:2 answer-import import-again delete-caches lose-centre",
+		"only voter":      "@330282v,330000,guard submit submit:1 purge submit-excluded lose-uncopied submit-again lose-file",
+		"break-in":        "@330000v,330282,guard submit secrecy-question secrecy-question:1 revert give-up submit-again",
+		"unfinished work": "@330000v,330282 seed lose-in-import lose-in-purge lose-in-recovery",
 	})
 }
 
 func replayAll(t *testing.T, histories map[string]string) {
 	needNodes(t)
+	t.Parallel()
 	for name, text := range histories {
 		t.Run(name, func(t *testing.T) {
-			h := mustParse(t, text)
-			if o := simulate(t, h.steps); o.failure == nil && !slices.Equal(o.done, filter(h, func(s step) bool { return o.skipped[s.event] == "" })) {
-				t.Errorf("only these events were possible: %s", o.done)
+			t.Parallel()
+			l, h := mustParse(t, text)
+
+			o := simulate(t, task{History: text})
+			possible := history(filter(h, func(s step) bool { return o.Skipped[s.event] == "" }))
+			if o.Rule == "" && o.History != possible.in(l) {
+				t.Errorf("only these events were possible: %s", o.History)
 			}
 		})
 	}
 }
 
-func mustParse(t *testing.T, text string) history {
-	h, err := parseHistory(text)
+func mustParse(t *testing.T, text string) (layout, history) {
+	l, h, err := parseHistory(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return h
-}
-
-// outcome is how a history went.
-type outcome struct {
-	done    history
-	skipped map[string]string
-	failure *violation
+	return l, h
 }
 
 // simulate runs a history. One that fails is shrunk.
-func simulate(t *testing.T, steps source) outcome {
-	o := run(t.Context(), steps, t.Output())
-	for event, why := range o.skipped {
+func simulate(t *testing.T, what task) outcome {
+	what.Keep = os.Getenv(network.EnvKeep) == "1"
+	o := what.inProcess(t.Context(), t.Output())
+	for event, why := range o.Skipped {
 		t.Run(event, func(t *testing.T) { t.Skip(why) })
 	}
-	if o.failure == nil {
+
+	l, done := mustParse(t, o.History)
+	if o.Rule == "" {
+		t.Logf("%d events held in %s", len(done), l)
 		return o
 	}
-	t.Errorf("%v\nreplay with -run TestYears -history '%s'", o.failure, o.done)
+	t.Errorf("broken: %s: %s\nreplay with -run TestYears -history '%s'", o.Rule, o.Detail, o.History)
+
 	end := realTime() + *shrinkFor
-	short := shrink(o.done, func(h history) history {
-		if realTime() < end && *runFor == 0 {
-			if again := run(t.Context(), h.steps, io.Discard); again.failure != nil && again.failure.rule == o.failure.rule {
-				return again.done
-			}
+	short := shrink(done, func(h history) history {
+		if realTime() >= end || *runFor > 0 {
+			return nil
 		}
-		return nil
+		again := task{History: h.in(l)}.inProcess(t.Context(), io.Discard)
+		if again.Rule != o.Rule {
+			return nil
+		}
+		_, h = mustParse(t, again.History)
+		return h
 	})
-	if len(short) < len(o.done) {
-		t.Errorf("shrunk to -history '%s'", short)
+	if len(short) < len(done) {
+		t.Errorf("shrunk to -history '%s'", short.in(l))
 	}
 	return o
-}
-
-// run takes a new network through the steps, and at the end has all open procedures finished.
-func run(ctx context.Context, steps source, log io.Writer) outcome {
-	w := &world{ctx: ctx, log: log, router: newRouter(), skipped: map[string]string{}}
-	failure := catch(func() {
-		w.found()
-		for s := range steps(w) {
-			w.try(s)
-		}
-		w.finish()
-	})
-	if err := w.close(failure != nil); err != nil && failure != nil {
-		failure = &violation{failure.rule, fmt.Sprintf("%s\nalso: %v", failure.detail, err)}
-	} else if err != nil {
-		failure = &violation{"nodes keep running", err.Error()}
-	}
-	return outcome{w.done, w.skipped, failure}
 }

@@ -25,11 +25,13 @@ func (w *world) pass(d time.Duration) {
 		part := min(d, longestPass)
 		for _, c := range filter(w.centres, func(c *centre) bool { return c.silent && w.passed+part-c.silentAt > longestPass }) {
 			w.resume(c)
-			w.check()
+			w.awaitJobs() // it renews its credentials
+			w.touched.all = true
 		}
-		w.eventually(w.quiet)
+		w.awaitQuiet()
 		w.passed += part
 		clock.pass(part)
+		w.disconnect()
 		w.awaitJobs()
 	}
 	w.replaceExpired()
@@ -40,7 +42,7 @@ func (w *world) awaitJobs() {
 	since := today().Add(-time.Minute).UnixMilli()
 	time.Sleep(300 * time.Millisecond)
 	for _, c := range filter(w.centres, (*centre).up) {
-		w.eventually(func() {
+		w.hourly(func() { // a job that ran during the move waits for another period
 			for _, j := range c.status().GetJobs() {
 				if slices.Contains([]string{"scrub", "drill", "reclaim-space"}, j.GetName()) {
 					expect(max(j.GetLastSuccessMillis(), j.GetLastErrorMillis()) >= since, "jobs run when they are due", "%s at %s", j.GetName(), c.Code)
@@ -48,7 +50,7 @@ func (w *world) awaitJobs() {
 			}
 		})
 	}
-	w.eventually(w.quiet)
+	w.awaitQuiet()
 }
 
 func (w *world) days() { w.pass(time.Duration(4+w.random.IntN(37)) * day) }
@@ -79,7 +81,7 @@ func (w *world) checkSchedules() {
 				ProvenAt           string `json:"proven_at"`
 			}
 		}](c.operator.do("backup holders")).Holders {
-			expect(h.Centre != province || recent(h.ProvenAt), "audits go on", "%+v", h)
+			expect(h.Centre != c.partners[0].Code || recent(h.ProvenAt), "audits go on", "%+v", h)
 		}
 	}
 }
@@ -97,14 +99,17 @@ func (w *world) newYear() {
 func (w *world) setClock(c *centre, by time.Duration) {
 	clock.wrong[1+slices.Index(w.centres, c)].Store(int64(by))
 	c.endSessions()
+	w.disconnect()
 	c.tolerated = append(c.tolerated, alarm.Clock, alarm.Diverged) // a voter rejects entries that are ahead of its clock
 }
 
 // wrongClock gives one node the wrong time zone while a record is registered.
 func (w *world) wrongClock() {
-	need(w.whole())
+	need(w.whole() && len(w.voters()) > 1) // of two clocks, either may be the wrong one
 	r, dir := w.newRecord(pick(w, w.units, (*unit).active))
-	c := pick(w, w.centres, (*centre).up)
+
+	// A voter rejects entries that are ahead of its clock, so its own record would wait.
+	c := pick(w, w.centres, func(c *centre) bool { return w.canSpare(c) && (c != r.centre || !c.votes()) })
 	w.setClock(c, oneOf(w, -8*time.Hour, 8*time.Hour))
 	w.handIn(r, dir)()
 	w.awaitAlarm(c, alarm.Clock)
@@ -114,7 +119,7 @@ func (w *world) wrongClock() {
 // wrongYear lets one node's jobs run on a date that is years ahead. Nothing of that may last once the clock is corrected.
 func (w *world) wrongYear() {
 	need(w.whole())
-	c := pick(w, w.centres, (*centre).up)
+	c := pick(w, w.centres, w.canSpare)
 	w.setClock(c, oneOf(w, year, 5*year/2, 10*year))
 	time.Sleep(2 * time.Second)
 	w.setClock(c, 0)

@@ -14,12 +14,14 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/chunkstore/repository"
 	"dengbei/deploy/e2e/network"
 )
 
 // world is a running network and the model of what must be true in it.
 type world struct {
 	model
+	layout layout
 	ctx    context.Context
 	log    io.Writer
 	dir    string
@@ -30,12 +32,25 @@ type world struct {
 	disk   *faultyDisk         // while one is mounted
 	packs  map[string][]string // the marks in each pack that was searched
 
+	connections map[*person]connection
+	keys        map[string]repository.MasterKey // by repository
+
+	checksAll bool  // after every event
+	touched   scope // by the present event
+
 	random *rand.Rand    // of the present step
 	done   history       // the steps that happened
 	passed time.Duration // by events; unlike the clock, it is the same in every replay
 	serial int
 
 	skipped map[string]string // the events for which this machine lacks the means, and why
+}
+
+func newWorld(ctx context.Context, l layout, log io.Writer) *world {
+	return &world{
+		ctx: ctx, layout: l, log: log, router: newRouter(), random: rand.New(rand.NewPCG(1, 0)),
+		connections: map[*person]connection{}, keys: map[string]repository.MasterKey{}, skipped: map[string]string{},
+	}
 }
 
 // violation ends a history. Events and checks panic with it, so that they read as procedures.
@@ -79,9 +94,11 @@ func filter[T any](all []T, fits func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(all), func(x T) bool { return !fits(x) })
 }
 
-// pick chooses one of those that fit, at a running centre. Without one the event is impossible.
+// pick chooses one of those that fit, at a running centre, and has it checked afterwards. Without one the event is impossible.
 func pick[T located](w *world, all []T, fits func(T) bool) T {
-	return oneOf(w, filter(all, func(x T) bool { return x.place().up() && fits(x) })...)
+	chosen := oneOf(w, filter(all, func(x T) bool { return x.place().up() && fits(x) })...)
+	w.touch(chosen)
+	return chosen
 }
 
 func oneOf[T any](w *world, all ...T) T {
@@ -115,6 +132,7 @@ func writeFile(path, text string) {
 func (w *world) try(s step) {
 	e, _ := eventNamed(s.event)
 	began := realTime()
+	w.touched = scope{}
 	w.random, w.done = rand.New(rand.NewPCG(s.seed, 0)), append(w.done, s)
 	if v := catch(func() { e.run(w) }); v != nil {
 		if v.rule == lacksMeans {
@@ -125,8 +143,12 @@ func (w *world) try(s step) {
 		w.done = w.done[:len(w.done)-1]
 		return
 	}
+
 	ran := realTime()
-	w.check()
+	if w.checksAll || len(w.done)%checkAllEvery == 0 {
+		w.touched.all = true
+	}
+	w.checkTouched()
 	fmt.Fprintf(w.log, "%3d %s %-24s %.1f s, checked in %.1f s\n", len(w.done), today().Format(time.DateOnly), history{s}, (ran - began).Seconds(),
 		(realTime() - ran).Seconds())
 }
@@ -134,19 +156,20 @@ func (w *world) try(s step) {
 // eventually repeats f until it holds. It steps the clock meanwhile, so that nobody waits for periodic jobs.
 func (w *world) eventually(f func()) {
 	end, skip := realTime()+*patience, 15*time.Second
-	tell := realTime() + 10*time.Second
+	tell, told := realTime()+10*time.Second, false
 	for pause, tries := 50*time.Millisecond, 1; ; pause, tries = min(2*pause, time.Second), tries+1 {
 		v := catch(f)
 		if v == nil {
 			return
 		}
+		if !told && realTime() > tell {
+			told = true
+			fmt.Fprintf(w.log, "    waiting until %s: %.300q\n", v.rule, v.detail)
+		}
+
 		// On a busy machine the tries are few, and it takes 40 steps until an hourly job has run twice.
 		if realTime() > end && tries > 40 || realTime() > end+2**patience {
 			panic(v)
-		}
-		if realTime() > tell {
-			fmt.Fprintf(w.log, "    waiting until %s: %.200q\n", v.rule, v.detail)
-			tell = end + 2**patience
 		}
 		if pause >= 200*time.Millisecond {
 			clock.step(skip)
@@ -158,76 +181,28 @@ func (w *world) eventually(f func()) {
 
 // inTime is eventually for what a node measures on the monotonic clock. Moving that disturbs calls, so it lets d pass only every few seconds.
 func (w *world) inTime(d time.Duration, f func()) {
+	w.eventuallyWith(func() { clock.pass(d) }, 4*time.Second, f)
+}
+
+// hourly is eventually for what waits for the next run of an hourly job.
+func (w *world) hourly(f func()) {
+	w.eventuallyWith(func() { clock.step(time.Hour) }, 2*time.Second, f)
+}
+
+func (w *world) eventuallyWith(moveClock func(), every time.Duration, f func()) {
 	last := realTime()
 	w.eventually(func() {
-		if realTime()-last > 4*time.Second {
-			clock.pass(d)
+		if realTime()-last > every {
+			moveClock()
 			last = realTime()
 		}
 		f()
 	})
 }
 
-// The centres. The county and the district have units; the others vote and hold copies.
-const (
-	province = "330000" // has the CA at first
-	hangzhou = "330100"
-	ningbo   = "330200" // above the county and the district
-	county   = "330282"
-	district = "330205" // takes over the county
-	wenzhou  = "330300" // joins later
-)
-
-func (w *world) spec(slot int, code string, longitude, latitude float64) network.Spec {
-	return network.Spec{
-		Code: code, Voter: slot <= 3, Longitude: longitude, Latitude: latitude, Bare: true,
-		Env: []string{fmt.Sprint(envSlot, "=", slot), "GOMAXPROCS=1", "GOGC=300"},
-		More: "accounts: {idle: 2h, session: 24h, password_age: 8760h}\n" +
-			fmt.Sprintf("proxy: %q\ncarriers: {folders: [%q]}\n", w.router.proxyFor(code), filepath.Join(w.dir, "media")),
-	}
-}
-
-// found starts the network, on the same day in every replay.
-func (w *world) found() {
-	clock.step(time.Date(2031, time.March, 3, 9, 0, 0, 0, beijing).Sub(today()))
-	self, err := os.Executable()
-	must(err)
-	w.dir, err = os.MkdirTemp("", "dengbei-years-")
-	must(err)
-	must(os.Mkdir(filepath.Join(w.dir, "office"), 0o700))
-	w.bucket, w.packs = newBucketServer(filepath.Join(w.dir, "volumes")), map[string][]string{}
-	w.net, err = network.Open(w.ctx, network.Programs{Dengbei: self}, []network.Spec{
-		w.spec(1, province, 120.153, 30.267), w.spec(2, hangzhou, 120.209, 30.246), w.spec(3, ningbo, 121.622, 29.860),
-		w.spec(4, county, 121.266, 30.170), w.spec(5, district, 121.555, 29.887),
-	}, w.dir)
-	must(err)
-	for range 2 {
-		key := w.path("officer-key")
-		_, err := w.command("", "escrow", "officer-key", "-o", key)
-		must(err)
-		w.shareKeys = append(w.shareKeys, key)
-	}
-	for _, c := range w.net.Centres {
-		w.addCentre(c)
-	}
-	w.ca = w.centre(province)
-	w.caShares = w.splitKeys(w.ca, "--ca")
-	w.agree(w.centre(province))
-	w.agree(w.centre(hangzhou))
-	for _, code := range []string{county, county, district} {
-		w.newUnit(w.centre(code))
-	}
-	w.fetchPolicy()
-}
-
-func (w *world) fetchPolicy() {
-	w.eventually(w.quiet)
-	w.policy = w.path("policy")
-	w.ca.registrar.do("policy get", "-o", w.policy)
-}
-
-func (w *world) close(failed bool) (err error) {
+func (w *world) close(keep bool) (err error) {
 	defer clock.reset()
+	w.disconnect()
 	if w.disk != nil {
 		w.disk.set(noFault) // a process cannot end during a call that hangs
 	}
@@ -241,7 +216,7 @@ func (w *world) close(failed bool) (err error) {
 	if w.bucket != nil {
 		w.bucket.Close()
 	}
-	if failed && w.log != io.Discard && os.Getenv(network.EnvKeep) == "1" {
+	if keep {
 		fmt.Fprintln(w.log, "the network's directory is kept:", w.dir)
 		return err
 	}

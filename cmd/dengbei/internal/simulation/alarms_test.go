@@ -1,0 +1,96 @@
+//go:build e2e && linux
+
+package simulation
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"dengbei/node/alarm"
+)
+
+// lagPeriod is a little more than the time between two counts of what holders lack.
+const lagPeriod = 6 * time.Minute
+
+type raised struct {
+	ID, Text string
+	Kind     alarm.Kind
+	Times    int // of an incident; 0 for a condition
+}
+
+func (c *centre) alarms() []raised {
+	return decode[struct{ Alarms []raised }](c.operator.do("alarm list")).Alarms
+}
+
+func (w *world) awaitAlarm(c *centre, kind alarm.Kind) {
+	w.eventually(func() { c.expectAlarm(c.alarms(), kind) })
+}
+
+func (c *centre) expectAlarm(all []raised, kind alarm.Kind) {
+	expect(slices.ContainsFunc(all, func(a raised) bool { return a.Kind == kind }), "a cause raises its alarm", "%s at %s", kind, c.Code)
+}
+
+func (c *centre) expectNoCondition(kind alarm.Kind) {
+	for _, a := range c.alarms() {
+		expect(a.Kind != kind || a.Times > 0, "an alarm ends with its cause", "%s at %s: %s", kind, c.Code, a.Text)
+	}
+}
+
+// causes returns the conditions that a centre must report, and those that the model cannot decide.
+func (w *world) causes(c *centre) (certain, possible []alarm.Kind) {
+	if c.draining {
+		certain = append(certain, alarm.Draining)
+	}
+	for _, r := range filter(w.records, func(r *record) bool { return r.centre == c && r.failed && r.usable() }) {
+		if !slices.ContainsFunc(w.laterVersions(r), func(later *record) bool { return !later.failed && later.usable() }) {
+			certain = append(certain, alarm.Version)
+		}
+	}
+
+	if slices.ContainsFunc(w.recordsOf(c), (*record).awaited) {
+		certain = append(certain, alarm.Lost)
+	}
+	if slices.ContainsFunc(w.recordsOf(c), func(r *record) bool { return r.lost }) {
+		possible = append(possible, alarm.Inspection) // when its yearly one is due
+	}
+
+	meetsClass := func(counts func(*centre) bool) bool {
+		holders := filter(c.holders(), counts)
+		return len(holders) >= wantedHolders && slices.ContainsFunc(holders, (*centre).isRemote)
+	}
+	switch {
+	case !w.hasRecords(c):
+	case !meetsClass(func(h *centre) bool { return !slices.Contains(h.lacks, c) }):
+		certain = append(certain, alarm.Shortfall)
+	case !meetsClass(func(h *centre) bool { return !h.draining }): // if the centre has begun another repository since
+		possible = append(possible, alarm.Shortfall)
+	}
+	return certain, possible
+}
+
+// checkAlarms wants an alarm for each cause and a cause for each alarm. It acknowledges the incidents.
+func (w *world) checkAlarms() {
+	for _, c := range filter(w.centres, (*centre).up) {
+		certain, possible := w.causes(c)
+		all := c.alarms()
+		for _, kind := range slices.Concat(certain, c.incidents) {
+			c.expectAlarm(all, kind)
+		}
+		for _, a := range all {
+			// A move of the clock skips the daily audits, so one broken connection looks like months without proof. See checkSchedules.
+			skipped := a.Kind == alarm.Holder && strings.Contains(a.Text, "has not proved for a long time")
+			// Under the guard, a holder is told of orders that wait, which the owner's jobs give by themselves.
+			guarded := a.Kind == alarm.Deletion && w.layout.guard && len(w.ownersAt(c)) > 0 && strings.Contains(a.Text, "unusual amount")
+			expect(skipped || guarded || slices.Contains(slices.Concat(certain, possible, c.incidents, c.tolerated), a.Kind), "an alarm has its cause", "%s at %s: %s", a.Kind, c.Code, a.Text)
+		}
+		for _, a := range filter(all, func(a raised) bool { return a.Times > 0 }) {
+			officer := c.operator
+			if a.Kind.Subject() == alarm.Security {
+				officer = c.auditor
+			}
+			officer.do("alarm acknowledge", a.ID)
+		}
+		c.incidents, c.tolerated = nil, nil
+	}
+}

@@ -1,0 +1,174 @@
+//go:build e2e && linux
+
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+	"slices"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/repository"
+	"dengbei/chunkstore/restore"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+)
+
+// wantedCopies is the number of running holders that must have a centre's records.
+func (c *centre) wantedCopies() int {
+	return min(wantedHolders, len(filter(c.holders(), func(h *centre) bool { return !h.draining })))
+}
+
+// stored reports whether a record's content must be in its repository.
+func (w *world) stored(r *record) bool { return r.kept() && !r.lost && !w.mayExpire(r) }
+
+// checkCopies looks for every kept file in the packs of its centre and of its holders.
+func (w *world) checkCopies() {
+	at := map[string][]*centre{}
+	for _, c := range w.running() {
+		for mark := range w.packsAt(c) {
+			at[mark] = append(at[mark], c)
+		}
+	}
+
+	for _, r := range filter(w.records, w.stored) {
+		for _, f := range r.files {
+			own := slices.Contains(at[f.mark], r.centre) || r.centre.remains[f.mark] != nil
+			held := len(filter(r.centre.holders(), func(h *centre) bool { return slices.Contains(at[f.mark], h) }))
+			expect(f.destroyed || own && held >= r.centre.wantedCopies(), "what is kept has its copies",
+				"%s of %s: at its centre %t, and at %d holders", f.mark, r.number, own, held)
+		}
+	}
+
+	for _, c := range w.owners() {
+		for _, x := range c.copies() {
+			expect(x.Sequence == x.Newest, "holders catch up", "%+v", x)
+		}
+	}
+}
+
+type heldCopy struct {
+	Repository, Centre string
+	Sequence, Newest   uint64
+}
+
+// copies returns those on which a centre counts.
+func (c *centre) copies() []heldCopy {
+	return decode[struct{ Copies []heldCopy }](c.operator.do("backup holders")).Copies
+}
+
+func (c *centre) safety() *nodepb.SafetyReply {
+	return ask(c.operator, func(ctx context.Context, client *rpc.Client) (*nodepb.SafetyReply, error) {
+		return client.Operation.Safety(ctx, &nodepb.SafetyRequest{})
+	})
+}
+
+// shownRecord is what a record's page says of its storage.
+type shownRecord struct {
+	Repository, Snapshot, Path string
+	Lost                       bool
+	Copies                     []struct{ Centre string }
+}
+
+func (r *record) show() shownRecord {
+	return decode[shownRecord](r.centre.registrar.do("record show", r.number))
+}
+
+// countedAt returns the centres at which the record's page or the safety page counts a copy of it.
+func (w *world) countedAt(shown shownRecord, safety *nodepb.SafetyReply) []*centre {
+	var codes []string
+	for _, x := range shown.Copies {
+		codes = append(codes, x.Centre)
+	}
+	for _, x := range safetyOf(safety, shown.Repository).GetStandings() {
+		if x.GetObstacle() == "" {
+			codes = append(codes, x.GetCentre())
+		}
+	}
+	return filter(w.centres, func(c *centre) bool { return slices.Contains(codes, c.Code) })
+}
+
+func safetyOf(safety *nodepb.SafetyReply, id string) *nodepb.RepositorySafety {
+	for _, r := range safety.GetRepositories() {
+		if r.GetRepository() == id {
+			return r
+		}
+	}
+	return nil
+}
+
+// checkCountedCopies reads each record from the disk of each copy that counts, without that centre's node, which would repair it.
+func (w *world) checkCountedCopies() {
+	for _, c := range filter(w.owners(), w.touched.hasLists) {
+		safety, disks := c.safety(), w.newDiskReader()
+		for _, r := range filter(w.recordsOf(c), func(r *record) bool { return w.touched.hasContent(r) && w.stable(r) }) {
+			shown := r.show()
+			disks.expectCopies(r, shown, w.countedAt(shown, safety))
+
+			counted := safetyOf(safety, shown.Repository)
+			expect(int(counted.GetCopies()) >= c.wantedCopies(), "a sound copy counts", "%s: %v", r.number, counted)
+		}
+	}
+}
+
+// diskReader reads records from repositories as they were when it first opened each.
+type diskReader struct {
+	w    *world
+	open map[string]*repository.Repository // by directory
+}
+
+func (w *world) newDiskReader() diskReader { return diskReader{w, map[string]*repository.Repository{}} }
+
+func (d diskReader) expectCopies(r *record, shown shownRecord, at []*centre) {
+	for _, c := range filter(at, (*centre).up) {
+		err := d.read(d.w.repositoryAt(c, shown.Repository), shown)
+		expect(err == nil, "a copy that counts can restore its records", "%s at %s: %v", r.number, c.Code, err)
+	}
+}
+
+// read reads and authenticates all files of a record.
+func (d diskReader) read(dir string, shown shownRecord) error {
+	if dir == "" {
+		return fmt.Errorf("%s: %w", shown.Repository, fs.ErrNotExist)
+	}
+	if d.open[dir] == nil {
+		d.open[dir] = d.w.openRepository(dir)
+	}
+	repo, ctx := d.open[dir], d.w.ctx
+
+	snapshot, err := digest.Parse(shown.Snapshot)
+	must(err)
+	root, err := restore.Find(ctx, repo, snapshot, shown.Path)
+	if err != nil {
+		return err
+	}
+	return restore.Walk(ctx, repo, *root.Subtree, func(_ string, n *repository.Node, err error) error {
+		if err != nil || n.Type != repository.TypeFile {
+			return err
+		}
+		return restore.Dump(ctx, repo, n, io.Discard)
+	})
+}
+
+// repositoryAt returns the directory of a repository at a centre, or nothing.
+func (w *world) repositoryAt(c *centre, id string) string {
+	for _, dir := range w.storesOf(c) {
+		for _, pattern := range []string{id, "*/" + id, "*/*/" + id} {
+			if found, _ := filepath.Glob(filepath.Join(dir, pattern, "config")); len(found) > 0 {
+				return filepath.Dir(found[0])
+			}
+		}
+	}
+	return ""
+}
+
+// drill has a centre get all its records back from its holders.
+func (w *world) drill() {
+	need(w.whole())
+	c := pick(w, w.records, func(r *record) bool { return r.usable() && len(r.centre.holders()) > 0 }).centre
+	need(!slices.ContainsFunc(w.recordsOf(c), func(r *record) bool { return r.blocked && r.kept() })) // no drill reads those
+	c.operator.do("drill run --whole")
+}
