@@ -98,20 +98,27 @@ func (s *Service) deleted(x *registrypb.Release, deletions []*registrypb.Deletio
 		// A later holder, machine or owner answers every order too, and so does a centre that has fetched nothing.
 		owner := d.GetHolder() == x.GetAuthority() && len(history) == 0
 		fetcher := slices.ContainsFunc(fetchers, func(m *registrypb.Member) bool { return registry.MemberID(m) == id })
-		if owner || confirms(d, x, lastToHold(history, x)) || fetcher && d.GetFiles() > 0 || c.GetIncomplete() {
+		held := confirms(d, x, lastToHold(withoutLaterHolders(history, x, fetchers), x))
+		if owner || held || fetcher && d.GetFiles() > 0 || c.GetIncomplete() {
 			out = append(out, c)
 		}
 	}
 	return out, nil
 }
 
+// withoutLaterHolders drops the receipts of a centre that got its agreement only after a destruction. It may sign for an earlier backup,
+// but without the released files. A fetcher's later receipt counts, since it may have overwritten an earlier one.
+func withoutLaterHolders(history []*registrypb.Receipt, x *registrypb.Release, fetchers []*registrypb.Member) []*registrypb.Receipt {
+	return slices.DeleteFunc(slices.Clone(history), func(h *registrypb.Receipt) bool {
+		fetcher := slices.ContainsFunc(fetchers, func(m *registrypb.Member) bool { return m.GetCode() == h.GetHolder() })
+		return storage.IsDestruction(x) && h.GetRegisteredAtMillis() > x.GetReleasedAtMillis() && !fetcher
+	})
+}
+
 // lastToHold returns the serial of a holder's newest machine that has signed for a backup from before an order, or 0.
 func lastToHold(history []*registrypb.Receipt, x *registrypb.Release) (serial uint64) {
 	for _, h := range history {
-		// A new holder that cannot get everything signs for the first backups, without their released files. Whoever may have fetched
-		// those before a destruction is among its fetchers.
-		later := storage.IsDestruction(x) && h.GetVerifiedAtMillis() > x.GetReleasedAtMillis()
-		if h.GetManifestSequence() < x.GetManifestSequence() && !later {
+		if h.GetManifestSequence() < x.GetManifestSequence() {
 			serial = max(serial, h.GetHolderSerial())
 		}
 	}
@@ -143,7 +150,7 @@ func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, del
 		if err != nil {
 			return nil, err
 		}
-		serial := lastToHold(history, x)
+		serial := lastToHold(withoutLaterHolders(history, x, fetchers), x)
 		confirmed := func(d *registrypb.Deletion) bool { return d.GetHolder() == c.GetHolder() && confirms(d, x, serial) }
 		if serial == 0 || slices.ContainsFunc(deletions, confirmed) {
 			continue

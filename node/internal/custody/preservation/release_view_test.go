@@ -25,14 +25,23 @@ func TestOnlyAMachineThatHadTheFilesConfirmsTheirDeletion(t *testing.T) {
 	}
 }
 
-func TestAReceiptAfterAPurgeShowsNoCopyOfItsFiles(t *testing.T) {
+func TestALaterHolderNeverHadPurgedFiles(t *testing.T) {
 	purge := &registrypb.OrderTerms{Reason: registrypb.OrderReason_ORDER_REASON_PURGE, Purge: &registrypb.PurgeTerms{}}
 	order := &registrypb.Release{ManifestSequence: 5, ReleasedAtMillis: 1000, Terms: purge}
+	fetchers := []*registrypb.Member{{Code: "330100"}}
 
-	for signedAt, want := range map[int64]uint64{999: 8, 1001: 0} {
-		history := []*registrypb.Receipt{{ManifestSequence: 1, HolderSerial: 8, VerifiedAtMillis: signedAt}}
-		if got := lastToHold(history, order); got != want {
-			t.Errorf("with a receipt at %d, machine %d had the files; want %d", signedAt, got, want)
+	for _, tt := range []struct {
+		name, holder string
+		signedAt     int64
+		want         uint64
+	}{
+		{"a receipt before the purge", "330300", 999, 8},
+		{"a later holder", "330300", 1001, 0},
+		{"an earlier holder that signs again", "330100", 1001, 8},
+	} {
+		history := []*registrypb.Receipt{{ManifestSequence: 1, Holder: tt.holder, HolderSerial: 8, RegisteredAtMillis: tt.signedAt}}
+		if got := lastToHold(withoutLaterHolders(history, order, fetchers), order); got != tt.want {
+			t.Errorf("%s: machine %d had the files; want %d", tt.name, got, tt.want)
 		}
 	}
 }
