@@ -10,8 +10,8 @@ import (
 
 func deletionEvents() []event {
 	return []event{
-		{"hold", 2, (*world).hold}, {"lift", 2, (*world).lift}, {"appraise", 4, (*world).appraise}, {"destroy", 7, (*world).destroy},
-		{"block", 1, (*world).block}, {"unblock", 1, (*world).unblock}, {"purge", 3, (*world).purge},
+		{"hold", 2, (*world).hold}, {"lift", 4, (*world).lift}, {"appraise", 4, (*world).appraise}, {"destroy", 7, (*world).destroy},
+		{"block", 1, (*world).block}, {"unblock", 4, (*world).unblock}, {"purge", 3, (*world).purge},
 	}
 }
 

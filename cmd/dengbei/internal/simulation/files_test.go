@@ -20,7 +20,7 @@ import (
 func fileEvents() []event {
 	return []event{
 		{"rot", 2, (*world).rot}, {"lose-file", 2, (*world).loseFile}, {"lose-file-everywhere", 4, (*world).loseFileEverywhere},
-		{"submit-again", 6, (*world).submitAgain}, {"give-up", 1, (*world).giveUp},
+		{"submit-again", 6, (*world).submitAgain}, {"give-up", 3, (*world).giveUp},
 		{"delete-caches", 2, (*world).deleteCaches}, {"drill", 1, (*world).drill},
 	}
 }
@@ -105,10 +105,7 @@ func (w *world) proveCopies(c *centre) {
 	w.hourly(func() {
 		_, err := c.operator.try("drill run") // it is incomplete without holders
 		for _, r := range c.safety().GetRepositories() {
-			for _, x := range r.GetStandings() {
-				failed := x.GetObstacle() == "failed" || x.GetObstacle() == "doubted"
-				expect(!failed || !w.centre(x.GetCentre()).up(), "a repaired copy counts again", "%s: %v: %v", r.GetRepository(), x, err)
-			}
+			expect(int(r.GetCopies()) >= c.wantedCopies(), "a repaired copy counts again", "%v: %v", r, err)
 		}
 	})
 }

@@ -124,6 +124,7 @@ func (w *world) revert() {
 	w.enrol(c, token)
 	w.recoverCentre(c, recoveryPlan{mayLose: []*record{late}})
 	w.awaitVotes()
+	late.reverted = true
 	expect(late.lost, "a record of a break-in counts as lost", "%s", late.number)
 
 	_, err := c.custodian.try("restore", "--use", approval, "--target", w.path("restored"), "--policy", wanted.policy)

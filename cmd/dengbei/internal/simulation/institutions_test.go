@@ -15,7 +15,7 @@ import (
 func institutionEvents() []event {
 	return []event{
 		{"add-unit", 2, withCA((*world).addUnit)}, {"rename-unit", 2, (*world).renameUnit}, {"merge-unit", 2, withCA((*world).mergeUnit)}, {"end-unit", 1, (*world).endUnit},
-		{"rename-county", 1, withCA((*world).renameCounty)}, {"merge-county", 2, withCA((*world).mergeCounty)}, {"close-county", 5, (*world).closeCounty},
+		{"rename-county", 1, withCA((*world).renameCounty)}, {"merge-county", 3, withCA((*world).mergeCounty)}, {"close-county", 9, (*world).closeCounty},
 		{"assign-records", 9, (*world).assignRecords}, {"archive-records", 6, (*world).archiveRecords},
 		{"replace-officer", 2, withCA((*world).replaceOfficer)}, {"replace-credential", 1, withCA((*world).replaceCredential)},
 		{"rotate-keys", 3, (*world).rotateKeys}, {"retire-keys", 2, (*world).retireKeys}, {"rotate-ca", 1, withCA((*world).rotateCA)},

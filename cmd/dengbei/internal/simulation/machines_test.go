@@ -7,6 +7,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"time"
 
 	"dengbei/node/alarm"
@@ -17,13 +18,19 @@ func machineEvents() []event {
 	return []event{
 		{"kill", 3, (*world).kill}, {"add-holder", 1, (*world).addHolder}, {"drain-holder", 1, (*world).drainHolder},
 		{"add-volume", 1, (*world).addVolume}, {"add-bucket", 2, (*world).addBucket},
-		{"full-disk", 1, (*world).fullDisk}, {"full-bucket", 2, (*world).fullBucket},
+		{"full-disk", 1, (*world).fullDisk}, {"full-bucket", 4, (*world).fullBucket},
 	}
 }
 
 func (w *world) start(c *centre) {
 	err := c.Serve(w.ctx)
 	expect(err == nil, "a node starts", "%v", err)
+}
+
+// stop ends a node as an operator does. Commands on its data directory then see all that it has applied.
+func (w *world) stop(c *centre) {
+	must(syscall.Kill(c.PID(), syscall.SIGTERM))
+	w.eventually(func() { expect(!c.Running(), "a node stops when it is told to", "%s", c.Code) })
 }
 
 func (w *world) restart(c *centre) {

@@ -176,6 +176,7 @@ type record struct {
 	submitter *unit
 
 	lost, givenUp bool
+	reverted      bool // holders keep what they got of it, and no order names that
 	leftOut       bool // superseded, while its items stay in the holdings
 
 	checked string // its fingerprint at the last check

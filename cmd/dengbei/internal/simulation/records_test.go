@@ -12,8 +12,8 @@ import (
 
 func recordEvents() []event {
 	return []event{
-		{"submit", 9, (*world).submit}, {"version", 5, (*world).version}, {"failed-export", 3, (*world).failedExport},
-		{"confirm-version", 1, (*world).confirmVersion},
+		{"submit", 9, (*world).submit}, {"version", 5, (*world).version}, {"failed-export", 5, (*world).failedExport},
+		{"confirm-version", 8, (*world).confirmVersion},
 		{"amend", 2, (*world).amend}, {"convert", 2, (*world).convert}, {"request", 3, (*world).request},
 		{"sign-transfer", 3, (*world).signTransfer}, {"accept-transfer", 9, (*world).acceptTransfer},
 	}

@@ -161,9 +161,9 @@ func (w *world) takeCA(c *centre, from ...string) {
 
 // recoverCA takes the CA from its shares, and replaces it.
 func (w *world) recoverCA(c *centre) {
-	must(c.End())
+	w.stop(c)
 	w.takeCA(c, append(shareArgs("--share", w.caShares), w.unlockArgs(w.caShares...)...)...)
-	w.restart(c)
+	w.start(c)
 	w.eventually(func() {
 		_, err := os.Stat(c.Config.Path("ca", "taken"))
 		expect(errors.Is(err, fs.ErrNotExist), "the network learns where its CA is", "%s", c.Code)

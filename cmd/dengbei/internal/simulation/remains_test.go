@@ -43,7 +43,10 @@ func (w *world) checkDeleted() {
 
 	for _, c := range w.running() {
 		for mark, paths := range w.marksAt(c) {
-			expect(gone[mark] == nil, "what was destroyed is at no centre", "%s of %v is in %v", mark, numbers(gone[mark]), paths)
+			named := func(r *record) bool {
+				return r.reverted && (!r.centre.up() || slices.Contains(w.unconfirmed(r), c.status().GetServerId()))
+			}
+			expect(gone[mark] == nil || slices.ContainsFunc(gone[mark], named), "what was destroyed is at no centre", "%s of %v is in %v", mark, numbers(gone[mark]), paths)
 			expect(!slices.Contains(keptOut, mark), staysOut, "%s is in %v", mark, paths)
 		}
 	}

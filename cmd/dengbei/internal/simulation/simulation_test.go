@@ -11,9 +11,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
+
+	"golang.org/x/sync/semaphore"
 
 	"dengbei/deploy/e2e/network"
 )
@@ -24,7 +25,7 @@ var (
 	runFor    = flag.Duration("for", 0, "run random histories for so long in place of -histories, and shrink none; the last is cut short")
 	length    = flag.Int("events", 25, "in each random history; ten take a year")
 	without   = flag.String("without", "", "events to leave out of random histories, separated by commas")
-	lanes     = flag.Int("side-by-side", 2*runtime.NumCPU(), "how many random histories run at once")
+	processes = flag.Int64("processes", 10*int64(runtime.NumCPU()), "of the random histories that run at once; each has one, and one for each centre")
 	replay    = flag.String("history", "", "steps to replay in place of random histories")
 	shrinkFor = flag.Duration("shrink", 3*time.Minute, "how long a failing history is shrunk")
 	patience  = flag.Duration("patience", 90*time.Second, "how long the network may take to become quiet")
@@ -64,21 +65,24 @@ func TestYears(t *testing.T) {
 		return
 	}
 
-	var (
-		began   = realTime()
-		drawn   atomic.Uint64
-		total   tally
-		running sync.WaitGroup
-	)
-	for range *lanes {
+	// Idle nodes use the CPU too, so the limit is on processes and not on histories.
+	free, began := semaphore.NewWeighted(max(*processes, 1)), realTime()
+	var total tally
+	var running sync.WaitGroup
+
+	for seed := *firstSeed; *runFor > 0 || seed < *firstSeed+uint64(*histories); seed++ {
+		next := task{Seed: seed, Events: *length, Without: *without}
+		if *runFor > 0 {
+			next.Until = began + *runFor
+		}
+
+		needed := max(1, min(*processes, int64(1+len(randomLayout(seed).codes))))
+		if free.Acquire(t.Context(), needed) != nil || *runFor > 0 && realTime() > next.Until {
+			break
+		}
 		running.Go(func() {
-			for n := drawn.Add(1); realTime() < began+*runFor || *runFor == 0 && n <= uint64(*histories); n = drawn.Add(1) {
-				next := task{Seed: *firstSeed + n - 1, Events: *length, Without: *without}
-				if *runFor > 0 {
-					next.Until = began + *runFor
-				}
-				t.Run(fmt.Sprint("seed=", next.Seed), func(t *testing.T) { total.add(next.Seed, simulate(t, next)) })
-			}
+			defer free.Release(needed)
+			t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) { total.add(seed, simulate(t, next)) })
 		})
 	}
 	running.Wait()
@@ -139,10 +143,11 @@ func TestRareEvents(t *testing.T) {
 		"faults":  "hung-leader read-only-volume:1 partition:1 lose-two:3 move-and-invite",
 		"remains": "submit:5 sign-transfer accept-transfer open verify offline-set silence:4 purge",
 
-		"one centre":      "@330282v,small import correct import:1 import:2 answer-import import-again delete-caches lose-centre",
-		"only voter":      "@330282v,330000,guard submit submit:1 purge submit-excluded lose-uncopied submit-again lose-file",
-		"break-in":        "@330000v,330282,guard submit secrecy-question secrecy-question:1 revert give-up submit-again",
-		"unfinished work": "@330000v,330282 seed lose-in-import lose-in-purge lose-in-recovery",
+		"one centre":           "@330282v,small import correct import:1 import:2 answer-import import-again delete-caches lose-centre",
+		"only voter":           "@330282v,330000,guard submit submit:1 purge submit-excluded lose-uncopied submit-again lose-file",
+		"break-in":             "@330000v,330282,guard submit secrecy-question secrecy-question:1 revert give-up submit-again",
+		"purge after a revert": "@330000v,330282,guard submit:2 revert:1 unblock submit-again purge:1",
+		"unfinished work":      "@330000v,330282 seed lose-in-import lose-in-purge lose-in-recovery",
 	})
 }
 

@@ -57,7 +57,7 @@ func (w *world) days() { w.pass(time.Duration(4+w.random.IntN(37)) * day) }
 
 func (w *world) months() {
 	w.pass(time.Duration(120+w.random.IntN(181)) * day)
-	w.eventually(w.checkSchedules)
+	w.hourly(w.checkSchedules)
 }
 
 // checkSchedules wants the repositories scrubbed, and their copies audited, now that their periods have passed.
