@@ -7,8 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"os/signal"
 	"slices"
 	"strconv"
+	"syscall"
 	"testing"
 
 	"github.com/spf13/cobra"
@@ -66,7 +68,10 @@ func runProgram() error {
 		return err
 	}
 	useCheapCrypto()
-	return execute(context.Background(), os.Args[1:], &cli.App{Console: &term.Console{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Env: os.Getenv}})
+
+	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
+	defer stop()
+	return execute(ctx, os.Args[1:], &cli.App{Console: &term.Console{In: os.Stdin, Out: os.Stdout, Err: os.Stderr, Env: os.Getenv}})
 }
 
 // execute runs a command line in this process, which takes a tenth of the time of starting one.
