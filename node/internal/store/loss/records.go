@@ -124,7 +124,8 @@ func (r *round) mark(verdicts []verdict) error {
 	return nil
 }
 
-// declareUnopenable registers the records of a repository whose password is lost. Holders have its files, and nobody can read them.
+// declareUnopenable registers the records of a repository that nobody can read, although no file is missing: its password is lost, or a
+// revert has left it no manifest.
 func (r *round) declareUnopenable(ctx context.Context) error {
 	lost, err := r.lostRecords()
 	if err != nil {

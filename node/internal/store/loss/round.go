@@ -47,12 +47,12 @@ type round struct {
 
 // run reports whether another round has more to register.
 func (r *round) run(ctx context.Context) (more bool, err error) {
-	if err := r.load(ctx); err != nil || r.head == nil {
+	if err := r.load(ctx); err != nil {
 		return false, err
 	}
 	if lost, err := r.Repositories.KeyLost(r.id); err != nil {
 		return false, err
-	} else if lost {
+	} else if lost || r.head == nil {
 		return false, r.declareUnopenable(ctx)
 	}
 
