@@ -130,9 +130,12 @@ func (f *checkFindings) Send(r *nodepb.CheckReply) error {
 	return nil
 }
 
-func (d *damagedNetwork) checks(t *testing.T) {
-	found := &checkFindings{Checks: servicetest.Checks{Ctx: d.Caller(t, "wang", identity.Custodian)}}
-	if err := (offsite.BackupsServer{Service: d.services.Offsite}).Check(&nodepb.CheckRequest{ReadData: true}, found); err != nil || len(found.all) > 0 {
+func (d *damagedNetwork) checks(t *testing.T) { d.wantCleanCheck(t) }
+
+func (w *orderNetwork) wantCleanCheck(t *testing.T) {
+	t.Helper()
+	found := &checkFindings{Checks: servicetest.Checks{Ctx: w.Caller(t, "wang", identity.Custodian)}}
+	if err := (offsite.BackupsServer{Service: w.services.Offsite}).Check(&nodepb.CheckRequest{ReadData: true}, found); err != nil || len(found.all) > 0 {
 		t.Errorf("the check finds %q, %v; want nothing new", found.all, err)
 	}
 }

@@ -317,3 +317,22 @@ func TestCarrierMakesALostRecordWhole(t *testing.T) {
 		})
 	}
 }
+
+// The index that was rebuilt lists the same packs as the one that turns up.
+func TestCheckPassesWhenALostIndexIsBack(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	_, rec := w.submitted(t, "its index goes missing")
+	name, _ := w.fileOf(t, rec, lossKind{name: "index"})
+	path := w.pathOf(t, rec.GetRepository(), name)
+	content, err := os.ReadFile(path)
+	fixture.Must(t, err)
+
+	spoil(t, rec, lossKind{name: "index"}, w.Node)
+	w.notice(t, rec)
+	fixture.Must(t, os.WriteFile(path, content, 0o400))
+	w.base.Repos.Forget(rec.GetRepository())
+	fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
+
+	w.wantCleanCheck(t)
+}

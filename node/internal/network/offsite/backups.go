@@ -166,6 +166,9 @@ func (s BackupsServer) Check(req *nodepb.CheckRequest, replies nodepb.Backups_Ch
 				s.log.Warn("a pack is in no index, and only takes room", "repository", r.GetId(), "file", f.Name.String())
 				continue
 			}
+			if f.Harmless && errors.Is(f.Err, check.ErrRepeated) { // a lost index has turned up, or was rebuilt by two attempts
+				continue
+			}
 			if s.repos.LacksOnlyDestroyed(r.GetId(), f) {
 				continue
 			}
