@@ -78,11 +78,12 @@ func (w *world) checkAlarms() {
 			c.expectAlarm(all, kind)
 		}
 		for _, a := range all {
-			// A move of the clock skips the daily audits, so one broken connection looks like months without proof. See checkSchedules.
+			// A move of the clock skips the daily audits, so one broken connection looks like months without proof. See checkAudits.
 			skipped := a.Kind == alarm.Holder && strings.Contains(a.Text, "has not proved for a long time")
 			// Under the guard, a holder is told of orders that wait, which the owner's jobs give by themselves.
 			guarded := a.Kind == alarm.Deletion && w.layout.guard && len(w.ownersAt(c)) > 0 && strings.Contains(a.Text, "unusual amount")
-			expect(skipped || guarded || slices.Contains(slices.Concat(certain, possible, c.incidents, c.tolerated), a.Kind), "an alarm has its cause", "%s at %s: %s", a.Kind, c.Code, a.Text)
+			caused := c.cause != "" && a.Times > 0 && strings.Contains(a.Text, c.cause)
+			expect(skipped || guarded || caused || slices.Contains(slices.Concat(certain, possible, c.incidents, c.tolerated), a.Kind), "an alarm has its cause", "%s at %s: %s", a.Kind, c.Code, a.Text)
 		}
 		for _, a := range filter(all, func(a raised) bool { return a.Times > 0 }) {
 			officer := c.operator
@@ -91,6 +92,6 @@ func (w *world) checkAlarms() {
 			}
 			officer.do("alarm acknowledge", a.ID)
 		}
-		c.incidents, c.tolerated = nil, nil
+		c.incidents, c.tolerated, c.cause = nil, nil, ""
 	}
 }

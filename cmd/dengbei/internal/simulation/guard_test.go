@@ -63,12 +63,15 @@ func (w *world) agreeToRequests() {
 	}
 }
 
+// askAgain is a little more than the time after which an owner repeats a request, which a guardian's new machine does not have.
+const askAgain = 11 * time.Minute
+
 // awaitOrder takes an approved purge past the guard.
 func (w *world) awaitOrder(r *record) {
 	if !w.layout.guard {
 		return
 	}
-	w.eventually(func() {
+	w.inTime(askAgain, func() {
 		w.agreeToRequests()
 		out := r.centre.registrar.do(purgeCommand, r.number)
 		expect(slices.Contains([]string{"ordered", "open", "done"}, decode[struct{ State string }](out).State), "an agreed purge is ordered", "%s", out)

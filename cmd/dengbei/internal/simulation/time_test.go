@@ -53,19 +53,24 @@ func (w *world) awaitJobs() {
 	w.awaitQuiet()
 }
 
-func (w *world) days() { w.pass(time.Duration(4+w.random.IntN(37)) * day) }
+func (w *world) days() {
+	w.pass(time.Duration(4+w.random.IntN(37)) * day)
+	w.hourly(w.checkAudits)
+}
 
 func (w *world) months() {
 	w.pass(time.Duration(120+w.random.IntN(181)) * day)
-	w.hourly(w.checkSchedules)
+	w.hourly(w.checkScrubs)
+	w.hourly(w.checkAudits)
 }
 
-// checkSchedules wants the repositories scrubbed, and their copies audited, now that their periods have passed.
-func (w *world) checkSchedules() {
-	recent := func(at string) bool {
-		t, err := time.Parse(time.RFC3339, at)
-		return err == nil && today().Sub(t).Abs() < day
-	}
+func recent(at string) bool {
+	t, err := time.Parse(time.RFC3339, at)
+	return err == nil && today().Sub(t).Abs() < day
+}
+
+// checkScrubs wants the repositories scrubbed, now that their periods have passed.
+func (w *world) checkScrubs() {
 	for _, c := range filter(w.centres, (*centre).hasUnits) {
 		for _, r := range decode[struct {
 			Repositories []struct {
@@ -75,13 +80,20 @@ func (w *world) checkSchedules() {
 		}](c.operator.do("backup list")).Repositories {
 			expect(r.ReadAt == "" || recent(r.ReadAt), "scrubs go on", "%+v", r) // the first period begins when the scrub first sees it
 		}
+	}
+}
+
+// checkAudits wants the copies at all running holders audited. A move of the clock skips the daily audits, so a fault before the next
+// one would look like weeks without proof.
+func (w *world) checkAudits() {
+	for _, c := range filter(w.centres, (*centre).hasUnits) {
 		for _, h := range decode[struct {
 			Holders []struct {
 				Repository, Centre string
 				ProvenAt           string `json:"proven_at"`
 			}
 		}](c.operator.do("backup holders")).Holders {
-			expect(h.Centre != c.partners[0].Code || recent(h.ProvenAt), "audits go on", "%+v", h)
+			expect(!w.centre(h.Centre).up() || recent(h.ProvenAt), "audits go on", "%+v", h)
 		}
 	}
 }

@@ -154,13 +154,20 @@ func (w *world) try(s step) {
 }
 
 // eventually repeats f until it holds. It steps the clock meanwhile, so that nobody waits for periodic jobs.
+//
+// It fails with the violation that it saw most often. The last one may only be an effect of moving the clock.
 func (w *world) eventually(f func()) {
 	end, skip := realTime()+*patience, 15*time.Second
 	tell, told := realTime()+10*time.Second, false
+	seen, commonest := map[violation]int{}, violation{}
+
 	for pause, tries := 50*time.Millisecond, 1; ; pause, tries = min(2*pause, time.Second), tries+1 {
 		v := catch(f)
 		if v == nil {
 			return
+		}
+		if seen[*v]++; seen[*v] >= seen[commonest] {
+			commonest = *v
 		}
 		if !told && realTime() > tell {
 			told = true
@@ -169,7 +176,8 @@ func (w *world) eventually(f func()) {
 
 		// On a busy machine the tries are few, and it takes 40 steps until an hourly job has run twice.
 		if realTime() > end && tries > 40 || realTime() > end+2**patience {
-			panic(v)
+			fmt.Fprintf(w.log, "    the last of %d tries broke: %s: %.300q\n", tries, v.rule, v.detail)
+			panic(&commonest)
 		}
 		if pause >= 200*time.Millisecond {
 			clock.step(skip)
