@@ -84,6 +84,16 @@ func TestOnlyWhatIsOnTheOrderIsDestroyed(t *testing.T) {
 		}
 	}
 
+	// Neither that attempt nor one beside a kept record counts as a restore of it.
+	c.Restored(t, c.Caller(t, "custodian", identity.Custodian), &nodepb.RestoreRequest{
+		Selection: &nodepb.Selection{Numbers: []string{stays[0].GetNumber(), gone[0].GetNumber()}},
+	})
+	_, err := c.Outbox.Some(t.Context())
+	must(t, err)
+	must(t, c.Ledger.State().RecordEvents(gone[0].GetSeq(), []life.Event{life.Restored}, func(e *registrypb.Event) {
+		t.Errorf("a destroyed record is called restored: %v", e)
+	}))
+
 	// Record and certificate stay, and anybody can be shown what became of it.
 	c.Certify(t)
 	show := &nodepb.ShowRecordRequest{Number: gone[0].GetNumber(), Events: 100}

@@ -302,10 +302,12 @@ func (s *Service) begin(ctx context.Context, req *nodepb.RestoreRequest, g *gran
 		return nil, err
 	}
 	r := &registrypb.Restore{Id: ledger.NewDatedID(time.Now()), Centre: s.cfg.Centre, Drill: req.GetDrill(), BeganAtMillis: time.Now().UnixMilli()}
-	if len(found.records) <= registry.MaxRestoredRecords {
-		r.Records = found.records
-	}
 	var err error
+	if len(found.records) <= registry.MaxRestoredRecords {
+		if r.Records, err = s.withoutDestroyed(found.records); err != nil {
+			return nil, err
+		}
+	}
 	r.Order, err = s.keys.SealHidden(s.ledger.State(), keyring.Hidden{Fields: map[string]string{
 		ledger.EventBy: g.by, ledger.EventNote: g.note, sealedSelected: found.of(g), sealedLogSize: strconv.FormatUint(size, 10),
 	}})
@@ -321,6 +323,28 @@ func (s *Service) begin(ctx context.Context, req *nodepb.RestoreRequest, g *gran
 	}
 	_, err = s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutRestore{PutRestore: r}})
 	return r, err
+}
+
+// withoutDestroyed leaves out the records of which a restore can give out nothing: a certificate of destruction counts the restores
+// of each. If none is left, it returns the reason.
+func (s *Service) withoutDestroyed(selected []uint64) (kept []uint64, reason error) {
+	for _, seq := range selected {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		if err != nil {
+			return nil, err
+		}
+
+		if err := storage.NotDestroyed(rec); err != nil {
+			reason = cmp.Or(reason, err)
+		} else {
+			kept = append(kept, seq)
+		}
+	}
+
+	if len(kept) == 0 {
+		return nil, reason
+	}
+	return kept, nil
 }
 
 // underway returns a restore of the caller that nobody has confirmed yet, with its order.
