@@ -15,10 +15,9 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/rpc"
-	"dengbei/registry"
 	"dengbei/registry/item"
 )
 
@@ -78,7 +77,7 @@ func (s *Service) plan(ctx context.Context, t *task) error {
 		})
 	case t.current().unattended(), errors.Is(err, errOutdated):
 		return err
-	case errors.Is(err, rpc.ErrNoLeader), errors.Is(err, rpc.ErrOutcomeUnknown), errors.Is(err, registry.ErrClosed): // staff have nothing to correct
+	case ledger.Unavailable(err): // staff have nothing to correct
 		return err
 	}
 	return t.updateFor(ctx, func(st *state) { st.Outcome.Failure = message.Of(err) })

@@ -2,7 +2,6 @@ package opening
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -174,7 +173,7 @@ func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest
 	if quorum {
 		err = s.register(ctx, commands)
 	}
-	if errors.Is(err, rpc.ErrNoLeader) || errors.Is(err, rpc.ErrOutcomeUnknown) {
+	if ledger.Unavailable(err) {
 		reply.Pending, err = true, nil
 	}
 	return reply, err

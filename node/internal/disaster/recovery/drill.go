@@ -29,7 +29,6 @@ import (
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
-	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/drill"
 	"dengbei/registry/fournature"
@@ -107,7 +106,7 @@ func (s *Service) DrillDue(ctx context.Context, now time.Time) error {
 // hold up the next drill.
 func (s *Service) reportDrill(ctx context.Context, r *drill.Report) bool {
 	_, err := s.registerDrill(ctx, r)
-	if ctx.Err() != nil || errors.Is(err, rpc.ErrNoLeader) || errors.Is(err, rpc.ErrOutcomeUnknown) {
+	if ctx.Err() != nil || ledger.Unavailable(err) {
 		s.log.Warn("the report of a drill waits for the registry", "drill", r.ID, "err", err)
 		return false
 	}

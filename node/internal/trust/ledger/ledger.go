@@ -33,6 +33,11 @@ const fullEntryBytes = 8 << 10
 // ProposeTimeout bounds one proposal, forwarded or not.
 const ProposeTimeout = 30 * time.Second
 
+// Unavailable reports whether an error says only that the registry cannot be reached now, so that the same call may be retried.
+func Unavailable(err error) bool {
+	return errors.Is(err, rpc.ErrNoLeader) || errors.Is(err, rpc.ErrOutcomeUnknown) || errors.Is(err, registry.ErrClosed)
+}
+
 // Ledger is this node's way to the registry: it proposes commands, here or at the leader, and reads the replica.
 type Ledger struct {
 	raft  *consensus.Raft
