@@ -86,12 +86,23 @@ func (w *world) checkAlarms() {
 			expect(skipped || guarded || caused || slices.Contains(slices.Concat(certain, possible, c.incidents, c.tolerated), a.Kind), "an alarm has its cause", "%s at %s: %s", a.Kind, c.Code, a.Text)
 		}
 		for _, a := range filter(all, func(a raised) bool { return a.Times > 0 }) {
-			officer := c.operator
-			if a.Kind.Subject() == alarm.Security {
-				officer = c.auditor
-			}
-			officer.do("alarm acknowledge", a.ID)
+			c.acknowledge(a)
 		}
 		c.incidents, c.tolerated, c.cause = nil, nil, ""
+	}
+}
+
+// acknowledge ends an incident. One about security takes the auditor, or both officers of a small archive.
+func (c *centre) acknowledge(a raised) {
+	officers := []*person{c.operator}
+	if a.Kind.Subject() == alarm.Security {
+		officers = []*person{c.auditor}
+		if c.small {
+			officers = append(officers, c.registrar)
+		}
+	}
+
+	for _, p := range officers {
+		p.do("alarm acknowledge", a.ID)
 	}
 }
