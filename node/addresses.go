@@ -2,6 +2,7 @@ package node
 
 import (
 	"net"
+	"slices"
 	"time"
 
 	"dengbei/node/config"
@@ -23,6 +24,16 @@ func (n *Node) restartWith(next config.Config) {
 	if n.next.Swap(&next) == nil {
 		time.AfterFunc(3*time.Second, func() { close(n.restart) })
 	}
+}
+
+// configInForce returns the configuration of this run with what was reloaded or added since it began.
+func (n *Node) configInForce() config.Config {
+	cfg := n.cfg.Current()
+	if n.base.VolumeSet != nil { // else the start has failed before them
+		undescribed := func(v config.Volume) bool { return v.Location() == "" } // only the node's own state names it
+		cfg.Volumes = slices.DeleteFunc(n.base.VolumeSet.Configured(), undescribed)
+	}
+	return cfg
 }
 
 // withConsoleChanges adds to a configuration what the console has put in force since it was read.

@@ -67,7 +67,7 @@ func run(ctx context.Context, cfg config.Config, web net.Listener, shares replac
 				return err
 			case next != nil:
 				log.Info("the node starts again with its changed configuration", "err", err)
-				previous, cfg = new(n.cfg.Current()), *next
+				previous, cfg = new(n.configInForce()), *next
 			default:
 				log.Error("the node cannot start with its changed configuration, and goes on with the one before", "err", err)
 				previous, cfg = nil, withConsoleChanges(*previous)
@@ -85,7 +85,7 @@ func run(ctx context.Context, cfg config.Config, web net.Listener, shares replac
 		if err := replica.Rebuild(cfg, damage.Applied, registry.Options{Level: cfg.Level, AwaitRoom: n.awaitRoom, Unwritable: exitUnwritable, Halted: exit}); err != nil {
 			return fmt.Errorf("%w; it cannot be rebuilt here: %w; if the cause is not a full disk, %s", damage, err, replica.Remedy)
 		}
-		repaired, cfg = damage, withConsoleChanges(n.cfg.Current())
+		repaired, cfg = damage, withConsoleChanges(n.configInForce())
 	}
 }
 

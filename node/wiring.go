@@ -24,7 +24,7 @@ func (n *Node) parts() *wiring.Parts {
 		Observer: observer{n}, OpenBucket: objectstore.Open, FreeBytes: n.freeBytes, Digest: n.digestOf, Export: n.exportTo,
 		ReadLogbookCopy: n.readLogbookAt, UseNotifications: n.useNotifications, RestartWith: n.restartWith, DialPeer: n.dialPeer,
 		Notifies: func() bool { return len(n.notifier.Load().Outcomes()) > 0 },
-		Restart:  func() { n.restartWith(withConsoleChanges(n.cfg.Current())) },
+		Restart:  func() { n.restartWith(withConsoleChanges(n.configInForce())) },
 	}
 }
 
