@@ -72,7 +72,9 @@ func ForGuard(g *nodepb.CentreGuard, me string) (paths []string) {
 	offer("copies/guard-off", own && g.GetOn() && !asked || asked && g.GetGuardian() == me)
 	offer("copies/stop-deletions", !own && !stopped)
 	offer("copies/revert", g.GetBelow() && g.GetRevoked() && g.GetOn())
-	offer("copies/resume-deletions", stopped || g.GetBelow() && (len(g.GetStoppedBy()) > 0 || g.GetSuspended()))
+
+	asHolder := !own && g.GetGuardian() == "" && g.GetSuspended()
+	offer("copies/resume-deletions", stopped || asHolder || g.GetBelow() && (len(g.GetStoppedBy()) > 0 || g.GetSuspended()))
 	return paths
 }
 

@@ -58,7 +58,23 @@ func (s Server) Stop(ctx context.Context, req *nodepb.GuardRequest) (*nodepb.Gua
 
 // Resume implements [nodepb.GuardsServer].
 func (s Server) Resume(ctx context.Context, req *nodepb.GuardRequest) (*nodepb.GuardsReply, error) {
+	v, err := s.guardOf(req.GetCentre())
+	if err != nil {
+		return nil, err
+	}
+
+	// The registry lets a holder end only a stop of its own. After a crash between the two steps, that stop is there to be resumed.
+	if s.resumesAsHolder(v) && !slices.Contains(v.GetStoppedBy(), s.c.Node.Centre) {
+		if _, err := s.Stop(ctx, req); err != nil {
+			return nil, err
+		}
+	}
 	return s.step(ctx, &registrypb.GuardStep{Kind: registrypb.GuardStep_RESUME, Centre: req.GetCentre()})
+}
+
+// resumesAsHolder reports whether another centre's orders are suspended, and it has no guardian that could resume them.
+func (s *Service) resumesAsHolder(v *nodepb.CentreGuard) bool {
+	return v.GetSuspended() && v.GetGuardian() == "" && v.GetCentre() != s.c.Node.Centre
 }
 
 // Decide implements [nodepb.GuardsServer].
@@ -130,7 +146,7 @@ func (s *Service) Preconditions() call.Checks {
 
 func (s *Service) checkResume(_ context.Context, req *nodepb.GuardRequest) error {
 	v, err := s.guardOf(req.GetCentre())
-	if err == nil && !v.GetBelow() && !slices.Contains(v.GetStoppedBy(), s.c.Node.Centre) {
+	if err == nil && !v.GetBelow() && !s.resumesAsHolder(v) && !slices.Contains(v.GetStoppedBy(), s.c.Node.Centre) {
 		return message.New("deletion.only_above", "centre", req.GetCentre()).Wrap(rpc.ErrState)
 	}
 	return err

@@ -1,6 +1,7 @@
 package guard
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -117,7 +118,7 @@ func (s *Service) guardOf(code string) (*nodepb.CentreGuard, error) {
 	_, absent := state.Member(code)
 	v := &nodepb.CentreGuard{
 		Centre: code, On: registry.Guarded(g), OffAskedAtMillis: g.GetOffAskedAtMillis(), Revoked: errors.Is(absent, registry.ErrNotFound),
-		Suspended: g.GetRevokedAtMillis() != 0 && g.GetResumedAtMillis() == 0,
+		Suspended: s.c.Storage.Suspended(g),
 	}
 	if len(guardians) > 0 {
 		v.Guardian = guardians[0].GetCode()
@@ -164,7 +165,30 @@ func (s *Service) Alarms() (all []error, _ error) {
 			all = append(all, message.New("deletion.stopped", "holder", by, "centre", v.GetCentre()))
 		}
 	}
-	return all, errors.Join(errRequests, err)
+
+	suspended, errSuspended := s.suspensionAlarms()
+	return append(all, suspended...), errors.Join(errRequests, err, errSuspended)
+}
+
+// suspensionAlarms names the recovered centres whose orders wait here since their revocation. A later purge waits behind those orders.
+func (s *Service) suspensionAlarms() (all []error, _ error) {
+	waiting, err := s.c.Storage.Waiting()
+	named := map[string]bool{}
+	for _, w := range waiting {
+		if !w.GetStopped() || named[w.GetCentre()] {
+			continue
+		}
+		named[w.GetCentre()] = true
+
+		v, err := s.guardOf(w.GetCentre())
+		if err != nil {
+			return nil, err
+		}
+		if v.GetSuspended() && !v.GetRevoked() {
+			all = append(all, message.New("deletion.suspended", "centre", v.GetCentre(), "holder", cmp.Or(v.GetGuardian(), s.c.Node.Centre)))
+		}
+	}
+	return all, err
 }
 
 // PurgeAlarms returns one alarm for each centre whose purges wait here, and for this centre's own. They follow from the registry, so an

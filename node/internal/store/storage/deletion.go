@@ -384,7 +384,7 @@ func (s *Service) mayDelete(g *registrypb.Guard, x *registrypb.Release, later []
 		confirmed, err := s.ownerHasDeleted(y)
 		return confirmed && err == nil
 	}
-	if isStopped(g, x) || !IsDestruction(x) && !s.hasWaited(x) && (isGuarded(g, x) || !slices.ContainsFunc(later, endsWait)) {
+	if s.isStopped(g, x) || !IsDestruction(x) && !s.hasWaited(x) && (isGuarded(g, x) || !slices.ContainsFunc(later, endsWait)) {
 		return false, nil
 	}
 	return s.ownerHasDeleted(x)

@@ -27,8 +27,25 @@ func isGuarded(g *registrypb.Guard, x *registrypb.Release) bool {
 }
 
 // isStopped reports whether an officer has stopped an order, or its centre was revoked while it waited.
-func isStopped(g *registrypb.Guard, x *registrypb.Release) bool {
-	return len(g.GetStops()) > 0 || !IsDestruction(x) && x.GetReleasedAtMillis() <= g.GetRevokedAtMillis() && g.GetResumedAtMillis() == 0
+func (s *Service) isStopped(g *registrypb.Guard, x *registrypb.Release) bool {
+	return len(g.GetStops()) > 0 || !IsDestruction(x) && x.GetReleasedAtMillis() <= g.GetRevokedAtMillis() && s.Suspended(g)
+}
+
+// Suspended reports whether the orders that waited at a centre's last revocation are still stopped. Its guardian resumes them, or a
+// holder if it has none.
+func (s *Service) Suspended(g *registrypb.Guard) bool {
+	if g.GetRevokedAtMillis() == 0 || g.GetResumedAtMillis() != 0 {
+		return false
+	}
+
+	resumedSince := func(step *registrypb.GuardStep) bool {
+		return step.GetKind() == registrypb.GuardStep_RESUME && step.GetAtMillis() > g.GetRevokedAtMillis()
+	}
+	if !slices.ContainsFunc(g.GetLast(), resumedSince) {
+		return true
+	}
+	guardians, err := s.ledger.State().Guardians(g.GetCentre(), nil, 0)
+	return err != nil || len(guardians) > 0
 }
 
 // around returns the manifests before and of an order. The first is nil at the start of a chain.
@@ -107,7 +124,7 @@ func (s *Service) sumUp(r *registrypb.Repository, open []*registrypb.Release) (*
 	}
 	w := &nodepb.WaitingOrders{
 		Centre: r.GetOwner(), Repository: r.GetId(), Orders: uint32(len(open)), FirstAtMillis: open[0].GetReleasedAtMillis(),
-		UntilMillis: s.waitEnds(open[0]), Stopped: isStopped(g, open[0]),
+		UntilMillis: s.waitEnds(open[0]), Stopped: s.isStopped(g, open[0]),
 	}
 	var days, earlierBytes uint64 // of the days before the present one that had orders
 	dayBegan := w.GetFirstAtMillis()

@@ -176,7 +176,7 @@ func (s *Service) surplusHere(ctx context.Context, x *registrypb.Release) (*regi
 	if err != nil || receipt.GetManifestSequence() != x.GetManifestSequence() || !s.hasWaited(x) {
 		return nil, err
 	}
-	if g, err := s.guardOf(x); err != nil || isStopped(g, x) {
+	if g, err := s.guardOf(x); err != nil || s.isStopped(g, x) {
 		return nil, err
 	}
 	if err := state.VerifyOrder(x); err != nil {
