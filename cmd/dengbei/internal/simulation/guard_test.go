@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"dengbei/node/alarm"
 )
 
 func guardEvents() []event { return []event{{"revert", 6, (*world).revert}} }
@@ -21,6 +23,7 @@ type guardsShown struct {
 	Orders   []struct {
 		Repository string
 		WholeCopy  bool `json:"whole_copy"`
+		Stopped    bool
 	}
 }
 
@@ -86,15 +89,25 @@ func (w *world) awaitEarlierOrders() {
 	}
 }
 
-// resumeOrders ends the stop that the revocation of a guarded centre puts on its waiting orders.
+// resumeOrders ends the stop that the revocation of a guarded centre puts on its waiting orders. Without a guardian, a holder does.
 func (w *world) resumeOrders(c *centre) {
-	guardian := w.guardianOf(c)
-	if guardian == nil {
+	at := w.guardianOf(c)
+	if at == nil && w.layout.guard && len(c.partners) > 0 {
+		at = c.partners[0]
+	}
+	if at == nil {
 		return
 	}
-	for _, g := range guardian.guards().Centres {
+
+	shown := at.guards()
+	for _, order := range shown.Orders {
+		if order.Stopped && strings.HasPrefix(order.Repository, c.Code) {
+			w.awaitAlarm(at, alarm.Deletion)
+		}
+	}
+	for _, g := range shown.Centres {
 		if g.Centre == c.Code && g.Suspended {
-			guardian.registrar.do("disposal guard resume", c.Code)
+			at.registrar.do("disposal guard resume", c.Code)
 		}
 	}
 }

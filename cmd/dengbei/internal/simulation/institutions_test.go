@@ -109,9 +109,15 @@ func (w *world) replaceCredentials(before time.Time) {
 	}
 }
 
+// missedCAs is after how many replacements of the CA people get a new credential. It leaves a margin to the seven that one outlasts.
+const missedCAs = 4
+
 // replaceExpired replaces the credentials that have run out, or do so before the clock moves again.
 func (w *world) replaceExpired() {
 	w.replaceCredentials(today().Add(3*day - identity.CredentialLifetime))
+	if n := len(w.caReplaced); n >= missedCAs {
+		w.replaceCredentials(w.caReplaced[n-missedCAs])
+	}
 }
 
 func (w *world) renameUnit() {

@@ -169,6 +169,7 @@ func (w *world) rotateKeys() {
 
 func (w *world) rotateCA() {
 	defer w.disconnect()
+	w.caReplaced = append(w.caReplaced, today())
 	if w.ca.small {
 		w.splitInConsole(w.ca, nodepb.Shares_ReplaceCA_FullMethodName)
 		return

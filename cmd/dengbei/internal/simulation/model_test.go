@@ -27,6 +27,7 @@ type model struct {
 	shareKeys  []string
 	ca         *centre // that has the CA
 	caShares   []share
+	caReplaced []time.Time
 	retired    []string // server IDs of the machines that were lost or closed
 	machines   int      // that were ever enrolled
 }

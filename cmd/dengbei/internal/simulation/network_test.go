@@ -157,6 +157,12 @@ func (w *world) resume(c *centre) {
 func (w *world) changeAddress() {
 	c := pick(w, w.centres, (*centre).up)
 	w.move(c)
+
+	silent := filter(w.centres, func(o *centre) bool { return o.silent })
+	if len(silent) > 0 && len(w.running()) == 1 { // another member has to reach it there first
+		w.awaitAlarm(c, alarm.Address)
+		w.resume(silent[0])
+	}
 	w.awaitAddress(c)
 }
 
