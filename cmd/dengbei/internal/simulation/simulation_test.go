@@ -135,6 +135,7 @@ func TestKnownHistories(t *testing.T) {
 		"revert of a first backup":       "@330000v,330282,guard submit:2 revert:1 revert:1 give-up give-up",
 		"orders without a guardian":      "@330282v,330100,guard version days version days version days version days lose-ca purge:1",
 		"volume of the last voter":       "@330000v,330282v submit add-volume lose-voters:6",
+		"new credential after a kill":    "@330282v replace-credential replace-credential:1 full-disk",
 		"carrier of the successor":       "@330205v,330282 submit submit:1 carrier:1 lose-file-everywhere:23 lose-file-everywhere:17 submit-again purge merge-county close-county",
 		"purged record on a carrier":     "@330282v submit submit:1 carrier lose-file-everywhere:23 submit-again purge:1 lose-centre submit:2 lose-file-everywhere:6",
 	})

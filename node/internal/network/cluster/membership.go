@@ -26,6 +26,8 @@ type Membership struct {
 	state   func() *registry.State
 	raft    atomic.Pointer[consensus.Raft] // nil until it runs
 
+	startedAt atomic.Uint64 // the last index of the log when Raft started
+
 	mu    sync.Mutex // guards the rest, held for an instant
 	at    *registry.State
 	since uint64                 // at's roster when known was begun
@@ -49,7 +51,10 @@ func (m *Membership) In(state *registry.State) *Membership {
 }
 
 // RaftStarted lets the membership ask Raft from now on. Peers may call before Raft runs.
-func (m *Membership) RaftStarted(r *consensus.Raft) { m.raft.Store(r) }
+func (m *Membership) RaftStarted(r *consensus.Raft) {
+	m.startedAt.Store(r.Condition().LastIndex)
+	m.raft.Store(r)
+}
 
 // callerKey tells credentials apart.
 type callerKey struct {
@@ -114,13 +119,15 @@ func (m *Membership) check(p identity.Peer) error {
 	s := p.Subject
 	if s.Has(identity.Registrant) {
 		r, err := m.state().Registrant(call.RegistrantOf(s))
-		if errors.Is(err, registry.ErrNotFound) && m.isBehind() {
-			return fmt.Errorf("%s: this node has just started and does not know every unit yet, try again: %w", s, rpc.ErrNoLeader)
+		otherKey := err == nil && string(r.GetCredentialSha256()) != string(p.Key[:])
+		replaying := m.state().Applied() < m.startedAt.Load() // a crash may have taken the last replacement from the state
+		if (otherKey && replaying || errors.Is(err, registry.ErrNotFound)) && m.isBehind() {
+			return fmt.Errorf("%s: this node has just started and does not know every unit's credential yet, try again: %w", s, rpc.ErrNoLeader)
 		}
 		if errors.Is(err, registry.ErrNotFound) {
 			return fmt.Errorf("%s: %w", s, registry.ErrUnknownRegistrant)
 		}
-		if err == nil && string(r.GetCredentialSha256()) != string(p.Key[:]) {
+		if otherKey {
 			err = fmt.Errorf("%s has a new credential, this is an old one: %w", s, registry.ErrUnknownRegistrant)
 		}
 		return err
