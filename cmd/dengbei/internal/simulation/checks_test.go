@@ -142,9 +142,9 @@ func (w *world) checkRights() {
 			_, err = p.node().SignIn(w.ctx, &nodepb.SignInRequest{Password: p.password})
 		}
 		expect(err != nil, "a credential that has ended opens nothing", "%s", p.target.CredentialDir)
-		if len(w.revoked) > 5 { // each is refused several times, and 20 refusals raise it
-			p.centre.tolerated = append(p.centre.tolerated, alarm.Strangers)
-		}
+
+		// A node counts refusals for ten minutes of real time, so these add to those of earlier events.
+		p.centre.tolerated = append(p.centre.tolerated, alarm.Strangers)
 	}
 	w.revoked = filter(w.revoked, func(p *person) bool { return p.centre.silent })
 }
