@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
 )
 
 // Repository is the [Files] of a repository on whichever volume has it now. It is safe for concurrent use.
@@ -222,7 +223,7 @@ func (in incoming) Write(b []byte) (int, error) {
 
 func (in incoming) Commit(ctx context.Context) error {
 	err := in.w.do(true, func() error { return in.Incoming.Commit(ctx) })
-	if err == nil {
+	if err == nil || errors.Is(err, digest.ErrMismatch) { // wrong bytes are discarded, and need no Close either
 		in.w.end()
 	}
 	return in.w.note(err)

@@ -16,6 +16,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/chunktest"
+	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/node/config"
 	"dengbei/node/internal/fixture"
@@ -212,6 +213,21 @@ func TestMoveBesideReadsAndWrites(t *testing.T) {
 	if _, err := files.Stat(removed); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("Stat of a file that was removed during the move = %v", err)
 	}
+}
+
+func TestMoveAfterAPeerHasSentWrongBytes(t *testing.T) {
+	c, files, names := filled(t)
+	in, err := Receive(files, chunktest.NameOf(chunkstore.Pack, []byte("right")), 5, false)
+	must(t, err)
+	_, err = in.Write([]byte("wrong"))
+	must(t, err)
+	if err := in.Commit(t.Context()); !errors.Is(err, digest.ErrMismatch) {
+		t.Fatalf("Commit = %v; want a mismatch", err)
+	}
+
+	must(t, c.Move(t.Context(), id, "b"))
+	must(t, c.moveAll(t.Context()))
+	c.wantOn(t, 1, names)
 }
 
 // cutBackend ends a move at a step, as a crash would: from then on nothing of it is done.
