@@ -98,7 +98,7 @@ func (s *Service) deleted(x *registrypb.Release, deletions []*registrypb.Deletio
 		// A later holder, machine or owner answers every order too, and so does a centre that has fetched nothing.
 		owner := d.GetHolder() == x.GetAuthority() && len(history) == 0
 		fetcher := slices.ContainsFunc(fetchers, func(m *registrypb.Member) bool { return registry.MemberID(m) == id })
-		held := confirms(d, x, lastToHold(withoutLaterHolders(history, x, fetchers), x))
+		held := confirms(d, x, lastToHold(withoutLaterHolders(history, x, fetchers, deletions), x))
 		if owner || held || fetcher && d.GetFiles() > 0 || c.GetIncomplete() {
 			out = append(out, c)
 		}
@@ -106,13 +106,25 @@ func (s *Service) deleted(x *registrypb.Release, deletions []*registrypb.Deletio
 	return out, nil
 }
 
-// withoutLaterHolders drops the receipts of a centre that got its agreement only after a destruction. It may sign for an earlier backup,
-// but without the released files. A fetcher's later receipt counts, since it may have overwritten an earlier one.
-func withoutLaterHolders(history []*registrypb.Receipt, x *registrypb.Release, fetchers []*registrypb.Member) []*registrypb.Receipt {
+// withoutLaterHolders drops the receipts of a centre that began to hold a repository only after a destruction. It may sign for an earlier
+// backup, but without the released files. A later receipt counts if it may have overwritten an earlier one.
+func withoutLaterHolders(history []*registrypb.Receipt, x *registrypb.Release, fetchers []*registrypb.Member, deletions []*registrypb.Deletion) []*registrypb.Receipt {
 	return slices.DeleteFunc(slices.Clone(history), func(h *registrypb.Receipt) bool {
+		if !storage.IsDestruction(x) || h.GetRegisteredAtMillis() <= x.GetReleasedAtMillis() {
+			return false
+		}
+
 		fetcher := slices.ContainsFunc(fetchers, func(m *registrypb.Member) bool { return m.GetCode() == h.GetHolder() })
-		return storage.IsDestruction(x) && h.GetRegisteredAtMillis() > x.GetReleasedAtMillis() && !fetcher
+		return !fetcher || slices.ContainsFunc(deletions, func(d *registrypb.Deletion) bool {
+			return d.GetHolder() == h.GetHolder() && hadNothing(d, history)
+		})
 	})
+}
+
+// hadNothing reports whether a centre has answered an order without a file to delete, and without a receipt until then.
+func hadNothing(d *registrypb.Deletion, history []*registrypb.Receipt) bool {
+	earlier := func(h *registrypb.Receipt) bool { return h.GetRegisteredAtMillis() <= d.GetRegisteredAtMillis() }
+	return d.GetFiles() == 0 && !slices.ContainsFunc(history, earlier)
 }
 
 // lastToHold returns the serial of a holder's newest machine that has signed for a backup from before an order, or 0.
@@ -150,7 +162,7 @@ func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, del
 		if err != nil {
 			return nil, err
 		}
-		serial := lastToHold(withoutLaterHolders(history, x, fetchers), x)
+		serial := lastToHold(withoutLaterHolders(history, x, fetchers, deletions), x)
 		confirmed := func(d *registrypb.Deletion) bool { return d.GetHolder() == c.GetHolder() && confirms(d, x, serial) }
 		if serial == 0 || slices.ContainsFunc(deletions, confirmed) {
 			continue

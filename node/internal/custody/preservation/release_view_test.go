@@ -28,7 +28,8 @@ func TestOnlyAMachineThatHadTheFilesConfirmsTheirDeletion(t *testing.T) {
 func TestALaterHolderNeverHadPurgedFiles(t *testing.T) {
 	purge := &registrypb.OrderTerms{Reason: registrypb.OrderReason_ORDER_REASON_PURGE, Purge: &registrypb.PurgeTerms{}}
 	order := &registrypb.Release{ManifestSequence: 5, ReleasedAtMillis: 1000, Terms: purge}
-	fetchers := []*registrypb.Member{{Code: "330100"}}
+	fetchers := []*registrypb.Member{{Code: "330100"}, {Code: "330600"}}
+	deletions := []*registrypb.Deletion{{Holder: "330100", Files: 4, RegisteredAtMillis: 1000}, {Holder: "330600", RegisteredAtMillis: 1000}}
 
 	for _, tt := range []struct {
 		name, holder string
@@ -38,9 +39,10 @@ func TestALaterHolderNeverHadPurgedFiles(t *testing.T) {
 		{"a receipt before the purge", "330300", 999, 8},
 		{"a later holder", "330300", 1001, 0},
 		{"an earlier holder that signs again", "330100", 1001, 8},
+		{"a partner that had no file then, and holds a copy now", "330600", 1001, 0},
 	} {
 		history := []*registrypb.Receipt{{ManifestSequence: 1, Holder: tt.holder, HolderSerial: 8, RegisteredAtMillis: tt.signedAt}}
-		if got := lastToHold(withoutLaterHolders(history, order, fetchers), order); got != tt.want {
+		if got := lastToHold(withoutLaterHolders(history, order, fetchers, deletions), order); got != tt.want {
 			t.Errorf("%s: machine %d had the files; want %d", tt.name, got, tt.want)
 		}
 	}
