@@ -68,7 +68,7 @@ func (w *world) checkPapers() {
 			p.text, p.purged = text, len(purged)
 		}
 		if text != p.text {
-			expect(false, "a paper prints as when it was signed", "%s %s\n%s", p.command, p.id, firstDifference(p.text, text))
+			expect(false, "a paper prints as when it was signed", "%s %s\n%s", p.command, p.id, changedLines(p.text, text))
 		}
 	}
 }
@@ -83,11 +83,16 @@ func (w *world) checkWithheld(p *paper) {
 	}
 }
 
-func firstDifference(then, now string) string {
-	i := 0
-	for i < min(len(then), len(now)) && then[i] == now[i] {
-		i++
+// changedLines returns the lines that only one of two texts has.
+func changedLines(then, now string) (out string) {
+	only := func(label, text, other string) {
+		for line := range strings.Lines(text) {
+			if !strings.Contains(other, line) {
+				out += fmt.Sprintf("%s %.300q\n", label, line)
+			}
+		}
 	}
-	i = max(0, i-120)
-	return fmt.Sprintf("then: %.300q\nnow:  %.300q", then[i:], now[i:])
+	only("then:", then, now)
+	only("now: ", now, then)
+	return out
 }
