@@ -28,11 +28,15 @@ func (s *Service) forgotten(id digest.Digest) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	_, err = state.Outcome(s.cfg.Centre, id.Bytes())
-	if errors.Is(err, registry.ErrNotFound) {
-		return true, nil
+
+	replaying := s.ledger.Replaying() // asked first: the replay may end after the look-up
+	switch _, err = state.Outcome(s.cfg.Centre, id.Bytes()); {
+	case !errors.Is(err, registry.ErrNotFound):
+		return false, err
+	case replaying: // a crash may have taken the registration from the state, and left it in the log
+		return false, fmt.Errorf("submission %s: %w", id.Hex(), registry.ErrRebuilding)
 	}
-	return false, err
+	return true, nil
 }
 
 // namedForgotten are told by name; there are few, those of the last moments before the loss.

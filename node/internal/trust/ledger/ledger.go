@@ -35,7 +35,8 @@ const ProposeTimeout = 30 * time.Second
 
 // Unavailable reports whether an error says only that the registry cannot be reached now, so that the same call may be retried.
 func Unavailable(err error) bool {
-	return errors.Is(err, rpc.ErrNoLeader) || errors.Is(err, rpc.ErrOutcomeUnknown) || errors.Is(err, registry.ErrClosed)
+	return errors.Is(err, rpc.ErrNoLeader) || errors.Is(err, rpc.ErrOutcomeUnknown) ||
+		errors.Is(err, registry.ErrClosed) || errors.Is(err, registry.ErrRebuilding)
 }
 
 // Ledger is this node's way to the registry: it proposes commands, here or at the leader, and reads the replica.
