@@ -35,12 +35,16 @@ func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (*node
 	if err != nil {
 		return nil, err
 	}
-	open := s.openPlaces(x, deletions)
-	r.OtherCopies = open
-	if r.Copies, err = s.deleted(x, deletions, fetchers, open); err != nil {
+	holders, err := s.holdersAt(x, fetchers, deletions)
+	if err != nil {
 		return nil, err
 	}
-	silent, err := s.undeleted(repository, x, deletions, fetchers)
+	open := s.openPlaces(x, deletions)
+	r.OtherCopies = open
+	if r.Copies, err = s.deleted(holders, open); err != nil {
+		return nil, err
+	}
+	silent, err := s.undeleted(repository, holders)
 	if err != nil {
 		return nil, err
 	}
@@ -81,9 +85,8 @@ func (s *Service) fetchers(r *registrypb.Repository, x *registrypb.Release) ([]*
 }
 
 // deleted lists the copies that had what an order released, or still may have its content, and whose centres have obeyed it.
-func (s *Service) deleted(x *registrypb.Release, deletions []*registrypb.Deletion, fetchers []*registrypb.Member, open OpenPlaces) (
-	out []*nodepb.DisposalCopy, _ error) {
-	state := s.ledger.State()
+func (s *Service) deleted(holders orderHolders, open OpenPlaces) (out []*nodepb.DisposalCopy, _ error) {
+	state, x, deletions, fetchers := s.ledger.State(), holders.order, holders.deletions, holders.fetchers
 	for _, d := range deletions {
 		history, err := state.ReceiptHistory(x.GetRepository(), d.GetHolder())
 		if err != nil {
@@ -98,33 +101,12 @@ func (s *Service) deleted(x *registrypb.Release, deletions []*registrypb.Deletio
 		// A later holder, machine or owner answers every order too, and so does a centre that has fetched nothing.
 		owner := d.GetHolder() == x.GetAuthority() && len(history) == 0
 		fetcher := slices.ContainsFunc(fetchers, func(m *registrypb.Member) bool { return registry.MemberID(m) == id })
-		held := confirms(d, x, lastToHold(withoutLaterHolders(history, x, fetchers, deletions), x))
+		held := confirms(d, x, lastToHold(holders.relevant(history), x))
 		if owner || held || fetcher && d.GetFiles() > 0 || c.GetIncomplete() {
 			out = append(out, c)
 		}
 	}
 	return out, nil
-}
-
-// withoutLaterHolders drops the receipts of a centre that began to hold a repository only after a destruction. It may sign for an earlier
-// backup, but without the released files. A later receipt counts if it may have overwritten an earlier one.
-func withoutLaterHolders(history []*registrypb.Receipt, x *registrypb.Release, fetchers []*registrypb.Member, deletions []*registrypb.Deletion) []*registrypb.Receipt {
-	return slices.DeleteFunc(slices.Clone(history), func(h *registrypb.Receipt) bool {
-		if !storage.IsDestruction(x) || h.GetRegisteredAtMillis() <= x.GetReleasedAtMillis() {
-			return false
-		}
-
-		fetcher := slices.ContainsFunc(fetchers, func(m *registrypb.Member) bool { return m.GetCode() == h.GetHolder() })
-		return !fetcher || slices.ContainsFunc(deletions, func(d *registrypb.Deletion) bool {
-			return d.GetHolder() == h.GetHolder() && hadNothing(d, history)
-		})
-	})
-}
-
-// hadNothing reports whether a centre has answered an order without a file to delete, and without a receipt until then.
-func hadNothing(d *registrypb.Deletion, history []*registrypb.Receipt) bool {
-	earlier := func(h *registrypb.Receipt) bool { return h.GetRegisteredAtMillis() <= d.GetRegisteredAtMillis() }
-	return d.GetFiles() == 0 && !slices.ContainsFunc(history, earlier)
 }
 
 // lastToHold returns the serial of a holder's newest machine that has signed for a backup from before an order, or 0.
@@ -143,9 +125,8 @@ func confirms(d *registrypb.Deletion, x *registrypb.Release, last uint64) bool {
 }
 
 // undeleted lists the copies that had what an order released, and whose centres have not signed that it is gone.
-func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, deletions []*registrypb.Deletion, fetchers []*registrypb.Member) (
-	out []*nodepb.DisposalCopy, err error) {
-	state := s.ledger.State()
+func (s *Service) undeleted(r *registrypb.Repository, holders orderHolders) (out []*nodepb.DisposalCopy, err error) {
+	state, x, deletions, fetchers := s.ledger.State(), holders.order, holders.deletions, holders.fetchers
 	if !slices.ContainsFunc(deletions, func(d *registrypb.Deletion) bool { return d.GetHolder() == r.GetOwner() }) {
 		out = append(out, &nodepb.DisposalCopy{Centre: r.GetOwner()})
 	}
@@ -162,7 +143,7 @@ func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, del
 		if err != nil {
 			return nil, err
 		}
-		serial := lastToHold(withoutLaterHolders(history, x, fetchers, deletions), x)
+		serial := lastToHold(holders.relevant(history), x)
 		confirmed := func(d *registrypb.Deletion) bool { return d.GetHolder() == c.GetHolder() && confirms(d, x, serial) }
 		if serial == 0 || slices.ContainsFunc(deletions, confirmed) {
 			continue
@@ -189,7 +170,7 @@ func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, del
 		})
 		out = append(out, &nodepb.DisposalCopy{Centre: id, Away: !agreed || !registry.Active(m)})
 	}
-	former, err := s.formerMachines(x, deletions)
+	former, err := s.formerMachines(holders)
 	for _, id := range former {
 		if !slices.ContainsFunc(out, func(c *nodepb.DisposalCopy) bool { return c.GetCentre() == id }) {
 			out = append(out, &nodepb.DisposalCopy{Centre: id, Away: true})
@@ -200,8 +181,8 @@ func (s *Service) undeleted(r *registrypb.Repository, x *registrypb.Release, del
 
 // formerMachines returns the members that had what an order released, and were closed, removed or replaced without signing for it. No order
 // reaches their disks.
-func (s *Service) formerMachines(x *registrypb.Release, deletions []*registrypb.Deletion) (ids []string, _ error) {
-	state := s.ledger.State()
+func (s *Service) formerMachines(holders orderHolders) (ids []string, _ error) {
+	state, x, deletions := s.ledger.State(), holders.order, holders.deletions
 	since, err := s.storedSince(x)
 	if err != nil {
 		return nil, err
@@ -228,7 +209,7 @@ func (s *Service) formerMachines(x *registrypb.Release, deletions []*registrypb.
 		}
 		from, owned := owners[m.GetCode()]
 		// The receipt of a replacement overwrites that for the same manifest.
-		held := slices.ContainsFunc(history, func(h *registrypb.Receipt) bool {
+		held := slices.ContainsFunc(holders.relevant(history), func(h *registrypb.Receipt) bool {
 			return h.GetManifestSequence() < x.GetManifestSequence() && h.GetHolderSerial() >= m.GetSerial()
 		})
 		if held || owned && from <= min(m.GetRevokedAtMillis(), x.GetReleasedAtMillis()) {

@@ -30,6 +30,7 @@ func TestALaterHolderNeverHadPurgedFiles(t *testing.T) {
 	order := &registrypb.Release{ManifestSequence: 5, ReleasedAtMillis: 1000, Terms: purge}
 	fetchers := []*registrypb.Member{{Code: "330100"}, {Code: "330600"}}
 	deletions := []*registrypb.Deletion{{Holder: "330100", Files: 4, RegisteredAtMillis: 1000}, {Holder: "330600", RegisteredAtMillis: 1000}}
+	holders := orderHolders{order: order, fetchers: fetchers, deletions: deletions, tooEarly: []string{"330200-8"}}
 
 	for _, tt := range []struct {
 		name, holder string
@@ -40,9 +41,10 @@ func TestALaterHolderNeverHadPurgedFiles(t *testing.T) {
 		{"a later holder", "330300", 1001, 0},
 		{"an earlier holder that signs again", "330100", 1001, 8},
 		{"a partner that had no file then, and holds a copy now", "330600", 1001, 0},
+		{"a machine that was lost before the record came", "330200", 1, 0},
 	} {
 		history := []*registrypb.Receipt{{ManifestSequence: 1, Holder: tt.holder, HolderSerial: 8, RegisteredAtMillis: tt.signedAt}}
-		if got := lastToHold(withoutLaterHolders(history, order, fetchers, deletions), order); got != tt.want {
+		if got := lastToHold(holders.relevant(history), order); got != tt.want {
 			t.Errorf("%s: machine %d had the files; want %d", tt.name, got, tt.want)
 		}
 	}
