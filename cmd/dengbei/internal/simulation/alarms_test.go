@@ -83,7 +83,9 @@ func (w *world) checkAlarms() {
 			// Under the guard, a holder is told of orders that wait, which the owner's jobs give by themselves.
 			guarded := a.Kind == alarm.Deletion && w.layout.guard && len(w.ownersAt(c)) > 0 && strings.Contains(a.Text, "unusual amount")
 			caused := c.cause != "" && a.Times > 0 && strings.Contains(a.Text, c.cause)
-			expect(skipped || guarded || caused || slices.Contains(slices.Concat(certain, possible, c.incidents, c.tolerated), a.Kind), "an alarm has its cause", "%s at %s: %s", a.Kind, c.Code, a.Text)
+			// A new key of the log, as after a retirement, waits for every voter.
+			awaited := a.Kind == alarm.Keys && slices.ContainsFunc(w.voters(), func(v *centre) bool { return v.silent && strings.Contains(a.Text, "until "+v.lastID) })
+			expect(skipped || guarded || caused || awaited || slices.Contains(slices.Concat(certain, possible, c.incidents, c.tolerated), a.Kind), "an alarm has its cause", "%s at %s: %s", a.Kind, c.Code, a.Text)
 		}
 		for _, a := range filter(all, func(a raised) bool { return a.Times > 0 }) {
 			c.acknowledge(a)
