@@ -78,6 +78,13 @@ func (w *world) loseNow(plan recoveryPlan, lost ...*centre) {
 	w.confirmDecisions()
 	for _, c := range lost {
 		w.resumeOrders(c)
+	}
+
+	replanning := lost
+	if !hasMajority { // every centre then plans its imports again
+		replanning = w.running()
+	}
+	for _, c := range replanning {
 		w.importLost(c)
 	}
 }
