@@ -99,7 +99,11 @@ func (w *world) silence() {
 		w.pass(8 * day)
 	}
 	for _, o := range owners {
-		w.inTime(time.Hour, func() { o.expectAlarm(o.alarms(), alarm.Holder) }) // a round that the move fell into ends without it
+		w.inTime(time.Hour, func() { // a round that the move fell into ends without it
+			if w.relies(o, c, func(x heldCopy) bool { return x.Sequence > 0 }) { // nobody audits a holder that a spare one has replaced
+				o.expectAlarm(o.alarms(), alarm.Holder)
+			}
+		})
 	}
 	w.pass(50 * day)
 	w.awaitMissed(c)
