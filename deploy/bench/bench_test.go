@@ -98,6 +98,10 @@ func runs(dengbei string) []run {
 			rows: []string{"30 items: registered, for each", "30 items: peak memory of the node", "100 rows: plan"},
 		},
 		{
+			name: "rehearsal", program: "rehearsal", args: []string{"--items", "20", "--dengbei", dengbei},
+			rows: []string{"20 items: import, time", "20 items: purge, CPU", "20 items: first item, time", "20 items: recover, peak memory of the owner"},
+		},
+		{
 			name: "items", program: "items", args: []string{"--items", "2000", "--searches", "20"},
 			rows: []string{"build: processor time", "on disk for each item", "an archival code: p95", "a common word: p95", "browsing: p95", "peak memory"},
 		},

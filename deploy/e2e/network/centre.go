@@ -132,19 +132,24 @@ func (c *Centre) hangUp() {
 // AddOfficer has operator and security administrator make an account whose credential lies in dir, and its holder sign in.
 func (c *Centre) AddOfficer(t testing.TB, name string, role identity.Role, dir string) {
 	t.Helper()
+	if err := c.EnrolOfficer(t.Context(), name, role, dir); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// EnrolOfficer is [Centre.AddOfficer] for programs that are no tests.
+func (c *Centre) EnrolOfficer(ctx context.Context, name string, role identity.Role, dir string) error {
 	var reset struct {
 		Password string `json:"one_time_password"`
 	}
-	err := c.network.CLI(t.Context(), nil, "account", "add", name, "--role", string(role), "--out", dir, "--config", c.File)
+	err := c.network.CLI(ctx, nil, "account", "add", name, "--role", string(role), "--out", dir, "--config", c.File)
 	if err == nil {
-		err = c.network.CLI(t.Context(), &reset, "account", "reset", name, "--config", c.File)
-	}
-	if err == nil {
-		err = c.network.Alone(t.Context(), reset.Password+"\n"+c.Password+"\n", nil, "account", "sign-in", "--credential", dir, "--config", c.File)
+		err = c.network.CLI(ctx, &reset, "account", "reset", name, "--config", c.File)
 	}
 	if err != nil {
-		t.Fatal(err)
+		return err
 	}
+	return c.network.Alone(ctx, reset.Password+"\n"+c.Password+"\n", nil, "account", "sign-in", "--credential", dir, "--config", c.File)
 }
 
 func (c *Centre) dial(ctx context.Context, credentials, as string) (*rpc.Client, error) {

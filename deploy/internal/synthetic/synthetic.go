@@ -1,4 +1,4 @@
-// Package synthetic makes registrations without files, for benchmarks of the registry.
+// Package synthetic makes the inputs of benchmarks: registrations without files, and scanned pages.
 package synthetic
 
 import (

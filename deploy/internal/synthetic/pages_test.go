@@ -1,4 +1,4 @@
-package main
+package synthetic
 
 import (
 	"bytes"
@@ -9,13 +9,13 @@ import (
 
 func TestAJoinedPageIsAJPEG(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
-	strips, err := encodeStrips(r, stripsPerPage)
+	strips, err := NewLines(r, LinesPerPage)
 	if err != nil {
 		t.Fatal(err)
 	}
-	content := joinStrips(r, strips)
+	content := strips.Page(r, LinesPerPage)
 	page, err := jpeg.Decode(bytes.NewReader(content))
-	if err != nil || page.Bounds().Dy() != stripsPerPage*stripHeight {
+	if err != nil || page.Bounds().Dy() != LinesPerPage*stripHeight {
 		t.Fatalf("%d bytes: %v", len(content), err)
 	}
 	if len(content) < 250_000 || len(content) > 400_000 {
