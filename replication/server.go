@@ -169,7 +169,7 @@ func (s *Server) Fetch(req *replicationpb.FetchRequest, stream grpc.ServerStream
 			open := func() (Content, int64, error) {
 				return s.config.Open(stream.Context(), req.Repository, f.GetName())
 			}
-			out := outgoing{caller: c, file: uint32(i), offset: f.GetOffset()}
+			out := outgoing{caller: c, file: uint32(i), offset: f.GetOffset(), length: f.GetLength()}
 			if err := s.send(out, req.Repository, f.GetName(), err, open); err != nil {
 				return err
 			}
@@ -312,6 +312,7 @@ type outgoing struct {
 	caller *caller
 	file   uint32
 	offset uint64
+	length uint64 // 0 for the rest
 	size   int64
 	sum    digest.Digest // of a document, else zero
 }
@@ -320,7 +321,7 @@ func (o *outgoing) fail(code replicationpb.FileError) error {
 	return o.caller.post(&piece{&replicationpb.FetchReply{File: o.file, Offset: o.offset, Error: code}, mem.SliceBuffer(nil)})
 }
 
-// run sends the rest of content. A document is hashed on the way: the last reply tells DAMAGED then, with the data, so that the receiver can
+// run sends the range of content. A document is hashed on the way: the last reply tells DAMAGED then, with the data, so that the receiver can
 // see for itself.
 func (o *outgoing) run(content io.ReaderAt) error {
 	if o.offset > uint64(o.size) {
@@ -330,18 +331,22 @@ func (o *outgoing) run(content io.ReaderAt) error {
 	if o.offset == 0 && !o.sum.IsZero() {
 		h = digest.SHA256.New()
 	}
+	end := o.size
+	if o.length > 0 && o.length < uint64(o.size)-o.offset {
+		end = int64(o.offset + o.length)
+	}
 	for last := false; !last; {
 		var err error
-		if last, err = o.next(content, h); err != nil {
+		if last, err = o.next(content, end, h); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// next sends one piece. h, if not nil, has seen all before it.
-func (o *outgoing) next(content io.ReaderAt, h hash.Hash) (last bool, err error) {
-	p := o.caller.piece(int64(o.offset), o.size)
+// next sends one piece of what lies before end. h, if not nil, has seen all before it.
+func (o *outgoing) next(content io.ReaderAt, end int64, h hash.Hash) (last bool, err error) {
+	p := o.caller.piece(int64(o.offset), end)
 	defer p.data.Free()
 	if n, err := content.ReadAt(p.Data, int64(o.offset)); n < len(p.Data) {
 		if err == nil || errors.Is(err, io.EOF) {
@@ -361,5 +366,5 @@ func (o *outgoing) next(content io.ReaderAt, h hash.Hash) (last bool, err error)
 	if err := o.caller.post(p); err != nil {
 		return false, errStream{err}
 	}
-	return p.Last, err
+	return o.offset == uint64(end), err
 }
