@@ -240,11 +240,12 @@ func (x *FetchRequest) GetFiles() []*FileRange {
 	return nil
 }
 
-// FileRange is the rest of one file.
+// FileRange is a part of one file.
 type FileRange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`      // as in a backup manifest: "data/<64 hex>", "config"
 	Offset        uint64                 `protobuf:"varint,2,opt,name=offset,proto3" json:"offset,omitempty"` // the first byte wanted
+	Length        uint64                 `protobuf:"varint,3,opt,name=length,proto3" json:"length,omitempty"` // 0 = the rest. Release 0.4 always sends the rest
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -289,6 +290,13 @@ func (x *FileRange) GetName() string {
 func (x *FileRange) GetOffset() uint64 {
 	if x != nil {
 		return x.Offset
+	}
+	return 0
+}
+
+func (x *FileRange) GetLength() uint64 {
+	if x != nil {
+		return x.Length
 	}
 	return 0
 }
@@ -354,7 +362,7 @@ func (x *DocumentRequest) GetOffset() uint64 {
 }
 
 // FetchReply is one piece of one file. The pieces of a file follow each other without gap, the last one carries last or
-// an error.
+// an error, unless it ends a range before the end of the file.
 type FetchReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	File          uint32                 `protobuf:"varint,1,opt,name=file,proto3" json:"file,omitempty"`                                         // index into FetchRequest.files
@@ -458,10 +466,11 @@ const file_replication_replicationpb_transfer_proto_rawDesc = "" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
 	"repository\x127\n" +
-	"\x05files\x18\x02 \x03(\v2!.dengbei.replication.v1.FileRangeR\x05files\"7\n" +
+	"\x05files\x18\x02 \x03(\v2!.dengbei.replication.v1.FileRangeR\x05files\"O\n" +
 	"\tFileRange\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
-	"\x06offset\x18\x02 \x01(\x04R\x06offset\"a\n" +
+	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x16\n" +
+	"\x06length\x18\x03 \x01(\x04R\x06length\"a\n" +
 	"\x0fDocumentRequest\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
