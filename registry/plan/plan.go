@@ -51,9 +51,17 @@ type Recovery struct {
 	Forced     bool `json:"forced"`     // the majority of the voters would be lost
 	Incomplete bool `json:"incomplete"` // the last entries of the registry may be lost too
 
+	Line *Line `json:"line,omitempty"` // nil if no drill has measured it
+
 	// Only the centre itself knows these.
 	Answer   map[string][]string `json:"answer,omitempty"`   // whether it could be recovered now, in sentences by language
 	Accounts []string            `json:"accounts,omitempty"` // of the plan's Holders
+}
+
+// Line is how fast a drill got copies back.
+type Line struct {
+	BytesPerSecond uint64    `json:"bytes_per_second"`
+	Measured       time.Time `json:"measured_at"`
 }
 
 // Escrow is the newest split of a centre's keys.

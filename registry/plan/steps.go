@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -36,10 +38,49 @@ func (p *Plan) Steps(lang string) []string {
 	}
 
 	steps = append(steps, v.T("browser.present"))
+	if !r.FromSet {
+		steps = append(steps, v.fetchTime()+v.T("step.meanwhile"), v.T("step.drive", "code", p.Centre))
+	}
 	if r.Incomplete {
 		steps = append(steps, v.T("step.incomplete"))
 	}
 	return append(steps, v.T("browser.after"))
+}
+
+// fetchTime says how long the copies take over the line: at the rate of a drill, or else at two usual rates.
+func (v view) fetchTime() string {
+	const megabit = 1e6 / 8 // bytes
+
+	var sizeBytes uint64
+	for _, c := range v.P.Copies {
+		sizeBytes += c.SizeBytes
+	}
+	at := func(bytesPerSecond float64) string { return v.duration(float64(sizeBytes) / bytesPerSecond) }
+
+	switch line := v.P.Recovery.Line; {
+	case sizeBytes == 0:
+		return v.T("time.empty")
+	case line == nil:
+		return v.T("time.assumed", "size", v.Size(sizeBytes), "slow", at(10*megabit), "fast", at(100*megabit))
+	default:
+		rate := float64(line.BytesPerSecond)
+		return v.T("time.measured", "size", v.Size(sizeBytes), "time", at(rate), "rate", fmt.Sprintf("%.1f", rate/megabit), "day", v.Day(line.Measured))
+	}
+}
+
+// duration rounds seconds up, to a unit of which there are at least two.
+func (v view) duration(seconds float64) string {
+	const minute, hour, day = 60, 3600, 86400
+	count := func(unit float64) int { return max(2, int(math.Ceil(seconds/unit))) }
+
+	switch {
+	case seconds < 2*hour:
+		return v.T("time.minutes", "n", count(minute))
+	case seconds < 2*day:
+		return v.T("time.hours", "n", count(hour))
+	default:
+		return v.T("time.days", "n", count(day))
+	}
 }
 
 // Holder names the holder of a share, with the account if that is known.

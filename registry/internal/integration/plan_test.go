@@ -55,3 +55,27 @@ func TestPages(t *testing.T) {
 		t.Error("a sheet that does not exist is rendered")
 	}
 }
+
+func TestPlanSaysHowLongTheLineTakes(t *testing.T) {
+	drilled := time.Date(2026, 11, 1, 2, 0, 0, 0, time.UTC)
+	for _, tt := range []struct {
+		sizeBytes uint64
+		recovery  plan.Recovery
+		want      string
+	}{
+		{0, plan.Recovery{}, "A terabyte takes over nine days"},
+		{2e12, plan.Recovery{}, "about 19 days at 10 Mbit/s, or 45 hours at 100 Mbit/s. No drill has measured"},
+		{3e9, plan.Recovery{Line: &plan.Line{BytesPerSecond: 2_500_000, Measured: drilled}}, "about 20 minutes, at the 20.0 Mbit/s that the drill of"},
+		{1, plan.Recovery{}, "held/330102-*"},
+	} {
+		p := &plan.Plan{Centre: "330102", Copies: []plan.Copy{{SizeBytes: tt.sizeBytes}}, Recovery: tt.recovery}
+		if got := strings.Join(p.Steps("en"), "\n"); !strings.Contains(got, tt.want) {
+			t.Errorf("%d bytes: the steps lack %q:\n%s", tt.sizeBytes, tt.want, got)
+		}
+	}
+
+	alone := &plan.Plan{Recovery: plan.Recovery{FromSet: true}}
+	if got := strings.Join(alone.Steps("en"), "\n"); strings.Contains(got, "Mbit/s") {
+		t.Errorf("a centre without a holder has no line to wait for:\n%s", got)
+	}
+}
