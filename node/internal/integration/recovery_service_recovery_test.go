@@ -26,6 +26,23 @@ func (c *testCentre) bring(t *testing.T, dir string) *servicetest.BringStream {
 	return s
 }
 
+// addStrayPack puts a pack on a disc that is in no manifest any more, and returns its ID.
+func addStrayPack(t *testing.T, disc string) string {
+	t.Helper()
+	stray := digest.Of([]byte("destroyed since")).Hex()
+	place := filepath.Join(disc, "data", fixture.Owned, "data", stray[:2], stray)
+	must(t, os.MkdirAll(filepath.Dir(place), 0o700), os.WriteFile(place, []byte("destroyed since"), 0o600))
+	return stray
+}
+
+// writeDisc writes the whole repository to one carrier, and returns its directory.
+func (c *testCentre) writeDisc(t *testing.T) string {
+	t.Helper()
+	l := &servicetest.LoadStream{Ctx: c.Caller(t, "wang", identity.Custodian), Dir: t.TempDir(), Number: "K-A"}
+	must(t, offsite.CarriersServer{Service: c.Offsite}.Load(&nodepb.LoadRequest{Set: "sealed", SizeBytes: 1 << 30, Number: l.Number}, l))
+	return l.Dir
+}
+
 // A centre that burnt down comes back from its discs, whatever their order. Before that is done, a record can be had that is back.
 func TestCentreComesBackFromCarriersAlone(t *testing.T) {
 	t.Parallel()
@@ -79,12 +96,7 @@ func TestCentreComesBackFromCarriersAlone(t *testing.T) {
 	if why, err := c.Repos.Closed(fixture.Owned); err != nil || why != "" {
 		t.Errorf("asking too early has closed the repository: %q, %v", why, err)
 	}
-	// Something that was on a disc and is in no manifest any more.
-	stray := digest.Of([]byte("destroyed since")).Hex()
-	place := filepath.Join(discs[0], "data", fixture.Owned, "data", stray[:2], stray)
-	if err := errors.Join(os.MkdirAll(filepath.Dir(place), 0o700), os.WriteFile(place, []byte("destroyed since"), 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	stray := addStrayPack(t, discs[0])
 	for i := range discs {
 		if s := c.bring(t, discs[len(discs)-1-i]); s.Stored == 0 || len(s.Faults) > 0 {
 			t.Errorf("disc %d brought %d files, faults %q", i, s.Stored, s.Faults)

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/store/volumes"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -32,6 +33,9 @@ const (
 	// Pauses between two questions to them.
 	minRecoveryPause = 200 * time.Millisecond
 	maxRecoveryPause = 10 * time.Second
+
+	// readerGap is how long the packs wait after a reader's last request, so that its next one finds the line free.
+	readerGap = time.Second
 )
 
 // Files brings one repository back. What was found to be lost by an earlier recovery is looked for again: a centre that was
@@ -45,19 +49,13 @@ func (r *Session) Files(ctx context.Context, repo *registrypb.Repository) error 
 	if err != nil {
 		return err
 	}
-	mark := s.repos.RecoveringMark(id)
-	_, coming := os.Stat(mark)
+	_, coming := os.Stat(s.repos.RecoveringMark(id))
 	if errors.Is(coming, fs.ErrNotExist) && why == "" {
 		return nil // this repository is here
 	}
-	plain, err := s.holdings.Store(id, true)
+	plain, err := s.storeWithKeys(ctx, repo)
 	if err != nil {
 		return err
-	}
-	for _, f := range repo.GetFiles() {
-		if err := (filestore.RepairingStore{Store: plain}).Take(ctx, f); err != nil {
-			return message.New("about.repository", "repository", id).Wrap(err)
-		}
 	}
 	store := replication.Store(plain) // what has come back before was read then
 	if why != "" {
@@ -79,17 +77,44 @@ func (r *Session) Files(ctx context.Context, repo *registrypb.Repository) error 
 			return err
 		}
 	}
-	if coming == nil {
-		if err := r.dropUnregistered(ctx, id, plain.Files); err != nil {
+
+	if err := r.finish(ctx, id, plain.Files, coming == nil); err != nil {
+		return err
+	}
+	if r.lacksPacks[id] && r.LostFrom[id] == 0 {
+		return s.salvage(ctx, id)
+	}
+	return nil
+}
+
+// storeWithKeys opens the store of a repository, and gives it the config and the keys that the registry has.
+func (s *Service) storeWithKeys(ctx context.Context, repo *registrypb.Repository) (*filestore.Store, error) {
+	store, err := s.holdings.Store(repo.GetId(), true)
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range repo.GetFiles() {
+		if err := (filestore.RepairingStore{Store: store}).Take(ctx, f); err != nil {
+			return nil, message.New("about.repository", "repository", repo.GetId()).Wrap(err)
+		}
+	}
+	return store, nil
+}
+
+// finish ends the recovery of a repository. marked says that it was being recovered, and not only searched for lost files.
+func (r *Session) finish(ctx context.Context, id string, files volumes.Files, marked bool) error {
+	s := r.service
+	s.finishing.Lock()
+	defer s.finishing.Unlock()
+
+	if marked {
+		if err := r.dropUnregistered(ctx, id, files); err != nil {
 			return err
 		}
 	}
 	s.repos.Forget(id)
-	if err := os.Remove(mark); err != nil && !errors.Is(err, fs.ErrNotExist) {
+	if err := os.Remove(s.repos.RecoveringMark(id)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return message.New("about.repository", "repository", id).Wrap(err)
-	}
-	if r.lacksPacks[id] && r.LostFrom[id] == 0 {
-		return s.salvage(ctx, id)
 	}
 	return nil
 }
@@ -123,18 +148,10 @@ func (r *Session) fetch(ctx context.Context, store replication.Store, repo *regi
 	if len(docs) == 0 {
 		return lost, nil
 	}
-	set, err := manifest.Apply(manifest.Set{}, docs...)
-	if err == nil {
-		err = set.Check(docs[len(docs)-1])
-	}
-	if err != nil {
-		return "", fmt.Errorf("manifests of %s: %w", id, err)
-	}
-	declared, err := r.service.ledger.State().LostFiles(id)
+	set, err := r.service.expected(id, docs)
 	if err != nil {
 		return "", err
 	}
-	set = set.Without(slices.Collect(maps.Keys(declared))) // nobody is waited for because of them
 	missing, err := r.gather(ctx, store, repo, slices.Collect(set.Files()), priorities(chain, docs))
 	if err != nil {
 		return "", err
@@ -151,6 +168,20 @@ func (r *Session) fetch(ctx context.Context, store replication.Store, repo *regi
 		lost = fmt.Sprintf("no centre has %d of its %d files", len(missing), set.Len())
 	}
 	return lost, nil
+}
+
+// expected returns the files that a chain of at least one manifest names. Nobody is waited for because of those that were declared lost.
+func (s *Service) expected(id string, docs []manifest.Document) (manifest.Set, error) {
+	set, err := manifest.Apply(manifest.Set{}, docs...)
+	if err == nil {
+		err = set.Check(docs[len(docs)-1])
+	}
+	if err != nil {
+		return set, fmt.Errorf("manifests of %s: %w", id, err)
+	}
+
+	declared, err := s.ledger.State().LostFiles(id)
+	return set.Without(slices.Collect(maps.Keys(declared))), err
 }
 
 // priorities ranks each pack by the most urgent records that came with it. What tells where things are in packs comes before all of them.
@@ -220,6 +251,9 @@ func (r *Session) gather(ctx context.Context, store replication.Store, repo *reg
 		report, err := replication.Gather(ctx, replication.GatherConfig{
 			Repository: repo.GetId(), Files: files, Priority: priority, Sources: sources, Store: store, Streams: 2 * len(sources), Logger: r.service.log,
 			OnFile: func(string, manifest.File) { progress <- struct{}{} },
+			Flow: func(ctx context.Context, _ string, _ int) error {
+				return r.service.repos.Requested.WaitQuiet(ctx, readerGap)
+			},
 		})
 		r.count(report)
 		if errors.Is(err, replication.ErrIncomplete) { // what has come is not asked for again
@@ -267,7 +301,10 @@ func (r *Session) count(report replication.GatherReport) {
 		s.SizeBytes += uint64(t.Bytes)
 	}
 	for _, b := range report.Damaged {
-		r.Report.Damaged = append(r.Report.Damaged, &nodepb.Healed{File: b.Name, Source: b.Source})
+		if !r.blamed[b] { // a file that nobody has in good order is asked for again
+			r.blamed[b] = true
+			r.Report.Damaged = append(r.Report.Damaged, &nodepb.Healed{File: b.Name, Source: b.Source})
+		}
 	}
 }
 

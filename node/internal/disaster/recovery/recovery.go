@@ -35,6 +35,7 @@ import (
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
+	"dengbei/replication"
 )
 
 // Escrow encrypts this centre's keys under the secret and registers the bundle. Repositories of every class that has an
@@ -169,6 +170,7 @@ type Session struct {
 	service *Service
 	Report  *nodepb.RecoveryReport
 	sources map[string]*nodepb.RecoverySource // by server ID
+	blamed  map[replication.Blame]bool        // what Report.Damaged has
 	tell    func(phase string, done, total uint64) error
 
 	without  []string      // codes of the centres given up if they do not answer
@@ -234,18 +236,7 @@ func (s *Service) bringBack(ctx context.Context, secret *identity.Secret, withou
 	if err != nil {
 		return nil, err
 	}
-	if err := byUrgency(s.ledger.State(), repos); err != nil {
-		return nil, err
-	}
-	var open []error
-	for _, repo := range repos {
-		err := r.Files(ctx, repo)
-		if err != nil && !errors.Is(err, rpc.ErrAway) {
-			return nil, err
-		}
-		open = append(open, err)
-	}
-	if err := errors.Join(open...); err != nil {
+	if err := r.fetchAll(ctx, repos); err != nil {
 		return nil, err
 	}
 	for _, s := range r.sources {
@@ -275,25 +266,11 @@ func (s *Service) bringBack(ctx context.Context, secret *identity.Secret, withou
 	return r.Report, r.measure(time.Now())
 }
 
-// byUrgency puts those repositories first that hold the most urgent records.
-func byUrgency(state *registry.State, repos []*registrypb.Repository) error {
-	priority := map[string]int{}
-	for _, repo := range repos {
-		manifests, err := state.Manifests(repo.GetId(), 0, 0)
-		if err != nil {
-			return err
-		}
-		priority[repo.GetId()] = scheduling.MostUrgent(manifests).Priority()
-	}
-	slices.SortStableFunc(repos, func(a, b *registrypb.Repository) int { return priority[a.GetId()] - priority[b.GetId()] })
-	return nil
-}
-
 // NewSession returns one run of a recovery. tell is told of its progress.
 func NewSession(s *Service, without []string, tell func(phase string, done, total uint64) error) *Session {
 	return &Session{service: s, Report: &nodepb.RecoveryReport{}, sources: map[string]*nodepb.RecoverySource{}, tell: tell,
 		without: without, Patience: recoveryPatience, LostFrom: map[string]uint64{}, NoKey: map[string]string{}, reverted: map[string]bool{},
-		lacksPacks: map[string]bool{}}
+		lacksPacks: map[string]bool{}, blamed: map[replication.Blame]bool{}}
 }
 
 // openEscrow returns what the newest split holds that the secret belongs to. Later ones may not be this centre's doing, or their

@@ -95,9 +95,10 @@ type Service struct {
 	ceremony   escrow.Ceremony
 	caCeremony escrow.Ceremony // by split and share, since the holders have no accounts here
 	handouts   handoutStore
-	splitting  sync.Mutex // held by a split among accounts, and while a successor of the CA takes over
-	recoverMu  sync.Mutex // held by a recovery
-	drilling   sync.Mutex // held by a drill
+	splitting  sync.Mutex   // held by a split among accounts, and while a successor of the CA takes over
+	recoverMu  sync.Mutex   // held by a recovery
+	finishing  sync.RWMutex // held while a repository's recovery ends, and for reading while a carrier's file is stored
+	drilling   sync.Mutex   // held by a drill
 
 	takeoverErr atomic.Pointer[error] // of the last attempt
 }

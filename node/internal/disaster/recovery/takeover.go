@@ -15,6 +15,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
 // takeover is the stored result of fetching and verifying a closed centre's records.
@@ -74,15 +75,11 @@ func (s *Service) takeOver(ctx context.Context, code string) error {
 	}
 	s.catalogue.Refill()
 	repos, err := s.ledger.State().Repositories(s.cfg.Centre)
-	if err == nil {
-		err = byUrgency(s.ledger.State(), repos)
-	}
-	for _, repo := range repos {
-		if err == nil && r.covers(registry.FirstOwner(repo.GetId())) {
-			err = r.Files(ctx, repo)
-		}
-	}
 	if err != nil {
+		return err
+	}
+	others := func(repo *registrypb.Repository) bool { return !r.covers(registry.FirstOwner(repo.GetId())) }
+	if err := r.fetchAll(ctx, slices.DeleteFunc(slices.Clone(repos), others)); err != nil {
 		return err
 	}
 	s.pipeline.Poke()

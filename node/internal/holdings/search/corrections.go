@@ -20,7 +20,7 @@ func (s *Service) indexCorrections(ctx context.Context) (bool, error) {
 	if err != nil || len(lists) == 0 {
 		return false, err
 	}
-	if recovering, err := s.cfg.Repositories.Recovering(); err != nil || recovering {
+	if waits, err := s.cfg.Repositories.AwaitsIndexes(); err != nil || waits {
 		return false, err
 	}
 

@@ -69,7 +69,7 @@ func (s *Service) addLists(ctx context.Context) (done int, err error) {
 	if err != nil || len(lists) == 0 {
 		return 0, err
 	}
-	if recovering, err := s.cfg.Repositories.Recovering(); err != nil || recovering {
+	if waits, err := s.cfg.Repositories.AwaitsIndexes(); err != nil || waits {
 		return 0, err
 	}
 	contended := s.busy()

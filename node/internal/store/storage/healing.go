@@ -214,6 +214,7 @@ func (h *healer) fetch(ctx context.Context, repository string, f manifest.File, 
 	sources, away := h.holdings.DialAll(ctx, all)
 	err = ErrAllAnswered
 	if len(sources) > 0 {
+		defer h.repos.Requested.Begin()()
 		_, err = replication.Gather(ctx, replication.GatherConfig{
 			Repository: repository, Files: []manifest.File{f}, Sources: sources, Store: store, Logger: h.log,
 			OnFile: func(source string, _ manifest.File) { from = source },

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"dengbei/node/internal/host/job"
 )
 
 // Precedence lets work that people wait for go before work that can wait.
@@ -48,10 +50,12 @@ func (p *Precedence) Moved(sizeBytes int) {
 }
 
 // Busy reports whether such work or a fast transfer is under way, or was a moment ago.
-func (p *Precedence) Busy() bool {
+func (p *Precedence) Busy() bool { return p.busyWithin(linger) }
+
+func (p *Precedence) busyWithin(d time.Duration) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.under > 0 || time.Since(p.last) < linger
+	return p.under > 0 || time.Since(p.last) < d
 }
 
 // yield is how long what can wait lets the rest go first each time: whoever never ends a restore slows it down, and does not stop it.
@@ -71,6 +75,14 @@ func (p *Precedence) Wait(ctx context.Context) error {
 	case <-ctx.Done():
 	case <-over:
 	case <-t.C:
+	}
+	return ctx.Err()
+}
+
+// WaitQuiet is [Precedence.Wait] for work that comes as a series of short requests: it also waits out pauses that are shorter than gap.
+func (p *Precedence) WaitQuiet(ctx context.Context, gap time.Duration) error {
+	for deadline := time.Now().Add(yield); p.busyWithin(gap) && ctx.Err() == nil && time.Now().Before(deadline); {
+		job.Sleep(ctx, gap/10)
 	}
 	return ctx.Err()
 }

@@ -57,11 +57,19 @@ type Repositories struct {
 	damage     damage
 	registered registry.Memo[[]*registrypb.Repository]
 
+	// Of reading during a recovery.
+	Requested   Precedence  // files or ranges are being fetched for a reader
+	IndexesBack atomic.Bool // the recovery has fetched the indexes of all repositories, and is fetching their packs
+	holdings    *Holdings
+	ranges      rangeCache
+	lastSource  atomic.Pointer[string] // server ID of the holder that gave the last range
+
 	lost          registry.Memo[map[string]bool] // by repository
 	damageVersion atomic.Uint64
 
-	mu     sync.Mutex // guards open and epochs; held while a repository is opened or made
+	mu     sync.Mutex // guards open, early and epochs; held while a repository is opened or made
 	open   opened
+	early  opened            // those that are being recovered
 	epochs map[string]uint32 // by class: earlier ones are finished
 
 	checking  sync.Mutex        // guards passwords; held while they are tried
@@ -75,7 +83,8 @@ type Repository struct {
 	Files volumes.Files
 	Repo  *repository.Repository
 
-	tracked *trackedFiles // below Repo
+	tracked   *trackedFiles // below Repo
+	lostIndex bool          // an index file was missing when it was opened
 
 	mu  sync.Mutex
 	set manifest.Set // registered, or about to be
@@ -85,7 +94,7 @@ type Repository struct {
 func NewRepositories(h *Holdings, incidents *incident.Reporter, log *slog.Logger) *Repositories {
 	k := &Repositories{
 		cfg: h.cfg, ledger: h.ledger, docs: h.docs, keys: h.keys, volumes: h.Volumes, log: incidents.Logger(alarm.Damaged),
-		epochs: map[string]uint32{}, passwords: map[string][]byte{}, incidents: incidents,
+		epochs: map[string]uint32{}, passwords: map[string][]byte{}, incidents: incidents, holdings: h,
 	}
 	k.damage = damage{cfg: h.cfg, log: log, incidents: incidents, files: map[string][]string{}}
 	k.Healer = &healer{repos: k, holdings: h, incidents: incidents, log: log}
@@ -115,6 +124,14 @@ func (k *Repositories) Recovering() (bool, error) {
 		}
 		return there(k.RecoveringMark(r.GetId()))
 	}), nil
+}
+
+// AwaitsIndexes is [Repositories.Recovering] until all repositories can be read: item lists then come from the holders ahead of the rest.
+func (k *Repositories) AwaitsIndexes() (bool, error) {
+	if k.IndexesBack.Load() {
+		return false, nil
+	}
+	return k.Recovering()
 }
 
 // KeyLost reports whether a recovery found out that the password of a repository is in no escrow: the repository is
@@ -181,13 +198,15 @@ func (k *Repositories) Forget(id string) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.open.forget(id)
+	k.early.forget(id)
+	k.ranges.clear()
 }
 
 // CloseIdle lets the indexes of the repositories that nobody uses leave memory.
 func (k *Repositories) CloseIdle() {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	k.open.recent = nil
+	k.open.recent, k.early.recent = nil, nil
 }
 
 // CatchUp has this replica know every manifest that is registered or may still be: what none of them names is then dropped as an orphan.
@@ -279,12 +298,32 @@ func (k *Repositories) Readable(ctx context.Context, id string) (*Repository, er
 	if _, err := os.Stat(k.RecoveringMark(id)); err != nil {
 		return nil, fmt.Errorf("%w: its password comes back with `dengbei recover`: %w", message.New("about.repository", "repository", id), rpc.ErrRecovering)
 	}
+	return k.openEarly(ctx, id)
+}
+
+// openEarly opens a repository that is being recovered. Unlike [Repositories.load] it holds no lock while it waits for holders.
+func (k *Repositories) openEarly(ctx context.Context, id string) (*Repository, error) {
+	k.mu.Lock()
+	own := k.early.get(id)
+	k.mu.Unlock()
+	if own != nil {
+		if newest, err := k.isNewest(own); newest || err != nil {
+			return own, err
+		}
+	}
+
 	if _, err := k.createFiles(id); err != nil {
 		return nil, message.New("about.repository", "repository", id).Wrap(err)
 	}
-	own, err = k.openRegistered(ctx, id, "")
+	own, err := k.openRegistered(ctx, id, "", true)
 	if errors.Is(err, rpc.ErrLost) { // a carrier may bring it
 		return nil, fmt.Errorf("%w: %w: %v", message.New("about.repository", "repository", id), rpc.ErrRecovering, err)
+	}
+
+	if err == nil && !own.lostIndex {
+		k.mu.Lock()
+		defer k.mu.Unlock()
+		k.early.put(own)
 	}
 	return own, err
 }
@@ -369,15 +408,15 @@ func (k *Repositories) load(ctx context.Context, id, class string) (*Repository,
 	if _, err := os.Stat(k.RecoveringMark(id)); err == nil {
 		return nil, message.New("about.repository", "repository", id).Wrap(rpc.ErrRecovering)
 	}
-	own, err := k.openRegistered(ctx, id, class)
+	own, err := k.openRegistered(ctx, id, class, false)
 	if err == nil {
 		k.open.put(own)
 	}
 	return own, err
 }
 
-// openRegistered opens a repository as its manifests say, and keeps it nowhere.
-func (k *Repositories) openRegistered(ctx context.Context, id, class string) (*Repository, error) {
+// openRegistered opens a repository as its manifests say, and keeps it nowhere. early is for one that is being recovered.
+func (k *Repositories) openRegistered(ctx context.Context, id, class string, early bool) (*Repository, error) {
 	b, err := identity.ReadPrivate(datadir.RepositoryPasswordPath(k.cfg, id))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, message.New("about.repository", "repository", id).Wrap(rpc.ErrRecovering)
@@ -409,7 +448,11 @@ func (k *Repositories) openRegistered(ctx context.Context, id, class string) (*R
 	}
 	// What is still missing after this is read around, if it can be.
 	lost := k.refill(ctx, id, files, set.Without(slices.Collect(maps.Keys(k.lostFiles(id)))))
-	tracked := track(k.healing(id, files))
+	read := files
+	if early {
+		read = &earlyFiles{Files: files, id: id, set: set, repos: k}
+	}
+	tracked := track(k.healing(id, read))
 	repo, err := repository.Open(ctx, tracked, strings.TrimSpace(string(b)), repository.Options{ReadHeaders: lost, CacheDir: datadir.TablesDir(k.cfg)})
 	if err != nil {
 		return nil, message.New("about.repository", "repository", id).Wrap(err)
@@ -417,7 +460,7 @@ func (k *Repositories) openRegistered(ctx context.Context, id, class string) (*R
 	if err := repo.TableErr(); err != nil {
 		k.log.Warn("the index of a repository is kept in memory", "repository", id, "err", err)
 	}
-	return &Repository{ID: id, Class: class, Files: files, Repo: repo, tracked: tracked, set: set}, nil
+	return &Repository{ID: id, Class: class, Files: files, Repo: repo, tracked: tracked, lostIndex: lost, set: set}, nil
 }
 
 // refill heals registered files that opening a repository needs and that a listing of the disk does not show to be

@@ -1,0 +1,166 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"slices"
+	"sync"
+	"time"
+
+	"dengbei/chunkstore"
+	"dengbei/node/internal/store/volumes"
+	"dengbei/replication"
+	"dengbei/replication/manifest"
+	"dengbei/replication/replicationpb"
+)
+
+const (
+	// earlyBlockBytes rounds a range, so that neighbouring blobs, such as the directories of a record, share a round trip.
+	earlyBlockBytes = 64 << 10
+
+	// maxCachedRangeBytes bounds the cache. An item's list and files are read several times for one page.
+	maxCachedRangeBytes = 32 << 20
+
+	// earlyStall is how long a holder may be silent before the next one is asked.
+	earlyStall = 30 * time.Second
+)
+
+// earlyFiles are the files of a repository that is being recovered. A range of a pack that is not back yet is read from a holder, and not
+// stored: a whole pack would take a slow line many seconds. The repository authenticates each blob, and has the pack healed if one is wrong.
+type earlyFiles struct {
+	volumes.Files
+	id    string
+	set   manifest.Set
+	repos *Repositories
+}
+
+// ReadRange implements [repository.Files]. If no holder gives the range it returns the local error, and the healer finds out why.
+func (f *earlyFiles) ReadRange(ctx context.Context, name chunkstore.Name, offset int64, buf []byte) error {
+	absent := f.Files.ReadRange(ctx, name, offset, buf)
+	if name.Kind != chunkstore.Pack || !errors.Is(absent, fs.ErrNotExist) {
+		return absent
+	}
+	pack, registered := f.set.File(name.String())
+	end := offset + int64(len(buf))
+	if !registered || end > pack.SizeBytes {
+		return absent
+	}
+	if f.repos.ranges.read(name, offset, buf) {
+		return nil
+	}
+
+	from := offset - offset%earlyBlockBytes
+	to := min(end+earlyBlockBytes-1-(end-1)%earlyBlockBytes, pack.SizeBytes)
+	r := packRange{pack: name, offset: from, data: make([]byte, to-from)}
+	if !f.fetch(ctx, r) {
+		return cmp.Or(ctx.Err(), absent)
+	}
+	f.repos.ranges.add(r)
+	copy(buf, r.data[offset-from:])
+	return nil
+}
+
+// fetch fills r from the first holder that has it.
+func (f *earlyFiles) fetch(ctx context.Context, r packRange) bool {
+	k := f.repos
+	repository, err := k.ledger.State().Repository(f.id)
+	if err != nil {
+		return false
+	}
+	_, holders, err := k.holdings.Custodians(repository)
+	if err != nil {
+		return false
+	}
+	sources, _ := k.holdings.DialAll(ctx, holders)
+
+	// A silent holder must not delay every read.
+	if last := k.lastSource.Load(); last != nil {
+		if i := slices.IndexFunc(sources, func(s replication.Source) bool { return s.ServerID == *last }); i > 0 {
+			sources[0], sources[i] = sources[i], sources[0]
+		}
+	}
+
+	defer k.Requested.Begin()()
+	for _, source := range sources {
+		err := fetchRange(ctx, source.Client, f.id, r)
+		if err == nil {
+			k.lastSource.Store(&source.ServerID)
+			return true
+		}
+		k.log.Debug("a holder does not give a range", "peer", source.ServerID, "file", r.pack.String(), "err", err)
+	}
+	return false
+}
+
+// fetchRange fills r from one holder. One of release 0.4 ignores the length and sends the rest of the pack, which is cancelled.
+func fetchRange(ctx context.Context, holder replicationpb.TransferClient, repository string, r packRange) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	watchdog := time.AfterFunc(earlyStall, cancel)
+	defer watchdog.Stop()
+
+	stream, err := holder.Fetch(ctx, &replicationpb.FetchRequest{Repository: repository, Files: []*replicationpb.FileRange{
+		{Name: r.pack.String(), Offset: uint64(r.offset), Length: uint64(len(r.data))},
+	}})
+	if err != nil {
+		return err
+	}
+
+	for filled := 0; filled < len(r.data); watchdog.Reset(earlyStall) {
+		reply, err := stream.Recv()
+		if err != nil {
+			return err
+		}
+		if len(reply.GetData()) == 0 || reply.GetOffset() != uint64(r.offset)+uint64(filled) {
+			return fmt.Errorf("%d bytes at %d, %s", len(reply.GetData()), reply.GetOffset(), reply.GetError())
+		}
+		filled += copy(r.data[filled:], reply.GetData())
+	}
+	return nil
+}
+
+// packRange is ciphertext at an offset of a pack.
+type packRange struct {
+	pack   chunkstore.Name
+	offset int64
+	data   []byte
+}
+
+// rangeCache keeps the ranges that were fetched last. It is emptied when a repository is back, and no purge runs before all are.
+type rangeCache struct {
+	mu        sync.Mutex // guards the rest
+	ranges    []packRange
+	sizeBytes int
+}
+
+// read fills buf if one range has all of it.
+func (c *rangeCache) read(pack chunkstore.Name, offset int64, buf []byte) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, r := range slices.Backward(c.ranges) {
+		if r.pack == pack && r.offset <= offset && offset+int64(len(buf)) <= r.offset+int64(len(r.data)) {
+			copy(buf, r.data[offset-r.offset:])
+			return true
+		}
+	}
+	return false
+}
+
+func (c *rangeCache) add(r packRange) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ranges, c.sizeBytes = append(c.ranges, r), c.sizeBytes+max(len(r.data), earlyBlockBytes)
+	for c.sizeBytes > maxCachedRangeBytes {
+		c.sizeBytes -= max(len(c.ranges[0].data), earlyBlockBytes)
+		c.ranges = slices.Delete(c.ranges, 0, 1)
+	}
+}
+
+func (c *rangeCache) clear() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ranges, c.sizeBytes = nil, 0
+}
