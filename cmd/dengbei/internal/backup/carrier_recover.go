@@ -33,10 +33,12 @@ import (
 func carrierRecoverCommand(a *cli.App) *cobra.Command {
 	return a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "recover DIR…",
-		Short: "put what carriers have back into this centre's repositories, before dengbei recover",
+		Short: "put what carriers have back into this centre's repositories, before or during dengbei recover",
 		Long: `Read carriers of this centre into a node that was enrolled again, in any order, all at once or one after the other through one drive. What is
 there already is passed over, and every byte is held to its name. Then run "dengbei recover": it asks other centres only for what no carrier has
-brought, and for nothing if there is nothing left to ask for.
+brought, and for nothing if there is nothing left to ask for. Carriers can also be read while the recovery runs.
+
+DIR may also be a drive to which a holder has copied its folders held/CODE-*, or one of those folders.
 
 The exit status is 1 if files of a carrier could not be read; another carrier or centre may have them.`,
 		Args: cobra.MinimumNArgs(1),
@@ -44,7 +46,7 @@ The exit status is 1 if files of a carrier could not be read; another carrier or
 		v := broughtView{Carriers: []broughtCarrier{}}
 		p := a.NewProgress("reading", 0, true)
 		defer p.End()
-		for _, dir := range carrier.WithParts(args...) {
+		for _, dir := range withHeldCopies(carrier.WithParts(args...)) {
 			one, err := bringCarrier(ctx, c, dir, func(n int) { p.Add(int64(n)) })
 			if err != nil {
 				return fmt.Errorf("carrier in %s: %w", dir, err)
@@ -91,24 +93,42 @@ func (v broughtView) wrong() error {
 	return nil
 }
 
-// bringCarrier sends the node what it lacks.
-func bringCarrier(ctx context.Context, c *rpc.Client, dir string, read func(int)) (out broughtCarrier, err error) {
+// medium is a carrier or a holder's copy, with files of one repository.
+type medium struct {
+	number, repository string
+	files              []carrier.Content
+	faults             []string // what could not be listed
+	open               func(carrier.Content) (io.ReadCloser, error)
+}
+
+// bringCarrier reads the carrier or the holder's copy in a directory.
+func bringCarrier(ctx context.Context, c *rpc.Client, dir string, read func(int)) (_ broughtCarrier, err error) {
+	if isHeldCopy(dir) {
+		return bring(ctx, c, heldCopy(dir), read)
+	}
+
 	o, err := carrier.Open(dir)
 	if err != nil {
-		return out, err
+		return broughtCarrier{}, err
 	}
 	defer func() { err = errors.Join(err, o.Close()) }()
-	files, faults := o.Contents()
-	out = broughtCarrier{Number: o.Carrier.Number, Faults: term.OrEmpty(faults)}
+	m := medium{number: o.Carrier.Number, repository: o.Carrier.Repository, open: o.Read}
+	m.files, m.faults = o.Contents()
+	return bring(ctx, c, m, read)
+}
+
+// bring sends the node what it lacks.
+func bring(ctx context.Context, c *rpc.Client, m medium, read func(int)) (broughtCarrier, error) {
+	out := broughtCarrier{Number: m.number, Faults: term.OrEmpty(m.faults)}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	stream, err := c.Recovery.Bring(ctx)
 	if err != nil {
 		return out, err
 	}
-	for _, f := range files {
+	for _, f := range m.files {
 		err := stream.Send(&nodepb.BringRequest{File: &nodepb.BroughtFile{
-			Repository: o.Carrier.Repository, Name: f.Name, SizeBytes: uint64(f.SizeBytes), Sha256: f.SHA256.Bytes(),
+			Repository: m.repository, Name: f.Name, SizeBytes: uint64(f.SizeBytes), Sha256: f.SHA256.Bytes(),
 		}})
 		if err != nil {
 			return out, streamError(stream, err)
@@ -120,7 +140,7 @@ func bringCarrier(ctx context.Context, c *rpc.Client, dir string, read func(int)
 		if !r.GetWanted() {
 			continue
 		}
-		unread := sendContent(stream, o, f, read)
+		unread := sendContent(stream, m, f, read)
 		if errors.Is(unread, errStream) {
 			return out, streamError(stream, unread)
 		}
@@ -155,14 +175,14 @@ func streamError(stream nodepb.Recovery_BringClient, err error) error {
 }
 
 // sendContent sends a file to its last byte. An empty piece tells the node that the medium could not be read any further.
-func sendContent(stream nodepb.Recovery_BringClient, o *carrier.Opened, f carrier.Content, read func(int)) error {
+func sendContent(stream nodepb.Recovery_BringClient, m medium, f carrier.Content, read func(int)) error {
 	send := func(b []byte) error {
 		if err := stream.Send(&nodepb.BringRequest{Data: b}); err != nil {
 			return fmt.Errorf("%w: %w", errStream, err)
 		}
 		return nil
 	}
-	in, err := o.Read(f)
+	in, err := m.open(f)
 	if err != nil {
 		return errors.Join(err, send(nil))
 	}
