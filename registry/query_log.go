@@ -164,6 +164,27 @@ func (r *Reader) Records(seq uint64, limit int) ([]*registrypb.Record, error) {
 	return out, nil
 }
 
+// PositionsOf gives the position of each record that an authority has registered to f, newest first, until f returns false. It reads no
+// record. f must not call the reader.
+func (r *Reader) PositionsOf(authority string, f func(seq uint64) bool) error {
+	if !validCode(authority) {
+		return nil
+	}
+	prefix := key(keyNumber, authority) // numbers rise with the position, since the registry's time never runs back
+	err := r.reading(func() error {
+		return scanBack(r.db, prefix, prefixEnd(prefix), func(v []byte) (bool, error) {
+			if len(v) != 8 {
+				return false, ErrCorrupt
+			}
+			return f(binary.BigEndian.Uint64(v)), nil
+		})
+	})
+	if err != nil {
+		return fmt.Errorf("records of %s: %w", authority, err)
+	}
+	return nil
+}
+
 // Unsigned returns at most limit records of an authority from position seq on whose statement is not signed yet.
 func (r *Reader) Unsigned(authority string, seq uint64, limit int) ([]*registrypb.Record, error) {
 	if !validCode(authority) {

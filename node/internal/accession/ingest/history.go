@@ -3,13 +3,13 @@ package ingest
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"slices"
 	"time"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
 	"dengbei/registry/fournature"
@@ -99,19 +99,15 @@ func (s *Service) RestoreTurnedDown(receipt, decision logbook.Entry) error {
 
 // RestoreHistory enters this centre's registered submissions that the quarantine lacks. It may be repeated.
 func (s *Service) RestoreHistory(ctx context.Context) error {
-	for seq := uint64(0); ; {
-		page, err := s.ledger.State().Records(seq, 256)
-		if err = errors.Join(err, ctx.Err()); err != nil || len(page) == 0 {
+	for rec, err := range ledger.Records(ctx, s.ledger.State(), s.cfg.Centre) {
+		if err == nil && rec.GetOrdinal() == 0 {
+			err = s.restoreRegistered(ctx, rec)
+		}
+		if err != nil {
 			return err
 		}
-		for _, rec := range page {
-			if seq = rec.GetSeq() + 1; rec.GetAuthority() == s.cfg.Centre && rec.GetOrdinal() == 0 {
-				if err := s.restoreRegistered(ctx, rec); err != nil {
-					return err
-				}
-			}
-		}
 	}
+	return ctx.Err()
 }
 
 func (s *Service) restoreRegistered(ctx context.Context, first *registrypb.Record) error {

@@ -8,6 +8,7 @@ import (
 
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -47,21 +48,14 @@ func (v stock) outdatedOf(set string) []string {
 
 // eachRecord visits the records that this centre keeps or has destroyed, up to the log's size at the call.
 func (s *Service) eachRecord(ctx context.Context, visit func(*registrypb.Record) error) error {
-	size, kept := s.c.Ledger.State().Size(), s.c.Ledger.State().Kept(s.c.Node.Centre)
-	for seq := uint64(0); seq < size; {
-		page, err := s.c.Ledger.State().Records(seq, 256)
-		if err != nil || len(page) == 0 {
-			return err
+	state := s.c.Ledger.State()
+	size := state.Size()
+	for rec, err := range ledger.Records(ctx, state, state.Kept(s.c.Node.Centre)...) {
+		if err == nil && rec.GetSeq() < size {
+			err = visit(rec)
 		}
-		for _, rec := range page {
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-			if seq = rec.GetSeq() + 1; seq <= size && slices.Contains(kept, rec.GetAuthority()) {
-				if err := visit(rec); err != nil {
-					return err
-				}
-			}
+		if err != nil {
+			return err
 		}
 	}
 	return nil

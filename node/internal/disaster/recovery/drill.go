@@ -122,6 +122,7 @@ func (s *Service) tryCopies(ctx context.Context, r *drill.Report, keep func(dril
 	if err != nil {
 		return err
 	}
+	stored := &storedRecords{state: s.ledger.State(), centre: s.cfg.Centre}
 	for _, repository := range repositories {
 		id := repository.GetId()
 		if _, err := s.ledger.State().Head(id); errors.Is(err, registry.ErrNotFound) {
@@ -152,12 +153,12 @@ func (s *Service) tryCopies(ctx context.Context, r *drill.Report, keep func(dril
 			if slices.ContainsFunc(r.Trials, func(t drill.Trial) bool { return t.Repository == id && t.Holder == holder && t.Cause != drill.Silent }) {
 				continue
 			}
-			t, err := s.tryCopy(ctx, r, x)
+			t, err := s.tryCopy(ctx, r, x, stored)
 			if err != nil {
 				return err
 			}
 			if t.Cause == drill.NoneHit {
-				if emptied, err := s.dropIfEmptied(id); err != nil {
+				if emptied, err := s.dropIfEmptied(ctx, id); err != nil {
 					return err
 				} else if emptied {
 					break
@@ -173,12 +174,15 @@ func (s *Service) tryCopies(ctx context.Context, r *drill.Report, keep func(dril
 
 // dropIfEmptied reports whether all records of a repository are destroyed, lost or stored elsewhere. Such a repository would leave every
 // drill incomplete. Its earlier results are dropped, since no later trial could clear a failure.
-func (s *Service) dropIfEmptied(id string) (bool, error) {
-	kept := func(rec *registrypb.Record) bool {
-		return rec.GetRepository() == id && rec.GetDestroyedAtMillis() == 0 && rec.GetPurgedAtMillis() == 0 && !registry.Lost(rec)
-	}
-	for _, err := range s.recordsWhere(kept) {
-		return false, err
+func (s *Service) dropIfEmptied(ctx context.Context, id string) (bool, error) {
+	state := s.ledger.State()
+	for rec, err := range ledger.Records(ctx, state, state.Kept(s.cfg.Centre)...) {
+		if err != nil {
+			return false, err
+		}
+		if rec.GetRepository() == id && rec.GetDestroyedAtMillis() == 0 && rec.GetPurgedAtMillis() == 0 && !registry.Lost(rec) {
+			return false, nil
+		}
 	}
 	return true, datadir.SaveProgress(s.cfg, datadir.Drilled, id, map[string]offsite.Drilled{})
 }
@@ -193,9 +197,9 @@ func EnterTrial(r *drill.Report, t drill.Trial) drill.Trial {
 }
 
 // tryCopy gets one record, or all, back from a holder, and notes how that went. An error says nothing about the copy.
-func (s *Service) tryCopy(ctx context.Context, r *drill.Report, x *registrypb.Receipt) (drill.Trial, error) {
+func (s *Service) tryCopy(ctx context.Context, r *drill.Report, x *registrypb.Receipt, stored *storedRecords) (drill.Trial, error) {
 	t := drill.Trial{Repository: x.GetRepository(), Holder: registry.ServerID(x.GetHolder(), x.GetHolderSerial())}
-	records := s.recordsAt(x)
+	records := stored.at(ctx, x)
 	if !r.Whole {
 		seed, err := hex.DecodeString(r.Seed.Root)
 		if err != nil {
@@ -275,32 +279,6 @@ func (s *Service) DrillWith(ctx context.Context, x *registrypb.Receipt, records 
 func detailOf(err error) string {
 	text := strings.Join(strings.Fields(strings.ToValidUTF8(err.Error(), "")), " ")
 	return clip.Bytes(text, drill.MaxDetail)
-}
-
-// recordsAt returns this centre's records that lie in a holder's copy.
-func (s *Service) recordsAt(x *registrypb.Receipt) iter.Seq2[*registrypb.Record, error] {
-	return s.recordsWhere(func(rec *registrypb.Record) bool { return isAt(rec, x) })
-}
-
-func (s *Service) recordsWhere(fits func(*registrypb.Record) bool) iter.Seq2[*registrypb.Record, error] {
-	return func(yield func(*registrypb.Record, error) bool) {
-		for seq := uint64(0); ; {
-			page, err := s.ledger.State().Records(seq, 256)
-			if err != nil {
-				yield(nil, err)
-				return
-			}
-			if len(page) == 0 {
-				return
-			}
-			for _, rec := range page {
-				seq = rec.GetSeq() + 1
-				if fits(rec) && !yield(rec, nil) {
-					return
-				}
-			}
-		}
-	}
 }
 
 // isAt reports whether the copy that a receipt is for has the content of a record.

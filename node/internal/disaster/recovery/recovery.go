@@ -406,45 +406,37 @@ func (r *Session) Verify(ctx context.Context) error {
 func (r *Session) verifyUnits(ctx context.Context, scopes scheduling.Priority, priority int, by string, whole map[string]bool) error {
 	s := r.service
 	state := s.ledger.State()
-	size := state.Size()
-	var seq uint64
-	for seq < size {
-		page, err := state.Records(seq, 256)
+	covered := slices.DeleteFunc(state.Kept(s.cfg.Centre), func(authority string) bool { return !r.covers(authority) })
+	for rec, err := range ledger.Records(ctx, state, covered...) {
 		if err != nil {
 			return err
 		}
-		if len(page) == 0 {
-			break
+		gone := rec.GetDestroyedAtMillis() != 0 || rec.GetPurgedAtMillis() != 0
+		if gone || scopes.Scope(rec.GetRegistrant()).Priority() != priority {
+			continue
 		}
-		for _, rec := range page {
-			seq = rec.GetSeq() + 1
-			gone := rec.GetDestroyedAtMillis() != 0 || rec.GetPurgedAtMillis() != 0
-			if !r.covers(rec.GetAuthority()) || gone || scopes.Scope(rec.GetRegistrant()).Priority() != priority {
-				continue
-			}
-			if lost, err := r.lostAlready(rec); err != nil {
-				return err
-			} else if lost {
-				whole[rec.GetRepository()] = false
-				continue
-			}
-			if registry.Blocked(rec) {
-				r.traceBlocked(ctx, rec)
-				continue
-			}
-			ok, known := r.VerifyRecord(ctx, rec)
-			if known && !ok {
-				s.outbox.Note(life.FixityFailed, ledger.AboutRecord(rec), by, message.New("note.recovery_differs").Text)
-			}
-			before, seen := whole[rec.GetRepository()]
-			whole[rec.GetRepository()] = ok && (before || !seen)
-			r.Report.Records++
-			if err := r.tell("verify", r.Report.GetRecords(), 0); err != nil {
-				return err
-			}
-			if err := ctx.Err(); err != nil {
-				return err
-			}
+		if lost, err := r.lostAlready(rec); err != nil {
+			return err
+		} else if lost {
+			whole[rec.GetRepository()] = false
+			continue
+		}
+		if registry.Blocked(rec) {
+			r.traceBlocked(ctx, rec)
+			continue
+		}
+		ok, known := r.VerifyRecord(ctx, rec)
+		if known && !ok {
+			s.outbox.Note(life.FixityFailed, ledger.AboutRecord(rec), by, message.New("note.recovery_differs").Text)
+		}
+		before, seen := whole[rec.GetRepository()]
+		whole[rec.GetRepository()] = ok && (before || !seen)
+		r.Report.Records++
+		if err := r.tell("verify", r.Report.GetRecords(), 0); err != nil {
+			return err
+		}
+		if err := ctx.Err(); err != nil {
+			return err
 		}
 	}
 	return nil

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"log/slog"
 	"slices"
-	"sort"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -126,31 +125,11 @@ func hadNewKey(m *registrypb.Member, b *registrypb.BreakIn) bool {
 	return m.GetCode() == b.GetCentre() && (retired || registry.During(b, m.GetEnrolledAtMillis()))
 }
 
-// recordsOf returns the positions of a period's records. The log is in the order of time, so only that part of it is read.
-func recordsOf(ctx context.Context, state *registry.State, p period) (positions []uint64, err error) {
-	from := sort.Search(int(state.Size()), func(seq int) bool {
-		next, failed := state.Records(uint64(seq), 1)
-		err = errors.Join(err, failed)
-		return len(next) == 0 || next[0].GetRegisteredAtMillis() >= p.sinceMillis
-	})
-	if err != nil {
-		return nil, err
-	}
-
-	for seq := uint64(from); ; {
-		page, err := state.Records(seq, atOnce)
-		if err = errors.Join(err, ctx.Err()); err != nil || len(page) == 0 {
-			return positions, err
-		}
-		for _, rec := range page {
-			if rec.GetRegisteredAtMillis() > p.revertedAtMillis {
-				return positions, nil
-			}
-			if seq = rec.GetSeq() + 1; rec.GetAuthority() == p.centre {
-				positions = append(positions, rec.GetSeq())
-			}
-		}
-	}
+// recordsOf returns the positions of a period's records.
+func recordsOf(ctx context.Context, state *registry.State, p period) (positions []uint64, _ error) {
+	since, until := time.UnixMilli(p.sinceMillis), time.UnixMilli(p.revertedAtMillis+1)
+	err := ledger.EachRecord(ctx, state, p.centre, since, until, func(rec *registrypb.Record) { positions = append(positions, rec.GetSeq()) })
+	return positions, err
 }
 
 // reseal goes through the waiting records of a centre below. A blocked one cannot be read, and waits on.

@@ -23,25 +23,57 @@ func (s *Service) NoteFirstStep(seq uint64) { s.firstSteps.Store(seq, true) }
 
 // FirstStepsJob finds those that were prepared before the node started.
 func (s *Service) FirstStepsJob() job.Job {
-	var next uint64
+	var unread []uint64
 	return job.Job{
 		Name: "first-steps", Retry: job.Backoff{First: time.Minute}, Failure: job.Log(slog.LevelInfo, "prepared cancellations are not all listed yet"),
-		Run: func(ctx context.Context) (time.Duration, error) {
-			if next == 0 && s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE) != nil { // a missing quorum has its own alarm
-				return 10 * time.Second, nil
+		Run: func(ctx context.Context) (_ time.Duration, err error) {
+			if len(unread) == 0 {
+				if s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE) != nil { // a missing quorum has its own alarm
+					return 10 * time.Second, nil
+				}
+				if unread, err = s.holdable(); err != nil {
+					return 0, err
+				}
 			}
-			all, err := s.c.Ledger.State().Records(next, 1000)
-			for _, rec := range all {
-				if next = rec.GetSeq() + 1; len(s.secondSteps(rec, time.Now())) > 0 {
+
+			page := unread[:min(len(unread), 1000)]
+			for rec, err := range ledger.RecordsAt(ctx, s.c.Ledger.State(), page) {
+				if err != nil {
+					return 0, err
+				}
+				if len(s.secondSteps(rec, time.Now())) > 0 {
 					s.NoteFirstStep(rec.GetSeq())
 				}
 			}
-			if len(all) == 0 {
-				return 0, err
+
+			if unread = unread[len(page):]; len(unread) == 0 {
+				unread = nil
+				return 0, nil
 			}
-			return 50 * time.Millisecond, err // most of the time is left to other work
+			return 50 * time.Millisecond, nil // most of the time is left to other work
 		},
 	}
+}
+
+// holdable returns the positions of the records that this centre may hold: its own, and those of the divisions below it or merged into it.
+func (s *Service) holdable() ([]uint64, error) {
+	state, centre := s.c.Ledger.State(), s.c.Node.Centre
+	members, err := state.AllMembers()
+	if err != nil {
+		return nil, err
+	}
+
+	divisions := state.Divisions()
+	var authorities []string
+	for _, m := range members {
+		code := m.GetCode()
+		current, err := divisions.Current(code)
+		if divisions.Reads(centre, code) || divisions.Supervises(centre, code) || err == nil && current.Code == centre {
+			authorities = append(authorities, code)
+		}
+	}
+	slices.Sort(authorities)
+	return ledger.Positions(state, 0, slices.Compact(authorities)...)
 }
 
 // DueSecondSteps are cancellations and ends of holds that wait for another registrar.

@@ -81,24 +81,24 @@ func (s *Service) Awaited(repository string, sequence uint64) bool {
 	return false
 }
 
-// findImports reads the records that are new since the last call.
+// findImports reads the imported records that are new since the last call.
 func (w *wait) findImports(state *registry.State, owner string) error {
 	if w.imports == nil {
 		w.imports, w.scanned = map[backup]bool{}, w.Since
 	}
-	for size := state.Size(); w.Announced && w.scanned < size; {
-		page, err := state.Records(w.scanned, 1000)
-		if err != nil {
-			return err
-		}
-		w.scanned = size
-		for _, rec := range page {
-			if w.scanned = rec.GetSeq() + 1; rec.GetImport() != nil && rec.GetAuthority() == owner {
-				w.imports[backup{rec.GetRepository(), rec.GetManifestSequence()}] = true
-			}
-		}
+	size := state.Size()
+	if !w.Announced || w.scanned >= size {
+		return nil
 	}
-	return nil
+
+	err := state.Imported(owner, w.scanned, func(rec *registrypb.Record) bool {
+		w.imports[backup{rec.GetRepository(), rec.GetManifestSequence()}] = true
+		return true
+	})
+	if err == nil {
+		w.scanned = size
+	}
+	return err
 }
 
 // hasLoaded reports whether all carriers with files of a backup were loaded. What they lacked then comes by line.

@@ -28,7 +28,7 @@ const (
 	// progressAnswer is how long a holder may take to say how it gets on.
 	progressAnswer = 3 * time.Second
 
-	// countedEntries is how far back in the log records are counted that a copy lacks.
+	// countedEntries is among how many of this centre's newest records those are counted that a copy lacks.
 	countedEntries = 100_000
 )
 
@@ -230,7 +230,7 @@ func (s *Service) addedSince(c *nodepb.OffsiteCopy) (bytes uint64, err error) {
 	return bytes, err
 }
 
-// lacking counts the records that copies lack, from the newest entry of the log back to one that all of them have.
+// lacking counts the records that copies lack, from this centre's newest back to one that all of them have.
 func (s *Service) lacking(copies []*nodepb.OffsiteCopy) error {
 	open := map[string]uint64{} // by repository, the oldest backup that a copy of it ends with
 	for _, c := range copies {
@@ -240,37 +240,39 @@ func (s *Service) lacking(copies []*nodepb.OffsiteCopy) error {
 			}
 		}
 	}
-	const page = 1000
+	if len(open) == 0 {
+		return nil
+	}
+
 	state := s.ledger.State()
-	size := state.Size()
-	for end := size; len(open) > 0 && end > 0; {
-		if size-end >= countedEntries {
-			for _, c := range copies {
-				_, more := open[c.GetRepository()]
-				c.BehindMore = more && c.GetSequence() < c.GetNewest()
-			}
-			return nil
-		}
-		from := end - min(page, end)
-		records, err := state.Records(from, int(end-from))
+	positions, err := ledger.NewestPositions(state, countedEntries, state.Kept(s.cfg.Centre)...)
+	if err != nil {
+		return err
+	}
+	for _, seq := range slices.Backward(positions) {
+		rec, err := state.RecordBySeq(seq)
 		if err != nil {
 			return err
 		}
-		for _, rec := range slices.Backward(records) {
-			if rec.GetSeq() >= end {
-				continue // positions without a record have let in some that were counted
-			}
-			for _, c := range copies {
-				if c.GetRepository() == rec.GetRepository() && c.GetSequence() < rec.GetManifestSequence() {
-					c.BehindRecords++
-					c.BehindSinceMillis = rec.GetRegisteredAtMillis()
-				}
-			}
-			if least, ok := open[rec.GetRepository()]; ok && rec.GetManifestSequence() <= least {
-				delete(open, rec.GetRepository())
+		for _, c := range copies {
+			if c.GetRepository() == rec.GetRepository() && c.GetSequence() < rec.GetManifestSequence() {
+				c.BehindRecords++
+				c.BehindSinceMillis = rec.GetRegisteredAtMillis()
 			}
 		}
-		end = from
+		if least, ok := open[rec.GetRepository()]; ok && rec.GetManifestSequence() <= least {
+			delete(open, rec.GetRepository())
+		}
+		if len(open) == 0 {
+			return nil
+		}
+	}
+
+	if len(positions) == countedEntries {
+		for _, c := range copies {
+			_, more := open[c.GetRepository()]
+			c.BehindMore = more && c.GetSequence() < c.GetNewest()
+		}
 	}
 	return nil
 }

@@ -8,12 +8,10 @@ import (
 
 	"dengbei/chunkstore/repository"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
-
-// recordPage is how many records are read from the registry at once.
-const recordPage = 256
 
 // verdict is what tracing a record has shown.
 type verdict struct {
@@ -27,16 +25,24 @@ func isKept(rec *registrypb.Record, repository string) bool {
 	return rec.GetRepository() == repository && rec.GetDestroyedAtMillis() == 0 && rec.GetPurgedAtMillis() == 0
 }
 
-// keptRecords reads the whole registry, which has no list by repository. That happens once for each change of the lost files.
-func (r *round) keptRecords() (records []*registrypb.Record, _ error) {
-	for seq := uint64(0); ; {
-		page, err := r.Ledger.State().Records(seq, recordPage)
-		if err != nil || len(page) == 0 {
-			return records, err
-		}
-		seq = page[len(page)-1].GetSeq() + 1
-		records = append(records, slices.DeleteFunc(page, func(rec *registrypb.Record) bool { return !isKept(rec, r.id) })...)
+// keptRecords reads all records of the repository's owner, for the registry has no list by repository. That happens once for each change of the
+// lost files.
+func (r *round) keptRecords(ctx context.Context) (records []*registrypb.Record, _ error) {
+	state := r.Ledger.State()
+	registered, err := state.Repository(r.id)
+	if err != nil {
+		return nil, err
 	}
+
+	for rec, err := range ledger.Records(ctx, state, state.Kept(registered.GetOwner())...) {
+		if err != nil {
+			return nil, err
+		}
+		if isKept(rec, r.id) {
+			records = append(records, rec)
+		}
+	}
+	return records, nil
 }
 
 // lostRecords returns those of the repository that are declared lost, or that this centre has found missing.
@@ -46,9 +52,9 @@ func (r *round) lostRecords() ([]*registrypb.Record, error) {
 }
 
 // recordsToTrace returns all records if the files change, and else those about which this centre and the registry may disagree.
-func (r *round) recordsToTrace() ([]*registrypb.Record, error) {
+func (r *round) recordsToTrace(ctx context.Context) ([]*registrypb.Record, error) {
 	if r.changesFiles() {
-		return r.keptRecords()
+		return r.keptRecords(ctx)
 	}
 	lost, err := r.lostRecords()
 	if r.fetched {

@@ -110,7 +110,7 @@ func (r *round) changesFiles() bool {
 
 // declare repairs what can be repaired, finds out which records are lost, and registers that.
 func (r *round) declare(ctx context.Context, c *registrypb.DeclareLoss) error {
-	records, err := r.recordsToTrace()
+	records, err := r.recordsToTrace(ctx)
 	if err != nil {
 		return err
 	}

@@ -124,7 +124,7 @@ func (r *round) nobodyGave(err error) bool {
 
 // addUnlisted adds the files that lost manifests may have brought: what this centre or a holder has beyond all documents.
 func (r *round) addUnlisted(ctx context.Context) error {
-	records, err := r.keptRecords()
+	records, err := r.keptRecords(ctx)
 	if err != nil {
 		return err
 	}
