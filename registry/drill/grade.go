@@ -52,10 +52,9 @@ func (r *Report) RTO() (all time.Duration, back, ok bool) {
 	if r.Kind != Copies || !r.Whole {
 		return 0, false, false
 	}
-	rank := func(t Trial) int { return slices.Index([]Result{Back, Failed, NotRun}, t.Result) }
 	best := map[string]Trial{}
 	for _, t := range r.Trials {
-		if b, known := best[t.Repository]; !known || cmp.Or(cmp.Compare(rank(t), rank(b)), cmp.Compare(t.Millis, b.Millis)) < 0 {
+		if b, known := best[t.Repository]; !known || compareTrials(t, b) < 0 {
 			best[t.Repository] = t
 		}
 	}
@@ -71,6 +70,12 @@ func (r *Report) RTO() (all time.Duration, back, ok bool) {
 		}
 	}
 	return all, back, ok || !back
+}
+
+// compareTrials puts first the trial of a repository that decides its recovery time.
+func compareTrials(a, b Trial) int {
+	rank := func(t Trial) int { return slices.Index([]Result{Back, Failed, NotRun}, t.Result) }
+	return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(a.Millis, b.Millis))
 }
 
 // Against holds what was measured against a grade.

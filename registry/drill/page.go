@@ -63,6 +63,29 @@ func (v view) By() string {
 	return v.R.By
 }
 
+// Subject names what a line is about.
+func (v view) Subject(t Trial) string {
+	if number, copies, ok := t.group(); ok {
+		return v.T("summarised.whole", "group", number, "copies", copies)
+	}
+	switch {
+	case t.Repository != "":
+		return t.Repository
+	case v.R.Kind == Keys:
+		return v.T("summarised.keys", "keys", t.standsFor())
+	case t.Result != Back:
+		return v.T("summarised.copies", "copies", t.standsFor())
+	}
+	return v.T("summarised")
+}
+
+func (v view) Detail(t Trial) string {
+	if _, _, ok := t.group(); ok {
+		return ""
+	}
+	return t.Detail
+}
+
 func (v view) Outcome(t Trial) string {
 	key := string(t.Result)
 	if t.Result == Back && v.R.Kind == Keys {

@@ -16,7 +16,4 @@ func TestLongReportIsSummarised(t *testing.T) {
 	if got := r.Summarised(); !slices.Equal(got.Trials, want) || got.Count(Back) != 301 {
 		t.Errorf("trials = %v, %d back; want %v, 301", got.Trials, got.Count(Back), want)
 	}
-	if r.Whole = true; len(r.Summarised().Trials) != 302 {
-		t.Error("a whole drill is summarised, and its recovery time lost")
-	}
 }
