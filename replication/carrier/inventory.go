@@ -3,6 +3,7 @@ package carrier
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 )
@@ -160,6 +161,21 @@ func (v *Inventory) Sets(repository string) []string {
 // Only returns an inventory of some of the carriers, which shares them with v.
 func (v *Inventory) Only(want func(*Entry) bool) *Inventory {
 	return &Inventory{slices.DeleteFunc(slices.Clone(v.entries), func(e *Entry) bool { return !want(e) })}
+}
+
+// Clone returns an inventory that shares nothing with v.
+func (v *Inventory) Clone() *Inventory {
+	entries := make([]*Entry, len(v.entries))
+	for i, e := range v.entries {
+		c := *e
+		c.Faults, c.readings = slices.Clone(e.Faults), slices.Clone(e.readings)
+		c.Contents.Orders, c.Contents.Centres, c.Contents.Ranges = maps.Clone(e.Contents.Orders), slices.Clone(e.Contents.Centres), slices.Clone(e.Contents.Ranges)
+		if e.Destruction != nil {
+			c.Destruction = new(*e.Destruction)
+		}
+		entries[i] = &c
+	}
+	return &Inventory{entries}
 }
 
 // SoundAt reports whether the last reading until some time found nothing wrong, and the carrier has not been given up since.

@@ -56,6 +56,8 @@ type Config struct {
 	Records      *records.Service
 	Exclusions   *exclusion.Service
 	Preservation *preservation.Service
+
+	ForgetCarriers func() // drops decrypted carrier reports, whose faults may name files
 }
 
 // Service orders this centre's purges, and carries out those of all centres here. It is safe for concurrent use.

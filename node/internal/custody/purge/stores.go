@@ -76,6 +76,8 @@ func (e *eraser) erase(ctx context.Context, purges []*registrypb.Purge) error {
 		return err
 	}
 
+	e.c.ForgetCarriers()
+
 	// A store that fails must not keep the content in the others. Only Raft has to wait, since its snapshot would copy the state.
 	steps, failed := e.eraseSteps(), map[datadir.Store]error{}
 	var all []error

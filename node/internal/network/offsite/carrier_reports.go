@@ -11,7 +11,6 @@ import (
 
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/clip"
-	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -45,9 +44,8 @@ func (s *Service) CarriersOf(code string) (*carrier.Inventory, error) {
 // AllCarriers is [Service.CarrierIndex] with the media of complete sets, and the drives for online holders.
 func (s *Service) AllCarriers() (*carrier.Inventory, error) { return s.inventory(s.cfg.Centre) }
 
-// inventory applies each report on a medium to its parts too. So a part counts only once its medium is registered.
-func (s *Service) inventory(code string) (*carrier.Inventory, error) {
-	reports, err := s.reports(code)
+// inventoryOf applies each report on a medium to its parts too. So a part counts only once its medium is registered.
+func inventoryOf(reports []datedReport, code string) *carrier.Inventory {
 	qualifyShared(reports, code)
 	all, parts := &carrier.Inventory{}, map[string][]carrier.Report{}
 	reports = slices.DeleteFunc(reports, func(r datedReport) bool {
@@ -66,40 +64,12 @@ func (s *Service) inventory(code string) (*carrier.Inventory, error) {
 			}
 		}
 	}
-	return all, err
+	return all
 }
 
 type datedReport struct {
 	carrier.Report
 	at time.Time
-}
-
-// reports returns what a centre has signed, oldest first.
-func (s *Service) reports(code string) (all []datedReport, _ error) {
-	state := s.ledger.State()
-	repositories, err := state.Repositories(code)
-	if err != nil {
-		return nil, err
-	}
-	signed, err := keyring.SignedBy(state, code)
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range repositories {
-		err := state.RepositoryEvents(r.GetId(), []life.Event{life.Carried}, func(e *registrypb.Event) bool {
-			hidden, _ := s.keys.OpenHidden(e.GetSealed())
-			report, text := datedReport{at: time.UnixMilli(e.GetAtMillis())}, cmp.Or(hidden.Fields[ledger.EventCarrier], hidden.Fields[eventMedium])
-			if json.Unmarshal([]byte(text), &report.Report) == nil && signed(carrierStatement(s.network.GetOrigin(), e, text), hidden.Fields[ledger.EventSignature]) {
-				all = append(all, report)
-			}
-			return true
-		})
-		if err != nil {
-			return nil, err
-		}
-	}
-	slices.SortStableFunc(all, func(a, b datedReport) int { return a.at.Compare(b.at) })
-	return all, nil
 }
 
 // Register registers reports in the caller's name, in their order. The parts of a new medium come before it.

@@ -69,6 +69,7 @@ type Service struct {
 	heard            reports
 	recoveryProgress atomic.Pointer[nodepb.RecoveryProgress]
 	loads            carrierLoads
+	carriers         carrierCache
 	released         releasedFiles
 	reporting        sync.Mutex // held while a carrier is registered
 }
