@@ -63,6 +63,7 @@ func TestWorkReadsNoRecordsOfOtherCentres(t *testing.T) {
 	v := newVault(t)
 	c := &testCentre{Centre: v.Centre}
 	c.RegisteredRecords(t, "one", "two")
+	c.ListItems(t)
 	c.Certify(t)
 	v.fill("first", 0)
 	c.copyHolder(t, "330100")
@@ -81,11 +82,7 @@ func TestWorkReadsNoRecordsOfOtherCentres(t *testing.T) {
 			sets++
 			v.fill(fmt.Sprint("s", sets), 0)
 		}},
-		{"the page of offline sets", func() {
-			if page, err := v.Show(v.ctx, nil); err != nil || page.GetRecords() != 2 {
-				t.Errorf("Show = %v, %v; want 2 records", page, err)
-			}
-		}},
+		{"the page of offline sets", func() { v.wantSet("first", 2) }},
 		{"a whole drill", func() {
 			if r := c.DrillReport(t, true); r.Result() != drill.Back || r.Trials[0].Records != 2 {
 				t.Errorf("whole drill: %+v; want 2 records back", r.Trials)

@@ -24,12 +24,14 @@ func (s *Service) NoteFirstStep(seq uint64) { s.firstSteps.Store(seq, true) }
 // FirstStepsJob finds those that were prepared before the node started.
 func (s *Service) FirstStepsJob() job.Job {
 	var unread []uint64
+	pause := 25 * time.Millisecond // until the leader is known, which mostly takes a moment
 	return job.Job{
 		Name: "first-steps", Retry: job.Backoff{First: time.Minute}, Failure: job.Log(slog.LevelInfo, "prepared cancellations are not all listed yet"),
 		Run: func(ctx context.Context) (_ time.Duration, err error) {
 			if len(unread) == 0 {
 				if s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE) != nil { // a missing quorum has its own alarm
-					return 10 * time.Second, nil
+					pause = min(2*pause, 10*time.Second)
+					return pause, nil
 				}
 				if unread, err = s.holdable(); err != nil {
 					return 0, err
