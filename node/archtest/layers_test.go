@@ -19,7 +19,7 @@ type group struct {
 func nodeGroups() []group {
 	return []group{
 		{"host", []string{"declaration", "areacode", "incident", "job", "datadir", "throughput", "call", "reserve",
-			"programs", "forwarded", "webcert", "syslog"}},
+			"programs", "forwarded", "webcert", "syslog", "heap"}},
 		{"render", []string{"."}},
 		{"trust", []string{"signer", "keyring", "approval", "ledger", "chain", "replica"}},
 		{"store", []string{"volumes", "objectstore", "filestore", "storedbag", "storage", "loss", "payload", "guard"}},

@@ -8,12 +8,12 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"runtime/debug"
 	"strings"
 	"time"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/host/beijing"
+	"dengbei/node/internal/host/heap"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -38,9 +38,6 @@ func (s Server) WriteTradeSecrets(ctx context.Context, req *nodepb.WriteSetReque
 	return s.startWriting(ctx, req, true)
 }
 
-// writingGCPercent applies while a set is written. Reading every record fills the node's caches, which the default would take twice over.
-const writingGCPercent = 30
-
 func (s *Service) startWriting(ctx context.Context, req *nodepb.WriteSetRequest, tradeSecrets bool) (*nodepb.OfflineRun, error) {
 	o, v, err := s.orderOf(ctx, req)
 	if err != nil {
@@ -48,7 +45,7 @@ func (s *Service) startWriting(ctx context.Context, req *nodepb.WriteSetRequest,
 	}
 	o.tradeSecrets = tradeSecrets
 	return s.start(ctx, &nodepb.OfflineRun{State: stateWriting, Set: o.GetSet(), Images: o.disc()}, func(ctx context.Context) error {
-		defer debug.SetGCPercent(debug.SetGCPercent(writingGCPercent))
+		defer heap.Tighten()() // reading every record fills the node's caches
 		if err := s.cleanUp(ctx); err != nil {
 			return err
 		}
