@@ -42,6 +42,9 @@ func WriteExported(items []Item) []byte {
 func (f HoldingsFile) sheets(ctx context.Context, budget *table.Budget) ([]Sheet, error) {
 	text, hasMark := bytes.CutPrefix(f.Content, []byte("\uFEFF"))
 	if !hasMark || !bytes.HasPrefix(text, []byte(exportedID+",")) || !bytes.HasSuffix(text, []byte("\n")) {
+		if f.Packed {
+			return table.ReadPacked(ctx, f.Content, f.Memo, budget)
+		}
 		return table.ReadLarge(ctx, f.Content, f.Memo, budget)
 	}
 
@@ -60,13 +63,14 @@ func (f HoldingsFile) sheets(ctx context.Context, budget *table.Budget) ([]Sheet
 
 // isExported reports an exported catalogue, also one that a spreadsheet has saved again.
 func isExported(sheets []Sheet) bool {
-	hasRows := func(s Sheet) bool { return len(s.Rows) > 0 }
+	hasRows := func(s Sheet) bool { return table.RowCount(&s) > 0 }
 	isPaths := func(heading string) bool { return strings.TrimSpace(heading) == exportedPaths }
-	return len(sheets) > 0 && hasRows(sheets[0]) && slices.ContainsFunc(sheets[0].Rows[0], isPaths) && !slices.ContainsFunc(sheets[1:], hasRows)
+	return len(sheets) > 0 && hasRows(sheets[0]) && slices.ContainsFunc(table.RowAt(&sheets[0], 0), isPaths) && !slices.ContainsFunc(sheets[1:], hasRows)
 }
 
 // readExported takes each heading for the element of its name, and each row for an item.
 func (f HoldingsFile) readExported(ctx context.Context, s *Sheet) *Holdings {
+	table.Unpack(s)
 	for _, cells := range s.Rows {
 		for i, cell := range cells {
 			cells[i] = strings.TrimPrefix(cell, "'")

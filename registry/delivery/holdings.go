@@ -26,7 +26,7 @@ type Holdings struct {
 	// known, Guessed is set, and the first of the widest rows stands for them.
 	Taken, Guessed bool
 	Headings       *table.Headings // the first: Row, and Columns with Heading and Element
-	Entries        []table.Entry   // each has its Row from 0, its Cells, and the Value of an element
+	Entries        []table.Entry   // each has its Row from 0, its Cells, and the Value of an element; nil if it was read Packed
 	Skipped        []SkippedRows   // the other rows that are not empty, but for the headings and their titles
 	Files          [][]string      // in a catalogue of [WriteExported], the paths of each entry; nil in any other
 
@@ -81,7 +81,7 @@ func (f HoldingsFile) Read(ctx context.Context, columns map[string]string, memor
 		around := [][]string{{s.Name}}
 		for _, skipped := range layout.Skipped {
 			if skipped.Reason == table.Caption || skipped.Reason == table.Footer {
-				around = append(around, s.Rows[skipped.Row])
+				around = append(around, table.RowAt(s, skipped.Row))
 			}
 		}
 		h.mark, all = cmp.Or(h.firstMark(around), codedLevelIn(around)), append(all, h)
@@ -100,10 +100,26 @@ func keepApart(h *table.Headings) {
 	}
 }
 
+// Len returns the number of entries.
+func (h *Holdings) Len() int {
+	if h.Entries != nil {
+		return len(h.Entries)
+	}
+	return h.row.sheet.Len()
+}
+
+// Entry returns entry n, which must not be changed.
+func (h *Holdings) Entry(n int) *table.Entry {
+	if h.Entries != nil {
+		return &h.Entries[n]
+	}
+	return h.row.sheet.Entry(n)
+}
+
 // Item returns entry n with its values as items hold them, and the faults for which the inspection would fail it.
 func (h *Holdings) Item(n int) (Item, []Fault) {
 	l, r := h.listing, &h.row
-	r.Entry, l.out.Faults = &h.Entries[n], nil
+	r.Entry, l.out.Faults = h.Entry(n), nil
 	clear(l.faults)
 	it := l.item(r)
 	for column, cell := range r.Cells {
@@ -122,7 +138,7 @@ func (h *Holdings) Item(n int) (Item, []Fault) {
 // Secrecy reports whether entry n declares a level for which a submission is refused. If not, mark is what an officer would be asked about.
 func (h *Holdings) Secrecy(n int) (declared bool, mark string) {
 	r := &h.row
-	if r.Entry = &h.Entries[n]; !h.mayBeMarked(r.Entry) {
+	if r.Entry = h.Entry(n); !h.mayBeMarked(r.Entry) {
 		return false, cmp.Or(h.markBeside(r.Entry), h.doubtedLevel(n))
 	}
 	cells := r.cells()
@@ -171,7 +187,7 @@ func (h *Holdings) firstMark(rows [][]string) string {
 func (h *Holdings) SetVolumes(volumes bool) { h.Volumes, h.row.sheet.volumes = volumes, volumes }
 
 // Volume returns the code of the volume that entry n lies in, from its own column or from the entry's code.
-func (h *Holdings) Volume(n int) string { return volumeCode(&h.Entries[n]) }
+func (h *Holdings) Volume(n int) string { return volumeCode(h.Entry(n)) }
 
 // Pages returns the first page of entry n in its volume, and the last or 0; false if it has no 页号.
-func (h *Holdings) Pages(n int) (first, last int, ok bool) { return pagesOf(&h.Entries[n]) }
+func (h *Holdings) Pages(n int) (first, last int, ok bool) { return pagesOf(h.Entry(n)) }

@@ -43,8 +43,8 @@ func (h *Holdings) Compose(c Composition) bool {
 	h.Headings.AddColumn(c.Pattern, c.Element)
 
 	values := make([]string, len(parts))
-	for n := range h.Entries {
-		e := &h.Entries[n]
+	for n := range h.Len() {
+		e := h.Entry(n)
 		if _, seen := columns[e.Headings]; !seen {
 			if columns[e.Headings] = columnsOfParts(e.Headings, parts); columns[e.Headings] != nil {
 				e.AddColumn(c.Pattern, c.Element)
@@ -60,6 +60,7 @@ func (h *Holdings) Compose(c Composition) bool {
 			values[i] = partValue(cells[column], parts[i][2])
 		}
 		e.Cells = slices.Insert(cells, at, c.fill(texts, values))
+		h.row.sheet.Store(e)
 	}
 	return true
 }

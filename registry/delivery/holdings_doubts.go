@@ -31,7 +31,7 @@ func (h *Holdings) Doubts(n int) (all []Doubt) {
 		}
 	}
 
-	e := &h.Entries[n]
+	e := h.Entry(n)
 	if date := e.Value(table.Date); h.values.shortYears && mayHaveShortYear(date) && isDate(date) { // 200305 beside 190506
 		all = append(all, Doubt{Element: table.Date, Heading: e.Columns[e.Index(table.Date)].Heading, Value: date})
 	}

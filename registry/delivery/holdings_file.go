@@ -17,6 +17,9 @@ type HoldingsFile struct {
 	Name    string
 	Content []byte
 	Memo    []byte // the file beside it that has [HoldingsFile.MemoExtension]; nil if there is none
+
+	// Packed keeps the cells compressed, for a catalogue of a million rows. Its entries are read with [Holdings.Entry].
+	Packed bool
 }
 
 // MemoExtension returns ".dbt" or ".fpt" for a dBASE table with memo fields, and else "".
@@ -30,8 +33,8 @@ type SkippedSheet struct {
 
 func skippedSheet(s *Sheet) SkippedSheet {
 	skipped := SkippedSheet{Name: s.Name}
-	for _, cells := range s.Rows {
-		if len(cells) > 0 {
+	for n := range table.RowCount(s) {
+		if len(table.RowAt(s, n)) > 0 {
 			skipped.Rows++
 		}
 	}
@@ -51,7 +54,7 @@ func skippedRows(s *Sheet, l *table.Layout) (runs []SkippedRows) {
 	slices.SortFunc(all, func(a, b table.Skipped) int { return a.Row - b.Row })
 
 	for _, skipped := range all {
-		if skipped.Reason == table.Caption && skipped.Row < l.Headings[0].Row && table.IsTitle(s.Rows[skipped.Row]) {
+		if skipped.Reason == table.Caption && skipped.Row < l.Headings[0].Row && table.IsTitle(table.RowAt(s, skipped.Row)) {
 			continue
 		}
 		if n := len(runs); n > 0 && runs[n-1].Last == skipped.Row && runs[n-1].Reason == string(skipped.Reason) {
@@ -136,7 +139,7 @@ func (h *Holdings) Misread(n int) (faults []Fault) {
 		return nil
 	}
 
-	for e := range h.Entries[n].Rows() {
+	for e := range h.Entry(n).Rows() {
 		if _, found := slices.BinarySearch(s.Overlong, e.Row); found {
 			faults = append(faults, Fault{Code: "row_overlong", Fail: true, Params: map[string]string{"rows": strconv.Itoa(e.Row + 1)}})
 		}

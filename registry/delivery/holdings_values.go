@@ -157,9 +157,9 @@ func (h *Holdings) MapValues(means func(*CodedValue) string) []*CodedValue {
 		stated: map[*table.Headings]*CodedValue{}}
 	h.values.byColumn = map[int][]*CodedValue{}
 
-	for n := 0; n < len(h.Entries) && h.listing.ctx.Err() == nil; n++ {
+	for n := 0; n < h.Len() && h.listing.ctx.Err() == nil; n++ {
 		m.count(n, m.mapEntry(n))
-		date := h.Entries[n].Value(table.Date)
+		date := h.Entry(n).Value(table.Date)
 		h.values.shortYears = h.values.shortYears || mayHaveShortYear(date) && !isDate(date)
 	}
 
@@ -174,7 +174,7 @@ func (h *Holdings) MapValues(means func(*CodedValue) string) []*CodedValue {
 
 // mapEntry returns the values of entry n.
 func (m *valueMapper) mapEntry(n int) (values []*CodedValue) {
-	e := &m.Entries[n]
+	e := m.Entry(n)
 	if m.elements[e.Headings] == nil {
 		for _, c := range e.Columns {
 			m.elements[e.Headings] = append(m.elements[e.Headings], codedElement(c))
@@ -194,6 +194,7 @@ func (m *valueMapper) mapEntry(n int) (values []*CodedValue) {
 		v := m.value(n, column, element, e.Columns[column], cell)
 		if v.replaced {
 			e.Cells[column] = strings.TrimPrefix(v.Means, noTerm)
+			m.row.sheet.Store(e)
 		}
 		values, hasTerm = append(values, v), hasTerm || element == table.Retention && cell != "" && v.Means != noTerm
 	}
@@ -222,7 +223,7 @@ func (m *valueMapper) value(n, column int, element string, c table.Column, cell 
 
 	if byColumn := m.values.byColumn; v.replaced || v.Unread() {
 		if byColumn[column] == nil {
-			byColumn[column] = make([]*CodedValue, len(m.Entries))
+			byColumn[column] = make([]*CodedValue, m.Len())
 		}
 		byColumn[column][n] = v
 	}

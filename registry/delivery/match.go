@@ -170,25 +170,28 @@ func wordsOf(s string) (w words) {
 
 // keyTree leads word by word to the row that has a key.
 type keyTree[Row comparable] struct {
-	next map[keyStep]int32
-	rows []Row // by node; zero where no key ends, or where several rows have it
-	ends []bool
+	next  map[keyStep]int32
+	words map[string]int32 // numbered from 1, since a million keys have few different ones
+	rows  []Row            // by node; zero where no key ends, or where several rows have it
+	ends  []bool
 }
 
-type keyStep struct {
-	from int32
-	word string
-}
+type keyStep struct{ from, word int32 }
 
 func newKeyTree[Row comparable]() *keyTree[Row] {
-	return &keyTree[Row]{next: map[keyStep]int32{}, rows: make([]Row, 1), ends: []bool{false}}
+	return &keyTree[Row]{next: map[keyStep]int32{}, words: map[string]int32{}, rows: make([]Row, 1), ends: []bool{false}}
 }
 
 // add enters a key, and returns the row that it leads to. One that comes again stays with its first row if keepFirst, and else leads nowhere.
 func (t *keyTree[Row]) add(key []string, r Row, keepFirst bool) Row {
 	var node int32
 	var none Row
-	for _, word := range key {
+	for _, text := range key {
+		word := t.words[text]
+		if word == 0 {
+			word = int32(len(t.words) + 1)
+			t.words[strings.Clone(text)] = word
+		}
 		next, ok := t.next[keyStep{node, word}]
 		if !ok {
 			next = int32(len(t.rows))
@@ -210,9 +213,9 @@ func (t *keyTree[Row]) longest(path []string, pages bool) (r Row, length int) {
 	var node int32
 	var none Row
 	for n, word := range path {
-		next, ok := t.next[keyStep{node, word}]
+		next, ok := t.next[keyStep{node, t.words[word]}]
 		for digits := 3; !ok && pages && n > 1 && digits <= 4 && len(word) > digits+1 && word[0] <= '9'; digits++ {
-			next, ok = t.next[keyStep{node, word[:len(word)-digits]}]
+			next, ok = t.next[keyStep{node, t.words[word[:len(word)-digits]]}]
 		}
 		if !ok {
 			break

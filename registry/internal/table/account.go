@@ -76,7 +76,7 @@ func (b *builder) omit(row int, reason Reason) error {
 
 // setWidth notes how many cells a row of separated text has. Rows behind the last that is not empty need none.
 func (b *builder) setWidth(row, cells int) {
-	if row >= len(b.sheet.Rows) {
+	if row >= RowCount(&b.sheet) {
 		return
 	}
 	widths := b.sheet.widths[:min(row, len(b.sheet.widths))]
@@ -96,7 +96,7 @@ var prefilled = []string{Sequence, ItemNumber, Fonds, Year, Retention, VolumeCod
 
 // saysMore reports whether a row below h has more than a form has beforehand, or a database has in a new record.
 func (s *Sheet) saysMore(h *Headings, row int) bool {
-	for column, cell := range s.Rows[row] {
+	for column, cell := range RowAt(s, row) {
 		element := ""
 		if column < len(h.Columns) {
 			element = h.Columns[column].Element
@@ -158,24 +158,24 @@ func (l *Layout) account(s *Sheet) {
 	}
 	width := func(row int) int {
 		if row >= len(s.widths) {
-			return len(s.Rows[row])
+			return len(RowAt(s, row))
 		}
-		return max(int(s.widths[row]), len(s.Rows[row]))
+		return max(int(s.widths[row]), len(RowAt(s, row)))
 	}
 
 	// What all of several rows have beyond the headings is a column without one, or a separator at the end of each line.
 	const several = 3
 	least := 0
-	for i := 0; len(l.Entries) >= several && i < len(l.Entries); i++ {
-		if w := width(l.Entries[i].Row); i == 0 || w < least {
+	for i := 0; l.Len() >= several && i < l.Len(); i++ {
+		if w := width(l.Entry(i).Row); i == 0 || w < least {
 			least = w
 		}
 	}
 
-	for i := range l.Entries {
-		h := l.Entries[i].Headings
+	for i := range l.Len() {
+		h := l.Entry(i).Headings
 		most := max(width(h.Row), width(h.LastRow), least)
-		for e := range l.Entries[i].Rows() {
+		for e := range l.Entry(i).Rows() {
 			if width(e.Row) > most {
 				l.Overlong = append(l.Overlong, e.Row)
 			}

@@ -183,7 +183,7 @@ func (b *builder) dbaseRecord(r *dbaseReader, n int) error {
 	if err := b.budget.Spend(r.memos.takeWasted()); err != nil {
 		return err
 	}
-	if someUnread && row >= len(b.sheet.Rows) {
+	if someUnread && row >= RowCount(&b.sheet) {
 		return b.omit(row, Unreadable)
 	}
 	return nil

@@ -91,12 +91,14 @@ type Skipped struct {
 // Layout is how a sheet was read as a catalogue.
 type Layout struct {
 	Headings []*Headings // each that differs from the one before; none if the sheet is no catalogue
-	Entries  []Entry
+	Entries  []Entry     // nil for a packed sheet
 	Skipped  []Skipped
 
 	Omitted  []Skipped // records of a database that are no rows of the sheet
 	Unread   []Unread
 	Overlong []int // rows of separated text with more cells than the headings, so that their values may be shifted; ascending
+
+	packed *packedEntries
 }
 
 // Layout finds the headings of a catalogue, which have a column 档号 or 题名, and the entries below them. It replaces ditto marks in s.
@@ -115,8 +117,8 @@ func (s *Sheet) layout(names Names, sure bool) Layout {
 		captions = map[string]bool{} // lines above the first headings, which come again on each page
 		inNotes  bool
 	)
-	for row := 0; row < len(s.Rows); row++ {
-		cells := s.Rows[row]
+	for row := 0; row < RowCount(s); row++ {
+		cells := RowAt(s, row)
 		if len(cells) == 0 {
 			continue
 		}
@@ -141,8 +143,9 @@ func (s *Sheet) layout(names Names, sure bool) Layout {
 		}
 		if inNotes = reason == Footer; reason == "" {
 			l.Entries = append(l.Entries, Entry{Headings: current, Row: row, Cells: cells})
-			l.fillDittos()
-			l.joinFiles(s.keepsRows)
+			l.fillDittos(s)
+			l.joinFiles(s)
+			l.pack(s, 1) // the next entry may need this one
 			continue
 		}
 		if reason == Caption && readStated(cells, names, stated) && current != nil { // a section of another year or term
@@ -154,6 +157,7 @@ func (s *Sheet) layout(names Names, sure bool) Layout {
 	if current == nil {
 		return Layout{}
 	}
+	l.pack(s, 0)
 	l.account(s)
 	return l
 }
@@ -170,7 +174,7 @@ func (l *Layout) add(h, before *Headings) {
 	}
 }
 
-func (l *Layout) fillDittos() {
+func (l *Layout) fillDittos(s *Sheet) {
 	n := len(l.Entries)
 	if n < 2 {
 		return
@@ -179,12 +183,13 @@ func (l *Layout) fillDittos() {
 	for column, cell := range e.Cells {
 		if isDitto(cell) && column < len(e.Columns) && e.Columns[column].Element != Code {
 			e.Cells[column] = cellAt(above.Cells, above.Index(e.Columns[column].Element))
+			s.setRow(e.Row, e.Cells)
 		}
 	}
 }
 
 // joinFiles makes one entry of two rows that are the same item with another file, as where the item's cells are merged beside a row for each file.
-func (l *Layout) joinFiles(keepsRows bool) {
+func (l *Layout) joinFiles(s *Sheet) {
 	n := len(l.Entries)
 	if n < 2 {
 		return
@@ -195,11 +200,12 @@ func (l *Layout) joinFiles(keepsRows bool) {
 		slices.ContainsFunc([]string{Code, Sequence, ItemNumber, Title, Number, Date, Retention, Level}, func(element string) bool { return e.Value(element) != above.Value(element) }) {
 		return
 	}
-	if keepsRows && e.contradicts(above) {
+	if s.keepsRows && e.contradicts(above) {
 		return
 	}
 	above.Later = append(above.Later, e.asLaterRow(above))
 	above.Cells[above.Index(FileName)], l.Entries = others+"\n"+file, l.Entries[:n-1]
+	s.setRow(above.Row, above.Cells)
 }
 
 // isDitto reports a cell that stands for the one above it.
@@ -230,10 +236,10 @@ func mayBeHeadings(cells []string, current *Headings, names Names) bool {
 
 // headingsAt returns the headings that begin in a row, or nil.
 func (s *Sheet) headingsAt(row int, names Names) *Headings {
-	top := s.Rows[row]
+	top := RowAt(s, row)
 	h := newHeadings(row, top, names)
-	if row+1 < len(s.Rows) && filled(top) > 1 {
-		below := s.Rows[row+1]
+	if row+1 < RowCount(s) && filled(top) > 1 {
+		below := RowAt(s, row+1)
 		both := newHeadings(row, joinHeadings(top, below, names), names)
 		if both != nil && both.Sure && isLowerHalf(top, below, names) && (h != nil || len(both.first) > filled(below) && !readStated(top, names, map[string]string{})) {
 			both.LastRow = row + 1

@@ -30,7 +30,7 @@ func Corrected(sheets []Sheet, columns map[string]string) Names {
 	}
 	mapped := maps.Clone(names)
 	for _, s := range sheets {
-		top := s.Rows[:min(len(s.Rows), maxHeadingRow)]
+		top := s.firstRows(maxHeadingRow)
 		at := slices.IndexFunc(top, func(cells []string) bool {
 			return slices.ContainsFunc(cells, func(cell string) bool { return mapped[withoutBlanks(cell)] != "" })
 		})
@@ -46,20 +46,22 @@ func Corrected(sheets []Sheet, columns map[string]string) Names {
 // GuessLayout is for a sheet in which no heading is known. It takes the first of the widest rows at the top for the headings.
 func (s *Sheet) GuessLayout() (l Layout) {
 	top := 0
-	for row, cells := range s.Rows[:min(len(s.Rows), maxHeadingRow)] {
-		if 2*filled(cells) > 3*filled(s.Rows[top]) {
+	for row, cells := range s.firstRows(maxHeadingRow) {
+		if 2*filled(cells) > 3*filled(RowAt(s, top)) {
 			top = row
 		}
 	}
-	headings := make([]string, len(s.Rows[top]))
-	for i, cell := range s.Rows[top] {
+	headings := make([]string, len(RowAt(s, top)))
+	for i, cell := range RowAt(s, top) {
 		headings[i] = withoutBlanks(cell)
 	}
 	l.Headings = []*Headings{Literal(top, headings)}
-	for row := top + 1; row < len(s.Rows); row++ {
-		if len(s.Rows[row]) > 0 {
-			l.Entries = append(l.Entries, Entry{Headings: l.Headings[0], Row: row, Cells: s.Rows[row]})
+	for row := top + 1; row < RowCount(s); row++ {
+		if len(RowAt(s, row)) > 0 {
+			l.Entries = append(l.Entries, Entry{Headings: l.Headings[0], Row: row, Cells: RowAt(s, row)})
+			l.pack(s, 1)
 		}
 	}
+	l.pack(s, 0)
 	return l
 }

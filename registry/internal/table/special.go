@@ -54,7 +54,8 @@ func (s *Sheet) SpecialNames(file string, names Names) (Names, Special) {
 	named, rows := IsSpecialName(file) || IsSpecialName(s.Name), 0
 	var best Names
 	special, most := NotSpecial, 1
-	for at, cells := range s.Rows {
+	for at := range RowCount(s) {
+		cells := RowAt(s, at)
 		if len(cells) == 0 {
 			continue
 		}
@@ -65,8 +66,8 @@ func (s *Sheet) SpecialNames(file string, names Names) (Names, Special) {
 			named = named || IsSpecialName(cells[len(cells)-1])
 			continue
 		}
-		if at+1 < len(s.Rows) && !slices.ContainsFunc(s.Rows[at+1], hasDigit) { // the headings may take two rows
-			cells = slices.Concat(cells, s.Rows[at+1])
+		if at+1 < RowCount(s) && !slices.ContainsFunc(RowAt(s, at+1), hasDigit) { // the headings may take two rows
+			cells = slices.Concat(cells, RowAt(s, at+1))
 		}
 		more, marked := names.withSpecial(cells)
 		if n := known(cells, more); n > most {
@@ -115,12 +116,18 @@ var sectionLine = regexp.MustCompile(`^\(?(第?[一二三四五六七八九十]{
 // SplitSections takes the rows that only name a class out of the entries, and gives each entry its class.
 func (l *Layout) SplitSections(s *Sheet) {
 	// Where no entry has more than a number and a title, a row with only these may be one.
-	detailed := slices.ContainsFunc(l.Entries, func(e Entry) bool { return filled(e.Cells) > 2 })
+	detailed := false
+	for n := 0; n < l.Len() && !detailed; n++ {
+		detailed = filled(l.Entry(n).Cells) > 2
+	}
+
 	var current *Section
-	entries, next := l.Entries[:0], 0
-	for _, e := range l.Entries {
+	all, next := *l, 0
+	l.Entries, l.packed = l.Entries[:0], nil
+	for n := range all.Len() {
+		e := *all.Entry(n)
 		for ; next < e.Row; next++ {
-			if section := sectionOf(s.Rows[next]); section != nil {
+			if section := sectionOf(RowAt(s, next)); section != nil {
 				current = section
 			}
 		}
@@ -130,9 +137,10 @@ func (l *Layout) SplitSections(s *Sheet) {
 			continue
 		}
 		e.Section = current
-		entries = append(entries, e)
+		l.Entries = append(l.Entries, e)
+		l.pack(s, 1)
 	}
-	l.Entries = entries
+	l.pack(s, 0)
 	slices.SortFunc(l.Skipped, func(a, b Skipped) int { return a.Row - b.Row })
 }
 

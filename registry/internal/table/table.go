@@ -48,7 +48,8 @@ type Sheet struct {
 	Rows [][]string
 
 	gaps
-	keepsRows bool // see [KeepRows]
+	keepsRows bool        // see [KeepRows]
+	packed    *packedRows // in the place of Rows; see [ReadPacked]
 }
 
 // Budget is the memory in bytes that cells may still take.
@@ -191,6 +192,7 @@ type builder struct {
 	budget *Budget
 	format Formatter // may be nil
 	large  bool      // see [ReadLarge]
+	packs  bool      // see [ReadPacked]
 	memo   []byte    // of a dBASE table
 	sheets []Sheet
 	sheet  Sheet
@@ -214,24 +216,24 @@ func (b *builder) beginSheet(name string, hidden bool) error {
 
 // endSheet fills merged cells and keeps the sheet.
 func (b *builder) endSheet() error {
-	area, rows := 0, b.sheet.Rows
+	area, s := 0, &b.sheet
 	for _, m := range b.merges {
-		if b.format != nil || m.row < 0 || m.row >= len(rows) || m.column < 0 || m.column >= len(rows[m.row]) {
+		if b.format != nil || m.row < 0 || m.row >= RowCount(s) || m.column < 0 || m.column >= len(RowAt(s, m.row)) {
 			continue
 		}
-		for row := m.row + 1; row <= min(m.lastRow, len(rows)-1); row++ {
+		for row := m.row + 1; row <= min(m.lastRow, RowCount(s)-1); row++ {
 			if area++; area > maxMergedArea {
 				return LimitError{LimitMerged, maxMergedArea}
 			}
 			// An empty row stays empty: it is the lower half of an entry, and no second one.
-			if len(rows[row]) > 0 && cellAt(rows[row], m.column) == "" {
-				if err := b.set(row, m.column, rows[m.row][m.column]); err != nil {
+			if cells := RowAt(s, row); len(cells) > 0 && cellAt(cells, m.column) == "" {
+				if err := b.set(row, m.column, RowAt(s, m.row)[m.column]); err != nil {
 					return err
 				}
 			}
 		}
 	}
-	if len(rows) > 0 {
+	if RowCount(s) > 0 {
 		b.sheets = append(b.sheets, b.sheet)
 	}
 	b.sheet, b.merges = Sheet{}, nil
@@ -259,19 +261,23 @@ func (b *builder) set(row, column int, value string) error {
 	} else if column < 0 || column >= MaxColumns {
 		return LimitError{LimitColumns, MaxColumns}
 	}
-	if more := row + 1 - len(b.sheet.Rows); more > 0 {
+	s := &b.sheet
+	if b.packs && s.packed == nil {
+		s.packed = &packedRows{}
+	}
+	if more := row + 1 - RowCount(s); more > 0 {
 		if err := b.budget.Spend(more * rowHeader); err != nil {
 			return err
 		}
-		b.sheet.Rows = append(b.sheet.Rows, make([][]string, more)...)
+		s.addRows(more)
 	}
-	cells := b.sheet.Rows[row]
+	cells := RowAt(s, row)
 	more := max(column+1-len(cells), 0)
 	size := len(value) + more*cellHeader
 	if cells == nil {
 		size += leastRow
 		if row > 0 {
-			cells = make([]string, 0, min(len(b.sheet.Rows[row-1]), 2*leastRow/cellHeader))
+			cells = make([]string, 0, min(len(RowAt(s, row-1)), 2*leastRow/cellHeader))
 		}
 	}
 	if err := b.budget.Spend(size); err != nil {
@@ -279,7 +285,7 @@ func (b *builder) set(row, column int, value string) error {
 	}
 	cells = append(cells, make([]string, more)...)
 	cells[column] = value
-	b.sheet.Rows[row] = cells
+	s.setRow(row, cells)
 	return nil
 }
 

@@ -19,7 +19,7 @@ func (b *builder) text(content []byte) error {
 	case bytes.HasPrefix(head, []byte("mime-version:")) && bytes.Contains(head, []byte("x-document-type: workbook")):
 		err = ErrUnsupported
 	case !bytes.HasPrefix(head, []byte("<")) || !markupStart.Match(head):
-		err = b.separated(string(text))
+		err = b.separated(text)
 	case bytes.Contains(head, []byte("urn:schemas-microsoft-com:office:spreadsheet")) && bytes.Contains(head, []byte("workbook ")) && !bytes.Contains(head, []byte("<html")),
 		bytes.Contains(head, []byte("opendocument.spreadsheet")):
 		err = b.xmlSheets(text)
@@ -48,23 +48,22 @@ var (
 )
 
 // separated reads CSV with any usual separator and line end. Rows are numbered as a spreadsheet shows them.
-func (b *builder) separated(text string) error {
-	text = strings.TrimRight(text, "\x00\x1A")
-	text = strings.ReplaceAll(strings.ReplaceAll(strings.ReplaceAll(text, "\r\r\n", "\n"), "\r\n", "\n"), "\r", "\n")
-	comma := separator(text)
-	if m := separatorLine.FindStringSubmatch(text); m != nil && strings.Contains(separators, m[1]) {
-		comma, text = []rune(m[1])[0], text[len(m[0]):]
+func (b *builder) separated(content []byte) error {
+	text := &separatedText{rest: bytes.TrimRight(content, "\x00\x1A")}
+	head := text.head()
+	comma := separator(head)
+	if m := separatorLine.FindStringSubmatch(head); m != nil && strings.Contains(separators, m[1]) {
+		comma, text.skip = []rune(m[1])[0], len(m[0])
 	}
-	aligned := comma == 0 // columns that are lined up with blanks, or a single one
-	if aligned {
-		comma, text = '\t', blankRuns.ReplaceAllString(text, "\t")
+	if text.aligned = comma == 0; text.aligned { // columns that are lined up with blanks, or a single one
+		comma = '\t'
 	}
-	for line := range strings.Lines(text) { // the library would hold all cells of a row first
+	for line := range text.lines() { // the library would hold all cells of a row first
 		if len(line) > 1<<20 && strings.Count(line, string(comma)) > 1<<16 {
 			return LimitError{LimitColumns, MaxColumns}
 		}
 	}
-	c := csvReader(text, comma)
+	c := csvReader(new(*text), comma)
 	within := 0 // line ends inside cells, which begin no new row
 	for {
 		cells, err := c.Read()
@@ -87,15 +86,15 @@ func (b *builder) separated(text string) error {
 		if err := b.setRow(row, cells); err != nil {
 			return err
 		}
-		if aligned { // blanks at the end of a line are no cell
+		if text.aligned { // blanks at the end of a line are no cell
 			cells = nil
 		}
 		b.setWidth(row, len(cells))
 	}
 }
 
-func csvReader(text string, comma rune) *csv.Reader {
-	c := csv.NewReader(strings.NewReader(text))
+func csvReader(text io.Reader, comma rune) *csv.Reader {
+	c := csv.NewReader(text)
 	c.Comma, c.LazyQuotes, c.FieldsPerRecord, c.ReuseRecord = comma, true, -1, true
 	c.TrimLeadingSpace = comma != '\t'
 	return c
@@ -112,14 +111,14 @@ func swallowsRows(cell string, comma rune) bool {
 }
 
 // unquoted reads the text again with one row on each line, so that a stray quotation mark hides no rows.
-func (b *builder) unquoted(text string, comma rune) error {
-	b.sheet.Rows, b.sheet.widths = nil, nil
+func (b *builder) unquoted(text *separatedText, comma rune) error {
+	b.sheet.Rows, b.sheet.packed, b.sheet.widths = nil, nil, nil
 	row := 0
-	for line := range strings.Lines(text) {
+	for line := range text.lines() {
 		line = strings.TrimSuffix(line, "\n")
 		cells := strings.Split(line, string(comma))
 		if strings.Contains(line, `"`) {
-			c := csvReader(line, comma)
+			c := csvReader(strings.NewReader(line), comma)
 			c.LazyQuotes = false
 			if quoted, err := c.Read(); err == nil {
 				cells = quoted
@@ -157,7 +156,7 @@ func separator(text string) (best rune) {
 		if !strings.ContainsRune(sample, comma) {
 			continue
 		}
-		c, rowsOf, score, headings := csvReader(sample, comma), map[int]int{}, 0, 0
+		c, rowsOf, score, headings := csvReader(strings.NewReader(sample), comma), map[int]int{}, 0, 0
 		for range maxHeadingRow {
 			cells, err := c.Read()
 			if err != nil {

@@ -133,12 +133,13 @@ func (b *builder) xlsx(content []byte, cells func(part string, s *survey) error)
 			return err
 		}
 		for _, c := range part.numbers {
-			if int(c.row) >= len(b.sheet.Rows) {
+			if int(c.row) >= RowCount(&b.sheet) {
 				continue
 			}
-			cells := b.sheet.Rows[c.row]
+			cells := RowAt(&b.sheet, int(c.row))
 			if n, err := strconv.ParseFloat(cellAt(cells, int(c.column)), 64); err == nil {
 				cells[c.column] = b.numberText(n, s.format(int(c.style)), s.from1904)
+				b.sheet.setRow(int(c.row), cells)
 			}
 		}
 	}

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/durable"
+	"dengbei/node/internal/host/heap"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry/typed"
@@ -38,6 +39,7 @@ func unfinishedPath(file string) string { return file + ".new" }
 
 func (b *builder) buildInto(file string, settings *nodepb.ImportSettings) error {
 	defer debug.FreeOSMemory() // the cells of a million rows
+	defer heap.Tighten()()
 	db, err := createDatabase(file, "journal_mode(OFF)", "synchronous(OFF)", "cache_size(-8000)")
 	if err != nil {
 		return err
@@ -99,6 +101,8 @@ func (b *builder) build(settings *nodepb.ImportSettings) error {
 	if err := c.check(); err != nil {
 		return err
 	}
+	debug.FreeOSMemory() // the bytes of the catalogues, before the rows take as much again
+
 	rows, err := c.rows(b.ctx, math.MaxInt)
 	if err != nil {
 		return err
@@ -134,7 +138,7 @@ func (b *builder) addSheets() error {
 		if err := b.exec("INSERT INTO sheet VALUES (?, ?, ?, ?)", s.id, s.catalogue, s.Name, s.sum[:]); err != nil {
 			return err
 		}
-		if why := b.unread(s); why != nil && len(s.Entries) > 0 {
+		if why := b.unread(s); why != nil && s.Len() > 0 {
 			p := NewProblem(KindBadValue, "", why)
 			p.Catalogue, p.Sheet = s.catalogue, s.Name
 			if err := b.addProblem(b.summary, 0, p, false); err != nil {

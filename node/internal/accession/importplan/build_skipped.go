@@ -9,7 +9,7 @@ import (
 )
 
 // lines returns how many rows of its catalogue an entry has: more than one if there is a row for each file.
-func (r *row) lines() uint64 { return uint64(1 + len(r.sheet.Entries[r.entry].Later)) }
+func (r *row) lines() uint64 { return uint64(1 + len(r.sheet.Entry(int(r.entry)).Later)) }
 
 // misread returns why the values of a row, or those that it has from its volume, may not be what the catalogue says.
 func (b *builder) misread(r *row) (causes []*message.Message) {
@@ -58,8 +58,8 @@ func (b *builder) countRows() error {
 
 func (b *builder) addSkipped(s *sheet, judged uint64) error {
 	var lines uint64
-	for n := range s.Entries {
-		lines += uint64(1 + len(s.Entries[n].Later))
+	for n := range s.Len() {
+		lines += uint64(1 + len(s.Entry(n).Later))
 	}
 	b.setRowsAside(lines - judged) // of a sheet that is not read, which has its own problem
 

@@ -20,7 +20,7 @@ import (
 	"dengbei/registry/typed"
 )
 
-// maxCellMemory is what the cells of all catalogues of an import may take: a million rows of some twenty columns.
+// maxCellMemory is what the cells of all catalogues of an import may take unpacked: a million rows of some twenty columns.
 const maxCellMemory = 1 << 30
 
 // sheet is one sheet of a catalogue.
@@ -150,8 +150,8 @@ func (c *catalogues) propose() string {
 func (c *catalogues) mostNameFiles() bool {
 	items, naming := 0, 0
 	for _, s := range c.sheets {
-		for n := 0; s.Taken && !s.Volumes && n < len(s.Entries); n++ {
-			if items++; s.Entries[n].Value(fieldFileName) != "" {
+		for n := 0; s.Taken && !s.Volumes && n < s.Len(); n++ {
+			if items++; s.Entry(n).Value(fieldFileName) != "" {
 				naming++
 			}
 		}
@@ -162,7 +162,7 @@ func (c *catalogues) mostNameFiles() bool {
 // unread returns why the rows of a sheet cannot be imported with the settings, or nil.
 func (c *catalogues) unread(s *sheet) *message.Message {
 	lacks := func(name string) bool {
-		return s.column(name) < 0 && (len(s.Entries) == 0 || s.Entries[0].Stated[name] == "")
+		return s.column(name) < 0 && (s.Len() == 0 || s.Entry(0).Stated[name] == "")
 	}
 	hasItems := slices.ContainsFunc(c.sheets, func(other *sheet) bool { return other.Taken && !other.Volumes })
 	switch {
@@ -222,11 +222,11 @@ func (c *catalogues) check() error {
 func (c *catalogues) rows(ctx context.Context, first int) ([]row, error) {
 	count := 1
 	for _, s := range c.sheets {
-		count += min(len(s.Entries), first)
+		count += min(s.Len(), first)
 	}
 	rows := make([]row, 1, count)
 	for _, s := range c.sheets {
-		for n := 0; n < len(s.Entries) && !s.Guessed && ctx.Err() == nil; n++ {
+		for n := 0; n < s.Len() && !s.Guessed && ctx.Err() == nil; n++ {
 			if declared, mark := s.Secrecy(n); declared || s.Taken && n < first {
 				rows = append(rows, row{sheet: s, entry: int32(n), classified: declared, marked: mark != ""})
 			}
@@ -271,10 +271,10 @@ type row struct {
 	identity      identity
 }
 
-func (r *row) value(field string) string { return r.sheet.Entries[r.entry].Value(field) }
+func (r *row) value(field string) string { return r.sheet.Entry(int(r.entry)).Value(field) }
 
 // line returns the number of the row as a spreadsheet shows it.
-func (r *row) line() int { return r.sheet.Entries[r.entry].Row + 1 }
+func (r *row) line() int { return r.sheet.Entry(int(r.entry)).Row + 1 }
 
 // code returns what the row's files are named by.
 func (r *row) code() string {

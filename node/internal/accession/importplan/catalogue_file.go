@@ -30,7 +30,7 @@ type skippedSheet struct {
 // readSheets reads the content of a catalogue, with its memo file if it has one.
 func (c *catalogues) readSheets(ctx context.Context, source *Source, file string, content []byte, columns map[string]string,
 	memoryBytes *int64) ([]*delivery.Holdings, error) {
-	f := delivery.HoldingsFile{Name: filepath.Base(file), Content: content}
+	f := delivery.HoldingsFile{Name: filepath.Base(file), Content: content, Packed: true}
 	memo, err := c.findMemo(ctx, source, file, f.MemoExtension())
 	if err != nil {
 		return nil, err

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dengbei/node/config"
+	"dengbei/node/internal/host/heap"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/delivery"
@@ -28,6 +29,7 @@ const (
 // Preview shows how the catalogues would be read. It stores nothing, and looks at only the first files of the source.
 func Preview(ctx context.Context, cfg *config.Config, settings *nodepb.ImportSettings) (*nodepb.ImportPreview, error) {
 	defer debug.FreeOSMemory()
+	defer heap.Tighten()()
 	p, err := preview(ctx, cfg, settings)
 	return p, forCaller(err)
 }
@@ -97,10 +99,10 @@ func (m *matcher) search(ctx context.Context, source *Source) (map[int32][]strin
 
 // show describes a sheet. Where no heading is known, the headings may be an entry with a secrecy level.
 func (c *catalogues) show(s *sheet, fields []string) *nodepb.ImportSheet {
-	shown := &nodepb.ImportSheet{Catalogue: s.catalogue, Name: s.Name, HeadingRow: uint32(s.Headings.Row + 1), Rows: uint64(len(s.Entries))}
+	shown := &nodepb.ImportSheet{Catalogue: s.catalogue, Name: s.Name, HeadingRow: uint32(s.Headings.Row + 1), Rows: uint64(s.Len())}
 	shown.Volumes = s.Volumes
 	why := c.unread(s)
-	if why == nil && len(s.Entries) > 0 && s.column(fieldTitle) < 0 {
+	if why == nil && s.Len() > 0 && s.column(fieldTitle) < 0 {
 		why = faultMessage(&delivery.Fault{Code: "cell_empty", Params: map[string]string{
 			"row": strconv.Itoa(s.Headings.Row + 1), "column": fieldTitle, "cell": s.place(), "sheet": ""}})
 	}
@@ -116,7 +118,7 @@ func (c *catalogues) show(s *sheet, fields []string) *nodepb.ImportSheet {
 		}
 		shown.Columns = append(shown.Columns, &nodepb.ImportColumn{Heading: short(column.Heading), Field: field})
 	}
-	for n := 0; s.Guessed && n < min(len(s.Entries), matchedRows); n++ {
+	for n := 0; s.Guessed && n < min(s.Len(), matchedRows); n++ {
 		addSample(shown, s, n, nil)
 	}
 	return shown
@@ -127,7 +129,7 @@ func mayBeLevel(cell string) bool { return typed.ParseLevel(cell).Classified() }
 
 // addSample shows entry n if there is room, and nothing in it speaks of secrecy.
 func addSample(shown *nodepb.ImportSheet, s *sheet, n int, files []string) {
-	e := &s.Entries[n]
+	e := s.Entry(n)
 	if len(shown.Samples) == sampleRows || s.id > sampleSheets || slices.ContainsFunc(e.Cells, mayBeLevel) {
 		return
 	}

@@ -16,7 +16,7 @@ func (s *sheet) namedBy(name string) bool {
 }
 
 func (s *sheet) has(field string) bool {
-	return s.column(field) >= 0 || len(s.Entries) > 0 && s.Entries[0].Stated[field] != ""
+	return s.column(field) >= 0 || s.Len() > 0 && s.Entry(0).Stated[field] != ""
 }
 
 // noVolumeTables is the name in the settings that says that no table has volumes.
@@ -52,7 +52,7 @@ func (c *catalogues) isReferredTo(s *sheet) bool {
 	if c.referred == nil {
 		c.referred = map[string][]*sheet{}
 		for _, other := range c.sheets {
-			for n := 0; other.Taken && n < min(len(other.Entries), rowsLookedAt) && len(c.sheets) > 1; n++ {
+			for n := 0; other.Taken && n < min(other.Len(), rowsLookedAt) && len(c.sheets) > 1; n++ {
 				r := row{sheet: other, entry: int32(n)}
 				key := other.Volume(n)
 				if r.value(fieldCode) == "" && !other.numbersItems() { // its 案卷档号 is its own code
@@ -65,7 +65,7 @@ func (c *catalogues) isReferredTo(s *sheet) bool {
 		}
 	}
 
-	for n := 0; n < len(s.Entries) && len(c.referred) > 0; n++ {
+	for n := 0; n < s.Len() && len(c.referred) > 0; n++ {
 		r := row{sheet: s, entry: int32(n)}
 		key := typed.CodeKey(r.value(fieldCode))
 		if key == "" && !s.numbersItems() {
