@@ -94,6 +94,10 @@ func runs(dengbei string) []run {
 				"encrypted set: peak memory of the owner", "readable set: peak memory of the owner"},
 		},
 		{
+			name: "growth of other centres", program: "growth", args: []string{"--sizes", "8", "--others", "100", "--dengbei", dengbei},
+			rows: []string{"offline set, less the registry", "page of offline sets", "whole drill: times as long", "recovery, dengbei recover"},
+		},
+		{
 			name: "holdings", program: "holdings", args: []string{"--rows", "100", "--items", "30", "--dengbei", dengbei},
 			rows: []string{"30 items: registered, for each", "30 items: peak memory of the node", "100 rows: plan"},
 		},

@@ -18,11 +18,8 @@ import (
 	"strings"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
-	"dengbei/deploy/e2e/network"
+	"dengbei/deploy/internal/synthetic"
 	"dengbei/node/nodepb"
-	"dengbei/node/rpc"
 	"dengbei/node/use"
 	"dengbei/registry"
 	"dengbei/registry/life"
@@ -81,7 +78,7 @@ func (c *city) age(ctx context.Context, records int) error {
 			return err
 		}
 	}
-	return c.propose(ctx, c.home, func(yield func(*registrypb.Command) bool) {
+	return synthetic.Propose(ctx, c.home.Config, c.home.Config, func(yield func(*registrypb.Command) bool) {
 		for i := range records / 100 {
 			id := sha256.Sum256(fmt.Append(nil, i))
 			e := &registrypb.Event{Id: id[:16], Kind: string(life.Audited), Centre: c.home.Code, AtMillis: time.Now().UnixMilli(),
@@ -91,25 +88,6 @@ func (c *city) age(ctx context.Context, records int) error {
 			}
 		}
 	})
-}
-
-// propose has commands registered in a centre's name.
-func (c *city) propose(ctx context.Context, as *network.Centre, all iter.Seq[*registrypb.Command]) error {
-	peer, err := rpc.Dial(ctx, rpc.Target{Address: c.home.Config.Peer.Listen, CredentialDir: as.Config.Path("credentials"), Name: "node"})
-	if err != nil {
-		return err
-	}
-	defer peer.Close()
-	for command := range all {
-		b, err := proto.Marshal(command)
-		if err != nil {
-			return err
-		}
-		if r, err := peer.Peering.Propose(ctx, &nodepb.ProposeRequest{Commands: [][]byte{b}}); err != nil || r.GetOutcomes()[0].GetReason() != "" {
-			return errors.Join(err, fmt.Errorf("not registered: %v", r))
-		}
-	}
-	return nil
 }
 
 func until(ctx context.Context, done func() (bool, error)) error {
@@ -133,7 +111,7 @@ func (c *city) fill(ctx context.Context, records int) error {
 	if err != nil {
 		return err
 	}
-	if err := c.propose(ctx, c.Centre(county), commands(records, own.GetRecord().GetContent().GetSealed())); err != nil {
+	if err := synthetic.Propose(ctx, c.Centre(county).Config, c.home.Config, commands(records, own.GetRecord().GetContent().GetSealed())); err != nil {
 		return err
 	}
 	return until(ctx, func() (bool, error) {

@@ -1,6 +1,6 @@
 // Command growth measures whether one more submission, and a restart, cost more as a centre's archive grows.
 //
-//	go run ./deploy/bench/growth [--quick] [--json] [--sizes 1000,10000,100000] [--together N] [--times N] [--sets]
+//	go run ./deploy/bench/growth [--quick] [--json] [--sizes 1000,10000,100000] [--together N] [--times N] [--sets] [--others N]
 //		[--dengbei PROGRAM] [--dir DIRECTORY]
 //
 // An owner, a holder and two voters run as real processes, so that neither of the first two ever leads. All earlier submissions are real
@@ -12,6 +12,9 @@
 // killed and started again. Each row's ratio is its figure at the first size divided by that at this size.
 //
 // With --sets the owner then writes an encrypted and a readable offline set of all records.
+//
+// With --others the sizes are only filled. At the last, the owner's own work is timed: an offline set, its page, a whole drill, a start and
+// a recovery. Then a county of another city registers N records without files, and the same work is timed again.
 package main
 
 import (
@@ -35,7 +38,7 @@ type flags struct {
 	report.Flags
 	sizes               []int
 	together, times     int
-	restarts            int
+	restarts, others    int
 	sets                bool
 	dengbei, dir, given string
 }
@@ -47,6 +50,7 @@ func main() {
 	flag.IntVar(&f.together, "together", 16, "how many `submissions` are sent at once while the archive is filled")
 	flag.IntVar(&f.times, "times", 0, "how many `submissions` are measured at each size; by default 30, with --quick 3")
 	flag.BoolVar(&f.sets, "sets", false, "write offline sets at the last size")
+	flag.IntVar(&f.others, "others", 0, "time the owner's work at the last size without and with so many `records` of another centre")
 	flag.StringVar(&f.dengbei, "dengbei", "", "the `program`; by default it is built")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the data; by default a temporary one")
 	process.Main("growth", startup.InTempDir(&f, &f.dir, run), nil)
@@ -97,7 +101,11 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 	a := &archive{owner: n.Centres[2], holder: n.Centres[3]}
 	r := report.New("growth")
 	r.SetQuick(f.Quick)
-	err = a.grow(ctx, f, r)
+	if f.others <= 0 {
+		err = a.grow(ctx, f, r)
+	} else if err = a.fill(ctx, f.sizes[len(f.sizes)-1], f.together); err == nil {
+		err = a.besideOthers(ctx, n, f, media, r)
+	}
 	for _, kind := range []string{"encrypted", "readable"} {
 		if f.sets && err == nil {
 			err = a.writeSet(ctx, n, kind, media, r)

@@ -12,8 +12,6 @@ import (
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/identity"
-	"dengbei/node/nodepb"
 	"dengbei/node/staff"
 )
 
@@ -24,30 +22,57 @@ func (a *archive) writeSet(ctx context.Context, n *network.Network, kind, media 
 		return err
 	}
 	defer os.RemoveAll(to)
-	for _, role := range []identity.Role{identity.Operator, identity.Custodian} { // their idle sessions have ended during the filling
-		if _, err := staff.Target(a.owner.Config, role).SignIn(ctx, &nodepb.SignInRequest{Password: a.owner.Password}); err != nil {
-			return err
-		}
+	if err := a.signIn(ctx); err != nil {
+		return err
 	}
-	args := []string{"carrier", "set", "write", kind, "--medium", "drive", "--to", to, "--own-disk", "--without-escrow", "--config", a.owner.File}
+
+	var flags []string
 	if kind == "readable" {
-		args = append(args, "--readable")
+		flags = []string{"--readable"}
 	}
-	began := time.Now()
-	err := n.ByTwo(ctx, args, func() error { // without the time limit of n.CLI
-		if said, err := exec.CommandContext(ctx, n.Programs.Dengbei, args...).CombinedOutput(); err != nil {
-			return fmt.Errorf("%w: %s", err, said)
-		}
-		return nil
-	})
+	took, err := a.runSet(ctx, n, kind, to, flags...)
 	if err != nil {
 		return err
 	}
-	took := time.Since(began)
 	_, peak, err := process.MemoryOf(pid)
 	if err != nil {
 		return err
 	}
+	if err := a.checkSet(ctx, n, kind); err != nil {
+		return err
+	}
+	r.Add(report.Row{Name: kind + " set: time", Unit: "s", Ours: took.Seconds()})
+	r.Add(report.Row{Name: kind + " set: peak memory of the owner", Unit: "MiB", Ours: process.MiB(peak)})
+	return nil
+}
+
+// signIn renews the officers' sessions, which end while they are idle.
+func (a *archive) signIn(ctx context.Context) error {
+	return staff.SignIn(ctx, a.owner.Config, a.owner.Password)
+}
+
+// runSet writes what a set lacks.
+func (a *archive) runSet(ctx context.Context, n *network.Network, name, to string, flags ...string) (time.Duration, error) {
+	args := []string{"carrier", "set", "write", name, "--medium", "drive", "--to", to, "--own-disk", "--without-escrow"}
+	return a.command(ctx, n, append(args, flags...)...)
+}
+
+// command runs one at the owner, without the time limit of [network.Network.CLI]. It returns how long that took once it was approved.
+func (a *archive) command(ctx context.Context, n *network.Network, args ...string) (took time.Duration, err error) {
+	args = append(args, "--config", a.owner.File)
+	err = n.ByTwo(ctx, args, func() error {
+		began := time.Now()
+		said, err := exec.CommandContext(ctx, n.Programs.Dengbei, args...).CombinedOutput()
+		if took = time.Since(began); err != nil {
+			return fmt.Errorf("dengbei %s: %w: %s", args[0], err, said)
+		}
+		return nil
+	})
+	return took, err
+}
+
+// checkSet wants a set to have all records.
+func (a *archive) checkSet(ctx context.Context, n *network.Network, name string) error {
 	var list struct {
 		Sets []struct {
 			Name    string
@@ -58,9 +83,7 @@ func (a *archive) writeSet(ctx context.Context, n *network.Network, kind, media 
 		return err
 	}
 	for _, set := range list.Sets {
-		if set.Name == kind && set.Records == a.submitted {
-			r.Add(report.Row{Name: kind + " set: time", Unit: "s", Ours: took.Seconds()})
-			r.Add(report.Row{Name: kind + " set: peak memory of the owner", Unit: "MiB", Ours: process.MiB(peak)})
+		if set.Name == name && set.Records == a.submitted {
 			return nil
 		}
 	}
