@@ -275,3 +275,24 @@ func TestAdmitOfDisposals(t *testing.T) {
 		}
 	}
 }
+
+func TestCopyStopsCountingOnceALaterOrderIsObeyed(t *testing.T) {
+	l := newLog(t, append(testNetwork(), cmd(started+1, testSubmission("old", 3, 1)))...)
+	serial := must(l.s.Member(wenzhou))(t).GetSerial()
+	receipt := testReceipt(1, serial)
+	l.apply(cmd(started+1, receipt))
+	l.apply(testDisposal(l.s, started+2, "old")...)
+
+	// Its snapshot was not rewritten, but its packs may have been.
+	record := &registrypb.Record{Repository: receipt.GetRepository(), ManifestSequence: 1}
+	if copies := must(l.s.OffsiteCopies(record))(t); len(copies) != 1 {
+		t.Errorf("%d copies while only the owner has deleted; want 1", len(copies))
+	}
+
+	if err := l.apply(cmd(started+20, testDeletion(receipt.GetRepository(), 3, wenzhou, serial)))[0].Err(); err != nil {
+		t.Fatal(err)
+	}
+	if copies := must(l.s.OffsiteCopies(record))(t); len(copies) != 0 {
+		t.Errorf("the holder has deleted without the rewritten files, and still counts: %v", copies)
+	}
+}
