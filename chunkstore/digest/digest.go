@@ -14,7 +14,6 @@ import (
 	"hash"
 	"io"
 	"strings"
-	"sync"
 
 	"github.com/emmansun/gmsm/sm3"
 )
@@ -164,40 +163,30 @@ func (d *Digest) UnmarshalText(b []byte) error {
 
 // Pair hashes one stream with both algorithms in one pass. The zero Pair is not usable; see [NewPair].
 type Pair struct {
-	sha, sm hash.Hash
+	sha     hash.Hash
+	sm      background
 	skipSM3 bool
 }
 
 // NewPair returns an empty Pair.
-func NewPair() *Pair { return &Pair{sha: SHA256.New(), sm: SM3.New()} }
+func NewPair() *Pair { return &Pair{sha: SHA256.New(), sm: background{hash: SM3.New()}} }
 
 // SkipSM3 is for a caller that checks the SM3 in another pass: [Pair.Sums] returns a zero one. It is no part of the marshalled state.
 func (p *Pair) SkipSM3() { p.skipSM3 = true }
 
-// sideBySideBytes is from what length on a piece is worth waking a second processor.
-const sideBySideBytes = 32 << 10
-
-// Write implements [io.Writer]; it never fails. The two digests of a long piece are computed side by side.
+// Write implements [io.Writer]; it never fails. The SM3 of a long stream, the slower digest, is computed on another processor while the
+// caller goes on.
 func (p *Pair) Write(b []byte) (int, error) {
-	switch {
-	case p.skipSM3:
-		p.sha.Write(b)
-	case len(b) < sideBySideBytes:
-		p.sha.Write(b)
-		p.sm.Write(b)
-	default:
-		var sha sync.WaitGroup
-		sha.Go(func() { p.sha.Write(b) })
-		p.sm.Write(b)
-		sha.Wait()
+	if !p.skipSM3 {
+		p.sm.write(b)
 	}
-	return len(b), nil
+	return p.sha.Write(b)
 }
 
 // Sums returns the digests of what was written so far.
 func (p *Pair) Sums() (sha256, sm3 Digest) {
 	if !p.skipSM3 {
-		sm3 = FromHash(SM3, p.sm)
+		sm3 = FromHash(SM3, p.sm.flush())
 	}
 	return FromHash(SHA256, p.sha), sm3
 }
@@ -208,7 +197,7 @@ func (p *Pair) MarshalBinary() ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	sm, err := p.sm.(encoding.BinaryMarshaler).MarshalBinary()
+	sm, err := p.sm.flush().(encoding.BinaryMarshaler).MarshalBinary()
 	return append([]byte{byte(len(sha))}, append(sha, sm...)...), err
 }
 
@@ -218,7 +207,7 @@ func (p *Pair) UnmarshalBinary(b []byte) error {
 		return fmt.Errorf("%w: state of %d bytes", ErrSyntax, len(b))
 	}
 	cut := 1 + int(b[0])
-	return errors.Join(p.sha.(encoding.BinaryUnmarshaler).UnmarshalBinary(b[1:cut]), p.sm.(encoding.BinaryUnmarshaler).UnmarshalBinary(b[cut:]))
+	return errors.Join(p.sha.(encoding.BinaryUnmarshaler).UnmarshalBinary(b[1:cut]), p.sm.flush().(encoding.BinaryUnmarshaler).UnmarshalBinary(b[cut:]))
 }
 
 var _ io.Writer = (*Pair)(nil)
