@@ -2,7 +2,8 @@
 // off-site copies, and its restore. The same files go through a chain of stock tools in the same run.
 //
 //	go run ./deploy/bench/path [--quick] [--json] [--workloads pages,scans,small,dump,many,large,download,recovery]
-//		[--scans MB] [--small N] [--dump MB] [--many N] [--dengbei PROGRAM] [--restic PROGRAM] [--openssl PROGRAM] [--dir DIRECTORY]
+//		[--scans MB] [--small N] [--dump MB] [--many N] [--large MB]
+//		[--dengbei PROGRAM] [--restic PROGRAM] [--openssl PROGRAM] [--dir DIRECTORY]
 //
 // The stock chain is openssl dgst with SHA-256 and with SM3, restic backup, and restic copy to two more repositories. The two digests run
 // side by side, and so do the two copies. It neither inspects nor reads back, and uses no network. Its restore is restic restore, sync and both
@@ -28,6 +29,7 @@ type flags struct {
 	report.Flags
 	workloads                     string
 	scansMB, small, dumpMB, many  int
+	largeMB                       int
 	dengbei, restic, openssl, dir string
 }
 
@@ -39,6 +41,7 @@ func main() {
 	flag.IntVar(&f.small, "small", 0, "how many small `submissions`; by default 20, with --quick 2")
 	flag.IntVar(&f.dumpMB, "dump", 0, "`megabytes` of the dump; by default 100, with --quick 5")
 	flag.IntVar(&f.many, "many", 0, "how many small `files`; by default 20,000, with --quick 200")
+	flag.IntVar(&f.largeMB, "large", 0, "`megabytes` of the large file; by default 5,000, with --quick 40")
 	flag.StringVar(&f.dengbei, "dengbei", "", "the `program` to measure; by default it is built")
 	flag.StringVar(&f.restic, "restic", "restic", "stock restic's `program`")
 	flag.StringVar(&f.openssl, "openssl", "openssl", "OpenSSL's `program`")
@@ -48,8 +51,8 @@ func main() {
 
 // chosen returns the workloads that the flags ask for.
 func (f *flags) chosen() ([]workload, error) {
-	if min(f.scansMB, f.small, f.dumpMB, f.many) < 0 {
-		return nil, errors.New("--scans, --small, --dump and --many must not be negative")
+	if min(f.scansMB, f.small, f.dumpMB, f.many, f.largeMB) < 0 {
+		return nil, errors.New("--scans, --small, --dump, --many and --large must not be negative")
 	}
 	scansMB, submissions, dumpMB, files, largeMB, items := 500, 20, 100, 20_000, 5000, 500
 	if f.Quick {
@@ -69,7 +72,7 @@ func (f *flags) chosen() ([]workload, error) {
 		case "many":
 			all = append(all, many(cmp.Or(f.many, files)))
 		case "large":
-			all = append(all, large(largeMB))
+			all = append(all, large(cmp.Or(f.largeMB, largeMB)))
 		case "download":
 			all = append(all, download(cmp.Or(f.scansMB, scansMB)))
 		case "recovery":
