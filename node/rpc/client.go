@@ -17,6 +17,7 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/credentials"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/status"
 
@@ -183,6 +184,7 @@ func dial(t Target, secret string, conf *tls.Config, opts ...grpc.DialOption) (*
 	return newClient(t.Address, secret, append(opts,
 		grpc.WithContextDialer(t.connect), // so only the configured proxy counts, not the environment's
 		grpc.WithTransportCredentials(credentials.NewTLS(conf)),
+		grpc.WithReadBufferSize(0), // TLS has one
 		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: 10 * time.Second, Timeout: 20 * time.Second}), // else a dead line is noticed after a quarter of an hour
 	)...)
 }
@@ -192,6 +194,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MaxMessageBytes), grpc.MaxCallSendMsgSize(MaxMessageBytes)),
 		grpc.WithUnaryInterceptor(unaryErrors),
 		grpc.WithStreamInterceptor(streamErrors),
+		experimental.WithBufferPool(newFrames()),
 		grpc.WithInitialWindowSize(streamWindow),
 		grpc.WithInitialConnWindowSize(2*streamWindow),
 	)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/grpc/experimental"
 	"google.golang.org/grpc/keepalive"
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
@@ -63,6 +64,7 @@ func NewServer(cfg ServerConfig, opts ...grpc.ServerOption) *grpc.Server {
 		grpc.MaxConcurrentStreams(4096),
 		grpc.MaxHeaderListSize(16 << 10),
 		grpc.WriteBufferSize(256 << 10), // taken from a pool while something is written
+		experimental.BufferPool(newFrames()),
 		grpc.NumStreamWorkers(workers),
 		grpc.InitialWindowSize(1 << 20),
 		grpc.InitialConnWindowSize(4 << 20),
