@@ -30,10 +30,10 @@ const (
 )
 
 // ReadBackEarly has files synced and read back in batches while later ones arrive. Their digests are then compared as read back, and they
-// get their names and are counted after that. So [ErrAgain] may be about an earlier file, and the restore counts only if [Folder.ReadBack]
-// succeeds. Call it before the first file.
+// get their names and are counted after that. A large file is read back in steps while it arrives.
+// So [ErrAgain] may be about an earlier file, and the restore counts only if [Folder.ReadBack] succeeds. Call it before the first file.
 func (f *Folder) ReadBackEarly() {
-	f.early = &earlyCheck{dir: f.dir, adopted: f.entries, failed: map[string]error{}, unread: map[string]digest.Checksum{}}
+	f.early = &earlyCheck{dir: f.dir, adopted: f.entries, failed: map[string]error{}}
 	f.dir.early = f.early
 }
 
@@ -58,9 +58,7 @@ type earlyCheck struct {
 	reading []arrival
 	read    []digest.Sums // of reading; written by running
 
-	// By path below the target.
-	failed map[string]error
-	unread map[string]digest.Checksum // files of this run that were compared on arrival
+	failed map[string]error // by path below the target
 }
 
 // takes reports whether a file is checked here. c may be nil.
@@ -120,7 +118,7 @@ func (c *earlyCheck) turn() (entries []entry, err error) {
 	}
 	for i := 0; i < len(done) && err == nil; i++ {
 		var e entry
-		if e, err = c.settle(done[i], sums[i]); err == nil {
+		if e, err = c.dir.settle(done[i], sums[i]); err == nil {
 			entries = append(entries, e)
 		}
 	}
@@ -141,19 +139,6 @@ func (c *earlyCheck) discard(files ...arrival) (err error) {
 	}
 	c.reading, c.batch, c.sizeBytes = nil, nil, 0
 	return err
-}
-
-// settle names a file if it was read back as certified. One that the medium has changed is removed, so that no later run adopts it.
-func (c *earlyCheck) settle(a arrival, read digest.Sums) (entry, error) {
-	if read.Checksum != a.Checksum {
-		c.failed[a.file.name] = cmp.Or(read.Err, errChanged)
-		return a.file.placed(a.file.name, a.file.SHA256, a.file.SM3), durable.RemoveAllIn(c.dir.root, a.temp)
-	}
-	if err := a.file.compare(read.SHA256, read.SM3); err != nil {
-		return entry{}, err
-	}
-	a.Sums = read
-	return c.dir.name(a)
 }
 
 // readBack syncs files, and hashes what the medium gives back.

@@ -107,12 +107,11 @@ func TestAFileThatArrivedWrongGetsNoNameAndComesAgain(t *testing.T) {
 }
 
 func TestEarlyReadBackFindsWhatTheMediumChanged(t *testing.T) {
-	large := strings.Repeat("b", maxEarlyBytes+1)
 	for name, tt := range map[string]struct {
 		path, content string
 		restart       bool // so that no checksum is known
 	}{
-		"small": {"data/b", "b", false}, "tag file": {"bag-info.txt", "b", false}, "large": {"data/b", large, false},
+		"small": {"data/b", "b", false}, "tag file": {"bag-info.txt", "b", false},
 		"after a restart": {"data/b", "b", true},
 	} {
 		target := filepath.Join(t.TempDir(), "to")
@@ -136,6 +135,53 @@ func TestEarlyReadBackFindsWhatTheMediumChanged(t *testing.T) {
 		}
 		if got := tree(t, filepath.Join(f.Partial(), "data")); got != "z=z" {
 			t.Errorf("%s: the folder has %.40q; want the sound file alone", name, got)
+		}
+	}
+}
+
+// A large file gets its name only if all of it was read back. All but its last step is read while it arrives.
+func TestALargeFileIsReadBackWhileItArrives(t *testing.T) {
+	const size = trailingBytes + 10
+	content := strings.Repeat("b", size)
+	it := fileOf(one, "data/b", content)
+
+	for name, changedAt := range map[string]int64{"sound": -1, "first step": 5, "last step": trailingBytes + 1, "grown": size} {
+		f := openEarly(t, filepath.Join(t.TempDir(), "to"))
+		if err := f.Next(it); err != nil {
+			t.Fatal(err)
+		}
+		medium, err := f.dir.root.OpenFile(partName, os.O_WRONLY, 0)
+		if err != nil {
+			t.Fatal(err)
+		}
+		send := func(from, to int64) {
+			_, err := io.WriteString(f, content[from:to])
+			if from <= changedAt && changedAt < to {
+				_, changed := medium.WriteAt([]byte("c"), changedAt)
+				err = errors.Join(err, changed)
+			}
+			if err != nil {
+				t.Fatal(name, err)
+			}
+		}
+
+		send(0, 10)
+		send(10, size-1)
+		if f.dir.trailing.wait(); f.dir.trailing.readBytes != trailingBytes {
+			t.Errorf("%s: %d bytes are read back before the last arrives; want %d", name, f.dir.trailing.readBytes, trailingBytes)
+		}
+		if changedAt == size {
+			_, err = medium.WriteAt([]byte("c"), size)
+		}
+		if err := errors.Join(err, medium.Close()); err != nil {
+			t.Fatal(err)
+		}
+		send(size-1, size)
+
+		_, named := f.dir.root.Lstat("data/b")
+		err = errors.Join(f.Finish(time.Now()), f.ReadBack(t.Context(), func(int) {}))
+		if sound := changedAt < 0; sound != (named == nil) || sound && err != nil || !sound && !errors.Is(err, ErrReadBack) {
+			t.Errorf("%s: Lstat = %v, ReadBack = %v; want a name and no error only for the sound file", name, named, err)
 		}
 	}
 }

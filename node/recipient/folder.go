@@ -122,8 +122,8 @@ func (f *Folder) takeUp(of string) (err error) {
 		return nil
 	}
 	if err == nil {
-		d.hashes.reset(digest.SHA256, digest.SM3)
-		f.have, err = io.Copy(&d.hashes, part)
+		d.arrived.reset(digest.NewPair())
+		f.have, err = io.Copy(&d.arrived, part)
 		err = errors.Join(err, part.Close())
 	}
 	return err
@@ -240,16 +240,46 @@ func Settle(partial, target string) error {
 
 // folder is a place on the disk. Whatever names it is given, nothing outside is touched.
 type folder struct {
-	of      string
-	root    *os.Root
-	journal *os.File
-	names   namer
-	early   *earlyCheck
-	tags    map[string]digest.Digest // SHA-256 of the files that describe the others
-	f       *os.File                 // under way
-	temp    string                   // its name
-	hashes  hashes                   // of its bytes so far
-	refused error                    // why the rest of the file under way is thrown away
+	of       string
+	root     *os.Root
+	journal  *os.File
+	names    namer
+	early    *earlyCheck
+	tags     map[string]digest.Digest // SHA-256 of the files that describe the others
+	f        *os.File                 // under way
+	temp     string                   // its name
+	arrived  runningSums              // of its bytes so far
+	trailing *trailingCheck           // nil unless it is read back as it arrives
+	refused  error                    // why the rest of the file under way is thrown away
+}
+
+// runningSums are taken of a file as it arrives.
+type runningSums struct {
+	sizeBytes int64
+	checksum  digest.Checksummer
+	digests   *digest.Pair // nil if they are left to the read-back
+}
+
+func (s *runningSums) reset(digests *digest.Pair) {
+	s.sizeBytes, s.digests = 0, digests
+	s.checksum.Reset()
+}
+
+// Write implements [io.Writer]; it never fails.
+func (s *runningSums) Write(b []byte) (int, error) {
+	s.sizeBytes += int64(len(b))
+	if s.digests != nil {
+		_, _ = s.digests.Write(b)
+	}
+	return s.checksum.Write(b)
+}
+
+func (s *runningSums) sums() digest.Sums {
+	sums := digest.Sums{Checksum: s.checksum.Sum()}
+	if s.digests != nil {
+		sums.SHA256, sums.SM3 = s.digests.Sums()
+	}
+	return sums
 }
 
 func (d *folder) begin(f *file) (err error) {
@@ -261,12 +291,15 @@ func (d *folder) begin(f *file) (err error) {
 	case f.Offset > 0:
 	case d.early.takes(f.SizeBytes):
 		flag, d.temp = os.O_WRONLY|os.O_CREATE|os.O_EXCL, d.early.nextName()
-		d.hashes.reset()
+		d.arrived.reset(nil)
 	default:
 		flag, d.temp = os.O_WRONLY|os.O_CREATE|os.O_TRUNC, partName
-		d.hashes.reset(digest.SHA256, digest.SM3)
+		d.arrived.reset(digest.NewPair())
 	}
 	d.f, err = durable.OpenWhenFree(d.root.OpenFile, d.temp, flag|unpolled, 0o600)
+	if err == nil && d.early != nil && d.temp == partName {
+		d.trailing = &trailingCheck{root: d.root, name: d.temp, written: d.f}
+	}
 	return err
 }
 
@@ -274,8 +307,11 @@ func (d *folder) write(b []byte) error {
 	if d.refused != nil {
 		return nil
 	}
-	_, _ = d.hashes.Write(b) // hashing does not fail
+	_, _ = d.arrived.Write(b) // hashing does not fail
 	_, err := d.f.Write(b)
+	if err == nil && d.trailing != nil {
+		d.trailing.advance(d.arrived.sizeBytes)
+	}
 	if errors.Is(err, syscall.EFBIG) || slices.ContainsFunc(systemSizeErrors, func(size error) bool { return errors.Is(err, size) }) { // FAT32 ends at 4 GiB
 		err = d.drop()
 		d.refused = fmt.Errorf("%w: %w", errRefused, syscall.EFBIG)
@@ -296,8 +332,9 @@ func (d *folder) end() error {
 	if d.f == nil {
 		return nil
 	}
+	d.trailing.wait()
 	f := d.f
-	d.f = nil
+	d.f, d.trailing = nil, nil
 	return f.Close()
 }
 
@@ -310,16 +347,20 @@ func (d *folder) commit(f *file) ([]entry, error) {
 		}
 		return append(before, f.refused(refused)), nil
 	}
-	sums := digest.Sums{SHA256: d.hashes.sum(digest.SHA256), SM3: d.hashes.sum(digest.SM3), Checksum: d.hashes.checksum.Sum()}
-	a, waits := arrival{f, d.temp, sums}, d.temp != partName
+
+	a, waits := arrival{f, d.temp, d.arrived.sums()}, d.temp != partName
 	if err := f.compare(a.SHA256, a.SM3); err != nil && !waits {
 		return nil, errors.Join(err, d.drop())
 	}
+
 	err := d.f.Chmod(f.Mode&0o755 | 0o600) // never writable for others, always for the owner
 	if durable.IsUnsupported(err) {
 		err = nil
 	}
-	if err == nil && !waits {
+	read := a.Sums // without an early check, ReadBack reads the file
+	if err == nil && d.trailing != nil {
+		read, err = d.trailing.finish(f.SizeBytes)
+	} else if err == nil && !waits {
 		err = d.f.Sync()
 	}
 	if err = errors.Join(err, d.end()); err != nil {
@@ -328,26 +369,33 @@ func (d *folder) commit(f *file) ([]entry, error) {
 	if f.ModifiedAt.UnixMilli() != 0 && !f.ModifiedAt.IsZero() {
 		_ = intake.SetModTime(d.root, a.temp, f.ModifiedAt) // not certified, and many targets let only their owner set it
 	}
+
 	if waits {
 		return d.early.add(a)
 	}
-	e, err := d.name(a)
+	read.SHA256, read.SM3 = a.SHA256, a.SM3 // the checksum stands in for them
+	e, err := d.settle(a, read)
 	if err != nil {
 		return nil, err
-	}
-	if d.early != nil {
-		d.early.unread[cmp.Or(e.As, f.name)] = a.Checksum
 	}
 	return []entry{e}, nil
 }
 
-// name gives a file that was synced and compared its name.
-func (d *folder) name(a arrival) (entry, error) {
+// settle names a synced file if it was read back as certified. One that the medium has changed is removed, so that no later run adopts it.
+func (d *folder) settle(a arrival, read digest.Sums) (entry, error) {
+	if read.Checksum != a.Checksum {
+		d.early.failed[a.file.name] = cmp.Or(read.Err, errChanged)
+		return a.file.placed(a.file.name, a.file.SHA256, a.file.SM3), durable.RemoveAllIn(d.root, a.temp)
+	}
+	if err := a.file.compare(read.SHA256, read.SM3); err != nil {
+		return entry{}, err
+	}
+
 	actual, err := d.names.move(a.temp, a.file.name)
 	if errors.Is(err, errRefused) {
 		return a.file.refused(err), durable.RemoveIn(d.root, a.temp)
 	}
-	return a.file.placed(actual, a.SHA256, a.SM3), err
+	return a.file.placed(actual, read.SHA256, read.SM3), err
 }
 
 func (d *folder) note(e entry) error { return d.line(e) }

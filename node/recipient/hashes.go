@@ -9,16 +9,14 @@ import (
 
 // hashes are taken of one file after the other, as it arrives. Each digest is computed on a goroutine of its own, while the next piece comes.
 type hashes struct {
-	checksum digest.Checksummer
-	digests  map[digest.Algorithm]hash.Hash
-	piece    []byte // that is being hashed
-	running  sync.WaitGroup
+	digests map[digest.Algorithm]hash.Hash
+	piece   []byte // that is being hashed
+	running sync.WaitGroup
 }
 
-// reset begins a file, of which the checksum and these digests are taken.
+// reset begins a file, of which these digests are taken.
 func (h *hashes) reset(algorithms ...digest.Algorithm) {
 	h.running.Wait()
-	h.checksum.Reset()
 	h.digests = map[digest.Algorithm]hash.Hash{}
 	for _, alg := range algorithms {
 		h.digests[alg] = alg.New()
@@ -27,13 +25,12 @@ func (h *hashes) reset(algorithms ...digest.Algorithm) {
 
 // Write implements [io.Writer]; it never fails.
 func (h *hashes) Write(b []byte) (int, error) {
-	if h.running.Wait(); len(h.digests) > 0 {
-		h.piece = append(h.piece[:0], b...)
-	}
+	h.running.Wait()
+	h.piece = append(h.piece[:0], b...)
 	for _, d := range h.digests {
 		h.running.Go(func() { d.Write(h.piece) })
 	}
-	return h.checksum.Write(b)
+	return len(b), nil
 }
 
 // sum returns a digest of the file, or zero if that is not taken.

@@ -19,7 +19,7 @@ var errChanged = fmt.Errorf("it has other bytes than were written: %w", digest.E
 
 // ReadBack reads every file again, after [Recipient.Finish], and compares it with the SHA-256 that it had when it arrived; for a payload
 // file that is the certified one. read is told of the bytes. Files that differ are removed, so that the next run fetches them again.
-// Of files that [Folder.ReadBackEarly] had read in this run, it reports that result; its large files are compared by their checksums.
+// Of files that [Folder.ReadBackEarly] had read in this run, it reports that result.
 func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 	var first error
 	bad, entries, files := 0, 0, uint64(0)
@@ -36,12 +36,10 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 		_ = durable.RemoveIn(f.dir.root, name) // one that stays fails again
 		return nil
 	}
-	check := func(name string, want digest.Digest, checksum digest.Checksum) error {
+	check := func(name string, want digest.Digest) error {
 		file, err := durable.OpenWhenFree(f.dir.root.OpenFile, name, os.O_RDONLY, 0)
-		if err == nil && checksum.IsZero() {
+		if err == nil {
 			err = errors.Join(ReadBackFile(ctx, file, want, read), file.Close())
-		} else if err == nil {
-			err = errors.Join(ReadBackChecksum(ctx, file, checksum, read), file.Close())
 		}
 		return count(name, err)
 	}
@@ -57,17 +55,14 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 			files++
 		}
 		if f.early == nil || entries <= f.early.adopted {
-			return check(actual, e.SHA256, digest.Checksum{})
-		}
-		if checksum, ok := f.early.unread[actual]; ok {
-			return check(actual, e.SHA256, checksum)
+			return check(actual, e.SHA256)
 		}
 		read(int(e.SizeBytes))
 		return count(actual, f.early.result(actual, e.SizeBytes))
 	})
 	for name, sum := range f.dir.tags {
 		if err == nil {
-			err = check(name, sum, digest.Checksum{})
+			err = check(name, sum)
 		}
 	}
 	if err == nil && bad > 0 {
