@@ -398,6 +398,10 @@ func (d *folder) settle(a arrival, read digest.Sums) (entry, error) {
 	return a.file.placed(actual, read.SHA256, read.SM3), err
 }
 
+func (d *folder) holds(sizeBytes int64) bool { return d.early.takes(sizeBytes) }
+func (d *folder) newest() *file              { return d.early.newest() }
+func (d *folder) flush() ([]entry, error)    { return d.early.flush() }
+
 func (d *folder) note(e entry) error { return d.line(e) }
 
 func (d *folder) line(x any) error {

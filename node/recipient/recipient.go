@@ -99,11 +99,17 @@ type place interface {
 	// begin makes a file, or with an offset goes on with the last one that began.
 	begin(f *file) error
 	write(b []byte) error
-	// commit ends the file, which is whole, and compares it with its digests unless it waits for its read-back. It returns the entries that
+	// commit ends the file, which is whole, and compares it with its digests unless it is held back. It returns the entries that
 	// are due, in order, also with an error.
 	commit(f *file) ([]entry, error)
 	// drop takes back what there is of the file that began.
 	drop() error
+	// holds reports whether a file of that size is held back, to be compared in a batch.
+	holds(sizeBytes int64) bool
+	// newest returns the last file that is held back, or nil.
+	newest() *file
+	// flush compares the files that are held back, and returns their entries as commit does.
+	flush() ([]entry, error)
 	// note keeps what became of an item, after a commit or for one that is missing.
 	note(e entry) error
 	// finish writes the files that describe the others, and ends.
@@ -159,7 +165,7 @@ func newRecipient(to place, layout Layout, alone string) *Recipient {
 
 // Behind returns what came last, and how many bytes of the next file are here.
 func (r *Recipient) Behind() (number, path string, offset int64) {
-	if f := r.early.newest(); f != nil {
+	if f := r.to.newest(); f != nil {
 		return f.Number, f.Path, r.have
 	}
 	return r.last.Number, r.last.Path, r.have
@@ -210,8 +216,8 @@ func (r *Recipient) Next(it Item) error {
 			return err
 		}
 	}
-	if !r.early.takes(it.SizeBytes) { // a large file can only be resumed if the journal has all before it
-		if err := r.noteAll(r.early.flush()); err != nil {
+	if !r.to.holds(it.SizeBytes) { // files stay in order, and a large one can only be resumed if the journal has all before it
+		if err := r.noteAll(r.to.flush()); err != nil {
 			return err
 		}
 	}
@@ -286,7 +292,7 @@ func (r *Recipient) Missing(g Gap) error {
 	if err := r.Forget(); err != nil {
 		return err
 	}
-	if err := r.noteAll(r.early.flush()); err != nil {
+	if err := r.noteAll(r.to.flush()); err != nil {
 		return err
 	}
 	return r.note(entry{Number: g.Number, Path: g.Path, Gap: &g}, true)
@@ -336,7 +342,7 @@ func (r *Recipient) Finish(at time.Time) error {
 	if r.at != nil || r.have > 0 {
 		return fmt.Errorf("%w: the end in the middle of a file", ErrNode)
 	}
-	if err := r.noteAll(r.early.flush()); err != nil {
+	if err := r.noteAll(r.to.flush()); err != nil {
 		return err
 	}
 	var tags []intake.TagFile

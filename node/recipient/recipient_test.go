@@ -262,7 +262,7 @@ func TestRecipientTrustsNothing(t *testing.T) {
 func TestTarEndsWhereItIsWrong(t *testing.T) {
 	var out bytes.Buffer
 	r := NewTar(&out, Files, "")
-	if err := r.Next(fileOf(one, "data/a", "ab")); err != nil {
+	if err := r.Next(fileOf(one, "data/a", strings.Repeat("a", maxHeldFileBytes+1))); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := io.WriteString(r, "a"); err != nil {
@@ -281,14 +281,20 @@ func TestTarEndsWhereItIsWrong(t *testing.T) {
 }
 
 func TestAnArchiveFindsAFlippedBit(t *testing.T) {
-	download := NewZip(io.Discard, Records)
-	download.SkipSHA256()
-	for _, r := range []*Recipient{NewTar(io.Discard, Records, one), download} {
-		if err := take(r, one, "data/a", "a"); err != nil {
-			t.Fatal(err)
-		}
-		if err := takeFlipped(r, "data/b", "b"); !errors.Is(err, ErrAgain) || !strings.Contains(err.Error(), "data/b") {
-			t.Errorf("%v; want ErrAgain for data/b", err)
+	for _, content := range []string{"b", strings.Repeat("b", maxHeldFileBytes+1)} {
+		download := NewZip(io.Discard, Records)
+		download.SkipSHA256()
+		for _, r := range []*Recipient{NewTar(io.Discard, Records, one), download} {
+			if err := take(r, one, "data/a", "a"); err != nil {
+				t.Fatal(err)
+			}
+			err := takeFlipped(r, "data/b", content)
+			if err == nil {
+				err = r.Finish(time.Now())
+			}
+			if !errors.Is(err, ErrAgain) || !strings.Contains(err.Error(), "data/b") {
+				t.Errorf("%d bytes: %v; want ErrAgain for data/b", len(content), err)
+			}
 		}
 	}
 }

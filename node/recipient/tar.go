@@ -19,6 +19,7 @@ import (
 var errSent = errors.New("a part of it stands in the archive already, which ends here: restore again")
 
 // NewTar returns a recipient that writes a tar archive in the PAX format to w. Nobody takes one for whole that Finish did not end.
+// Files of up to 8 MiB are compared in batches before they are written and counted, so an error may be about an earlier file.
 func NewTar(w io.Writer, layout Layout, alone string) *Recipient {
 	return newRecipient(&archive{w: tarFormat{tar.NewWriter(w)}, alone: alone != "" && layout == Records}, layout, alone)
 }
@@ -45,8 +46,11 @@ type archive struct {
 	list  *os.File
 	named bool // list still has its name: Windows removes no open file
 
-	hashes  hashes
+	held    heldFiles
+	holding bool   // the file that began last is one of those
+	hashes  hashes // of any other
 	onlySM3 bool
+	broken  error // why files that were taken are not in the archive
 }
 
 // SkipSHA256 is for an archive that is written in the process of the node, which has compared each file with its SHA-256. The SM3 is still
@@ -61,7 +65,11 @@ func (a *archive) begin(f *file) (err error) {
 	if a.begun { // the line broke, and it goes on
 		return nil
 	}
-	a.begun = true
+	if a.begun, a.holding = true, a.holds(f.SizeBytes); a.holding {
+		a.held.begin(f.SizeBytes)
+		return nil
+	}
+
 	if a.onlySM3 {
 		a.hashes.reset(digest.SM3)
 	} else {
@@ -72,12 +80,23 @@ func (a *archive) begin(f *file) (err error) {
 }
 
 func (a *archive) write(b []byte) error {
+	if a.holding {
+		a.held.begun = append(a.held.begun, b...)
+		return nil
+	}
 	_, _ = a.hashes.Write(b) // hashing does not fail
 	_, err := a.w.Write(b)
 	return err
 }
 
 func (a *archive) commit(f *file) ([]entry, error) {
+	if a.holding {
+		if a.begun = false; a.held.commit(f) {
+			return a.flush()
+		}
+		return nil, nil
+	}
+
 	if err := f.compare(cmp.Or(a.hashes.sum(digest.SHA256), f.SHA256), a.hashes.sum(digest.SM3)); err != nil {
 		return nil, errors.Join(err, errSent)
 	}
@@ -85,7 +104,43 @@ func (a *archive) commit(f *file) ([]entry, error) {
 	return []entry{f.placed(a.entry, f.SHA256, f.SM3)}, nil
 }
 
-func (a *archive) drop() error { return errSent }
+func (a *archive) drop() error {
+	if !a.holding {
+		return errSent
+	}
+	a.begun = false
+	return nil
+}
+
+func (a *archive) holds(sizeBytes int64) bool { return sizeBytes <= maxHeldFileBytes }
+
+func (a *archive) newest() *file {
+	if n := len(a.held.files); n > 0 {
+		return a.held.files[n-1].file
+	}
+	return nil
+}
+
+func (a *archive) flush() (entries []entry, _ error) {
+	if a.broken != nil {
+		a.held = heldFiles{}
+	}
+	if a.newest() == nil {
+		return nil, a.broken
+	}
+
+	a.broken = a.held.release(a.onlySM3, func(f heldFile) error {
+		name, err := a.w.create(f.name, &f.Item)
+		if err == nil {
+			_, err = a.w.Write(f.content)
+		}
+		if err == nil {
+			entries = append(entries, f.placed(name, f.SHA256, f.SM3))
+		}
+		return err
+	})
+	return entries, a.broken
+}
 
 func (a *archive) note(e entry) (err error) {
 	if a.alone || e.Gap != nil || !strings.HasPrefix(e.Path, payload) {

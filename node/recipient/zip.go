@@ -2,6 +2,7 @@ package recipient
 
 import (
 	"archive/zip"
+	"bufio"
 	"cmp"
 	"io"
 	"time"
@@ -12,11 +13,14 @@ import (
 	"dengbei/registry/intake"
 )
 
+// zipBufferBytes gathers the blocks of deflate and their headers, each of which would be a chunk of HTTP and a record of TLS of its own.
+const zipBufferBytes = 256 << 10
+
 // NewZip is [NewTar] for a ZIP file, which has its directory only after Finish. Names are UTF-8, and sizes beyond 4 GiB ZIP64. A file that
 // Windows could not unpack under its own name gets a safe one.
 func NewZip(w io.Writer, layout Layout) *Recipient {
-	z := &zipFormat{file: zip.NewWriter(w)}
-	deflate, _ := flate.NewWriter(nil, flate.BestSpeed) // the level is valid; it passes quickly over what is compressed already
+	z := &zipFormat{file: zip.NewWriter(bufio.NewWriterSize(w, zipBufferBytes))} // which takes it as its own buffer, and flushes it
+	deflate, _ := flate.NewWriter(nil, flate.BestSpeed)                          // the level is valid; it passes quickly over what is compressed already
 	z.file.RegisterCompressor(zip.Deflate, func(w io.Writer) (io.WriteCloser, error) {
 		deflate.Reset(w)
 		return deflate, nil
