@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"os"
+	"path"
 	"slices"
 	"strconv"
 	"time"
@@ -15,7 +16,6 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/durable"
-	"dengbei/registry/intake"
 )
 
 const (
@@ -142,19 +142,21 @@ func (c *earlyCheck) discard(files ...arrival) (err error) {
 }
 
 // readBack syncs files, and hashes what the medium gives back.
-func (c *earlyCheck) readBack(batch []arrival) (_ []digest.Sums, err error) {
-	synced := false
-	if len(batch) >= minSyncAllFiles {
-		err = intake.SyncFileSystem(c.dir.root.Name())
-		if synced = err == nil; !synced && !errors.Is(err, errors.ErrUnsupported) {
-			return nil, err
-		}
+func (c *earlyCheck) readBack(batch []arrival) ([]digest.Sums, error) {
+	synced, err := c.dir.syncAll(len(batch))
+	if err != nil {
+		return nil, err
 	}
+	openers := min(syncsAtOnce, len(batch))
+	if synced { // none of them has to wait
+		openers = 1
+	}
+
 	var syncs errgroup.Group
 	files := make([]*os.File, len(batch))
-	for first := range min(syncsAtOnce, len(batch)) {
+	for first := range openers {
 		syncs.Go(func() (err error) {
-			for i := first; i < len(batch) && err == nil; i += syncsAtOnce {
+			for i := first; i < len(batch) && err == nil; i += openers {
 				files[i], err = c.reopen(batch[i].temp, synced)
 			}
 			return err
@@ -186,10 +188,34 @@ func (c *earlyCheck) reopen(name string, synced bool) (*os.File, error) {
 }
 
 // result returns why a file failed its check, or that it has since been removed or cut, as a virus scanner may do.
-func (c *earlyCheck) result(name string, sizeBytes int64) error {
-	info, err := c.dir.root.Lstat(name)
+func (c *earlyCheck) result(files *statter, name string, sizeBytes int64) error {
+	info, err := files.lstat(name)
 	if err == nil && info.Size() != sizeBytes {
 		err = fmt.Errorf("it has %d of %d bytes: %w", info.Size(), sizeBytes, digest.ErrMismatch)
 	}
 	return cmp.Or(c.failed[name], err)
+}
+
+// statter looks at one file of a root after the other. It keeps the directory open, where [os.Root] opens all on the way for each file.
+type statter struct {
+	root, dir *os.Root
+	dirName   string
+}
+
+func (s *statter) lstat(name string) (_ fs.FileInfo, err error) {
+	if dirName := path.Dir(name); s.dir == nil || s.dirName != dirName {
+		s.close()
+		if s.dir, err = s.root.OpenRoot(dirName); err != nil {
+			return nil, err
+		}
+		s.dirName = dirName
+	}
+	return s.dir.Lstat(path.Base(name))
+}
+
+func (s *statter) close() {
+	if s.dir != nil {
+		_ = s.dir.Close() // nothing was written through it
+		s.dir = nil
+	}
 }

@@ -428,12 +428,28 @@ func (d *folder) finish(tags []intake.TagFile) error {
 	if err := errors.Join(durable.RemoveAllIn(d.root, probeName), durable.RemoveAllIn(d.root, partName)); err != nil {
 		return err
 	}
+
+	if synced, err := d.syncAll(len(d.names.dirs)); synced || err != nil {
+		return err
+	}
 	for _, dir := range d.names.dirs {
 		if err := durable.SyncExportDir(filepath.Join(d.root.Name(), dir)); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// syncAll syncs the whole file system if that costs less than syncing so many files or directories, and reports whether it did.
+func (d *folder) syncAll(files int) (bool, error) {
+	if files < minSyncAllFiles {
+		return false, nil
+	}
+	err := intake.SyncFileSystem(d.root.Name())
+	if errors.Is(err, errors.ErrUnsupported) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 func (d *folder) tag(name string, r io.Reader) error {
@@ -459,12 +475,17 @@ func (d *folder) tag(name string, r io.Reader) error {
 func (d *folder) list() error {
 	r, w := io.Pipe()
 	go func() {
-		w.CloseWithError(d.entries(func(e entry) (err error) {
+		lines := bufio.NewWriterSize(w, 32<<10)
+		err := d.entries(func(e entry) (err error) {
 			if e.Gap == nil && strings.HasPrefix(e.Path, payload) {
-				_, err = io.WriteString(w, e.line())
+				_, err = lines.WriteString(e.line())
 			}
 			return err
-		}))
+		})
+		if err == nil {
+			err = lines.Flush()
+		}
+		w.CloseWithError(err)
 	}()
 	err := d.tag(listName, r)
 	r.CloseWithError(err)
@@ -488,6 +509,7 @@ func (d *folder) entries(each func(entry) error) error {
 }
 
 func (d *folder) close() error {
+	d.names.quick.close()
 	err := d.end()
 	if d.journal != nil {
 		err = errors.Join(err, d.journal.Close())

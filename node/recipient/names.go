@@ -24,6 +24,8 @@ type namer struct {
 	root *os.Root
 	dirs map[string]string // where each directory lies, by the path that was asked for
 	kept map[string]bool   // shapes of names that the file system has kept as they are
+
+	quick renamer
 }
 
 // remember notes the directories of a file that an earlier run has placed.
@@ -39,7 +41,12 @@ func (n *namer) move(from, wanted string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return n.claim(dir, path.Base(wanted), func(to string) error {
+
+	name := path.Base(wanted)
+	if n.isKept(name) && n.quick.rename(n.root, from, dir, name) {
+		return path.Join(dir, name), nil
+	}
+	return n.claim(dir, name, func(to string) error {
 		return durable.WhileInUse(func() error { return n.root.Rename(from, to) })
 	})
 }
@@ -96,11 +103,15 @@ func mayBeName(err error) bool {
 	return !durable.IsInUse(err)
 }
 
+// isKept reports whether an earlier probe shows that the file system keeps a name as it is.
+func (n *namer) isKept(name string) bool {
+	return n.kept[shapeOf(name)] && intake.PathWarnings(name) == nil
+}
+
 // probe makes a file of that name in an empty directory and lists it: FAT drops a final dot without an error, and some shares turn a
 // colon into a stream or normalise Unicode.
 func (n *namer) probe(name string) error {
-	shape := shapeOf(name)
-	if n.kept[shape] && intake.PathWarnings(name) == nil {
+	if n.isKept(name) {
 		return nil
 	}
 	file := probeName + "/" + name
@@ -118,7 +129,7 @@ func (n *namer) probe(name string) error {
 	// An earlier probe stays listed while a virus scanner has it open.
 	if slices.ContainsFunc(listed, func(e fs.DirEntry) bool { return e.Name() == name }) {
 		if len(n.kept) < maxShapes {
-			n.kept[shape] = true
+			n.kept[shapeOf(name)] = true
 		}
 		return durable.RemoveIn(n.root, file)
 	}

@@ -43,6 +43,8 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 		}
 		return count(name, err)
 	}
+	named := &statter{root: f.dir.root}
+	defer named.close()
 	err := f.dir.entries(func(e entry) error {
 		if entries++; e.Gap != nil {
 			return nil
@@ -58,7 +60,7 @@ func (f *Folder) ReadBack(ctx context.Context, read func(n int)) error {
 			return check(actual, e.SHA256)
 		}
 		read(int(e.SizeBytes))
-		return count(actual, f.early.result(actual, e.SizeBytes))
+		return count(actual, f.early.result(named, actual, e.SizeBytes))
 	})
 	for name, sum := range f.dir.tags {
 		if err == nil {
