@@ -67,3 +67,32 @@ block:
 
 	VZEROUPPER
 	RET
+
+// func sm3Expand(to *expansion, blocks *[512]byte)
+TEXT ·sm3Expand(SB), NOSPLIT, $0-16
+	MOVQ           to+0(FP), DI
+	MOVQ           blocks+8(FP), R8
+	LEAQ           64(R8), R9
+	LEAQ           128(R8), R10
+	LEAQ           192(R8), R11
+	LEAQ           256(R8), R12
+	LEAQ           320(R8), R13
+	LEAQ           384(R8), AX
+	LEAQ           448(R8), DX
+	XORL           SI, SI
+	VBROADCASTI128 turn<>(SB), Y14
+	VBROADCASTI128 eight<>(SB), Y15
+	SM3_EXPAND
+
+	LEAQ (64*32)(DI), R14
+
+prime:
+	VMOVDQU (DI), Y8
+	VPXOR   (4*32)(DI), Y8, Y8
+	VMOVDQU Y8, (68*32)(DI)
+	ADDQ    $32, DI
+	CMPQ    DI, R14
+	JNE     prime
+
+	VZEROUPPER
+	RET

@@ -61,7 +61,7 @@ func (b *background) enqueue() {
 		if before != nil {
 			<-before
 		}
-		b.hash.Write(part[:])
+		writeAlone(b.hash, part[:])
 		partBuffers.Put(part)
 	}()
 }
@@ -77,7 +77,7 @@ func (b *background) wait(most int) {
 func (b *background) flush() hash.Hash {
 	b.wait(0)
 	if b.part != nil {
-		b.hash.Write(b.part[:b.filled])
+		writeAlone(b.hash, b.part[:b.filled])
 		partBuffers.Put(b.part)
 		b.part = nil
 	}

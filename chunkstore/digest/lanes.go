@@ -63,7 +63,7 @@ func WriteEach(hashes []hash.Hash, pieces [][]byte) {
 		}
 	}
 	for i, h := range hashes {
-		h.Write(rest[i])
+		writeAlone(h, rest[i])
 	}
 }
 
@@ -242,12 +242,12 @@ func (k *kernel) step(b *batch, lanes *[Lanes]*job, filler []byte) {
 	}
 }
 
-// runAlone completes a job with the library's code for one content.
+// runAlone completes a job with the code for one content.
 func (k *kernel) runAlone(j *job) {
 	h, saved := k.alg.New(), new(running)
 	saved.load(h, k.alg)
 	saved.store(h, j.state, 0)
-	h.Write(j.blocks)
+	writeAlone(h, j.blocks)
 	h.Write(j.last)
 	saved.load(h, k.alg)
 	j.state = saved.state()

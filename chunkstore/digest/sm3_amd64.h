@@ -30,8 +30,8 @@
 	ADDQ $128, BX                                    \
 	ADDQ $16, CX
 
-// SM3_BLOCK compresses the next block, with the constants at CX.
-#define SM3_BLOCK \
+// SM3_EXPAND leaves the 68 words W of the next block at DI.
+#define SM3_EXPAND \
 	LOAD_BLOCK                  \
 	LEAQ    (16*32)(DI), BX     \
 	LEAQ    (68*32)(DI), R14    \
@@ -47,7 +47,11 @@ expand:                         \
 	VMOVDQU Y8, (BX)            \
 	ADDQ    $32, BX             \
 	CMPQ    BX, R14             \
-	JNE     expand              \
+	JNE     expand
+
+// SM3_BLOCK compresses the next block, with the constants at CX.
+#define SM3_BLOCK \
+	SM3_EXPAND                  \
 	MOVQ    DI, BX              \
 	LEAQ    (16*32)(DI), R14    \
 early:                          \

@@ -28,7 +28,7 @@ func (h *hashes) Write(b []byte) (int, error) {
 	h.running.Wait()
 	h.piece = append(h.piece[:0], b...)
 	for _, d := range h.digests {
-		h.running.Go(func() { d.Write(h.piece) })
+		h.running.Go(func() { digest.WriteEach([]hash.Hash{d}, [][]byte{h.piece}) })
 	}
 	return len(b), nil
 }
