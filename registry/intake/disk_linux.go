@@ -66,6 +66,11 @@ func dropCache(f *os.File) {
 	_ = unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
 }
 
+// dropCacheOf is [dropCache] for the bytes from one offset up to another.
+func dropCacheOf(f *os.File, from, to int64) {
+	_ = unix.Fadvise(int(f.Fd()), from, to-from, unix.FADV_DONTNEED)
+}
+
 // lockFile takes an exclusive lock that ends with the process, or returns ErrBusy.
 func lockFile(f *os.File) error {
 	err := unix.Flock(int(f.Fd()), unix.LOCK_EX|unix.LOCK_NB)

@@ -21,4 +21,6 @@ func SyncFileSystem(string) error { return errors.ErrUnsupported }
 
 func dropCache(*os.File) {}
 
+func dropCacheOf(*os.File, int64, int64) {}
+
 func lockFile(*os.File) error { return nil }

@@ -18,6 +18,7 @@ type inflow struct {
 	h            *os.File
 	pair         *digest.Pair        // nil if the digests are left to the read-back
 	sum          *digest.Checksummer // nil if the beginning came earlier and was not read again
+	early        *earlyRead          // nil unless it is read back while it arrives
 	record, file int
 	sizeBytes    int64
 }
@@ -42,7 +43,7 @@ func (w *inflow) Write(b []byte) (int, error) {
 	}
 	here, err := w.arrival()
 	if err == nil {
-		w.in.settleLater(here)
+		w.in.settleLaterAnd(func() { w.early.advance(w.in, here) }, here)
 	}
 	return n, err
 }
@@ -58,7 +59,7 @@ func (w *inflow) check() check {
 	if w.sum == nil {
 		return check{compared: true}
 	}
-	return check{sum: w.sum.Sum(), compared: w.pair != nil}
+	return check{sum: w.sum.Sum(), compared: w.pair != nil, early: w.early}
 }
 
 // open makes the file that a Put fills, or goes on with what is here of it.
@@ -94,6 +95,9 @@ func (in *Incoming) open(record, i int, name string) (*inflow, error) {
 		if err := w.resume(f, here); err != nil {
 			return nil, errors.Join(fmt.Errorf("go on with %q: %w", f.Path, err), h.Close(), in.part.Remove(name))
 		}
+	}
+	if w.pair != nil && w.sum != nil && f.SizeBytes > earlyReadBytes {
+		w.early = new(earlyRead)
 	}
 	return w, nil
 }

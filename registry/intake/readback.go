@@ -35,6 +35,7 @@ type check struct {
 	sum      digest.Checksum // of what arrived; zero if that was before a break
 	compared bool            // what arrived has both described digests
 	readBack bool            // and the disk has returned it
+	early    *earlyRead      // may be nil
 }
 
 // readBackEarly reads synced files back while later ones arrive, as many as fill the lanes.
@@ -78,8 +79,11 @@ func (in *Incoming) readBackRest(ctx context.Context) error {
 func (in *Incoming) readBack(ctx context.Context, files [][2]int, failed func(at [2]int, err error) error) error {
 	algorithms := []digest.Algorithm{digest.SHA256, digest.SM3}
 	var groups [3][][2]int // by how many of the algorithms they need
+	var begun [][2]int
 	for _, at := range files {
 		switch c := in.checks[at[0]][at[1]]; {
+		case c.early != nil && c.early.sizeBytes > 0:
+			begun = append(begun, at)
 		case c.compared && !c.sum.IsZero():
 			groups[0] = append(groups[0], at)
 		case in.fileAt(at).SizeBytes > maxBatchedBytes: // its SM3 was compared on the way in
@@ -90,6 +94,14 @@ func (in *Incoming) readBack(ctx context.Context, files [][2]int, failed func(at
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(readers)
+	for _, at := range begun {
+		g.Go(func() error {
+			if err := in.judge(at, in.readRest(ctx, at)); err != nil {
+				return failed(at, err)
+			}
+			return nil
+		})
+	}
 	for n, group := range groups {
 		for batch := range slices.Chunk(group, min(max(len(group)/readers/digest.Lanes, 1)*digest.Lanes, maxReadBatch)) {
 			g.Go(func() error {

@@ -26,13 +26,17 @@ func (in *Incoming) due(sizeBytes int64) bool {
 
 // settleLater has what has arrived synced, written down and read back in the background, so that neither the work at the end nor what a
 // crash costs grows with the submission. in.mu is held.
-func (in *Incoming) settleLater(begun ...arrival) {
+func (in *Incoming) settleLater() { in.settleLaterAnd(func() {}) }
+
+// settleLaterAnd is [Incoming.settleLater] for the beginnings of files too, which readBegun reads back once they are synced.
+func (in *Incoming) settleLaterAnd(readBegun func(), begun ...arrival) {
 	in.unsettled, in.settling = 0, true
 	in.syncs.Go(func() {
 		if err := in.settle(begun...); err != nil {
 			in.failLater(err)
 			return
 		}
+		readBegun()
 		in.readBackEarly()
 		in.mu.Lock()
 		defer in.mu.Unlock()
