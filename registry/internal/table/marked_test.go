@@ -23,3 +23,17 @@ func TestQuickSearchEqualsItsDefinition(t *testing.T) {
 		}
 	}
 }
+
+func TestQuickSearchKnowsTheAbbreviationsAsWholeWords(t *testing.T) {
+	word := regexp.MustCompile(`\b(?:(?:wj|aj|da)?mj(?:dm)?|[bsm]m(?:dj|jb)|sf[sb]m|smb[zs]|is_?(?:secret|classified)|secret_?level)\b`)
+	parts := append(strings.Fields("wj aj da mj dm bm sm mm dj jb sf bz bs is _ secret classified level 7 , 密"), "")
+	for _, a := range parts {
+		for _, b := range parts {
+			for _, c := range parts {
+				if text := a + b + c; hasPinyinLevel(text) != word.MatchString(text) {
+					t.Errorf("hasPinyinLevel(%q) = %t", text, hasPinyinLevel(text))
+				}
+			}
+		}
+	}
+}

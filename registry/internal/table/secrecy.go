@@ -166,14 +166,26 @@ func (s *Sheet) choiceColumns() map[int]bool {
 // markWords are words of which every text has one in which [Sheet.Levels] can find something, once its blanks are removed.
 var markWords = []string{"密级", "密級", "涉密", "保密", "定密", "密件", "秘密", "祕密", "机密", "機密", "绝密", "絕密", "絶密", "secrecy", "security", "&#"}
 
-// pinyinLevel matches the abbreviations that [typed.NamesLevel] knows.
-var pinyinLevel = regexp.MustCompile(`^(?:(?:wj|aj|da)?mj(?:dm)?|[bsm]m(?:dj|jb)|sf[sb]m|smb[zs]|is_?(?:secret|classified)|secret_?level)$`)
+// pinyinLevels are the abbreviations that [typed.NamesLevel] knows.
+var pinyinLevels = strings.Fields(`mj wjmj ajmj damj mjdm wjmjdm ajmjdm damjdm bmdj smdj mmdj bmjb smjb mmjb sfsm sfbm smbz smbs
+	issecret is_secret isclassified is_classified secretlevel secret_level`)
+
+// inWord is true for the bytes that such a word can consist of.
+var inWord = func() (table [256]bool) {
+	for _, c := range "abcdefghijklmnopqrstuvwxyz0123456789_" {
+		table[c] = true
+	}
+	return table
+}()
 
 // hasPinyinLevel reports whether a text has one as a word.
 func hasPinyinLevel(text string) bool {
-	outsideWord := func(c rune) bool { return (c < 'a' || c > 'z') && (c < '0' || c > '9') && c != '_' }
-	for word := range strings.FieldsFuncSeq(text, outsideWord) {
-		if pinyinLevel.MatchString(word) {
+	for at := 0; at < len(text); at++ {
+		from := at
+		for at < len(text) && inWord[text[at]] {
+			at++
+		}
+		if at > from && slices.Contains(pinyinLevels, text[from:at]) {
 			return true
 		}
 	}
@@ -188,19 +200,25 @@ var asciiFolded = func() (table [utf8.RuneSelf]byte) {
 	return table
 }()
 
-// fold is [typed.Compact] in lower case. Every text file passes here, so ASCII goes through a table.
+// fold is [typed.Compact] in lower case. Every text file passes here, so ASCII goes through a table and common Han characters are copied.
 func fold(text []byte) string {
 	out := make([]byte, 0, len(text))
 	for at := 0; at < len(text); {
-		from := at
-		if at++; text[from] >= utf8.RuneSelf {
-			for at < len(text) && text[at] >= utf8.RuneSelf {
-				at++
+		if text[at] < utf8.RuneSelf {
+			if c := asciiFolded[text[at]]; c < utf8.RuneSelf {
+				out = append(out, c)
 			}
-			out = append(out, strings.ToLower(typed.Compact(string(text[from:at])))...)
-		} else if c := asciiFolded[text[from]]; c < utf8.RuneSelf {
-			out = append(out, c)
+			at++
+			continue
 		}
+
+		c, size := utf8.DecodeRune(text[at:])
+		if c >= '\u4E00' && c <= '\u9FFF' {
+			out = append(out, text[at:at+size]...)
+		} else {
+			out = append(out, strings.ToLower(typed.Compact(string(c)))...)
+		}
+		at += size
 	}
 	return string(out)
 }
