@@ -136,6 +136,7 @@ func (r *reading) archiveKind(i int) unpack.Kind {
 	}
 	f, err := r.open(i)
 	if err != nil {
+		r.entered++
 		return "" // whoever reads the file next says so
 	}
 	defer f.Close()

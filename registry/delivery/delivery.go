@@ -36,8 +36,9 @@ type Tree struct {
 	// Open opens a file of Files for reading; calls may be concurrent. Only what also implements [io.ReaderAt], as *os.File does, can be read
 	// as a ZIP or TAR file.
 	Open func(path string) (io.ReadCloser, error)
-	// Plain, if set, remembers between readings of the same files which of them are no encapsulated packages, so that they are opened for that once.
-	// Such readings must not be concurrent.
+	// Searched, if set, is shared by readings of the same files, which must not be concurrent.
+	Searched *Searched
+	// Deprecated: Plain is ignored; Searched takes its place.
 	Plain map[string]bool
 }
 

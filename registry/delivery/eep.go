@@ -40,30 +40,30 @@ func (r *reading) isEEP(i int) bool {
 	if ext := strings.ToLower(path.Ext(r.files[i].Path)); ext != ".xml" && ext != ".eep" {
 		return false
 	}
-	if r.tree.Plain[r.files[i].Path] {
+	if r.tree.Searched.isClean(r.first + i) {
 		return false
 	}
 	f, err := r.open(i)
 	if err != nil {
+		r.entered++
 		return false
 	}
 	defer f.Close()
 	head := make([]byte, eepHeadBytes)
 	n, _ := io.ReadFull(f, head)
-	return r.beginsAsEEP(i, head[:n])
+	if int64(n) < min(r.files[i].SizeBytes, eepHeadBytes) {
+		r.entered++
+	}
+	return beginsAsEEP(head[:n])
 }
 
 // eepHeadBytes is how far into a file the root of an encapsulated package is looked for.
 const eepHeadBytes = 1 << 10
 
 // beginsAsEEP is isEEP for what was read of a file's beginning.
-func (r *reading) beginsAsEEP(i int, head []byte) bool {
+func beginsAsEEP(head []byte) bool {
 	text, _ := typed.Decode(head) // it may end within a character
-	is := bytes.Contains(text, []byte(eepRoot))
-	if !is && r.tree.Plain != nil && int64(len(head)) == min(r.files[i].SizeBytes, eepHeadBytes) {
-		r.tree.Plain[r.files[i].Path] = true
-	}
-	return is
+	return bytes.Contains(text, []byte(eepRoot))
 }
 
 // eep reads encapsulated packages (DA/T 48): each file is one item, with its content inside or beside it.

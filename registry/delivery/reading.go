@@ -42,6 +42,7 @@ type reading struct {
 
 	catalogues map[string]*catalogues // by base; see findCatalogues
 	codeNames  map[string]bool        // see hasName
+	entered    int                    // archives and encapsulated packages that a search has gone into, and files that may be one
 
 	memos map[string][]intake.File // the memo files of the tree, by folded path; see memoOf
 }

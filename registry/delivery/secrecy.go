@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"cmp"
 	"context"
 	"math"
 	"path"
@@ -21,13 +22,19 @@ func Classified(ctx context.Context, t Tree, columns map[string]string) ([]Fault
 
 func searchTree(ctx context.Context, t Tree, columns map[string]string, everyFile bool) ([]Fault, error) {
 	r, at := newReading(ctx, t, Options{Columns: columns}), nesting{everyFile: everyFile, found: newReading(ctx, t, Options{})}
-	for i, clean := range r.cleanFiles(everyFile) {
-		if clean {
+	searched := cmp.Or(t.Searched, new(Searched))
+	searched.begin(len(t.Files), columns)
+
+	for i, f := range t.Files {
+		if searched.isClean(i) || !everyFile && !MayDescribe(f) {
 			continue
 		}
+		faults, entered := len(at.found.out.Faults), r.entered
 		if err := r.searchFile(i, at); err != nil {
 			return at.found.out.Faults, err
 		}
+		// Inside a container, Secrecy opens more than Classified does.
+		searched.clean[i] = len(at.found.out.Faults) == faults && r.entered == entered
 	}
 	return at.found.out.Faults, nil
 }
@@ -106,6 +113,7 @@ func (r *reading) searchFile(i int, at nesting) error {
 		return err
 	}
 	if kind := r.archiveKind(i); kind != "" {
+		r.entered++
 		if err := r.searchWithin(i, string(kind), at); err != nil || unpack.KindByName(f.Path) != "" { // any other may be a workbook too
 			return err
 		}

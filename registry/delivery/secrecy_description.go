@@ -39,7 +39,7 @@ func (r *reading) searchDescription(i int, at nesting) (bool, error) {
 		if err != nil {
 			return false, err
 		}
-		if ok && int64(len(b)) == size && !r.beginsAsEEP(i, b[:min(len(b), eepHeadBytes)]) {
+		if ok && int64(len(b)) == size && !beginsAsEEP(b[:min(len(b), eepHeadBytes)]) {
 			if describes {
 				_, err = r.xmlIn(file, b, v)
 			}
@@ -58,6 +58,7 @@ func (r *reading) searchDescription(i int, at nesting) (bool, error) {
 		}
 		return false, err
 	case r.isEEP(i):
+		r.entered++
 		own, v.end = true, nil
 		text := &eepText{open: func() (io.ReadCloser, error) { return r.open(i) }}
 		defer text.close()

@@ -113,7 +113,7 @@ func TestAPlainFolderIsNoWayAroundTheGate(t *testing.T) {
 
 func TestXMLFilesAreAskedOnceWhetherTheyAreEncapsulated(t *testing.T) {
 	all := files{"封装.xml": encapsulate("公开", "正文.txt", "正文")}
-	for i := range manyFiles {
+	for i := range 16 {
 		all[fmt.Sprintf("%d.xml", i)] = "<a/>"
 	}
 	p := packageOf("", all)

@@ -21,9 +21,15 @@ func Plain(sub *intake.Submission) bool {
 // describes a package and not all of its content; every other fault is left to the inspection. Any other error means that the bytes
 // could not be read.
 func Bar(ctx context.Context, sub *intake.Submission, open func(record int, path string) (io.ReadCloser, error)) error {
+	return Searched(nil).Bar(ctx, sub, open)
+}
+
+// Bar is [Bar].
+func (s Searched) Bar(ctx context.Context, sub *intake.Submission, open func(record int, path string) (io.ReadCloser, error)) error {
 	for i := range sub.Records {
 		r := &sub.Records[i]
 		t, columns := tree(i, r, open), delivery.Columns(r.Metadata)
+		t.Searched = s.of(i)
 		faults, err := delivery.Classified(ctx, t, columns)
 		if err == nil && len(faults) == 0 && r.Form != "" {
 			var found *delivery.Delivery

@@ -20,13 +20,15 @@ import (
 // version changes when readers find other things in the same package.
 const version = "8"
 
-// manyFiles is from how many files of a record on it pays to remember what they are not.
-const manyFiles = 16
-
 // Add reads every record of p that has a form of its own, and adds what was found to p's readings; p.Items then visits what such records
 // describe. Secrecy levels and embedded documents are looked for in every record. p needs its Submission and Open.
 // An error means that the bytes could not be read.
 func Add(ctx context.Context, p *fournature.Package) error {
+	return make(Searched, len(p.Submission.Records)).Add(ctx, p)
+}
+
+// Add is [Add].
+func (s Searched) Add(ctx context.Context, p *fournature.Package) error {
 	records, open, kept := p.Submission.Records, p.Open, map[string]int{}
 	classified := map[int]bool{}            // records whose reader has said so
 	describes := make([]bool, len(records)) // whether there is an item in it
@@ -48,17 +50,13 @@ func Add(ctx context.Context, p *fournature.Package) error {
 			classified[i] = true
 		}
 	}
-	plain := make([]map[string]bool, len(records)) // of those that were searched, until they are looked into
 	doubts := map[int][]fournature.Finding{}
 	p.Classified = func(ctx context.Context, record int) (paths []string, err error) {
 		if classified[record] {
 			return nil, nil
 		}
 		t := tree(record, &records[record], open)
-		if len(t.Files) >= manyFiles {
-			plain[record] = map[string]bool{}
-		}
-		t.Plain = plain[record]
+		t.Searched = s.of(record)
 		faults, err := delivery.Secrecy(ctx, t, delivery.Columns(records[record].Metadata))
 		delete(doubts, record)
 		for i := range faults {
@@ -87,7 +85,7 @@ func Add(ctx context.Context, p *fournature.Package) error {
 	}
 	p.Inside = func(ctx context.Context, record int, visit func(fournature.Inner) error) error {
 		t := tree(record, &records[record], open)
-		t.Plain, plain[record] = plain[record], nil
+		t.Searched = s.of(record)
 		return Inside(ctx, t, records[record].Form, visit)
 	}
 	return nil

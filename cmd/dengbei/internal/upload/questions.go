@@ -15,7 +15,11 @@ import (
 
 // questions searches the files for what the centre will ask an officer about. Those that come later are known by their names only.
 func (p *Prepared) questions(ctx context.Context) ([]fournature.Question, error) {
-	return reading.Questions(ctx, p.Submission, func(record int, name string) (io.ReadCloser, error) {
+	var searched reading.Searched
+	for _, from := range p.sources {
+		searched = append(searched, &from.searched)
+	}
+	return searched.Questions(ctx, p.Submission, func(record int, name string) (io.ReadCloser, error) {
 		from := p.sources[record]
 		if from.holes[name] {
 			return io.NopCloser(bytes.NewReader(nil)), nil

@@ -21,6 +21,8 @@ type Source struct {
 	Root  string // folder that the paths of files start from
 	Files []intake.File
 	holes map[string]bool // paths of files that lie elsewhere and are to come later
+
+	searched reader.Searched // by Examine, for the search before it is sent
 }
 
 // fillHoles describes the files too that a bag only lists, if it is the catalogue of a larger delivery. The list of them is left out then: with
@@ -60,7 +62,7 @@ func (s *Source) Open(path string) (io.ReadCloser, error) { return intake.OpenIn
 
 // Examine reads the package.
 func (s *Source) Examine(ctx context.Context, opt reader.Options) (*reader.Delivery, error) {
-	tree := reader.Tree{Files: s.Files, Open: s.Open}
+	tree := reader.Tree{Files: s.Files, Open: s.Open, Searched: &s.searched}
 	found, err := reader.Read(ctx, tree, opt)
 	if err == nil && !opt.Skim && !found.Failed() { // who skims has the inspection look for them
 		var secrets []reader.Fault

@@ -24,11 +24,13 @@ type gate struct {
 	time   func(*intake.Submission) time.Duration // that reading it may take
 	places chan struct{}
 	units  sync.Map // by registrant, a channel with one element while it is at the gate
+
+	searches *searches
 }
 
 // Gate returns the check that every delivery passes before the quarantine takes it.
 func (d *Pipeline) Gate() intake.Gate {
-	return (&gate{state: d.ledger.State, time: d.timeFor, places: make(chan struct{}, maxAtGate)}).Check
+	return (&gate{state: d.ledger.State, time: d.timeFor, places: make(chan struct{}, maxAtGate), searches: &d.searches}).Check
 }
 
 // Check is an [intake.Gate].
@@ -51,7 +53,11 @@ func (g *gate) Check(ctx context.Context, id digest.Digest, sub *intake.Submissi
 	limit := g.time(sub)
 	inTime, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	err := reading.Bar(inTime, sub, open)
+	searched := make(reading.Searched, len(sub.Records))
+	err := searched.Bar(inTime, sub, open)
+	if err == nil {
+		g.searches.keep(id, searched)
+	}
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		return &intake.RuleError{Rule: intake.RuleOpens, Item: "records", What: fmt.Sprintf("reading their packages takes longer than %s", limit),
 			Way: "hand them in as several smaller deliveries"}

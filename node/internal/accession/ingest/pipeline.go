@@ -39,7 +39,6 @@ import (
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
-	"dengbei/registry/reading"
 )
 
 // inspectors is how many submissions are inspected at once.
@@ -76,6 +75,8 @@ type Pipeline struct {
 
 	formats  atomic.Pointer[fournature.Formats] // loaded with the first inspection, dropped when there are none for a while
 	lastUsed atomic.Int64                       // when, in milliseconds
+
+	searches searches
 
 	wake chan struct{} // something may be ready for a next step
 
@@ -613,7 +614,7 @@ func (d *Pipeline) read(ctx context.Context, id digest.Digest, sub *intake.Submi
 		Checksums:  d.quarantine.Checksums(id),
 		List:       func(record int) ([]string, error) { return d.quarantine.Paths(id, record) },
 	}
-	err = reading.Add(ctx, &p)
+	err = d.searches.take(id, sub).Add(ctx, &p)
 	return p, gatherCodes(&p), err
 }
 
