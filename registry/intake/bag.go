@@ -3,6 +3,7 @@ package intake
 import (
 	"bytes"
 	"encoding/base64"
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -196,11 +197,18 @@ var inBag = strings.NewReplacer("%", "%25", "\n", "%0A", "\r", "%0D")
 
 // manifest lists files, which are in path order.
 func manifest(files []File, of func(*File) digest.Digest) []byte {
-	var b bytes.Buffer
+	const between = "  " + payloadName + "/"
+	sizeBytes := 0
 	for i := range files {
-		fmt.Fprintf(&b, "%s  %s/%s\n", of(&files[i]).Hex(), payloadName, inBag.Replace(files[i].Path))
+		sizeBytes += 2*digest.Size + len(between) + len(files[i].Path) + 1
 	}
-	return b.Bytes()
+
+	b := make([]byte, 0, sizeBytes)
+	for i := range files {
+		b = append(hex.AppendEncode(b, of(&files[i]).Bytes()), between...)
+		b = append(append(b, inBag.Replace(files[i].Path)...), '\n')
+	}
+	return b
 }
 
 func bagInfo(files []File, info BagInfo) []Element {

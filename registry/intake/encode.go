@@ -2,9 +2,12 @@ package intake
 
 import (
 	"bytes"
+	"cmp"
+	"encoding/hex"
 	"encoding/json"
 	"fmt"
-	"io"
+	"strconv"
+	"strings"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -62,45 +65,112 @@ func Encode(s *Submission) ([]byte, error) { return encode(s, true) }
 
 // ID returns the SHA-256 of the canonical encoding. Times of modification do not change it.
 func ID(s *Submission) (digest.Digest, error) {
-	b, err := Canonical(s)
-	if err != nil {
+	if err := s.Validate(); err != nil {
 		return digest.Digest{}, err
 	}
-	return digest.Of(b), nil
+	sum := digest.SHA256.New()
+	if _, err := spell(s, false, func(piece []byte) { sum.Write(piece) }); err != nil {
+		return digest.Digest{}, err
+	}
+	return digest.FromHash(digest.SHA256, sum), nil
 }
 
 func encode(s *Submission, times bool) ([]byte, error) {
 	if err := s.Validate(); err != nil {
 		return nil, err
 	}
-	e := encodedSubmission{Format: formatName, Registrant: s.Registrant, Authority: s.Authority, Batch: s.Batch, Note: s.Note, Class: s.Class, Corrects: s.Corrects, Case: s.Case, Agencies: s.Agencies,
-		Series: s.Series, Follows: s.Follows}
-	e.Records = make([]encodedRecord, len(s.Records))
-	for i := range s.Records {
-		r := &s.Records[i]
-		er := encodedRecord{Title: r.Title, Opening: r.Opening, Secrecy: r.Secrecy, Amends: r.Amends, Converts: r.Converts, Report: r.Report, Form: r.Form, Metadata: make([][2]string, len(r.Metadata)), Files: make([]encodedFile, len(r.Files))}
-		if er.Secrecy == "" {
-			er.Secrecy = SecrecyPublic
-		}
-		for j, m := range r.Metadata {
-			er.Metadata[j] = [2]string{m.Name, m.Value}
-		}
-		for j, f := range sorted(r.Files) {
-			er.Files[j] = encodedFile{Path: f.Path, SizeBytes: f.SizeBytes, SHA256: f.SHA256, SM3: f.SM3}
-			if times && !f.ModTime.IsZero() && f.ModTime.UTC().Year() >= 1 && f.ModTime.UTC().Year() <= 9999 { // what RFC 3339 can write
-				er.Files[j].Modified = f.ModTime.UTC().Format(time.RFC3339Nano)
-			}
-		}
-		e.Records[i] = er
-	}
-	b, err := marshalLine(e)
+	// It is measured first, since a buffer that grows takes three times its length.
+	sizeBytes, err := spell(s, times, func([]byte) {})
 	if err != nil {
-		return nil, fmt.Errorf("encode submission: %w", err)
+		return nil, err
 	}
-	if len(b) > MaxEncodedBytes {
-		return nil, &RuleError{Rule: RuleForm, Item: "description", What: fmt.Sprintf("%d bytes long, the limit is %d", len(b), MaxEncodedBytes), Way: "split the delivery"}
+	b := make([]byte, 0, sizeBytes)
+	_, err = spell(s, times, func(piece []byte) { b = append(b, piece...) })
+	return b, err
+}
+
+// spell gives the encoding of a valid s to write, in pieces that it must not keep, and returns its length.
+func spell(s *Submission, times bool, write func(piece []byte)) (sizeBytes int, err error) {
+	put := func(piece []byte) {
+		sizeBytes += len(piece)
+		write(piece)
 	}
-	return b, nil
+	// begin writes an object whose last member is an empty array, and leaves both open.
+	begin := func(object any) error {
+		line, err := marshalLine(object)
+		put(bytes.TrimSuffix(line, []byte("]}\n")))
+		return err
+	}
+
+	err = begin(encodedSubmission{Format: formatName, Registrant: s.Registrant, Authority: s.Authority, Batch: s.Batch, Note: s.Note, Class: s.Class,
+		Corrects: s.Corrects, Case: s.Case, Agencies: s.Agencies, Series: s.Series, Follows: s.Follows, Records: []encodedRecord{}})
+	if err != nil {
+		return 0, fmt.Errorf("encode submission: %w", err)
+	}
+	var piece []byte
+	for i := range s.Records {
+		if i > 0 {
+			put([]byte(","))
+		}
+		if err := begin(withoutFiles(&s.Records[i])); err != nil {
+			return 0, fmt.Errorf("encode record %d: %w", i, err)
+		}
+		files := sorted(s.Records[i].Files)
+		for j := range files {
+			if piece = piece[:0]; j > 0 {
+				piece = append(piece, ',')
+			}
+			piece = appendFile(piece, &files[j], times)
+			put(piece)
+		}
+		put([]byte("]}"))
+	}
+	put([]byte("]}\n"))
+
+	if sizeBytes > MaxEncodedBytes {
+		return 0, &RuleError{Rule: RuleForm, Item: "description", What: fmt.Sprintf("%d bytes long, the limit is %d", sizeBytes, MaxEncodedBytes), Way: "split the delivery"}
+	}
+	return sizeBytes, nil
+}
+
+func withoutFiles(r *Record) encodedRecord {
+	e := encodedRecord{Title: r.Title, Opening: r.Opening, Secrecy: cmp.Or(r.Secrecy, SecrecyPublic), Amends: r.Amends, Converts: r.Converts,
+		Report: r.Report, Form: r.Form, Metadata: make([][2]string, len(r.Metadata)), Files: []encodedFile{}}
+	for i, m := range r.Metadata {
+		e.Metadata[i] = [2]string{m.Name, m.Value}
+	}
+	return e
+}
+
+// appendFile appends a valid file as [marshalLine] would write an [encodedFile], without reflection: there may be a million.
+func appendFile(b []byte, f *File, times bool) []byte {
+	b = append(b, `{"path":`...)
+	if strings.ContainsFunc(f.Path, isEscaped) {
+		line, _ := marshalLine(f.Path) // no string fails
+		b = append(b, line[:len(line)-1]...)
+	} else {
+		b = append(append(append(b, '"'), f.Path...), '"')
+	}
+
+	b = strconv.AppendInt(append(b, `,"size":`...), f.SizeBytes, 10)
+	b = hex.AppendEncode(append(b, `,"sha256":"sha256:`...), f.SHA256.Bytes())
+	b = hex.AppendEncode(append(b, `","sm3":"sm3:`...), f.SM3.Bytes())
+	if at := describedTime(f.ModTime); times && !at.IsZero() {
+		b = at.AppendFormat(append(b, `","modified":"`...), time.RFC3339Nano)
+	}
+	return append(b, `"}`...)
+}
+
+func isEscaped(c rune) bool {
+	return c < ' ' || c == '"' || c == '\\' || c == '\u2028' || c == '\u2029'
+}
+
+// describedTime returns a time of modification as a description holds it: zero unless RFC 3339 can write it.
+func describedTime(at time.Time) time.Time {
+	if at = at.UTC(); at.Year() < 1 || at.Year() > 9999 {
+		return time.Time{}
+	}
+	return at
 }
 
 // marshalLine is JSON on one line without HTML escapes, ended by LF.
@@ -123,14 +193,24 @@ func Parse(b []byte) (*Submission, error) {
 	if err := checkShape(b); err != nil {
 		return nil, err
 	}
-	var e encodedSubmission
+	s, err := parse(b)
+	if err == nil {
+		return s, nil
+	}
+
+	// A member that this release does not know explains more than what follows from it. Only a decoder names one, and it copies b.
 	dec := json.NewDecoder(bytes.NewReader(b))
 	dec.DisallowUnknownFields()
-	if err := dec.Decode(&e); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSyntax, err)
+	if unknown := dec.Decode(new(encodedSubmission)); unknown != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSyntax, unknown)
 	}
-	if _, err := dec.Token(); err != io.EOF {
-		return nil, fmt.Errorf("%w: bytes after the description", ErrSyntax)
+	return nil, err
+}
+
+func parse(b []byte) (*Submission, error) {
+	var e encodedSubmission
+	if err := json.Unmarshal(b, &e); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSyntax, err)
 	}
 	if e.Format != formatName {
 		return nil, fmt.Errorf("%w: format %.64q, want %q", ErrSyntax, e.Format, formatName)
@@ -139,11 +219,20 @@ func Parse(b []byte) (*Submission, error) {
 	if err != nil {
 		return nil, err
 	}
-	again, err := Encode(s)
+	if err := s.Validate(); err != nil {
+		return nil, err
+	}
+
+	rest, same := b, true
+	_, err = spell(s, true, func(piece []byte) {
+		if same {
+			rest, same = bytes.CutPrefix(rest, piece)
+		}
+	})
 	if err != nil {
 		return nil, err
 	}
-	if !bytes.Equal(again, b) {
+	if !same || len(rest) > 0 {
 		return nil, fmt.Errorf("%w: not the canonical spelling", ErrSyntax)
 	}
 	return s, nil
