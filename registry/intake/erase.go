@@ -49,6 +49,7 @@ func (q *Quarantine) erase(id digest.Digest) error {
 	delete(q.damaged, id)
 	delete(q.lacks, id)
 	q.checksums.forget(id)
+	q.forgetParsed(id)
 	q.mu.Unlock()
 	return errors.Join(q.root.RemoveAll(doomed), q.syncParent())
 }

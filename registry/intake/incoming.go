@@ -38,6 +38,7 @@ type Incoming struct {
 	at        time.Time      // when the part began
 	continues bool           // it is a part of an announced submission, in whose own place the files arrive
 	kept      *arrivals      // nil before something was written down
+	parsed    *parsed        // for the quarantine to keep once it is committed; may be nil
 
 	mu      sync.Mutex // guards what follows, for an instant
 	phase   incomingPhase
@@ -608,6 +609,7 @@ func (in *Incoming) conclude(ctx context.Context, confirm func(context.Context) 
 		in.q.mu.Lock()
 		in.q.checksums.keep(in.id, in.checks)
 		in.q.mu.Unlock()
+		in.q.keepParsed(in.parsed)
 	}
 	in.cancel(nil)
 	in.q.release(in.id)
@@ -670,6 +672,7 @@ func (in *Incoming) describe(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	in.parsed = newParsed(in.id, in.sub, desc)
 	state, err := in.state.encode()
 	if err != nil {
 		return err

@@ -70,6 +70,7 @@ type Quarantine struct {
 	parts     map[digest.Digest]bool // deliveries that may have broken off, so that finding them lists no folder
 	described map[string]bool        // files of KeepDescription; some may be gone
 	checksums checksums
+	parsed    *parsed // nil if none is kept
 
 	recalling chan struct{}            // one element while a description is read again; see turn
 	turns     map[string]chan struct{} // the same for each registrant
@@ -385,6 +386,9 @@ func (q *Quarantine) remember(s *State) {
 	if s.Phase != Received {
 		q.checksums.forget(s.ID)
 	}
+	if !awaitsRegistration(s.Phase) {
+		q.forgetParsed(s.ID)
+	}
 	q.mu.Unlock()
 }
 
@@ -393,19 +397,33 @@ func (q *Quarantine) Submission(id digest.Digest) (*Submission, []byte, error) {
 	if err := q.known(id); err != nil {
 		return nil, nil, err
 	}
-	b, err := readBounded(q.root, filepath.Join(id.Hex(), submissionName), MaxEncodedBytes)
-	if err != nil {
-		return nil, nil, fmt.Errorf("%w: description of %s: %w", ErrDamaged, id.Hex(), err)
-	}
-	sub, err := Parse(b)
-	if err != nil {
-		return nil, nil, fmt.Errorf("%w: description of %s: %w", ErrDamaged, id.Hex(), err)
-	}
-	if got, err := ID(sub); err != nil || got != id {
-		return nil, nil, fmt.Errorf("%w: description of %s is that of %s", ErrDamaged, id.Hex(), got.Hex())
+	sub := q.keptParsed(id)
+	if sub == nil {
+		var err error
+		if sub, err = q.readSubmission(id); err != nil {
+			return nil, nil, err
+		}
 	}
 	sig, err := q.Signature(id)
 	return sub, sig, err
+}
+
+func (q *Quarantine) readSubmission(id digest.Digest) (*Submission, error) {
+	b, err := readBounded(q.root, filepath.Join(id.Hex(), submissionName), MaxEncodedBytes)
+	if err != nil {
+		return nil, fmt.Errorf("%w: description of %s: %w", ErrDamaged, id.Hex(), err)
+	}
+	sub, err := Parse(b)
+	if err != nil {
+		return nil, fmt.Errorf("%w: description of %s: %w", ErrDamaged, id.Hex(), err)
+	}
+	if got, err := ID(sub); err != nil || got != id {
+		return nil, fmt.Errorf("%w: description of %s is that of %s", ErrDamaged, id.Hex(), got.Hex())
+	}
+	if s, _ := q.Summary(id); awaitsRegistration(s.Phase) {
+		q.keepParsed(newParsed(id, sub, b))
+	}
+	return sub, nil
 }
 
 // turn waits until the description of id may be read again, which takes many times its length in memory: there is one at a time, and of one
