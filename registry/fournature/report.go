@@ -1,11 +1,8 @@
 package fournature
 
 import (
-	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -176,34 +173,6 @@ type FileFormat struct {
 	Version  string `json:"version,omitempty"`
 	MIME     string `json:"mime,omitempty"`
 	Basis    string `json:"basis,omitempty"` // what it was recognised by
-}
-
-// Encode returns the report as one line of JSON. Equal reports give equal bytes.
-func (r *Report) Encode() ([]byte, error) {
-	var buf bytes.Buffer
-	enc := json.NewEncoder(&buf)
-	enc.SetEscapeHTML(false)
-	if err := enc.Encode(r); err != nil {
-		return nil, fmt.Errorf("encode report: %w", err)
-	}
-	return buf.Bytes(), nil
-}
-
-// ParseReport reads what [Report.Encode] wrote, or returns [ErrSyntax].
-func ParseReport(b []byte) (*Report, error) {
-	var r Report
-	dec := json.NewDecoder(bytes.NewReader(b))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(&r); err != nil {
-		return nil, fmt.Errorf("%w: %w", ErrSyntax, err)
-	}
-	if _, err := dec.Token(); err != io.EOF {
-		return nil, fmt.Errorf("%w: bytes after the report", ErrSyntax)
-	}
-	if r.Schema != Schema {
-		return nil, fmt.Errorf("%w: schema %d, this program reads %d", ErrSyntax, r.Schema, Schema)
-	}
-	return &r, nil
 }
 
 // rank orders results: the worst one of its findings is an item's result.
