@@ -101,6 +101,7 @@ func Seal(plaintext []byte, recipients ...age.Recipient) ([]byte, error) {
 		return nil, fmt.Errorf("seal: %d bytes; at most %d are sealed", len(plaintext), MaxSealedBytes)
 	}
 	var buf bytes.Buffer
+	buf.Grow(len(plaintext) + len(plaintext)>>12 + 256*(1+len(recipients))) // 16 bytes for each 64 KiB, and the header
 	if err := sealAge(&buf, plaintext, recipients...); err != nil {
 		return nil, err
 	}

@@ -293,18 +293,25 @@ func (c *fileContent) ReadAt(b []byte, off int64) (int, error) {
 	return int(n), nil
 }
 
-// Content opens a document for serving.
+// Content opens a document for serving, with the errors of [Documents.Get]. It is verified without being held in memory, since
+// all holders fetch a long report at the same time.
 func (d *Documents) Content(repository string, id digest.Digest) (replication.Content, int64, error) {
-	b, err := d.Get(repository, id)
+	f, err := os.Open(d.Path(repository, id))
 	if err != nil {
-		return nil, 0, err
+		return nil, 0, fmt.Errorf("document %s: %w", id, err)
 	}
-	return documentContent{bytes.NewReader(b)}, int64(len(b)), nil
+
+	sum := digest.SHA256.New()
+	sizeBytes, err := io.Copy(sum, f)
+	if err == nil && digest.FromHash(digest.SHA256, sum) != id {
+		err = digest.ErrMismatch
+	}
+	if err != nil {
+		f.Close()
+		return nil, 0, fmt.Errorf("document %s: %w", id, err)
+	}
+	return f, sizeBytes, nil
 }
-
-type documentContent struct{ *bytes.Reader }
-
-func (documentContent) Close() error { return nil }
 
 // remove takes a damaged document away; its name says exactly what to fetch in its place.
 func (d *Documents) remove(repository string, id digest.Digest) error {

@@ -97,12 +97,14 @@ func (c BagCheck) manifest(ctx context.Context, bag *repository.Tree, name strin
 		s := sums[path]
 		if s == nil {
 			s = &bagSums{}
-			sums[path] = s
+			sums[strings.Clone(path)] = s // without the rest of its line
 		}
+
+		listed, _ := digest.Parse(want.Algorithm().String() + ":" + sum) // zero if it is none, which no content has
 		if want.Algorithm() == digest.SM3 {
-			s.sm3 = sum
+			s.sm3 = listed
 		} else {
-			s.sha256 = sum
+			s.sha256 = listed
 		}
 	})
 }
@@ -165,7 +167,7 @@ func (c BagCheck) Dump(ctx context.Context, node *repository.Node, w io.Writer) 
 }
 
 type bagSums struct {
-	sha256, sm3 string
+	sha256, sm3 digest.Digest
 	seen        bool
 }
 

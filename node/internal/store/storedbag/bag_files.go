@@ -145,7 +145,7 @@ func (b *bagFiles) one(ctx context.Context, f bagFile) error {
 }
 
 func (b *bagFiles) compare(f bagFile, sha, sm3 digest.Digest) error {
-	if sha.Hex() != f.listed.sha256 || b.SM3 && sm3.Hex() != f.listed.sm3 {
+	if sha != f.listed.sha256 || b.SM3 && sm3 != f.listed.sm3 {
 		return errors.New("content differs from the certified digests")
 	}
 	return nil
