@@ -3190,12 +3190,15 @@ func (x *Announcement) GetFilesLater() bool {
 // FileData carries the bytes of the files in the order of the description; last closes a file (an empty file is one
 // message with last set).
 type FileData struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Record        uint32                 `protobuf:"varint,1,opt,name=record,proto3" json:"record,omitempty"`
-	File          uint32                 `protobuf:"varint,2,opt,name=file,proto3" json:"file,omitempty"`
-	Data          []byte                 `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
-	Last          bool                   `protobuf:"varint,4,opt,name=last,proto3" json:"last,omitempty"`
-	PlainBytes    uint32                 `protobuf:"varint,5,opt,name=plain_bytes,json=plainBytes,proto3" json:"plain_bytes,omitempty"` // if not 0, data is a zstd frame of so many bytes, at most 1 MiB; only after takes_zstd
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Record     uint32                 `protobuf:"varint,1,opt,name=record,proto3" json:"record,omitempty"`
+	File       uint32                 `protobuf:"varint,2,opt,name=file,proto3" json:"file,omitempty"`
+	Data       []byte                 `protobuf:"bytes,3,opt,name=data,proto3" json:"data,omitempty"`
+	Last       bool                   `protobuf:"varint,4,opt,name=last,proto3" json:"last,omitempty"`
+	PlainBytes uint32                 `protobuf:"varint,5,opt,name=plain_bytes,json=plainBytes,proto3" json:"plain_bytes,omitempty"` // if not 0, data is a zstd frame of so many bytes, at most 1 MiB; only after takes_zstd
+	// A batch, only after takes_batches: the uncompressed data is the last bytes of this file and of those that follow it in the record,
+	// so many of each. At most 1,024; last is set.
+	BatchBytes    []uint32 `protobuf:"varint,6,rep,packed,name=batch_bytes,json=batchBytes,proto3" json:"batch_bytes,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3263,6 +3266,13 @@ func (x *FileData) GetPlainBytes() uint32 {
 		return x.PlainBytes
 	}
 	return 0
+}
+
+func (x *FileData) GetBatchBytes() []uint32 {
+	if x != nil {
+		return x.BatchBytes
+	}
+	return nil
 }
 
 type SubmitReply struct {
@@ -3542,10 +3552,11 @@ func (x *ChunksWanted) GetBitmap() []byte {
 // Lacking names files that an announced submission lacks, in the order of the description.
 type Lacking struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Files         []*LackingFile         `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`                           // if brief only those of which the beginning is here, and of them no more than where they go on
-	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`                            // the next reply goes on
-	Runs          []uint32               `protobuf:"varint,3,rep,packed,name=runs,proto3" json:"runs,omitempty"`                     // if brief: record, first file and number of files, for each run of lacking files
-	TakesZstd     bool                   `protobuf:"varint,4,opt,name=takes_zstd,json=takesZstd,proto3" json:"takes_zstd,omitempty"` // if brief: as in Wanted
+	Files         []*LackingFile         `protobuf:"bytes,1,rep,name=files,proto3" json:"files,omitempty"`                                    // if brief only those of which the beginning is here, and of them no more than where they go on
+	More          bool                   `protobuf:"varint,2,opt,name=more,proto3" json:"more,omitempty"`                                     // the next reply goes on
+	Runs          []uint32               `protobuf:"varint,3,rep,packed,name=runs,proto3" json:"runs,omitempty"`                              // if brief: record, first file and number of files, for each run of lacking files
+	TakesZstd     bool                   `protobuf:"varint,4,opt,name=takes_zstd,json=takesZstd,proto3" json:"takes_zstd,omitempty"`          // if brief: as in Wanted
+	TakesBatches  bool                   `protobuf:"varint,5,opt,name=takes_batches,json=takesBatches,proto3" json:"takes_batches,omitempty"` // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3604,6 +3615,13 @@ func (x *Lacking) GetRuns() []uint32 {
 func (x *Lacking) GetTakesZstd() bool {
 	if x != nil {
 		return x.TakesZstd
+	}
+	return false
+}
+
+func (x *Lacking) GetTakesBatches() bool {
+	if x != nil {
+		return x.TakesBatches
 	}
 	return false
 }
@@ -3699,7 +3717,8 @@ type Wanted struct {
 	Record        uint32                 `protobuf:"varint,2,opt,name=record,proto3" json:"record,omitempty"`           // of a file, as the second; as many as there are records: no file is lacking
 	File          uint32                 `protobuf:"varint,3,opt,name=file,proto3" json:"file,omitempty"`
 	Offset        uint64                 `protobuf:"varint,4,opt,name=offset,proto3" json:"offset,omitempty"`
-	TakesZstd     bool                   `protobuf:"varint,5,opt,name=takes_zstd,json=takesZstd,proto3" json:"takes_zstd,omitempty"` // in the second: the data of files may come compressed, see FileData
+	TakesZstd     bool                   `protobuf:"varint,5,opt,name=takes_zstd,json=takesZstd,proto3" json:"takes_zstd,omitempty"`          // in the second: the data of files may come compressed, see FileData
+	TakesBatches  bool                   `protobuf:"varint,6,opt,name=takes_batches,json=takesBatches,proto3" json:"takes_batches,omitempty"` // in the second: several files may come in one message, see FileData
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3765,6 +3784,13 @@ func (x *Wanted) GetOffset() uint64 {
 func (x *Wanted) GetTakesZstd() bool {
 	if x != nil {
 		return x.TakesZstd
+	}
+	return false
+}
+
+func (x *Wanted) GetTakesBatches() bool {
+	if x != nil {
+		return x.TakesBatches
 	}
 	return false
 }
@@ -11866,14 +11892,16 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x04more\x18\x03 \x01(\bR\x04more\x12\x16\n" +
 	"\x06digest\x18\x04 \x01(\fR\x06digest\x12\x1f\n" +
 	"\vfiles_later\x18< \x01(\bR\n" +
-	"filesLater\"\x7f\n" +
+	"filesLater\"\xa0\x01\n" +
 	"\bFileData\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\rR\x06record\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\rR\x04file\x12\x12\n" +
 	"\x04data\x18\x03 \x01(\fR\x04data\x12\x12\n" +
 	"\x04last\x18\x04 \x01(\bR\x04last\x12\x1f\n" +
 	"\vplain_bytes\x18\x05 \x01(\rR\n" +
-	"plainBytes\"\x8a\x03\n" +
+	"plainBytes\x12\x1f\n" +
+	"\vbatch_bytes\x18\x06 \x03(\rR\n" +
+	"batchBytes\"\x8a\x03\n" +
 	"\vSubmitReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x122\n" +
 	"\areceipt\x18\x02 \x01(\v2\x18.dengbei.node.v1.ReceiptR\areceipt\x12\x1a\n" +
@@ -11899,13 +11927,14 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x02 \x03(\rR\tsizeBytes\"&\n" +
 	"\fChunksWanted\x12\x16\n" +
-	"\x06bitmap\x18\x01 \x01(\fR\x06bitmap\"\x84\x01\n" +
+	"\x06bitmap\x18\x01 \x01(\fR\x06bitmap\"\xa9\x01\n" +
 	"\aLacking\x122\n" +
 	"\x05files\x18\x01 \x03(\v2\x1c.dengbei.node.v1.LackingFileR\x05files\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\x12\x12\n" +
 	"\x04runs\x18\x03 \x03(\rR\x04runs\x12\x1d\n" +
 	"\n" +
-	"takes_zstd\x18\x04 \x01(\bR\ttakesZstd\"\x9c\x01\n" +
+	"takes_zstd\x18\x04 \x01(\bR\ttakesZstd\x12#\n" +
+	"\rtakes_batches\x18\x05 \x01(\bR\ftakesBatches\"\x9c\x01\n" +
 	"\vLackingFile\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\rR\x06record\x12\x12\n" +
 	"\x04file\x18\x02 \x01(\rR\x04file\x12\x12\n" +
@@ -11913,14 +11942,15 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x04 \x01(\x04R\tsizeBytes\x12\x16\n" +
 	"\x06sha256\x18\x05 \x01(\fR\x06sha256\x12\x16\n" +
-	"\x06offset\x18\x06 \x01(\x04R\x06offset\"\x8d\x01\n" +
+	"\x06offset\x18\x06 \x01(\x04R\x06offset\"\xb2\x01\n" +
 	"\x06Wanted\x12 \n" +
 	"\vdescription\x18\x01 \x01(\x04R\vdescription\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\rR\x06record\x12\x12\n" +
 	"\x04file\x18\x03 \x01(\rR\x04file\x12\x16\n" +
 	"\x06offset\x18\x04 \x01(\x04R\x06offset\x12\x1d\n" +
 	"\n" +
-	"takes_zstd\x18\x05 \x01(\bR\ttakesZstd\"\x87\x02\n" +
+	"takes_zstd\x18\x05 \x01(\bR\ttakesZstd\x12#\n" +
+	"\rtakes_batches\x18\x06 \x01(\bR\ftakesBatches\"\x87\x02\n" +
 	"\aReceipt\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x01 \x01(\tR\n" +
