@@ -67,10 +67,10 @@ func (s *part) list(ctx context.Context, c *rpc.Client) (*nodepb.SubmitReply, er
 func (s *part) run(ctx context.Context, c *rpc.Client) (*nodepb.SubmitReply, error) {
 	return s.retry(ctx, func(ctx context.Context) (*nodepb.SubmitReply, error) {
 		var runs []uint32
-		takesZstd := false
+		var centre *nodepb.Lacking
 		begun := map[[2]uint32]uint64{}
 		stream, r, err := s.ask(ctx, c, &nodepb.Continuation{Brief: true, Carrier: s.carrier}, func(l *nodepb.Lacking) {
-			runs, takesZstd = append(runs, l.GetRuns()...), l.GetTakesZstd()
+			runs, centre = append(runs, l.GetRuns()...), l
 			for _, f := range l.GetFiles() {
 				begun[[2]uint32{f.GetRecord(), f.GetFile()}] = f.GetOffset()
 			}
@@ -79,7 +79,7 @@ func (s *part) run(ctx context.Context, c *rpc.Client) (*nodepb.SubmitReply, err
 			return r, err
 		}
 		return s.exchange(stream, func() error {
-			if err := s.send(compressIf(takesZstd, stream), runs, begun); err != nil {
+			if err := sendPacked(centre, stream, func(to submitStream) error { return s.send(to, runs, begun) }); err != nil {
 				return err
 			}
 			return stream.CloseSend()

@@ -103,7 +103,7 @@ func (s *transfer) try(ctx context.Context, c *rpc.Client) (*nodepb.SubmitReply,
 	if err == nil && r.GetWanted() != nil {
 		from := r.GetWanted()
 		r, err = s.exchange(stream, func() error {
-			if err := s.sendFiles(compressIf(from.GetTakesZstd(), stream), from, s.progress); err != nil {
+			if err := sendPacked(from, stream, func(to submitStream) error { return s.sendFiles(to, from, s.progress) }); err != nil {
 				return err
 			}
 			return stream.CloseSend()

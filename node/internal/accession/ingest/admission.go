@@ -248,6 +248,7 @@ type Attended struct {
 	messages chan receivedMessage
 	last     error // what ended it, once it has ended
 	patience time.Duration
+	batch    fileBatch // what is left of the last message
 }
 
 type receivedMessage struct {
@@ -278,11 +279,16 @@ func Attend(stream nodepb.Submissions_SubmitServer, patience time.Duration, retu
 // Context ends with the stream, or when the delivery goes on over another one.
 func (a *Attended) Context() context.Context { return a.ctx }
 
-// Recv returns the next message, or an error matching [context.DeadlineExceeded] if it does not come in time.
+// Recv returns the next message, or an error matching [context.DeadlineExceeded] if it does not come in time. The files of a batch
+// come as one message each, whose data is valid until the next call.
 func (a *Attended) Recv() (*nodepb.SubmitRequest, error) {
 	if a.last != nil {
 		return nil, a.last
 	}
+	if len(a.batch.sizes) > 0 {
+		return a.batch.next(), nil
+	}
+
 	silence := time.NewTimer(a.patience)
 	defer silence.Stop()
 	var m receivedMessage
@@ -292,6 +298,11 @@ func (a *Attended) Recv() (*nodepb.SubmitRequest, error) {
 		m.err = fmt.Errorf("nothing came for %s, send the delivery again: %w", a.patience, context.DeadlineExceeded)
 	case <-a.ctx.Done():
 		m.err = context.Cause(a.ctx)
+	}
+	if f := m.request.GetFile(); len(f.GetBatchBytes()) > 0 {
+		if m.err = a.batch.take(f); m.err == nil {
+			m.request = a.batch.next()
+		}
 	}
 	a.last = m.err
 	return m.request, m.err

@@ -208,7 +208,7 @@ const runsInReply = 20_000
 
 // sendRuns says what is lacking to somebody who has the description.
 func sendRuns(stream *Attended, gaps []intake.Gap) error {
-	reply := &nodepb.Lacking{TakesZstd: true}
+	reply := &nodepb.Lacking{TakesZstd: true, TakesBatches: true}
 	for _, g := range gaps {
 		record, file := uint32(g.Record), uint32(g.File)
 		if n := len(reply.GetRuns()); n > 0 && reply.Runs[n-3] == record && reply.Runs[n-2]+reply.Runs[n-1] == file {
@@ -224,7 +224,7 @@ func sendRuns(stream *Attended, gaps []intake.Gap) error {
 			if err := stream.Send(&nodepb.SubmitReply{Lacking: reply}); err != nil {
 				return err
 			}
-			reply = &nodepb.Lacking{TakesZstd: true}
+			reply = &nodepb.Lacking{TakesZstd: true, TakesBatches: true}
 		}
 	}
 	return stream.Send(&nodepb.SubmitReply{Lacking: reply})

@@ -97,7 +97,7 @@ func (s SubmissionsServer) receiveFiles(stream *Attended, v *Upload, id digest.D
 	}
 	record, file, offset := in.Wanted()
 	if v.GoesOn() {
-		wanted := &nodepb.Wanted{Record: uint32(record), File: uint32(file), Offset: uint64(offset), TakesZstd: true}
+		wanted := &nodepb.Wanted{Record: uint32(record), File: uint32(file), Offset: uint64(offset), TakesZstd: true, TakesBatches: true}
 		if err := stream.Send(&nodepb.SubmitReply{Wanted: wanted}); err != nil {
 			return err
 		}
