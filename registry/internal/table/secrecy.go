@@ -203,24 +203,32 @@ var asciiFolded = func() (table [utf8.RuneSelf]byte) {
 // fold is [typed.Compact] in lower case. Every text file passes here, so ASCII goes through a table and common Han characters are copied.
 func fold(text []byte) string {
 	out := make([]byte, 0, len(text))
-	for at := 0; at < len(text); {
-		if text[at] < utf8.RuneSelf {
-			if c := asciiFolded[text[at]]; c < utf8.RuneSelf {
-				out = append(out, c)
-			}
-			at++
-			continue
+	for len(text) > 0 {
+		switch c, size := utf8.DecodeRune(text); {
+		case c < utf8.RuneSelf:
+			out, text = foldASCII(out, text)
+		case c >= '\u4E00' && c <= '\u9FFF':
+			out, text = append(out, text[:size]...), text[size:]
+		default:
+			out, text = append(out, strings.ToLower(typed.Compact(string(c)))...), text[size:]
 		}
-
-		c, size := utf8.DecodeRune(text[at:])
-		if c >= '\u4E00' && c <= '\u9FFF' {
-			out = append(out, text[at:at+size]...)
-		} else {
-			out = append(out, strings.ToLower(typed.Compact(string(c)))...)
-		}
-		at += size
 	}
 	return string(out)
+}
+
+// foldASCII appends to out what [fold] makes of the ASCII characters that text begins with.
+func foldASCII(out, text []byte) (folded, rest []byte) {
+	n := len(out)
+	out = slices.Grow(out, len(text))[:n+len(text)]
+	for i, c := range text {
+		if c >= utf8.RuneSelf {
+			return out[:n], text[i:]
+		}
+		if out[n] = asciiFolded[c]; asciiFolded[c] < utf8.RuneSelf {
+			n++
+		}
+	}
+	return out[:n], nil
 }
 
 // MayBeMarked is the quick test whether a text file is worth reading for [Sheet.Levels].
