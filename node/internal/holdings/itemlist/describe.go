@@ -34,7 +34,10 @@ func Survey(ctx context.Context, rec *intake.Record, origin Origin, open func(pa
 
 func describeWith(ctx context.Context, rec *intake.Record, tree delivery.Tree, members func(context.Context, delivery.Tree) ([]intake.File, error),
 	put func(it, shown *item.Item) error) (err error) {
-	tree.Files = slices.SortedFunc(slices.Values(tree.Files), func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) })
+	byPath := func(a, b intake.File) int { return strings.Compare(a.Path, b.Path) }
+	if !slices.IsSortedFunc(tree.Files, byPath) {
+		tree.Files = slices.SortedFunc(slices.Values(tree.Files), byPath)
+	}
 	inner, end, err := delivery.Inside(ctx, tree, cmp.Or(rec.Form, delivery.FormFolder))
 	if err != nil {
 		return err
