@@ -9,6 +9,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"runtime"
 	"testing"
 
 	"dengbei/chunkstore"
@@ -185,5 +186,36 @@ func TestCopiesLeaveRoomForTheRegistry(t *testing.T) {
 	s.Reserve = 1 << 62
 	if _, err := s.Receive(t.Context(), fixture.FileOf(t, "data/"+digest.Of(nil).Hex(), nil)); !errors.Is(err, replication.ErrFull) {
 		t.Errorf("Receive of an off-site copy = %v; want ErrFull", err)
+	}
+}
+
+func TestADocumentIsVerifiedAndServedFromItsFile(t *testing.T) {
+	s, _ := newTestStore(t)
+	report := bytes.Repeat([]byte("report "), 1<<20)
+	id, err := s.Docs.PutBytes(s.ID, report)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	content, size, err := s.Docs.Content(s.ID, id)
+	runtime.ReadMemStats(&after)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got, err := io.ReadAll(io.NewSectionReader(content, 0, size))
+	if err := errors.Join(err, content.Close()); err != nil || !bytes.Equal(got, report) {
+		t.Errorf("%d bytes are served, %v; want the %d of the document", len(got), err, len(report))
+	}
+	if allocated := after.TotalAlloc - before.TotalAlloc; allocated >= uint64(len(report)) {
+		t.Errorf("%d bytes allocated to serve %d", allocated, len(report))
+	}
+
+	if err := os.WriteFile(s.Docs.Path(s.ID, id), report[1:], 0o600); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := s.Docs.Content(s.ID, id); !errors.Is(err, digest.ErrMismatch) {
+		t.Errorf("Content of a damaged document = %v; want ErrMismatch", err)
 	}
 }
