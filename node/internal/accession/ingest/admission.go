@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 )
@@ -248,7 +249,7 @@ type Attended struct {
 	messages chan receivedMessage
 	last     error // what ended it, once it has ended
 	patience time.Duration
-	batch    fileBatch // what is left of the last message
+	batch    call.FileBatch // what is left of the last message
 }
 
 type receivedMessage struct {
@@ -285,8 +286,8 @@ func (a *Attended) Recv() (*nodepb.SubmitRequest, error) {
 	if a.last != nil {
 		return nil, a.last
 	}
-	if len(a.batch.sizes) > 0 {
-		return a.batch.next(), nil
+	if a.batch.More() {
+		return a.batch.Next(), nil
 	}
 
 	silence := time.NewTimer(a.patience)
@@ -300,8 +301,8 @@ func (a *Attended) Recv() (*nodepb.SubmitRequest, error) {
 		m.err = context.Cause(a.ctx)
 	}
 	if f := m.request.GetFile(); len(f.GetBatchBytes()) > 0 {
-		if m.err = a.batch.take(f); m.err == nil {
-			m.request = a.batch.next()
+		if m.err = a.batch.Take(f); m.err == nil {
+			m.request = a.batch.Next()
 		}
 	}
 	a.last = m.err
