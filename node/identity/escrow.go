@@ -191,7 +191,7 @@ func OpenBundle(secret Secret, bundle []byte) ([]byte, error) {
 		return nil, fmt.Errorf("open bundle: %w", err)
 	}
 	id.SetMaxWorkFactor(bundleWorkFactor) // a forged header must not cost minutes
-	out, err := openAge(armor.NewReader(bytes.NewReader(bundle)), id)
+	out, err := openAge(armor.NewReader(bytes.NewReader(bundle)), len(bundle), id)
 	if err != nil {
 		return nil, fmt.Errorf("open bundle: %w", err)
 	}
@@ -266,7 +266,7 @@ func OpenShare(data []byte, identities ...age.Identity) (Share, error) {
 	if text := bytes.TrimSpace(bytes.TrimPrefix(data, []byte("\ufeff"))); bytes.HasPrefix(text, []byte("{")) {
 		return ParseShare(text)
 	}
-	text, err := openAge(armor.NewReader(bytes.NewReader(data)), identities...)
+	text, err := openAge(armor.NewReader(bytes.NewReader(data)), len(data), identities...)
 	if err != nil {
 		return Share{}, err
 	}

@@ -92,7 +92,7 @@ func ParseRecipient(s string) (*age.X25519Recipient, error) { return age.ParseX2
 
 // Open returns what was sealed to k. Errors match [ErrSealed].
 func (k *SealingKey) Open(sealed []byte) ([]byte, error) {
-	return openAge(bytes.NewReader(sealed), k.id)
+	return openAge(bytes.NewReader(sealed), len(sealed), k.id)
 }
 
 // Seal encrypts plaintext in age's format, so that each of recipients can open it. At least one is needed.
@@ -122,17 +122,18 @@ func sealAge(dst io.Writer, plaintext []byte, recipients ...age.Recipient) error
 	return nil
 }
 
-func openAge(src io.Reader, ids ...age.Identity) ([]byte, error) {
+// openAge decrypts src, whose length bounds that of the result.
+func openAge(src io.Reader, srcBytes int, ids ...age.Identity) ([]byte, error) {
 	r, err := age.Decrypt(src, ids...)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSealed, err)
 	}
-	out, err := io.ReadAll(io.LimitReader(r, MaxSealedBytes+1))
-	if err != nil {
+	out := bytes.NewBuffer(make([]byte, 0, min(srcBytes, MaxSealedBytes)+bytes.MinRead))
+	if _, err := out.ReadFrom(io.LimitReader(r, MaxSealedBytes+1)); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrSealed, err)
 	}
-	if len(out) > MaxSealedBytes {
+	if out.Len() > MaxSealedBytes {
 		return nil, fmt.Errorf("%w: more than %d bytes", ErrSealed, MaxSealedBytes)
 	}
-	return out, nil
+	return out.Bytes(), nil
 }

@@ -1,12 +1,12 @@
 package storage
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"runtime"
 	"slices"
 	"sync"
@@ -428,13 +428,19 @@ func readBack(ctx context.Context, files volumes.Files, n chunkstore.Name) (mani
 
 // body describes a document of a repository as a file of a backup.
 func (k *Repositories) body(repository string, d digest.Digest) (manifest.File, error) {
-	b, err := k.docs.Get(repository, d)
+	f, err := os.Open(k.docs.Path(repository, d))
 	if err != nil {
-		return manifest.File{}, err
+		return manifest.File{}, fmt.Errorf("document %s: %w", d, err)
 	}
-	root, size, err := manifest.LeafRoot(bytes.NewReader(b))
+	defer f.Close()
+
+	sum := digest.SHA256.New()
+	root, size, err := manifest.LeafRoot(io.TeeReader(f, sum))
+	if err == nil && digest.FromHash(digest.SHA256, sum) != d {
+		err = digest.ErrMismatch
+	}
 	if err != nil {
-		return manifest.File{}, err
+		return manifest.File{}, fmt.Errorf("document %s: %w", d, err)
 	}
 	return manifest.File{Name: filestore.DocumentName(d), SizeBytes: size, SHA256: d, LeafRoot: root}, nil
 }
