@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"io"
 	"path/filepath"
-	"slices"
 
 	"dengbei/chunkstore/digest"
 )
@@ -12,7 +11,7 @@ import (
 // A description is kept parsed if it has between so many bytes: a shorter one takes some milliseconds, and a longer one too much memory.
 const minKeptParsedBytes, maxKeptParsedBytes = 256 << 10, 64 << 20
 
-// parsed is the latest long description, which the inspection and the registration ask for again. It is never changed.
+// parsed is the latest long description, which the inspection and the registration ask for again.
 type parsed struct {
 	id     digest.Digest
 	stored digest.Digest // of its file
@@ -41,10 +40,8 @@ func asParsed(s *Submission) *Submission {
 	return c
 }
 
-// awaitsRegistration reports whether the description of a submission in a phase is going to be read again.
-func awaitsRegistration(phase Phase) bool {
-	return slices.Contains([]Phase{Received, Inspected, Accepted, Snapshotted}, phase)
-}
+// awaitsDecision reports whether the description of a submission in a phase is going to be read more than once.
+func awaitsDecision(phase Phase) bool { return phase == Received || phase == Inspected }
 
 // keepParsed lets p, unless it is nil, take the place of the one before.
 func (q *Quarantine) keepParsed(p *parsed) {
@@ -53,7 +50,7 @@ func (q *Quarantine) keepParsed(p *parsed) {
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	if s, here := q.index.get(p.id); here && awaitsRegistration(s.Phase) { // it may have been erased meanwhile
+	if s, here := q.index.get(p.id); here && awaitsDecision(s.Phase) { // it may have been erased meanwhile
 		q.parsed = p
 	}
 }
@@ -65,12 +62,10 @@ func (q *Quarantine) forgetParsed(id digest.Digest) {
 	}
 }
 
-// keptParsed returns a copy of the description of id if it is kept, and its file still has the same bytes. Otherwise it returns nil.
+// keptParsed returns the description of id if it is kept, and its file still has the same bytes. Otherwise it returns nil.
 func (q *Quarantine) keptParsed(id digest.Digest) *Submission {
-	q.mu.Lock()
-	p := q.parsed
-	q.mu.Unlock()
-	if p == nil || p.id != id {
+	sub, stored := q.takeParsed(id)
+	if sub == nil {
 		return nil
 	}
 
@@ -80,8 +75,24 @@ func (q *Quarantine) keptParsed(id digest.Digest) *Submission {
 	}
 	defer f.Close()
 	sum := digest.SHA256.New()
-	if _, err := io.Copy(sum, io.LimitReader(f, maxKeptParsedBytes+1)); err != nil || digest.FromHash(digest.SHA256, sum) != p.stored {
+	if _, err := io.Copy(sum, io.LimitReader(f, maxKeptParsedBytes+1)); err != nil || digest.FromHash(digest.SHA256, sum) != stored {
 		return nil
 	}
-	return asParsed(p.sub)
+	return sub
+}
+
+// takeParsed returns a copy of what is kept of id, or nil. The description of an accepted submission is given away, so that its backup
+// does not run beside a second one.
+func (q *Quarantine) takeParsed(id digest.Digest) (_ *Submission, stored digest.Digest) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	p := q.parsed
+	if p == nil || p.id != id {
+		return nil, stored
+	}
+	if s, _ := q.index.get(id); s.Phase == Accepted {
+		q.parsed = nil
+		return p.sub, p.stored
+	}
+	return asParsed(p.sub), p.stored // under the lock, since the next caller may be given p.sub
 }

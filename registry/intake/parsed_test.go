@@ -49,16 +49,27 @@ func TestALongDescriptionIsParsedOnce(t *testing.T) {
 }
 
 func TestAParsedDescriptionGoesWithItsSubmission(t *testing.T) {
-	for _, end := range []string{"erased", "refused"} {
+	for _, end := range []string{"erased", "refused", "accepted"} {
 		q := openQuarantine(t, t.TempDir())
 		id := receive(t, q, longSubmission(), contents())
 		if q.parsed == nil {
 			t.Fatal("the description is not kept")
 		}
 
-		if end == "erased" {
+		switch end {
+		case "erased":
 			must(t, q.Erase(id))
-		} else {
+		case "accepted":
+			for _, phase := range []Phase{Inspected, Accepted} {
+				must(t, q.SetState(id, func(s *State) error {
+					s.Phase, s.Report, s.Inspection, s.DecidedBy = phase, id, "PASS", "officer"
+					return nil
+				}))
+			}
+			if q.parsed == nil {
+				t.Error("the description is not kept for the backup")
+			}
+		default:
 			must(t, q.SetState(id, func(s *State) error {
 				s.Phase, s.DecidedBy, s.Reasons = Refused, "system", []Reason{{Item: "X-1", Record: -1, Text: "classified"}}
 				return nil

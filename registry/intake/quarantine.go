@@ -386,7 +386,7 @@ func (q *Quarantine) remember(s *State) {
 	if s.Phase != Received {
 		q.checksums.forget(s.ID)
 	}
-	if !awaitsRegistration(s.Phase) {
+	if !awaitsDecision(s.Phase) && s.Phase != Accepted {
 		q.forgetParsed(s.ID)
 	}
 	q.mu.Unlock()
@@ -420,7 +420,7 @@ func (q *Quarantine) readSubmission(id digest.Digest) (*Submission, error) {
 	if got, err := ID(sub); err != nil || got != id {
 		return nil, fmt.Errorf("%w: description of %s is that of %s", ErrDamaged, id.Hex(), got.Hex())
 	}
-	if s, _ := q.Summary(id); awaitsRegistration(s.Phase) {
+	if s, _ := q.Summary(id); awaitsDecision(s.Phase) {
 		q.keepParsed(newParsed(id, sub, b))
 	}
 	return sub, nil

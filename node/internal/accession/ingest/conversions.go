@@ -7,14 +7,21 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
+	"dengbei/registry/intake"
 	"dengbei/registry/life"
 )
 
 // NoteConversions tells of the records of a submission that were converted from others.
 func (d *Pipeline) NoteConversions(id digest.Digest, numbers []string) error {
-	sub, _, err := d.quarantine.Submission(id)
-	if err != nil {
-		return err
+	return d.noteConversions(id, nil, numbers)
+}
+
+// noteConversions reads the description if sub is nil.
+func (d *Pipeline) noteConversions(id digest.Digest, sub *intake.Submission, numbers []string) (err error) {
+	if sub == nil {
+		if sub, _, err = d.quarantine.Submission(id); err != nil {
+			return err
+		}
 	}
 	state, err := d.quarantine.Load(id)
 	if err != nil {

@@ -64,7 +64,7 @@ func (d *Pipeline) RegisterOnce(ctx context.Context) (bool, error) {
 		for i, s := range snapshotted {
 			ids[i] = s.ID
 		}
-		return true, d.propose(ctx, ids)
+		return true, d.propose(ctx, ids, nil)
 	}
 	class, ready := d.NextBatch(ctx)
 	if len(ready) == 0 {
@@ -224,6 +224,7 @@ func (d *Pipeline) backUp(ctx context.Context, w *storage.Writer, own *storage.R
 	}
 	t.Manifest.Scope = string(d.ScopeOf(ready))
 	var ids []digest.Digest
+	described := map[digest.Digest]*intake.Submission{}
 	for _, a := range ready {
 		c, err := proto.MarshalOptions{Deterministic: true}.Marshal(a.Command(t.Manifest))
 		if err == nil {
@@ -237,9 +238,9 @@ func (d *Pipeline) backUp(ctx context.Context, w *storage.Writer, own *storage.R
 			d.setBack(a.ID, err)
 			continue
 		}
-		ids = append(ids, a.ID)
+		ids, described[a.ID] = append(ids, a.ID), a.Sub
 	}
-	if err := d.propose(ctx, ids); err != nil {
+	if err := d.propose(ctx, ids, described); err != nil {
 		return err
 	}
 	w.Registered(t)
@@ -363,8 +364,8 @@ func (d *Pipeline) TurnBack(id digest.Digest, by string, reason intake.Reason) e
 	})
 }
 
-// propose registers snapshotted submissions and stores the outcome of each.
-func (d *Pipeline) propose(ctx context.Context, ids []digest.Digest) error {
+// propose registers snapshotted submissions and stores the outcome of each. described has the descriptions that need not be read again.
+func (d *Pipeline) propose(ctx context.Context, ids []digest.Digest, described map[digest.Digest]*intake.Submission) error {
 	const perCall = 64
 	for chunk := range slices.Chunk(ids, perCall) {
 		var asked []digest.Digest
@@ -386,7 +387,7 @@ func (d *Pipeline) propose(ctx context.Context, ids []digest.Digest) error {
 			return fmt.Errorf("register %d submissions: %w", len(asked), err)
 		}
 		for i, id := range asked {
-			if err := d.settle(id, outcomes[i]); err != nil {
+			if err := d.settle(id, described[id], outcomes[i]); err != nil {
 				d.setBack(id, err)
 			}
 		}
@@ -436,11 +437,11 @@ func isNoAmendment(err error) bool {
 	return errors.Is(err, registry.ErrSuperseded) || errors.Is(err, registry.ErrCancelled) || errors.Is(err, registry.ErrOtherRegistrant)
 }
 
-func (d *Pipeline) settle(id digest.Digest, o *nodepb.Outcome) error {
+func (d *Pipeline) settle(id digest.Digest, sub *intake.Submission, o *nodepb.Outcome) error {
 	refusal := ledger.OutcomeError(o)
 	switch {
 	case refusal == nil:
-		return d.registered(id, o)
+		return d.registered(id, sub, o)
 	case errors.Is(refusal, registry.ErrStaleManifest), errors.Is(refusal, registry.ErrUnknownManifest):
 		return d.takeAgain(id) // the repository went on without this batch
 	case errors.Is(refusal, registry.ErrUnknownKey), errors.Is(refusal, registry.ErrNoSM2):
@@ -461,8 +462,8 @@ func (d *Pipeline) settle(id digest.Digest, o *nodepb.Outcome) error {
 }
 
 // registered stores the numbers of a submission, which frees its payload. If it was registered before, that may be with
-// another copy of the bytes: then it is taken again, and prepareAgain finds out whether that copy is whole.
-func (d *Pipeline) registered(id digest.Digest, o *nodepb.Outcome) error {
+// another copy of the bytes: then it is taken again, and prepareAgain finds out whether that copy is whole. sub may be nil.
+func (d *Pipeline) registered(id digest.Digest, sub *intake.Submission, o *nodepb.Outcome) error {
 	var numbers []string
 	for _, r := range o.GetRegistered() {
 		numbers = append(numbers, r.GetNumber())
@@ -483,7 +484,7 @@ func (d *Pipeline) registered(id digest.Digest, o *nodepb.Outcome) error {
 	if err := d.found(numbers); err != nil {
 		return err
 	}
-	if err := d.NoteConversions(id, numbers); err != nil {
+	if err := d.noteConversions(id, sub, numbers); err != nil {
 		return err
 	}
 	return d.SetState(id, func(s *intake.State) error {
