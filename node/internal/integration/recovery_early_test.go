@@ -192,3 +192,23 @@ func TestCarrierIsRefusedOnceTheFilesAreBack(t *testing.T) {
 		t.Errorf("Bring while the records are compared = %v; want ErrState", refusal)
 	}
 }
+
+// A list whose index nobody has yet is not lost: a carrier may bring the index.
+func TestListIsNotLostWhileItsIndexIsMissing(t *testing.T) {
+	t.Parallel()
+	c, secret := newTestCentre(t), identity.Secret{1}
+	rec := c.Delivered(t, intake.Record{Title: "人事档案"}, map[string]string{"退休批复.txt": "同意退休"})
+	c.ListItems(t)
+	must(t, c.Recovery.Escrow(t.Context(), secret, 2, 3))
+	indexes, err := filepath.Glob(filepath.Join(c.copyHolder(t, "330100"), "index", "*"))
+	must(t, err)
+	for _, index := range indexes {
+		must(t, os.Remove(index))
+	}
+	c.burnBesideHolder(t)
+	must(t, c.Recovery.RestoreKeys(secret))
+
+	if _, err := c.Lists.Find(t.Context(), rec, 1); !errors.Is(err, rpc.ErrRecovering) || errors.Is(err, rpc.ErrLost) {
+		t.Errorf("Find = %v; want ErrRecovering, and nothing lost", err)
+	}
+}

@@ -121,6 +121,11 @@ func (s *Service) addList(ctx context.Context, list itemindex.List, yield bool) 
 	if _, err := s.settle(ctx, list.Record); err != nil { // first, so that a new index shows no withheld item
 		return err
 	}
+	if s.cfg.Repositories.IndexesBack.Load() { // caches the list, so that no write to the index waits for a holder
+		if _, err := s.cfg.Lists.Find(ctx, rec); err != nil {
+			return err
+		}
+	}
 	return s.cfg.Index.Add(ctx, list, func(add func(item.ID, *item.Item) error) error {
 		return s.eachIndexed(ctx, rec, func(id item.ID, it *item.Item) error {
 			if yield && id.Ordinal%fewFiles == 0 && s.busy() && s.isLarge(list) {

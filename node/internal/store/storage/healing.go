@@ -122,10 +122,11 @@ func (h *healer) Heal(ctx context.Context, repository string, name chunkstore.Na
 		}
 		defer h.repos.NoteReturned()
 	}
-	if _, coming := os.Stat(h.repos.RecoveringMark(repository)); coming == nil && errors.Is(err, ErrAllAnswered) {
+	_, coming := os.Stat(h.repos.RecoveringMark(repository))
+	if coming == nil && errors.Is(err, ErrAllAnswered) {
 		return fmt.Errorf("%s has not come back yet, and no centre has it; a carrier may: %w: %w", name, rpc.ErrRecovering, cause)
 	}
-	if err != nil {
+	if err != nil && coming != nil { // what is not back yet is not damaged
 		h.repos.NoteDamaged(repository, f.Name)
 	}
 	switch {
@@ -214,10 +215,9 @@ func (h *healer) fetch(ctx context.Context, repository string, f manifest.File, 
 	sources, away := h.holdings.DialAll(ctx, all)
 	err = ErrAllAnswered
 	if len(sources) > 0 {
-		defer h.repos.Requested.Begin()()
 		_, err = replication.Gather(ctx, replication.GatherConfig{
 			Repository: repository, Files: []manifest.File{f}, Sources: sources, Store: store, Logger: h.log,
-			OnFile: func(source string, _ manifest.File) { from = source },
+			OnFile: func(source string, _ manifest.File) { from = source }, OnBytes: h.repos.Requested.Arrived,
 		})
 		var gap *replication.IncompleteError
 		if errors.As(err, &gap) {

@@ -15,6 +15,8 @@ type Precedence struct {
 	over  chan struct{} // closed when none is any more
 	last  time.Time     // when some last ended
 	moved int           // bytes since then
+
+	turnEnds time.Time
 }
 
 // Begin notes that such work is under way until the function that it returns is called, once.
@@ -79,10 +81,33 @@ func (p *Precedence) Wait(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// WaitQuiet is [Precedence.Wait] for work that comes as a series of short requests: it also waits out pauses that are shorter than gap.
+// Arrived notes bytes of such work that does not go first while none arrive: it may be waiting for a file that the other work has begun.
+func (p *Precedence) Arrived(int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.last = time.Now()
+}
+
+// turn is how long all who wait in [Precedence.WaitQuiet] go on once one of them has waited in vain.
+const turn = yield / 2
+
+// WaitQuiet is [Precedence.Wait] for a transfer that asks before each piece, beside work that comes as a series of short requests. It also
+// waits out pauses that are shorter than gap. Requests that never end leave the transfer a third of the time.
 func (p *Precedence) WaitQuiet(ctx context.Context, gap time.Duration) error {
-	for deadline := time.Now().Add(yield); p.busyWithin(gap) && ctx.Err() == nil && time.Now().Before(deadline); {
+	deadline := time.Now().Add(yield)
+	for ctx.Err() == nil && p.busyWithin(gap) && !p.hasTurn(deadline) {
 		job.Sleep(ctx, gap/10)
 	}
 	return ctx.Err()
+}
+
+// hasTurn begins a turn if a waiter's deadline has passed.
+func (p *Precedence) hasTurn(deadline time.Time) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	now := time.Now()
+	if !now.Before(deadline) {
+		p.turnEnds = now.Add(turn)
+	}
+	return now.Before(p.turnEnds)
 }

@@ -50,3 +50,30 @@ func TestWhatCanWaitLetsRestoresGoFirst(t *testing.T) {
 		waited(2*time.Second + yield) // one that never ends
 	})
 }
+
+func TestATransferYieldsToRequestsAndIsNotStoppedByThem(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var p Precedence
+		waited := func() time.Duration {
+			began := time.Now()
+			if err := p.WaitQuiet(t.Context(), time.Second); err != nil {
+				t.Fatal(err)
+			}
+			return time.Since(began)
+		}
+
+		if d := waited(); d != 0 {
+			t.Errorf("waited %s without a request", d)
+		}
+		if p.Arrived(1); waited() != time.Second {
+			t.Error("the pause after a request was not waited out")
+		}
+
+		defer p.Begin()()
+		first, second := waited(), waited()
+		time.Sleep(turn)
+		if third := waited(); first != yield || second != 0 || third != yield {
+			t.Errorf("beside endless requests it waited %s, %s and, after its turn, %s", first, second, third)
+		}
+	})
+}

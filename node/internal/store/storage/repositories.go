@@ -58,7 +58,7 @@ type Repositories struct {
 	registered registry.Memo[[]*registrypb.Repository]
 
 	// Of reading during a recovery.
-	Requested   Precedence  // files or ranges are being fetched for a reader
+	Requested   Precedence  // bytes are being fetched for a reader
 	IndexesBack atomic.Bool // the recovery has fetched the indexes of all repositories, and is fetching their packs
 	holdings    *Holdings
 	ranges      rangeCache
@@ -319,13 +319,17 @@ func (k *Repositories) openEarly(ctx context.Context, id string) (*Repository, e
 	if errors.Is(err, rpc.ErrLost) { // a carrier may bring it
 		return nil, fmt.Errorf("%w: %w: %v", message.New("about.repository", "repository", id), rpc.ErrRecovering, err)
 	}
-
-	if err == nil && !own.lostIndex {
-		k.mu.Lock()
-		defer k.mu.Unlock()
-		k.early.put(own)
+	if err != nil {
+		return nil, err
 	}
-	return own, err
+	if own.lostIndex { // its blobs would be taken for lost
+		return nil, fmt.Errorf("%w: an index is not back yet: %w", message.New("about.repository", "repository", id), rpc.ErrRecovering)
+	}
+
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.early.put(own)
+	return own, nil
 }
 
 // create makes a repository, or takes up one whose registration a crash prevented, and registers its config and keys,
