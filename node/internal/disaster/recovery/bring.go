@@ -59,11 +59,8 @@ type bringing struct {
 	returned *returnedFiles           // nil beside a recovery or another call
 }
 
-// offer stores a file if it is wanted. A recovery cannot finish the repository meanwhile, or an unregistered file would stay in it.
+// offer stores a file if it is wanted.
 func (b *bringing) offer(ctx context.Context, x *nodepb.BroughtFile) error {
-	b.finishing.RLock()
-	defer b.finishing.RUnlock()
-
 	wanted, err := b.wants(ctx, x)
 	if err != nil {
 		return err
@@ -71,7 +68,7 @@ func (b *bringing) offer(ctx context.Context, x *nodepb.BroughtFile) error {
 	if !wanted {
 		return b.stream.Send(&nodepb.BringReply{})
 	}
-	return b.take(ctx, x, b.stream)
+	return b.take(ctx, x)
 }
 
 func (b *bringing) wants(ctx context.Context, x *nodepb.BroughtFile) (_ bool, err error) {
@@ -115,7 +112,7 @@ func (s *Service) settled(ctx context.Context, id string) (*manifest.Set, error)
 }
 
 // take stores one file, or tells that it is here.
-func (s *Service) take(ctx context.Context, x *nodepb.BroughtFile, stream nodepb.Recovery_BringServer) error {
+func (b *bringing) take(ctx context.Context, x *nodepb.BroughtFile) error {
 	sum, err := digest.FromBytes(digest.SHA256, x.GetSha256())
 	f := manifest.File{Name: x.GetName(), SizeBytes: int64(x.GetSizeBytes()), SHA256: sum}
 	if err == nil {
@@ -124,18 +121,18 @@ func (s *Service) take(ctx context.Context, x *nodepb.BroughtFile, stream nodepb
 	if err != nil {
 		return fmt.Errorf("file %.80q of a carrier: %w: %w", x.GetName(), rpc.ErrInvalid, err)
 	}
-	in, err := s.incoming(ctx, x.GetRepository(), f)
+	in, err := b.incoming(ctx, x.GetRepository(), f)
 	if err != nil {
 		return err
 	}
 	if in == nil {
-		return stream.Send(&nodepb.BringReply{})
+		return b.stream.Send(&nodepb.BringReply{})
 	}
 	defer in.Close()
-	if err := stream.Send(&nodepb.BringReply{Wanted: true}); err != nil {
+	if err := b.stream.Send(&nodepb.BringReply{Wanted: true}); err != nil {
 		return err
 	}
-	return s.receive(ctx, in, f, stream)
+	return b.receive(ctx, x.GetRepository(), in, f)
 }
 
 // incoming returns where a carrier's file is written to, or nil if it is not needed.
@@ -170,25 +167,38 @@ func (s *Service) incoming(ctx context.Context, repository string, f manifest.Fi
 }
 
 // receive writes the content of a file. One that is damaged on its carrier costs that file alone.
-func (s *Service) receive(ctx context.Context, in replication.Incoming, f manifest.File, stream nodepb.Recovery_BringServer) error {
+func (b *bringing) receive(ctx context.Context, repository string, in replication.Incoming, f manifest.File) error {
 	for in.Offset() < f.SizeBytes {
-		m, err := stream.Recv()
+		m, err := b.stream.Recv()
 		if err != nil {
 			return err
 		}
 		if len(m.GetData()) == 0 { // the carrier could not be read any further
-			return errors.Join(in.Discard(), stream.Send(&nodepb.BringReply{Fault: "cut off"}))
+			return errors.Join(in.Discard(), b.stream.Send(&nodepb.BringReply{Fault: "cut off"}))
 		}
 		if _, err := in.Write(m.GetData()); err != nil {
 			return err
 		}
 	}
-	err := in.Commit(ctx)
+	err := b.commit(ctx, repository, in)
 	if errors.Is(err, digest.ErrMismatch) {
-		return stream.Send(&nodepb.BringReply{Fault: "its bytes are not what its name says"})
+		return b.stream.Send(&nodepb.BringReply{Fault: "its bytes are not what its name says"})
 	}
 	if err != nil {
 		return err
 	}
-	return stream.Send(&nodepb.BringReply{})
+	return b.stream.Send(&nodepb.BringReply{})
+}
+
+// commit discards a file whose repository a recovery has finished meanwhile: if no manifest named it, nothing would remove it.
+func (b *bringing) commit(ctx context.Context, repository string, in replication.Incoming) error {
+	b.finishing.RLock()
+	defer b.finishing.RUnlock()
+
+	if b.sets[repository] == nil {
+		if set, err := b.settled(ctx, repository); set != nil || err != nil {
+			return errors.Join(err, in.Discard())
+		}
+	}
+	return in.Commit(ctx)
 }

@@ -56,7 +56,7 @@ func (s *Service) registerDrill(ctx context.Context, r *drill.Report) (*registry
 	if err != nil {
 		return nil, err
 	}
-	if s.ledger.CountsPasses() || len(r.Trials) > drill.MaxTrials {
+	if s.ledger.CountsPasses() || r.By != drill.System || len(r.Trials) > drill.MaxTrials {
 		r = r.Summarised()
 	}
 	raw, err := r.Sign(now.VKey, func(position uint64, statement []byte) (string, error) {

@@ -197,7 +197,7 @@ type Session struct {
 // counts as lost before that. secret is that of any split; nil gives up the repositories whose passwords are not here.
 func (s *Service) Recover(ctx context.Context, secret *identity.Secret, without []string, tell func(phase string, done, total uint64) error) (*nodepb.RecoveryReport, error) {
 	if !s.recoverMu.TryLock() {
-		return nil, fmt.Errorf("a recovery is running: %w", rpc.ErrState)
+		return nil, fmt.Errorf("a recovery is running, or carriers are being read: %w", rpc.ErrState)
 	}
 	defer s.recoverMu.Unlock()
 	report, err := s.bringBack(ctx, secret, without, func(phase string, done, total uint64) error {

@@ -97,7 +97,7 @@ type Service struct {
 	handouts   handoutStore
 	splitting  sync.Mutex   // held by a split among accounts, and while a successor of the CA takes over
 	recoverMu  sync.Mutex   // held by a recovery
-	finishing  sync.RWMutex // held while a repository's recovery ends, and for reading while a carrier's file is stored
+	finishing  sync.RWMutex // held while a repository's recovery ends, and for reading while a carrier's file is committed
 	drilling   sync.Mutex   // held by a drill
 
 	takeoverErr atomic.Pointer[error] // of the last attempt
