@@ -89,8 +89,12 @@ func (v drillView) text(w io.Writer) {
 	}
 	fmt.Fprintf(w, "drill %s\n%s\n", v.ID, lead)
 	for _, t := range v.Report.Trials {
-		if t.Repository == "" {
+		switch {
+		case t.Repository != "":
+		case v.Report.Kind == drill.Copies && !v.Report.Whole && t.Result == drill.Back:
 			t.Repository = fmt.Sprint(t.Records, " repositories")
+		default:
+			t.Repository = "summed up"
 		}
 		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", t.Result, t.Repository, t.Holder, t.Record, term.Safe(strings.TrimSpace(string(t.Cause)+" "+t.Detail)))
 		if t.DestroyedItems > 0 {
@@ -163,7 +167,8 @@ func drillListCommand(a *cli.App) *cobra.Command {
 					fmt.Fprintf(w, "%s\t%s\t\t%s\t\n", d.ID, d.Registered, state)
 					continue
 				}
-				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\n", d.ID, d.Registered, d.Report.Kind, d.Result, len(d.Report.Trials))
+				trials := d.Report.Count(drill.Back) + d.Report.Count(drill.Failed) + d.Report.Count(drill.NotRun)
+				fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%d\n", d.ID, d.Registered, d.Report.Kind, d.Result, trials)
 			}
 		})
 	})
