@@ -287,7 +287,7 @@ func (r *reading) takeSheets(c *catalogue, sheets []Sheet) {
 	}
 	for i, s := range sheets {
 		if best == 0 || rank(i) < best {
-			if s.Hidden && len(layouts[i].Entries) == 0 { // lists to choose from
+			if s.Hidden && layouts[i].Len() == 0 { // lists to choose from
 				continue
 			}
 			c.others = append(c.others, Sheet{Name: s.Name, Hidden: s.Hidden})
