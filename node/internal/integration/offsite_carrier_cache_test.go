@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/nodepb"
@@ -43,9 +44,18 @@ func TestCarrierReportsAreOpenedOnce(t *testing.T) {
 	list := func() { allCarriers(t, c) }
 	afterReport, again := allocations(list), allocations(list)
 
-	c.Offsite.ForgetCarriers()
+	rec, err := c.Ledger.State().RecordBySeq(0)
+	must(t, err)
+	p := c.Block(t, rec.GetNumber())
+	_, err = purge.Server{Service: c.Purge}.Approve(c.Caller(t, "deputy", identity.Registrar), &nodepb.ApprovePurgeRequest{Number: p.GetNumber(), Id: p.GetId()})
+	must(t, err)
+	for _, j := range c.Purge.Jobs() { // a purge drops them, since their faults may name the record's files
+		_, err := j.Run(t.Context())
+		must(t, err)
+	}
+
 	if anew := allocations(list); afterReport > anew/2 || again > anew/4 {
-		t.Errorf("%d allocations after a report, then %d, and %d to open all reports", afterReport, again, anew)
+		t.Errorf("%d allocations after a report, then %d, and %d to open all reports after a purge", afterReport, again, anew)
 	}
 }
 
