@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/url"
 
 	"dengbei/node/nodepb"
 	"dengbei/node/staff"
@@ -28,7 +29,7 @@ func (c *county) escrow(ctx context.Context) error {
 	return err
 }
 
-// showFirstItem destroys the county, begins its recovery over a slow line, and returns when the oldest item is found and its page is drawn.
+// showFirstItem destroys the county, begins its recovery over a slow line, and returns when the oldest item is found and shown in the console.
 // The newest records are indexed first, so that item waits for the whole catalogue.
 func (c *county) showFirstItem(ctx context.Context) error {
 	c.Link.Slow(c.mbit * 1_000_000 / 8)
@@ -61,20 +62,11 @@ func (c *county) showFirstItem(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return c.view(ctx, it.GetId())
-}
 
-// view makes the calls of the console's page of an item.
-func (c *county) view(ctx context.Context, id string) error {
-	it, err := c.Registrar.Items.Show(ctx, &nodepb.ShowItemRequest{Id: id})
-	if err != nil || len(it.GetFiles()) == 0 {
-		return errors.Join(err, fmt.Errorf("item %s has no file to show", id))
+	if err := c.expectPage(ctx, "items?text="+url.QueryEscape(it.GetCode()), it.GetTitle()); err != nil {
+		return err
 	}
-	page, err := c.Registrar.Viewer.RecordPage(ctx, &nodepb.RecordPageRequest{Number: it.GetRecord(), Path: it.GetFiles()[0].GetPath(), Item: id})
-	if err != nil || len(page.GetJpeg()) == 0 {
-		return errors.Join(err, fmt.Errorf("no page of item %s: %s", id, page.GetDetail()))
-	}
-	return nil
+	return c.expectPage(ctx, "items/"+it.GetId(), "data:image/jpeg;base64,")
 }
 
 // recover fails unless every record is back as it was certified.
