@@ -197,17 +197,23 @@ func TestCarriers(t *testing.T) {
 	}
 	restoreWithoutUs(t, n, c, all...)
 
-	// What a centre has lost comes back from the discs.
-	gone := packs(t, n, c, c.Code)
-	for _, p := range gone {
-		if err := os.Remove(p.path); err != nil {
-			t.Fatal(err)
+	// What a centre has lost comes back from the discs, or from a drive with the repository's folder as a holder has it.
+	own, drive := repositories(t, n, c, c.Code)[0].Path, t.TempDir()
+	if err := os.CopyFS(filepath.Join(drive, "held", filepath.Base(own)), os.DirFS(own)); err != nil {
+		t.Fatal(err)
+	}
+	for _, media := range [][]string{all, {drive}} {
+		gone := packs(t, n, c, c.Code)
+		for _, p := range gone {
+			if err := os.Remove(p.path); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	if err := n.CLI(t.Context(), nil, append([]string{"carrier", "recover", "--config", c.File}, all...)...); err != nil {
-		t.Error(err)
-	}
-	if back := packs(t, n, c, c.Code); len(back) != len(gone) {
-		t.Errorf("%d of %d packs came back from the discs", len(back), len(gone))
+		if err := n.CLI(t.Context(), nil, append([]string{"carrier", "recover", "--config", c.File}, media...)...); err != nil {
+			t.Error(err)
+		}
+		if back := packs(t, n, c, c.Code); len(back) != len(gone) {
+			t.Errorf("%d of %d packs came back from %q", len(back), len(gone), media)
+		}
 	}
 }
