@@ -162,7 +162,7 @@ func (s *prefetcher) fetch(ctx context.Context, id string, files map[string]mani
 	}
 	_, err = replication.Gather(ctx, replication.GatherConfig{
 		Repository: id, Files: slices.Collect(maps.Values(files)), Sources: sources, Store: store, Streams: 2 * len(sources), Logger: svc.log,
-		OnBytes: svc.repos.Requested.Arrived,
+		OnBytes: svc.repos.Early.Requested.Arrived,
 		OnFile: func(source string, f manifest.File) {
 			svc.repos.Healer.Note(ctx, storage.Healed{Repository: id, File: f.Name, Source: source})
 		},

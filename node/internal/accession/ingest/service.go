@@ -48,7 +48,7 @@ type Service struct {
 
 	noteReceipt func(submission, registrant string)
 	admission   *Admission
-	uploads     storage.Precedence // of the units alone: that of the repositories also counts the snapshots of an import
+	uploads     job.Precedence // of the units alone: that of the repositories also counts the snapshots of an import
 	titles      memo[string]
 	items       memo[uint64]
 }

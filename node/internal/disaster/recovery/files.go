@@ -252,7 +252,7 @@ func (r *Session) gather(ctx context.Context, store replication.Store, repo *reg
 			Repository: repo.GetId(), Files: files, Priority: priority, Sources: sources, Store: store, Streams: 2 * len(sources), Logger: r.service.log,
 			OnFile: func(string, manifest.File) { progress <- struct{}{} },
 			Flow: func(ctx context.Context, _ string, _ int) error {
-				return r.service.repos.Requested.WaitQuiet(ctx, readerGap)
+				return r.service.repos.Early.Requested.WaitQuiet(ctx, readerGap)
 			},
 		})
 		r.count(report)

@@ -217,7 +217,7 @@ func (h *healer) fetch(ctx context.Context, repository string, f manifest.File, 
 	if len(sources) > 0 {
 		_, err = replication.Gather(ctx, replication.GatherConfig{
 			Repository: repository, Files: []manifest.File{f}, Sources: sources, Store: store, Logger: h.log,
-			OnFile: func(source string, _ manifest.File) { from = source }, OnBytes: h.repos.Requested.Arrived,
+			OnFile: func(source string, _ manifest.File) { from = source }, OnBytes: h.repos.Early.Requested.Arrived,
 		})
 		var gap *replication.IncompleteError
 		if errors.As(err, &gap) {

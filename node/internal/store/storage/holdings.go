@@ -480,6 +480,17 @@ func (h *Holdings) DialAll(ctx context.Context, servers []string) (sources []rep
 	return sources, away
 }
 
+// dialCustodians returns the centres that may have files of a repository and can be reached.
+func (h *Holdings) dialCustodians(ctx context.Context, id string) ([]replication.Source, error) {
+	r, err := h.ledger.State().Repository(id)
+	if err != nil {
+		return nil, err
+	}
+	_, all, err := h.Custodians(r)
+	sources, _ := h.DialAll(ctx, all)
+	return sources, err
+}
+
 // Receipt returns this centre's newest one for a repository, nil if it has given none.
 func (h *Holdings) Receipt(id string) (*registrypb.Receipt, error) {
 	receipts, err := h.ledger.State().Receipts(id)

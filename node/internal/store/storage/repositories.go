@@ -25,6 +25,8 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/incident"
+	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/earlyread"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/keyring"
@@ -34,6 +36,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
+	"dengbei/replication"
 	"dengbei/replication/manifest"
 )
 
@@ -49,7 +52,7 @@ type Repositories struct {
 	Healer    Healer
 	log       *slog.Logger
 	incidents *incident.Reporter
-	Urgent    Precedence // backups and restores are under way
+	Urgent    job.Precedence // backups and restores are under way
 	// unanswered is a rewrite that was proposed, and may still be committed.
 	unanswered atomic.Pointer[registrypb.Command]
 	orders     orderNotes
@@ -58,11 +61,9 @@ type Repositories struct {
 	registered registry.Memo[[]*registrypb.Repository]
 
 	// Of reading during a recovery.
-	Requested   Precedence  // bytes are being fetched for a reader
+	Early       earlyread.Line
 	IndexesBack atomic.Bool // the recovery has fetched the indexes of all repositories, and is fetching their packs
 	holdings    *Holdings
-	ranges      rangeCache
-	lastSource  atomic.Pointer[string] // server ID of the holder that gave the last range
 
 	lost          registry.Memo[map[string]bool] // by repository
 	damageVersion atomic.Uint64
@@ -199,7 +200,7 @@ func (k *Repositories) Forget(id string) {
 	defer k.mu.Unlock()
 	k.open.forget(id)
 	k.early.forget(id)
-	k.ranges.clear()
+	k.Early.Forget()
 }
 
 // CloseIdle lets the indexes of the repositories that nobody uses leave memory.
@@ -454,7 +455,8 @@ func (k *Repositories) openRegistered(ctx context.Context, id, class string, ear
 	lost := k.refill(ctx, id, files, set.Without(slices.Collect(maps.Keys(k.lostFiles(id)))))
 	read := files
 	if early {
-		read = &earlyFiles{Files: files, id: id, set: set, repos: k}
+		holders := func(ctx context.Context) ([]replication.Source, error) { return k.holdings.dialCustodians(ctx, id) }
+		read = &earlyread.Files{Files: files, Repository: id, Set: set, Holders: holders, Line: &k.Early, Log: k.log}
 	}
 	tracked := track(k.healing(id, read))
 	repo, err := repository.Open(ctx, tracked, strings.TrimSpace(string(b)), repository.Options{ReadHeaders: lost, CacheDir: datadir.TablesDir(k.cfg)})

@@ -1,4 +1,5 @@
-package storage
+// Package earlyread reads from a repository that is being recovered, ahead of the recovery.
+package earlyread
 
 import (
 	"cmp"
@@ -6,11 +7,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dengbei/chunkstore"
+	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/replication"
 	"dengbei/replication/manifest"
@@ -18,79 +22,86 @@ import (
 )
 
 const (
-	// earlyBlockBytes rounds a range, so that neighbouring blobs, such as the directories of a record, share a round trip.
-	earlyBlockBytes = 64 << 10
+	// blockBytes rounds a range, so that neighbouring blobs, such as the directories of a record, share a round trip.
+	blockBytes = 64 << 10
 
 	// maxCachedRangeBytes bounds the cache. An item's list and files are read several times for one page.
 	maxCachedRangeBytes = 32 << 20
 
-	// earlyStall is how long a holder may be silent before the next one is asked.
-	earlyStall = 30 * time.Second
+	// stall is how long a holder may be silent before the next one is asked.
+	stall = 30 * time.Second
 )
 
-// earlyFiles are the files of a repository that is being recovered. A range of a pack that is not back yet is read from a holder, and not
+// Line is what the readers of a centre share. Its zero value is ready.
+type Line struct {
+	Requested job.Precedence // bytes are being fetched for a reader
+
+	ranges     rangeCache
+	lastSource atomic.Pointer[string] // server ID of the holder that gave the last range
+}
+
+// Forget empties the cache of ranges.
+func (l *Line) Forget() { l.ranges.clear() }
+
+// Files are the files of a repository that is being recovered. A range of a pack that is not back yet is read from a holder, and not
 // stored: a whole pack would take a slow line many seconds. The repository authenticates each blob, and has the pack healed if one is wrong.
-type earlyFiles struct {
+type Files struct {
 	volumes.Files
-	id    string
-	set   manifest.Set
-	repos *Repositories
+	Repository string
+	Set        manifest.Set
+	Holders    func(context.Context) ([]replication.Source, error)
+	Line       *Line
+	Log        *slog.Logger
 }
 
 // ReadRange implements [repository.Files]. If no holder gives the range it returns the local error, and the healer finds out why.
-func (f *earlyFiles) ReadRange(ctx context.Context, name chunkstore.Name, offset int64, buf []byte) error {
+func (f *Files) ReadRange(ctx context.Context, name chunkstore.Name, offset int64, buf []byte) error {
 	absent := f.Files.ReadRange(ctx, name, offset, buf)
 	if name.Kind != chunkstore.Pack || !errors.Is(absent, fs.ErrNotExist) {
 		return absent
 	}
-	pack, registered := f.set.File(name.String())
+	pack, registered := f.Set.File(name.String())
 	end := offset + int64(len(buf))
 	if !registered || end > pack.SizeBytes {
 		return absent
 	}
-	if f.repos.ranges.read(name, offset, buf) {
+	if f.Line.ranges.read(name, offset, buf) {
 		return nil
 	}
 
-	from := offset - offset%earlyBlockBytes
-	to := min(end+earlyBlockBytes-1-(end-1)%earlyBlockBytes, pack.SizeBytes)
+	from := offset - offset%blockBytes
+	to := min(end+blockBytes-1-(end-1)%blockBytes, pack.SizeBytes)
 	r := packRange{pack: name, offset: from, data: make([]byte, to-from)}
 	if !f.fetch(ctx, r) {
 		return cmp.Or(ctx.Err(), absent)
 	}
-	f.repos.ranges.add(r)
+	f.Line.ranges.add(r)
 	copy(buf, r.data[offset-from:])
 	return nil
 }
 
 // fetch fills r from the first holder that has it.
-func (f *earlyFiles) fetch(ctx context.Context, r packRange) bool {
-	k := f.repos
-	repository, err := k.ledger.State().Repository(f.id)
+func (f *Files) fetch(ctx context.Context, r packRange) bool {
+	sources, err := f.Holders(ctx)
 	if err != nil {
 		return false
 	}
-	_, holders, err := k.holdings.Custodians(repository)
-	if err != nil {
-		return false
-	}
-	sources, _ := k.holdings.DialAll(ctx, holders)
 
 	// A silent holder must not delay every read.
-	if last := k.lastSource.Load(); last != nil {
+	if last := f.Line.lastSource.Load(); last != nil {
 		if i := slices.IndexFunc(sources, func(s replication.Source) bool { return s.ServerID == *last }); i > 0 {
 			sources[0], sources[i] = sources[i], sources[0]
 		}
 	}
 
-	defer k.Requested.Begin()()
+	defer f.Line.Requested.Begin()()
 	for _, source := range sources {
-		err := fetchRange(ctx, source.Client, f.id, r)
+		err := fetchRange(ctx, source.Client, f.Repository, r)
 		if err == nil {
-			k.lastSource.Store(&source.ServerID)
+			f.Line.lastSource.Store(&source.ServerID)
 			return true
 		}
-		k.log.Debug("a holder does not give a range", "peer", source.ServerID, "file", r.pack.String(), "err", err)
+		f.Log.Debug("a holder does not give a range", "peer", source.ServerID, "file", r.pack.String(), "err", err)
 	}
 	return false
 }
@@ -99,7 +110,7 @@ func (f *earlyFiles) fetch(ctx context.Context, r packRange) bool {
 func fetchRange(ctx context.Context, holder replicationpb.TransferClient, repository string, r packRange) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	watchdog := time.AfterFunc(earlyStall, cancel)
+	watchdog := time.AfterFunc(stall, cancel)
 	defer watchdog.Stop()
 
 	stream, err := holder.Fetch(ctx, &replicationpb.FetchRequest{Repository: repository, Files: []*replicationpb.FileRange{
@@ -109,7 +120,7 @@ func fetchRange(ctx context.Context, holder replicationpb.TransferClient, reposi
 		return err
 	}
 
-	for filled := 0; filled < len(r.data); watchdog.Reset(earlyStall) {
+	for filled := 0; filled < len(r.data); watchdog.Reset(stall) {
 		reply, err := stream.Recv()
 		if err != nil {
 			return err
@@ -152,9 +163,9 @@ func (c *rangeCache) read(pack chunkstore.Name, offset int64, buf []byte) bool {
 func (c *rangeCache) add(r packRange) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.ranges, c.sizeBytes = append(c.ranges, r), c.sizeBytes+max(len(r.data), earlyBlockBytes)
+	c.ranges, c.sizeBytes = append(c.ranges, r), c.sizeBytes+max(len(r.data), blockBytes)
 	for c.sizeBytes > maxCachedRangeBytes {
-		c.sizeBytes -= max(len(c.ranges[0].data), earlyBlockBytes)
+		c.sizeBytes -= max(len(c.ranges[0].data), blockBytes)
 		c.ranges = slices.Delete(c.ranges, 0, 1)
 	}
 }

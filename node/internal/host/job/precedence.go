@@ -1,11 +1,9 @@
-package storage
+package job
 
 import (
 	"context"
 	"sync"
 	"time"
-
-	"dengbei/node/internal/host/job"
 )
 
 // Precedence lets work that people wait for go before work that can wait.
@@ -96,7 +94,7 @@ const turn = yield / 2
 func (p *Precedence) WaitQuiet(ctx context.Context, gap time.Duration) error {
 	deadline := time.Now().Add(yield)
 	for ctx.Err() == nil && p.busyWithin(gap) && !p.hasTurn(deadline) {
-		job.Sleep(ctx, gap/10)
+		Sleep(ctx, gap/10)
 	}
 	return ctx.Err()
 }
