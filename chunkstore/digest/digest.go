@@ -164,12 +164,12 @@ func (d *Digest) UnmarshalText(b []byte) error {
 // Pair hashes one stream with both algorithms in one pass. The zero Pair is not usable; see [NewPair].
 type Pair struct {
 	sha     hash.Hash
-	sm      background
+	sm      *background // a pointer keeps Pair comparable
 	skipSM3 bool
 }
 
 // NewPair returns an empty Pair.
-func NewPair() *Pair { return &Pair{sha: SHA256.New(), sm: background{hash: SM3.New()}} }
+func NewPair() *Pair { return &Pair{sha: SHA256.New(), sm: &background{hash: SM3.New()}} }
 
 // SkipSM3 is for a caller that checks the SM3 in another pass: [Pair.Sums] returns a zero one. It is no part of the marshalled state.
 func (p *Pair) SkipSM3() { p.skipSM3 = true }
