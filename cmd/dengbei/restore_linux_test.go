@@ -16,6 +16,14 @@ import (
 	"dengbei/cmd/dengbei/internal/clitest"
 )
 
+// byteCounter counts bytes before they reach the unit: a restore may end before its last connection does.
+type byteCounter struct{ total *atomic.Int64 }
+
+func (c byteCounter) Write(b []byte) (int, error) {
+	c.total.Add(int64(len(b)))
+	return len(b), nil
+}
+
 // shortLine is a way to the centre on which every connection breaks once so many bytes have come from there.
 func shortLine(t *testing.T, to string, lasts int64) (address string, carried *atomic.Int64) {
 	t.Helper()
@@ -37,8 +45,7 @@ func shortLine(t *testing.T, to string, lasts int64) (address string, carried *a
 				continue
 			}
 			open.Go(func() {
-				n, _ := io.CopyN(unit, centre, lasts)
-				carried.Add(n)
+				_, _ = io.CopyN(io.MultiWriter(byteCounter{carried}, unit), centre, lasts)
 				centre.Close()
 				unit.Close()
 			})
