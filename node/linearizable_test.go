@@ -729,6 +729,24 @@ func TestLeaderReadsWaitForWhatItsPredecessorsRegistered(t *testing.T) {
 	}
 }
 
+// A follower names its leader until the election. A new machine that replaces that leader must not be told that the follower is unreachable.
+func TestFollowerOfADeadLeaderSaysThatThereIsNone(t *testing.T) {
+	t.Parallel()
+	c := newTestNetwork(t, 2, calm)
+	w := &clients{c: c, began: time.Now()}
+	w.found()
+	leader := c.awaitLeader()
+	at := slices.IndexFunc(c.voters, func(v *voter) bool { return v.id == leader.serverID })
+	follower := c.voters[1-at].now()
+	c.until("a read at the follower", func() bool { return follower.ledger.Await(t.Context(), nodepb.ReadLevel_LINEARIZABLE) == nil })
+
+	c.voters[at].kill()
+	err := follower.ledger.Await(t.Context(), nodepb.ReadLevel_LINEARIZABLE)
+	if reason := rpc.ReasonOf(err); reason != "NO_LEADER" {
+		t.Errorf("Await = %v, with the reason %q; want NO_LEADER", err, reason)
+	}
+}
+
 // A voter's word counts only if it was asked for after the read came. A leader that nobody reaches is deposed; when it hears again, it gets
 // what the voters said before.
 func TestReadsCountNoOldWordOfTheVoters(t *testing.T) {

@@ -421,6 +421,9 @@ func (l *Ledger) ReadIndex(ctx context.Context) (uint64, error) {
 		return 0, fmt.Errorf("%w: %w", rpc.ErrNoLeader, err)
 	}
 	reply, err := client.ReadIndex(ctx, &nodepb.ReadIndexRequest{})
+	if err != nil && rpc.Reason(err) == "" { // without a reason, the caller would take this node for unreachable
+		return 0, fmt.Errorf("%s led and does not answer: %w: %w", leader, rpc.ErrNoLeader, err)
+	}
 	if err != nil {
 		return 0, fmt.Errorf("leader %s: %w", leader, err)
 	}
