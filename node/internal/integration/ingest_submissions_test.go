@@ -203,9 +203,17 @@ func TestReportIsLongerThanAMessage(t *testing.T) {
 	c := newTestCentre(t)
 	id := c.Received(t, "content")
 	report := bytes.Repeat([]byte("0123456789"), rpc.MaxMessageBytes/8)
-	if _, err := c.Quarantine.PutReport(id, report); err != nil {
+	sum, err := c.Quarantine.PutReport(id, report)
+	if err != nil {
 		t.Fatal(err)
 	}
+	if err := c.Pipeline.SetState(id, func(s *intake.State) error {
+		s.Phase, s.Report = intake.Inspected, sum
+		return nil
+	}); err != nil {
+		t.Fatal(err)
+	}
+
 	got := &reports{ctx: c.Caller(t, "registrar", identity.Registrar)}
 	if err := (ingest.SubmissionsServer{Service: c.Ingest}).Report(&nodepb.ShowSubmissionRequest{Id: id.Hex()}, got); err != nil {
 		t.Fatal(err)
@@ -256,6 +264,9 @@ func TestDamagedReportIsNotShown(t *testing.T) {
 	}
 	if got, err := show(c.Accepted(t, "two")); !errors.Is(err, rpc.ErrState) {
 		t.Errorf("report of a waiting submission = %s, %v; want ErrState", got, err)
+	}
+	if got, err := show(c.Received(t, "three")); !errors.Is(err, rpc.ErrNotFound) {
+		t.Errorf("report of a submission whose inspection has not ended = %s, %v; want ErrNotFound", got, err)
 	}
 }
 

@@ -421,7 +421,7 @@ func (s SubmissionsServer) Report(req *nodepb.ShowSubmissionRequest, stream node
 	if err != nil {
 		return err
 	}
-	b, err := s.checkedReport(stream.Context(), id)
+	b, err := s.checkedReport(stream.Context(), id, v)
 	if err != nil {
 		return err
 	}
@@ -434,10 +434,15 @@ func (s SubmissionsServer) Report(req *nodepb.ShowSubmissionRequest, stream node
 }
 
 // checkedReport returns the report that a submission's state names. In place of a damaged or missing one it takes that of the backup.
-func (s *Service) checkedReport(ctx context.Context, id digest.Digest) ([]byte, error) {
+func (s *Service) checkedReport(ctx context.Context, id digest.Digest, v *nodepb.Submission) ([]byte, error) {
 	if err := s.NotBlocked(id); err != nil {
 		return nil, err
 	}
+	// A report is stored before the state that names it. Until then its secrecy questions restrict nobody, and cannot be answered.
+	if v.GetState() == recordinfo.PhaseName(intake.Received) {
+		return s.RegisteredReport(ctx, id)
+	}
+
 	b, err := s.quarantine.Report(id)
 	if storage.IsNotExist(err) {
 		return s.RegisteredReport(ctx, id)
