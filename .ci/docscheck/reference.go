@@ -28,6 +28,7 @@ func (p programs) reference(write bool) (findings []string, err error) {
 	}
 	for _, page := range []struct{ name, text string }{
 		{"commands.md", commands},
+		{"alarm-kinds.md", alarmsPage()},
 		{"configuration.md", "# Configuration\n\nEvery key of a node's configuration with its default, as `dengbei config doc` prints it. " +
 			"After a change, run\n`dengbei config check` and restart the node.\n\n```yaml\n" + config + "```\n"},
 		{"rights.md", "# Rights\n\nThe output of `dengbei account rights`. Each method further restricts callers to their own centre or unit, " +

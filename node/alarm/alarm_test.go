@@ -85,12 +85,10 @@ func TestWhatIsHeldOrLogged(t *testing.T) {
 	}
 }
 
-func TestEveryKindIsDocumented(t *testing.T) {
-	page, err := os.ReadFile("../../docs/reference/alarm-kinds.md")
+func TestEveryKindHasItsTexts(t *testing.T) {
 	for _, k := range Kinds() {
-		row := fmt.Sprintf("| `%s` | %s | %s | %s |", k, k.Severity(), k.Subject(), k.What("en"))
-		if !strings.Contains(string(page), row) || strings.HasSuffix(k.Advice("en"), ".advice") {
-			t.Errorf("no advice, or no row (%v):\n%s", err, row)
+		if k.What("en") == string(k) || strings.HasSuffix(k.Advice("en"), ".advice") {
+			t.Errorf("%s has no name or no advice", k)
 		}
 	}
 }
