@@ -9,7 +9,7 @@ import (
 	"testing"
 )
 
-// docs/reference/go-packages.md has a row for each public package, and for no other.
+// docs/reference/go-packages.md lists each public package, and no other.
 func TestEveryPublicPackageIsDescribed(t *testing.T) {
 	page, err := os.ReadFile(filepath.Join(root(t), "docs", "reference", "go-packages.md"))
 	if err != nil {
@@ -18,15 +18,17 @@ func TestEveryPublicPackageIsDescribed(t *testing.T) {
 	_, section, _ := strings.Cut(string(page), "\n## Public packages\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	rows := map[string]bool{}
-	for _, m := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\| [^|]").FindAllStringSubmatch(section, -1) {
-		rows[m[1]] = true
+	for _, row := range regexp.MustCompile(`(?m)^\|.*`).FindAllString(section, -1) {
+		for _, m := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(row, -1) {
+			rows[m[1]] = true
+		}
 	}
 	for _, p := range packages(t) {
 		if len(p.GoFiles) == 0 || slices.Contains(strings.Split(p.name(), "/"), "internal") {
 			continue
 		}
 		if !rows[p.name()] {
-			t.Errorf("package %s has no row under Public packages in docs/reference/go-packages.md: add one, or move it under internal", p.name())
+			t.Errorf("package %s is not under Public packages in docs/reference/go-packages.md: add it, or move it under internal", p.name())
 		}
 		delete(rows, p.name())
 	}

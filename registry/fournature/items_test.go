@@ -210,8 +210,8 @@ func TestStandardsPageListsEveryItem(t *testing.T) {
 		t.Fatal(err)
 	}
 	rows := map[string]string{}
-	for _, m := range regexp.MustCompile(`(?m)^\| ([1-4X]-[0-9]+[a-d]?) \| [^|]+ \| ([^|]+) \| ([^|]+) \|$`).FindAllStringSubmatch(string(page), -1) {
-		rows[m[1]] = m[2] + " " + m[3]
+	for _, m := range regexp.MustCompile(`(?m)^\| ([1-4X]-[0-9]+[a-d]?) \| [^|]+ \| ([^|]+) \|$`).FindAllStringSubmatch(string(page), -1) {
+		rows[m[1]] = m[2]
 	}
 	var readers []byte
 	sources, _ := filepath.Glob("../delivery/*.go")
@@ -223,20 +223,18 @@ func TestStandardsPageListsEveryItem(t *testing.T) {
 		readers = append(readers, b...)
 	}
 	for _, item := range Items() {
-		want := cmp.Or(map[input]string{
-			needStore: "`Stored.Reading` `TestStoredRecord`", needMedium: "`CarrierReading` `TestDeliveryOnCarriers`",
-		}[item.needs], "– –")
-		if item.needs == needForm { // that test wants examples for each of them
+		want := cmp.Or(map[input]string{needStore: "`Stored.Reading`", needMedium: "`CarrierReading`"}[item.needs], "–")
+		if item.needs == needForm {
 			reader, _, _ := strings.Cut(strings.TrimPrefix(rows[item.ID], "`"), "`")
 			if !bytes.Contains(readers, []byte(") "+reader+"(")) {
 				t.Errorf("item %s: registry/delivery has no method %q", item.ID, reader)
 			}
-			want = "`" + reader + "` `TestEveryItemOfAFormPassesAndFails`"
+			want = "`" + reader + "`"
 		} else if item.check != nil {
 			name := runtime.FuncForPC(reflect.ValueOf(item.check).Pointer()).Name()
-			want = "`" + name[strings.LastIndexByte(name, '.')+1:] + "` `TestEveryItemPassesAndFails`"
+			want = "`" + name[strings.LastIndexByte(name, '.')+1:] + "`"
 		}
-		if rows[item.ID] != want || item.Kind == Automatic && want == "– –" {
+		if rows[item.ID] != want || item.Kind == Automatic && want == "–" {
 			t.Errorf("item %s: the page has %q; want %q", item.ID, rows[item.ID], want)
 		}
 		delete(rows, item.ID)
