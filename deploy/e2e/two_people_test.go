@@ -274,7 +274,7 @@ func (s *smallCounty) dispose(t *testing.T) {
 	s.shot("guard-agree").press("[name=telephoned]").click("#job .main").sees("已办结")
 	destroy().sees("已办结")
 	s.reload(c, stays, about("disposals/show", id), `[...document.querySelectorAll("tr")].some(r => /长沙市[^]*已销毁/.test(r.innerText))`)
-	s.shot("disposed")
+	s.shot("disposed").sees("销毁令已签发")
 	s.as(c, stays, about("disposals/print", id)).sees("销毁证明").sees("张敏").sees("李强")
 	s.shot("disposal-papers")
 	s.as(c, stays, "records/"+s.destroyed).sees("已销毁")

@@ -35,6 +35,7 @@ func TestPagesOfferOnlyWhatLeadsSomewhere(t *testing.T) {
 	}{
 		{"item", item(""), "view?path=a.txt", `id="closed"`},
 		{"item", item("trade-secret"), "to its unit alone", "view?path"},
+		{"item", itemPage{Is: &nodepb.Item{Opening: "OPEN", Correctable: true}}, "later opinion from a transfer", `id="closed"`},
 		{"files", &fileList{FileListReply: files, Viewer: "view", Number: formRecord}, `id="request"`, "view?path"},
 		{"use", usePage{Use: waiting, Refuses: true}, "zhao", `value="approve"`},
 		{"use", usePage{Use: waiting, Refuses: true, Approves: true}, "文书", `id="download"`},

@@ -46,7 +46,7 @@ func newRenderer() *renderer {
 
 func (r *renderer) functions() template.FuncMap {
 	return template.FuncMap{
-		"safe": certificate.Printable, "size": size, "time": moment, "join": strings.Join, "lines": lines,
+		"safe": certificate.Printable, "size": size, "time": moment, "join": strings.Join, "upper": strings.ToUpper, "lines": lines,
 		"commands": commands, "tenths": tenths, "table": r.table, "again": r.again, "collectable": collectable, "reasonIn": reasonIn,
 
 		"t":      func(key string, values ...any) string { return r.v.l.text(key, values...) },

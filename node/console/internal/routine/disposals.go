@@ -36,6 +36,9 @@ func (r *Request) disposalState(d *nodepb.Disposal) Cell {
 	if d.GetState() == "approved" {
 		c.Note = r.Text("disposal.not_before", moment(d.GetReleasableAtMillis()))
 	}
+	if d.GetState() == "done" && d.GetDestroyed()+d.GetDestroyedItems() > 0 { // holders and carriers may still have the content
+		c.Text = r.Text("disposal.ordered")
+	}
 	return c
 }
 

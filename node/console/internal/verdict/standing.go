@@ -20,7 +20,7 @@ type Standing struct {
 func StandingOf(c Words, x *nodepb.CopyStanding) Standing {
 	s := Standing{Name: cmp.Or(x.GetName(), c.Centre(x.GetCentre())), Badge: c.Text("standing.counts"), Mood: "good"}
 	if x.GetKind() == "set" {
-		s.Name = c.Text("offline.named", x.GetName())
+		s.Name = c.Text("offline.named", strings.ToUpper(x.GetName()))
 	}
 	if code := x.GetObstacle(); code != "" {
 		s.Badge, s.Mood = c.Text("standing.not"), "bad"

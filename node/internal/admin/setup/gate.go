@@ -149,5 +149,7 @@ func (g *gate) guard(pages http.Handler) http.Handler {
 // refuse gives one answer to a missing, wrong, used or expired token, whether or not a set-up is under way.
 func refuse(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Cache-Control", "no-store")
-	http.Error(w, "此地址无效或已过期。\nThis address is not valid, or has expired.", http.StatusNotFound)
+	http.Error(w, "此地址无效或已过期。设置尚未完成的，请系统管理员按使用手册的“安装”一章重新生成地址。\n"+
+		"This address is not valid, or has expired. For an unfinished set-up, the operator gets a new one as the handbook says under Install.",
+		http.StatusNotFound)
 }
