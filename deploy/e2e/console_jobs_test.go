@@ -292,6 +292,7 @@ func (s *shift) unitJobs(t *testing.T) {
 	if u := unit(id); u.GetUntilMillis() == 0 || !slices.Equal(u.GetSuccessors(), []string{own}) {
 		t.Errorf("the unit is %v", u)
 	}
+	s.visit(registrar, about("units/show", id)).sees("不能再移交档案")
 	s.byTwo(registrar, about("units/assign", id))
 	s.byTwo(registrar, about("units/secrets", id))
 	s.as(identity.Registrant, "records/"+s.shown(t, submission).GetRecord().GetNumber()).sees("含商业秘密")

@@ -167,7 +167,9 @@ func showUnit(r *Request) error {
 	if r.May("Browsers/List") && u.GetAuthority() == r.Me.GetCode() {
 		s.Actions = slices.Insert(s.Actions, 0, Link{Text: r.Text("menu.browsers"), Href: "browsers?" + url.Values{"unit": {u.GetId()}}.Encode()})
 	}
-	if e.GetRegistrant() {
+	if u.GetUntilMillis() != 0 {
+		s.Text[0] = r.Text("unit.has_ended")
+	} else if e.GetRegistrant() {
 		s.Text[0] = r.Text("unit.has_credential")
 	}
 
