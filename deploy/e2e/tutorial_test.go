@@ -18,17 +18,14 @@ import (
 	"dengbei/node/launch"
 )
 
-// TestTutorial runs the shell blocks of docs/operations/rehearsal.md in one shell, as a reader would. Only the ports differ.
+// TestTutorial runs docs/examples/rehearsal.sh. Only the ports differ.
 func TestTutorial(t *testing.T) {
 	t.Parallel()
 	if os.Getenv(network.EnvRun) != "1" {
 		t.Skipf("starts three nodes: set %s=1 to run it", network.EnvRun)
 	}
 	needs(t, "bash")
-	var script string
-	for _, block := range regexp.MustCompile("(?s)```sh\n(.*?)```").FindAllStringSubmatch(textOf(t, "../../docs/operations/rehearsal.md"), -1) {
-		script += block[1]
-	}
+	script := textOf(t, "../../docs/examples/rehearsal.sh")
 	script = regexp.MustCompile(`\b74\d\d\b`).ReplaceAllStringFunc(script, func(string) string {
 		ports, err := launch.FreePorts(1)
 		must(t, err)
@@ -37,8 +34,8 @@ func TestTutorial(t *testing.T) {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
 	defer cancel()
-	// The trap stops the nodes when a command fails. The process group does so on a timeout.
-	cmd := exec.CommandContext(ctx, "bash", "-exc", "trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT\n"+script)
+	// The script's trap stops the nodes when a command fails. The process group does so on a timeout.
+	cmd := exec.CommandContext(ctx, "bash", "-xc", script)
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	cmd.Dir = t.TempDir()
