@@ -135,3 +135,24 @@ func TestRecoveryMendsAClosedRepository(t *testing.T) {
 		t.Errorf("sound are %v; want both files", got)
 	}
 }
+
+func TestRecoveryCountsFilesFromTheStart(t *testing.T) {
+	t.Parallel()
+	o := servicetest.NewOwner(t)
+	o.Backup(t, []byte("config"), []byte("one"), []byte("two"))
+	o.Give(t, o.Holder(t, "330100"), 1)
+	o.Lost(t)
+	repo, err := o.State.Repository(fixture.Owned)
+	fixture.Must(t, err)
+
+	var counts [][2]uint64
+	r := recovery.NewSession(o.Recovery, nil, func(_ string, done, total uint64) error {
+		counts = append(counts, [2]uint64{done, total})
+		return nil
+	})
+	fixture.Must(t, r.Files(t.Context(), repo))
+
+	if len(counts) < 2 || counts[0] != [2]uint64{0, 2} || counts[len(counts)-1] != [2]uint64{2, 2} {
+		t.Errorf("counts %v; want 0 of 2 packs first, and 2 of 2 last", counts)
+	}
+}

@@ -36,6 +36,9 @@ const (
 
 	// readerGap is how long the packs wait after a reader's last request, so that its next one finds the line free.
 	readerGap = time.Second
+
+	// progressEvery is the shortest time between two counts of fetched files.
+	progressEvery = time.Second
 )
 
 // Files brings one repository back. What was found to be lost by an earlier recovery is looked for again: a centre that was
@@ -233,16 +236,23 @@ func (r *Session) gather(ctx context.Context, store replication.Store, repo *reg
 	if files, err = absent(ctx, store, files); err != nil || len(files) == 0 {
 		return nil, err
 	}
+
+	// On a slow line a file takes many seconds, and the count of the step before would stay as if all were back.
 	total := uint64(len(files))
+	if err := r.tell("files", 0, total); err != nil {
+		return nil, err
+	}
+
 	progress := make(chan struct{}, len(files))
 	told := make(chan error, 1)
 	go func() {
 		var done uint64
 		var err error
+		last := time.Now()
 		for range progress {
 			done++
-			if err == nil && (done%16 == 0 || done == total) {
-				err = r.tell("files", done, total)
+			if err == nil && (time.Since(last) >= progressEvery || done == total) {
+				last, err = time.Now(), r.tell("files", done, total)
 			}
 		}
 		told <- err

@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -200,7 +201,10 @@ func (s *Service) Recover(ctx context.Context, secret *identity.Secret, without 
 		return nil, fmt.Errorf("a recovery is running, or carriers are being read: %w", rpc.ErrState)
 	}
 	defer s.recoverMu.Unlock()
+	var telling sync.Mutex // a count of files and a wait for a holder are told from two goroutines
 	report, err := s.bringBack(ctx, secret, without, func(phase string, done, total uint64) error {
+		telling.Lock()
+		defer telling.Unlock()
 		s.offsite.NoteRecovery(&nodepb.RecoveryProgress{Phase: phase, Done: done, Total: total})
 		return tell(phase, done, total)
 	})
