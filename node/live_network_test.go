@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/launch"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -124,12 +125,31 @@ func newLiveNetwork(t *testing.T, votes ...bool) ([]*liveCentre, replacement.Sha
 func (c *liveCentre) admit(code string, vote bool) *liveCentre {
 	c.t.Helper()
 	other := newLiveCentre(c.t, code)
-	invitation, err := c.node().services.Cluster.InviteWith(c.t.Context(), &nodepb.InviteRequest{Code: code, Voter: vote}, nil)
-	fixture.Must(c.t, err)
-	_, err = cluster.Enrol(c.t.Context(), other.cfg, invitation.GetToken(), false)
-	fixture.Must(c.t, err)
+
+	var token string
+	c.withLeader(func() error {
+		invitation, err := c.node().services.Cluster.InviteWith(c.t.Context(), &nodepb.InviteRequest{Code: code, Voter: vote}, nil)
+		token = invitation.GetToken()
+		return err
+	})
+	c.withLeader(func() error {
+		_, err := cluster.Enrol(c.t.Context(), other.cfg, token, false)
+		return err
+	})
+
 	other.start()
 	return other
+}
+
+// withLeader retries a step during an election, which a busy machine can cause.
+func (c *liveCentre) withLeader(step func() error) {
+	c.t.Helper()
+	var err error
+	await(c.t, "a leader", func() bool {
+		err = step()
+		return !ledger.Unavailable(err)
+	})
+	fixture.Must(c.t, err)
 }
 
 // split puts the centre's keys and the CA into escrow, for two of three holders.
@@ -137,11 +157,13 @@ func (c *liveCentre) split() (files replacement.Shares) {
 	c.t.Helper()
 	own, ownShares, err := identity.Split("test", c.cfg.Centre, 3, 2)
 	fixture.Must(c.t, err)
-	fixture.Must(c.t, c.node().Escrow(c.t.Context(), own, 2, 3))
+	c.withLeader(func() error { return c.node().Escrow(c.t.Context(), own, 2, 3) })
 
 	ca, caShares, err := identity.Split("test", c.cfg.Centre, 3, 2)
 	fixture.Must(c.t, err)
-	fixture.Must(c.t, c.node().services.Cluster.EscrowCA(c.t.Context(), cluster.Split{Secret: ca, Threshold: 2, Shares: 3}))
+	c.withLeader(func() error {
+		return c.node().services.Cluster.EscrowCA(c.t.Context(), cluster.Split{Secret: ca, Threshold: 2, Shares: 3})
+	})
 
 	for i := range ownShares {
 		files = append(files, escrow.File{Centre: &ownShares[i], CA: &caShares[i]})
