@@ -51,6 +51,9 @@ func TestDamageAmongTheFilesOfAReportIsFound(t *testing.T) {
 }
 
 func TestALongReportIsNotCopiedOnItsWay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it counts allocations, and the race detector makes pools drop their buffers")
+	}
 	r := reportOfFiles(10_000)
 	var before, encoded, parsed runtime.MemStats
 	runtime.ReadMemStats(&before)
