@@ -83,6 +83,10 @@ func runs(dengbei string) []run {
 			name: "members", program: "members", args: []string{"--members", "4", "--voters", "3", "--kills", "1", "--seconds", "1"}, rows: memberRows,
 		},
 		{
+			name: "line", program: "line", rows: []string{"sent over the line", "copy at 330200", "copy at 330300", "registration elsewhere, median"},
+			rootTools: []string{"tc", "vde_switch", "wirefilter"},
+		},
+		{
 			name: "ageing", program: "ageing", rows: []string{"state after year 1", "quiet year: state", "peak memory"},
 		},
 		{
@@ -150,6 +154,16 @@ type run struct {
 	rows          []string // that it prints, perhaps beside others
 	peers         []string // that it compares with, if they are there
 	alone         bool     // none of them is there
+	rootTools     []string // that it runs as root
+}
+
+// skipWithoutTools skips a run that this machine or user cannot do.
+func (r run) skipWithoutTools(t *testing.T) {
+	for _, tool := range r.rootTools {
+		if _, err := exec.LookPath(tool); err != nil || os.Getuid() != 0 {
+			t.Skipf("it needs root and %s", tool)
+		}
+	}
 }
 
 func backupRows(corpus string) []string {
@@ -247,6 +261,7 @@ func TestPrograms(t *testing.T) {
 	}
 	try := func(r run) {
 		t.Run(r.name, func(t *testing.T) {
+			r.skipWithoutTools(t)
 			work := t.TempDir()
 			cmd := exec.CommandContext(t.Context(), filepath.Join(dir, r.program), slices.Concat([]string{"--quick", "--json", "--dir", work}, r.args)...)
 			var stderr strings.Builder
@@ -272,7 +287,7 @@ func TestPrograms(t *testing.T) {
 	for _, nodes := range []bool{true, false} {
 		lanes.Go(func() {
 			for _, r := range all {
-				if slices.Contains([]string{"registry", "members", "console"}, r.program) == nodes {
+				if slices.Contains([]string{"registry", "members", "console", "line"}, r.program) == nodes {
 					try(r)
 				}
 			}

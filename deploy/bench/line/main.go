@@ -22,9 +22,10 @@ import (
 )
 
 var (
-	megabytes  = flag.Int64("size", 500, "of the record, in MB")
+	common     report.Flags
+	megabytes  = flag.Int64("size", 0, "of the record, in MB; by default 500, with --quick 1")
 	congestion = flag.String("congestion", "", "TCP congestion control of the leader; empty: the kernel's")
-	asJSON     = flag.Bool("json", false, "print JSON")
+	parent     = flag.String("dir", "", "`directory` for the nodes' data; by default a temporary one")
 )
 
 const (
@@ -44,7 +45,15 @@ const layLine = `ip link add br1 up type bridge; ip link set leader master br1
 	setsid -f sh -c 'sleep infinity | wirefilter -v "$PWD/vde:tap://tap0" -d 40 -l 1'`
 
 func main() {
+	common.Register(flag.CommandLine)
 	flag.Parse()
+	if *megabytes == 0 {
+		*megabytes = 500
+		if common.Quick {
+			*megabytes = 1
+		}
+	}
+
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
 	run := isolate
 	if netns.Inside() {
@@ -59,7 +68,7 @@ func main() {
 
 // isolate builds the programs while there is a network, and runs the measurement without one.
 func isolate(ctx context.Context) error {
-	dir, err := os.MkdirTemp("", "dengbei-line-")
+	dir, err := os.MkdirTemp(*parent, "dengbei-line-")
 	if err != nil {
 		return err
 	}
@@ -108,11 +117,12 @@ func measure(ctx context.Context) (err error) {
 		return fmt.Errorf("submit: %w: %s", err, out)
 	}
 	r := report.New("line")
+	r.SetQuick(common.Quick)
 	r.Note("%d MB, congestion control %s", *megabytes, strings.TrimSpace(string(control)))
 	if err := watch(ctx, n, r); err != nil {
 		return err
 	}
-	return r.Print(os.Stdout, *asJSON)
+	return r.Print(os.Stdout, common.JSON)
 }
 
 func writeInput(dir string) error {

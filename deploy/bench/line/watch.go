@@ -110,6 +110,6 @@ func watch(ctx context.Context, n *network.Network, r *report.Report) error {
 	slices.Sort(registrations)
 	add("registration elsewhere, median", registrations[len(registrations)/2], "s")
 	add(fmt.Sprint("registration elsewhere, slowest of ", len(registrations)), slices.Max(registrations), "s")
-	add("elections after the founding", float64(logged("election won", n.Centres...)-1), "")
+	add("elections after the founding", float64(logged("election won", n.Centres...)-1), "elections")
 	return nil
 }
