@@ -7,7 +7,6 @@ import (
 	"io"
 	"io/fs"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 
@@ -18,20 +17,10 @@ import (
 	"dengbei/replication/carrier"
 )
 
-// xorriso runs the program in a directory. Names are UTF-8, whatever the service's locale.
-func xorriso(ctx context.Context, dir string, args ...string) error {
-	cmd := exec.CommandContext(ctx, "xorriso", append([]string{"-no_rc", "-report_about", "SORRY", "-local_charset", "UTF-8", "-charset", "UTF-8"}, args...)...)
-	cmd.Dir = dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("xorriso: %w: %s", err, call.Clip(string(out), 1000))
-	}
-	return nil
-}
-
 // makeImage turns the medium's directory into an ISO 9660 image with Rock Ridge and Joliet names, and reads every file back from it.
 func (m *medium) makeImage(ctx context.Context, written carrier.Carrier, image string) error {
 	work, name := filepath.Split(m.dir)
-	err := xorriso(ctx, work, "-compliance", "joliet_long_paths", "-as", "mkisofs", "-iso-level", "3", "-r", "-J", "-joliet-long",
+	err := xorriso(ctx, work, filepath.Base(image), "-compliance", "joliet_long_paths", "-as", "mkisofs", "-iso-level", "3", "-r", "-J", "-joliet-long",
 		"-V", strings.ReplaceAll(written.Number, "-", "_"), "-o", filepath.Base(image), name)
 	if err != nil {
 		return err
@@ -44,7 +33,7 @@ func (m *medium) makeImage(ctx context.Context, written carrier.Carrier, image s
 	if err = errors.Join(err, os.RemoveAll(m.dir)); err != nil {
 		return err
 	}
-	err = xorriso(ctx, work, "-osirrox", "on", "-indev", "stdio:"+filepath.Base(image), "-chmod_r", "u+w", "/", "--", "-extract", "/", name, "-rollback_end")
+	err = xorriso(ctx, work, name, "-osirrox", "on", "-indev", "stdio:"+filepath.Base(image), "-chmod_r", "u+w", "/", "--", "-extract", "/", name, "-rollback_end")
 	if err != nil {
 		return err
 	}
