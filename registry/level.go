@@ -42,6 +42,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if len(c.GetPutDeletion().GetRemains()) > 0 {
 		return remainsLevel
 	}
+	if terms := c.GetReleaseRecords().GetTerms(); terms.GetIssuerSerial() != 0 || len(terms.GetIssuerSignature()) > 0 {
+		return issuerLevel
+	}
 	if d := c.GetPutDeletion(); d.GetLocked() || d.GetLockedUntilMillis() != 0 {
 		return deferralLevel
 	}

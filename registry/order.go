@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"crypto/ed25519"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -18,6 +19,9 @@ const ordersLevel = 4
 
 // orderValidMillis is how far an order's date may lie from the registry's time. Holders count their wait from that date too.
 const orderValidMillis = 24 * 60 * 60 * 1000
+
+// issuerLevel is the level from which an order may name the node that has issued it.
+const issuerLevel = 7
 
 // usesOrderTerms reports whether a command has a field that came with [ordersLevel].
 func usesOrderTerms(c *registrypb.Command) bool {
@@ -139,7 +143,7 @@ func (t *tx) checkTerms(c *registrypb.ReleaseRecords) Result {
 	}
 	issued, ofCopy := terms.GetIssuedAtMillis(), terms.GetReason() == registrypb.OrderReason_ORDER_REASON_SURPLUS_COPY
 	if len(c.GetId()) != tlog.SeedSize || ofCopy != (terms.GetHolder() != "") || (terms.GetReason() == purgeReason) != (terms.GetPurge() != nil) ||
-		issued < t.meta.now-orderValidMillis || issued > t.meta.now+orderValidMillis {
+		issued < t.meta.now-orderValidMillis || issued > t.meta.now+orderValidMillis || len(terms.GetIssuerSignature()) > ed25519.SignatureSize {
 		return refuse(RejectMalformed, "order %x of %s, issued at %d", c.GetId(), c.GetAuthority(), issued)
 	}
 	if !t.signed(c.GetAuthority(), t.meta.size, OrderStatement(t.net.GetOrigin(), c), c.GetSignature()) {

@@ -4,7 +4,7 @@
 // 	protoc        (unknown)
 // source: node/nodepb/order.proto
 
-// How centres countersign each other's deletion orders.
+// How centres countersign each other's deletion orders, and keep their documents.
 
 package nodepb
 
@@ -135,6 +135,86 @@ func (x *CountersignReply) GetWaits() bool {
 	return false
 }
 
+type KeepDocumentRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Document      []byte                 `protobuf:"bytes,1,opt,name=document,proto3" json:"document,omitempty"` // of the order's manifest
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepDocumentRequest) Reset() {
+	*x = KeepDocumentRequest{}
+	mi := &file_node_nodepb_order_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepDocumentRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepDocumentRequest) ProtoMessage() {}
+
+func (x *KeepDocumentRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_order_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepDocumentRequest.ProtoReflect.Descriptor instead.
+func (*KeepDocumentRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_order_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *KeepDocumentRequest) GetDocument() []byte {
+	if x != nil {
+		return x.Document
+	}
+	return nil
+}
+
+type KeepDocumentReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepDocumentReply) Reset() {
+	*x = KeepDocumentReply{}
+	mi := &file_node_nodepb_order_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepDocumentReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepDocumentReply) ProtoMessage() {}
+
+func (x *KeepDocumentReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_order_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepDocumentReply.ProtoReflect.Descriptor instead.
+func (*KeepDocumentReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_order_proto_rawDescGZIP(), []int{3}
+}
+
 var File_node_nodepb_order_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_order_proto_rawDesc = "" +
@@ -146,9 +226,14 @@ const file_node_nodepb_order_proto_rawDesc = "" +
 	"\x10CountersignReply\x12\x1c\n" +
 	"\tsignature\x18\x01 \x01(\tR\tsignature\x12\x1b\n" +
 	"\tagreed_by\x18\x02 \x01(\tR\bagreedBy\x12\x14\n" +
-	"\x05waits\x18\x03 \x01(\bR\x05waits2j\n" +
+	"\x05waits\x18\x03 \x01(\bR\x05waits\"1\n" +
+	"\x13KeepDocumentRequest\x12\x1a\n" +
+	"\bdocument\x18\x01 \x01(\fR\bdocument\"\x13\n" +
+	"\x11KeepDocumentReply2\xcf\x01\n" +
 	"\x06Orders\x12`\n" +
 	"\vCountersign\x12#.dengbei.node.v1.CountersignRequest\x1a!.dengbei.node.v1.CountersignReply\"\t\u0083\x1c\x05\n" +
+	"\x01\v\x18\x03\x12c\n" +
+	"\fKeepDocument\x12$.dengbei.node.v1.KeepDocumentRequest\x1a\".dengbei.node.v1.KeepDocumentReply\"\t\u0083\x1c\x05\n" +
 	"\x01\v\x18\x03B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
@@ -163,16 +248,20 @@ func file_node_nodepb_order_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_order_proto_rawDescData
 }
 
-var file_node_nodepb_order_proto_msgTypes = make([]protoimpl.MessageInfo, 2)
+var file_node_nodepb_order_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_node_nodepb_order_proto_goTypes = []any{
-	(*CountersignRequest)(nil), // 0: dengbei.node.v1.CountersignRequest
-	(*CountersignReply)(nil),   // 1: dengbei.node.v1.CountersignReply
+	(*CountersignRequest)(nil),  // 0: dengbei.node.v1.CountersignRequest
+	(*CountersignReply)(nil),    // 1: dengbei.node.v1.CountersignReply
+	(*KeepDocumentRequest)(nil), // 2: dengbei.node.v1.KeepDocumentRequest
+	(*KeepDocumentReply)(nil),   // 3: dengbei.node.v1.KeepDocumentReply
 }
 var file_node_nodepb_order_proto_depIdxs = []int32{
 	0, // 0: dengbei.node.v1.Orders.Countersign:input_type -> dengbei.node.v1.CountersignRequest
-	1, // 1: dengbei.node.v1.Orders.Countersign:output_type -> dengbei.node.v1.CountersignReply
-	1, // [1:2] is the sub-list for method output_type
-	0, // [0:1] is the sub-list for method input_type
+	2, // 1: dengbei.node.v1.Orders.KeepDocument:input_type -> dengbei.node.v1.KeepDocumentRequest
+	1, // 2: dengbei.node.v1.Orders.Countersign:output_type -> dengbei.node.v1.CountersignReply
+	3, // 3: dengbei.node.v1.Orders.KeepDocument:output_type -> dengbei.node.v1.KeepDocumentReply
+	2, // [2:4] is the sub-list for method output_type
+	0, // [0:2] is the sub-list for method input_type
 	0, // [0:0] is the sub-list for extension type_name
 	0, // [0:0] is the sub-list for extension extendee
 	0, // [0:0] is the sub-list for field type_name
@@ -190,7 +279,7 @@ func file_node_nodepb_order_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_order_proto_rawDesc), len(file_node_nodepb_order_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   2,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -4,7 +4,7 @@
 // - protoc             (unknown)
 // source: node/nodepb/order.proto
 
-// How centres countersign each other's deletion orders.
+// How centres countersign each other's deletion orders, and keep their documents.
 
 package nodepb
 
@@ -21,7 +21,8 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Orders_Countersign_FullMethodName = "/dengbei.node.v1.Orders/Countersign"
+	Orders_Countersign_FullMethodName  = "/dengbei.node.v1.Orders/Countersign"
+	Orders_KeepDocument_FullMethodName = "/dengbei.node.v1.Orders/KeepDocument"
 )
 
 // OrdersClient is the client API for Orders service.
@@ -32,6 +33,8 @@ const (
 type OrdersClient interface {
 	// Countersign checks an order of the calling centre against this node's copy of the registry, and signs it if it holds.
 	Countersign(ctx context.Context, in *CountersignRequest, opts ...grpc.CallOption) (*CountersignReply, error)
+	// KeepDocument stores the document of an order that the calling centre is about to register, so that it outlives that centre's disk.
+	KeepDocument(ctx context.Context, in *KeepDocumentRequest, opts ...grpc.CallOption) (*KeepDocumentReply, error)
 }
 
 type ordersClient struct {
@@ -52,6 +55,16 @@ func (c *ordersClient) Countersign(ctx context.Context, in *CountersignRequest, 
 	return out, nil
 }
 
+func (c *ordersClient) KeepDocument(ctx context.Context, in *KeepDocumentRequest, opts ...grpc.CallOption) (*KeepDocumentReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(KeepDocumentReply)
+	err := c.cc.Invoke(ctx, Orders_KeepDocument_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // OrdersServer is the server API for Orders service.
 // All implementations must embed UnimplementedOrdersServer
 // for forward compatibility.
@@ -60,6 +73,8 @@ func (c *ordersClient) Countersign(ctx context.Context, in *CountersignRequest, 
 type OrdersServer interface {
 	// Countersign checks an order of the calling centre against this node's copy of the registry, and signs it if it holds.
 	Countersign(context.Context, *CountersignRequest) (*CountersignReply, error)
+	// KeepDocument stores the document of an order that the calling centre is about to register, so that it outlives that centre's disk.
+	KeepDocument(context.Context, *KeepDocumentRequest) (*KeepDocumentReply, error)
 	mustEmbedUnimplementedOrdersServer()
 }
 
@@ -72,6 +87,9 @@ type UnimplementedOrdersServer struct{}
 
 func (UnimplementedOrdersServer) Countersign(context.Context, *CountersignRequest) (*CountersignReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Countersign not implemented")
+}
+func (UnimplementedOrdersServer) KeepDocument(context.Context, *KeepDocumentRequest) (*KeepDocumentReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method KeepDocument not implemented")
 }
 func (UnimplementedOrdersServer) mustEmbedUnimplementedOrdersServer() {}
 func (UnimplementedOrdersServer) testEmbeddedByValue()                {}
@@ -112,6 +130,24 @@ func _Orders_Countersign_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Orders_KeepDocument_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(KeepDocumentRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OrdersServer).KeepDocument(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Orders_KeepDocument_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OrdersServer).KeepDocument(ctx, req.(*KeepDocumentRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Orders_ServiceDesc is the grpc.ServiceDesc for Orders service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -122,6 +158,10 @@ var Orders_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Countersign",
 			Handler:    _Orders_Countersign_Handler,
+		},
+		{
+			MethodName: "KeepDocument",
+			Handler:    _Orders_KeepDocument_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -960,6 +960,8 @@ type OrderTerms struct {
 	Countersigner    string                 `protobuf:"bytes,4,opt,name=countersigner,proto3" json:"countersigner,omitempty"`                            // code of the centre that has countersigned; empty = none has
 	Countersignature string                 `protobuf:"bytes,5,opt,name=countersignature,proto3" json:"countersignature,omitempty"`                      // base64 of its authority's signature over the countersignature statement
 	AgreedBy         string                 `protobuf:"bytes,6,opt,name=agreed_by,json=agreedBy,proto3" json:"agreed_by,omitempty"`                      // account of the person at the countersigner who has agreed; level 6
+	IssuerSerial     uint64                 `protobuf:"varint,7,opt,name=issuer_serial,json=issuerSerial,proto3" json:"issuer_serial,omitempty"`         // of the node that has issued a disposal or purge; level 7
+	IssuerSignature  []byte                 `protobuf:"bytes,8,opt,name=issuer_signature,json=issuerSignature,proto3" json:"issuer_signature,omitempty"` // by that node's receipt key; only the node that replaces it checks this
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1041,6 +1043,20 @@ func (x *OrderTerms) GetAgreedBy() string {
 		return x.AgreedBy
 	}
 	return ""
+}
+
+func (x *OrderTerms) GetIssuerSerial() uint64 {
+	if x != nil {
+		return x.IssuerSerial
+	}
+	return 0
+}
+
+func (x *OrderTerms) GetIssuerSignature() []byte {
+	if x != nil {
+		return x.IssuerSignature
+	}
+	return nil
 }
 
 // Disposal is an appraisal as the state keeps it, with what came of it.
@@ -1346,7 +1362,7 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"repository\x18\x01 \x01(\tR\n" +
 	"repository\x12%\n" +
 	"\x0eunlisted_packs\x18\x02 \x01(\x04R\runlistedPacks\x12\x16\n" +
-	"\x06volume\x18\x03 \x01(\tR\x06volume\"\xae\x02\n" +
+	"\x06volume\x18\x03 \x01(\tR\x06volume\"\xfe\x02\n" +
 	"\n" +
 	"OrderTerms\x128\n" +
 	"\x06reason\x18\x01 \x01(\x0e2 .dengbei.registry.v1.OrderReasonR\x06reason\x12(\n" +
@@ -1355,7 +1371,9 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\x05purge\x18F \x01(\v2\x1f.dengbei.registry.v1.PurgeTermsR\x05purge\x12$\n" +
 	"\rcountersigner\x18\x04 \x01(\tR\rcountersigner\x12*\n" +
 	"\x10countersignature\x18\x05 \x01(\tR\x10countersignature\x12\x1b\n" +
-	"\tagreed_by\x18\x06 \x01(\tR\bagreedBy\"\xde\x02\n" +
+	"\tagreed_by\x18\x06 \x01(\tR\bagreedBy\x12#\n" +
+	"\rissuer_serial\x18\a \x01(\x04R\fissuerSerial\x12)\n" +
+	"\x10issuer_signature\x18\b \x01(\fR\x0fissuerSignature\"\xde\x02\n" +
 	"\bDisposal\x12<\n" +
 	"\tappraisal\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AppraisalR\tappraisal\x12@\n" +
 	"\bapproval\x18\x02 \x01(\v2$.dengbei.registry.v1.DecideAppraisalR\bapproval\x12,\n" +

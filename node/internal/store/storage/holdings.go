@@ -18,6 +18,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/orderhandoff"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -41,6 +42,7 @@ type Holdings struct {
 	serial uint64
 	// Volumes finds and opens every repository and copy of this centre.
 	Volumes *volumes.Set
+	handoff *orderhandoff.Service
 
 	changed chan struct{} // a value after the state changed
 
@@ -59,8 +61,10 @@ type Holdings struct {
 
 // NewHoldings returns the holdings of the centre that is enrolled with this serial. conn reaches other centres.
 func NewHoldings(cfg config.Config, l *ledger.Ledger, ks *keyring.Keys, docs *filestore.Documents, conn func(serverID string) (grpc.ClientConnInterface, error), serial uint64) *Holdings {
-	return &Holdings{cfg: cfg, ledger: l, keys: ks, docs: docs, Conn: conn, serial: serial, Volumes: volumes.New(cfg),
+	h := &Holdings{cfg: cfg, ledger: l, keys: ks, docs: docs, Conn: conn, serial: serial, Volumes: volumes.New(cfg),
 		changed: make(chan struct{}, 1), stores: map[string]*filestore.Store{}, chains: map[string]chain{}, promised: map[string]uint64{}}
+	h.handoff = &orderhandoff.Service{Centre: cfg.Centre, Serial: serial, Keys: ks, Ledger: l, Documents: docs}
+	return h
 }
 
 var (

@@ -21,7 +21,7 @@ import (
 )
 
 // The registry checks which records an order names, but only the owner can see what is in the files that it releases. So the owner
-// obeys an order only if this node has issued it. Any other is foreign: it was made with stolen keys.
+// obeys an order only if this node has issued it, or the lost one that it replaces. Any other is foreign: it was made with stolen keys.
 
 // errForeignOrder is returned while files that a foreign order has released are not registered again.
 var errForeignOrder = fmt.Errorf("this node has not issued it, and writes to the repository again once that is undone: %w", rpc.ErrState)
@@ -131,8 +131,11 @@ func (k *Repositories) isForeign(x *registrypb.Release) (bool, error) {
 		return true, nil
 	}
 	// A data directory that was put back has lost the note, and must not bring destroyed content back.
-	done, err := deletedBy(k.ledger.State(), x, k.cfg.Centre)
-	return !done, err
+	if done, err := deletedBy(k.ledger.State(), x, k.cfg.Centre); err != nil || done {
+		return !done, err
+	}
+	inherited, err := k.holdings.handoff.IssuedByPredecessor(x, m)
+	return !inherited, err
 }
 
 // undeleted returns the files that an order has released and that are still here, outside set.
@@ -156,7 +159,7 @@ func (k *Repositories) undeleted(ctx context.Context, files volumes.Files, x *re
 }
 
 // undoForeignOrders registers again what foreign orders have released. Holders delete no file that is in their set, so this also stops
-// them if the thief has forged the owner's word. A recovered centre knows none of its old orders, but has none of their files either.
+// them if the thief has forged the owner's word. A recovered centre takes most of its old orders for foreign, but has none of their files.
 func (w *Rewriter) undoForeignOrders(ctx context.Context) error {
 	k := w.service.repos
 	open, err := k.openOrders(w.own.ID)

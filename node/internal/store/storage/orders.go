@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/internal/store/orderhandoff"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -63,8 +64,31 @@ func (s *Service) Issue(ctx context.Context, c *registrypb.ReleaseRecords) (err 
 			return err
 		}
 	}
+	if IsDestruction(&registrypb.Release{Terms: c.GetTerms()}) {
+		if err := s.handOff(ctx, c); err != nil {
+			return err
+		}
+	}
 	_, err = s.ledger.ProposeOne(ctx, orderCommand(c))
 	return err
+}
+
+// handOff lets an order finish without this node. Holders that are away do not delay it: a purge must delete here at once.
+func (s *Service) handOff(ctx context.Context, c *registrypb.ReleaseRecords) error {
+	r, err := s.ledger.State().Repository(c.GetManifest().GetRepository())
+	if err != nil {
+		return err
+	}
+	holders, _, errHolders := s.holdings.Custodians(r)
+	document, err := s.repos.Document(ctx, r.GetId(), c.GetManifest().GetDigest())
+	if err := errors.Join(errHolders, err); err != nil {
+		return err
+	}
+
+	if err := orderhandoff.Send(ctx, s.holdings.Conn, holders, document); err != nil {
+		s.log.Warn("no holder has taken the document of an order in advance", "repository", r.GetId(), "err", err)
+	}
+	return s.holdings.handoff.Sign(c)
 }
 
 // countersign adds the countersignature to an order that needs one.
@@ -158,4 +182,9 @@ func (s OrdersServer) Countersign(ctx context.Context, req *nodepb.CountersignRe
 	}
 	s.log.Info("deletion order countersigned", "centre", c.GetAuthority(), "repository", c.GetManifest().GetRepository())
 	return &nodepb.CountersignReply{Signature: signature, AgreedBy: c.GetTerms().GetAgreedBy()}, nil
+}
+
+// KeepDocument implements [nodepb.OrdersServer].
+func (s OrdersServer) KeepDocument(ctx context.Context, req *nodepb.KeepDocumentRequest) (*nodepb.KeepDocumentReply, error) {
+	return &nodepb.KeepDocumentReply{}, s.holdings.handoff.Keep(ctx, req.GetDocument())
 }
