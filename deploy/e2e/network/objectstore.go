@@ -127,6 +127,7 @@ func (s *ObjectStore) Start(t testing.TB) {
 		"-volume.max=32", "-volume.minFreeSpace=0", "-filer", "-filer.localSocket=filer.sock",
 		"-s3", "-s3.config=s3.json", "-s3.localSocket=s3.sock", "-s3.port.iceberg=0", "-s3.iam=false",
 		"-s3.cert.file=s3.crt", "-s3.key.file=s3.key", fmt.Sprint("-s3.port.https=", s.ports[tlsPort]), "-s3.domainName=" + storeDomain,
+		"-s3.idleTimeout=0", // with one, about one reply in a thousand that breaks off leaves its connection open, and the client waits a minute
 	}
 	for part, i := range map[string]int{"master": masterPort, "volume": volumePort, "filer": filerPort, "s3": s3Port} {
 		args = append(args, fmt.Sprintf("-%s.port=%d", part, s.ports[i]), fmt.Sprintf("-%s.port.grpc=%d", part, s.ports[i+1]))
