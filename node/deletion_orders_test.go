@@ -32,6 +32,7 @@ import (
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/loss"
+	"dengbei/node/internal/store/orderhandoff"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
@@ -97,6 +98,7 @@ func linkTo(t *testing.T, n *Node, from string) *grpc.ClientConn {
 	}
 	replicationpb.RegisterTransferServer(server, transfer)
 	nodepb.RegisterOrdersServer(server, storage.OrdersServer{Service: n.base.Storage})
+	nodepb.RegisterOrderDocumentsServer(server, orderhandoff.Server{Service: n.base.Holdings.Handoff})
 	nodepb.RegisterLossesServer(server, loss.Server{Service: n.services.Loss})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

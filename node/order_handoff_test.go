@@ -18,6 +18,7 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/orderhandoff"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
@@ -182,7 +183,7 @@ func TestHolderKeepsOneDocumentAheadOfItsOrder(t *testing.T) {
 	}
 	send := func(to *Node, from string, text []byte) error {
 		ctx := rpc.WithCaller(t.Context(), identity.Peer{Subject: identity.Subject{Code: from}})
-		_, err := storage.OrdersServer{Service: to.base.Storage}.KeepDocument(ctx, &nodepb.KeepDocumentRequest{Document: text})
+		_, err := orderhandoff.Server{Service: to.base.Holdings.Handoff}.Keep(ctx, &nodepb.KeepDocumentRequest{Document: text})
 		return err
 	}
 	has := func(text []byte) bool {

@@ -37,6 +37,7 @@ import (
 	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/store/guard"
 	"dengbei/node/internal/store/loss"
+	"dengbei/node/internal/store/orderhandoff"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/chain"
@@ -194,6 +195,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterRollbacksServer(s, rollback.Server{Service: n.services.Rollbacks})
 	nodepb.RegisterReplicasServer(s, n.services.Comparer)
 	nodepb.RegisterOrdersServer(s, storage.OrdersServer{Service: n.base.Storage})
+	nodepb.RegisterOrderDocumentsServer(s, orderhandoff.Server{Service: n.base.Holdings.Handoff})
 	nodepb.RegisterCAEscrowServer(s, recovery.CAEscrowServer{Service: n.services.Recovery})
 	nodepb.RegisterSupervisionServer(s, matters.SupervisionServer{Service: n.services.Matters})
 	nodepb.RegisterCentresServer(s, &centres.Server{

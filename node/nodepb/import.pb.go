@@ -593,7 +593,7 @@ func (x *ImportValue) GetMeans() string {
 // ImportReadings says how the values of those columns are read.
 type ImportReadings struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Values        []*ImportReading       `protobuf:"bytes,1,rep,name=values,proto3" json:"values,omitempty"`                            // all that are mapped, and up to 100 others
+	Values        []*ImportReading       `protobuf:"bytes,1,rep,name=values,proto3" json:"values,omitempty"`                            // all that are mapped, and up to 40 others
 	MoreValues    uint64                 `protobuf:"varint,2,opt,name=more_values,json=moreValues,proto3" json:"more_values,omitempty"` // that are not listed
 	DueItems      uint64                 `protobuf:"varint,3,opt,name=due_items,json=dueItems,proto3" json:"due_items,omitempty"`       // of those that the plan would register, the ones whose term had ended when it was made
 	unknownFields protoimpl.UnknownFields

@@ -229,11 +229,12 @@ const file_node_nodepb_order_proto_rawDesc = "" +
 	"\x05waits\x18\x03 \x01(\bR\x05waits\"1\n" +
 	"\x13KeepDocumentRequest\x12\x1a\n" +
 	"\bdocument\x18\x01 \x01(\fR\bdocument\"\x13\n" +
-	"\x11KeepDocumentReply2\xcf\x01\n" +
+	"\x11KeepDocumentReply2j\n" +
 	"\x06Orders\x12`\n" +
 	"\vCountersign\x12#.dengbei.node.v1.CountersignRequest\x1a!.dengbei.node.v1.CountersignReply\"\t\u0083\x1c\x05\n" +
-	"\x01\v\x18\x03\x12c\n" +
-	"\fKeepDocument\x12$.dengbei.node.v1.KeepDocumentRequest\x1a\".dengbei.node.v1.KeepDocumentReply\"\t\u0083\x1c\x05\n" +
+	"\x01\v\x18\x032m\n" +
+	"\x0eOrderDocuments\x12[\n" +
+	"\x04Keep\x12$.dengbei.node.v1.KeepDocumentRequest\x1a\".dengbei.node.v1.KeepDocumentReply\"\t\u0083\x1c\x05\n" +
 	"\x01\v\x18\x03B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
@@ -257,9 +258,9 @@ var file_node_nodepb_order_proto_goTypes = []any{
 }
 var file_node_nodepb_order_proto_depIdxs = []int32{
 	0, // 0: dengbei.node.v1.Orders.Countersign:input_type -> dengbei.node.v1.CountersignRequest
-	2, // 1: dengbei.node.v1.Orders.KeepDocument:input_type -> dengbei.node.v1.KeepDocumentRequest
+	2, // 1: dengbei.node.v1.OrderDocuments.Keep:input_type -> dengbei.node.v1.KeepDocumentRequest
 	1, // 2: dengbei.node.v1.Orders.Countersign:output_type -> dengbei.node.v1.CountersignReply
-	3, // 3: dengbei.node.v1.Orders.KeepDocument:output_type -> dengbei.node.v1.KeepDocumentReply
+	3, // 3: dengbei.node.v1.OrderDocuments.Keep:output_type -> dengbei.node.v1.KeepDocumentReply
 	2, // [2:4] is the sub-list for method output_type
 	0, // [0:2] is the sub-list for method input_type
 	0, // [0:0] is the sub-list for extension type_name
@@ -281,7 +282,7 @@ func file_node_nodepb_order_proto_init() {
 			NumEnums:      0,
 			NumMessages:   4,
 			NumExtensions: 0,
-			NumServices:   1,
+			NumServices:   2,
 		},
 		GoTypes:           file_node_nodepb_order_proto_goTypes,
 		DependencyIndexes: file_node_nodepb_order_proto_depIdxs,

@@ -21,8 +21,7 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Orders_Countersign_FullMethodName  = "/dengbei.node.v1.Orders/Countersign"
-	Orders_KeepDocument_FullMethodName = "/dengbei.node.v1.Orders/KeepDocument"
+	Orders_Countersign_FullMethodName = "/dengbei.node.v1.Orders/Countersign"
 )
 
 // OrdersClient is the client API for Orders service.
@@ -33,8 +32,6 @@ const (
 type OrdersClient interface {
 	// Countersign checks an order of the calling centre against this node's copy of the registry, and signs it if it holds.
 	Countersign(ctx context.Context, in *CountersignRequest, opts ...grpc.CallOption) (*CountersignReply, error)
-	// KeepDocument stores the document of an order that the calling centre is about to register, so that it outlives that centre's disk.
-	KeepDocument(ctx context.Context, in *KeepDocumentRequest, opts ...grpc.CallOption) (*KeepDocumentReply, error)
 }
 
 type ordersClient struct {
@@ -55,16 +52,6 @@ func (c *ordersClient) Countersign(ctx context.Context, in *CountersignRequest, 
 	return out, nil
 }
 
-func (c *ordersClient) KeepDocument(ctx context.Context, in *KeepDocumentRequest, opts ...grpc.CallOption) (*KeepDocumentReply, error) {
-	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
-	out := new(KeepDocumentReply)
-	err := c.cc.Invoke(ctx, Orders_KeepDocument_FullMethodName, in, out, cOpts...)
-	if err != nil {
-		return nil, err
-	}
-	return out, nil
-}
-
 // OrdersServer is the server API for Orders service.
 // All implementations must embed UnimplementedOrdersServer
 // for forward compatibility.
@@ -73,8 +60,6 @@ func (c *ordersClient) KeepDocument(ctx context.Context, in *KeepDocumentRequest
 type OrdersServer interface {
 	// Countersign checks an order of the calling centre against this node's copy of the registry, and signs it if it holds.
 	Countersign(context.Context, *CountersignRequest) (*CountersignReply, error)
-	// KeepDocument stores the document of an order that the calling centre is about to register, so that it outlives that centre's disk.
-	KeepDocument(context.Context, *KeepDocumentRequest) (*KeepDocumentReply, error)
 	mustEmbedUnimplementedOrdersServer()
 }
 
@@ -87,9 +72,6 @@ type UnimplementedOrdersServer struct{}
 
 func (UnimplementedOrdersServer) Countersign(context.Context, *CountersignRequest) (*CountersignReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Countersign not implemented")
-}
-func (UnimplementedOrdersServer) KeepDocument(context.Context, *KeepDocumentRequest) (*KeepDocumentReply, error) {
-	return nil, status.Error(codes.Unimplemented, "method KeepDocument not implemented")
 }
 func (UnimplementedOrdersServer) mustEmbedUnimplementedOrdersServer() {}
 func (UnimplementedOrdersServer) testEmbeddedByValue()                {}
@@ -130,24 +112,6 @@ func _Orders_Countersign_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
-func _Orders_KeepDocument_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
-	in := new(KeepDocumentRequest)
-	if err := dec(in); err != nil {
-		return nil, err
-	}
-	if interceptor == nil {
-		return srv.(OrdersServer).KeepDocument(ctx, in)
-	}
-	info := &grpc.UnaryServerInfo{
-		Server:     srv,
-		FullMethod: Orders_KeepDocument_FullMethodName,
-	}
-	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
-		return srv.(OrdersServer).KeepDocument(ctx, req.(*KeepDocumentRequest))
-	}
-	return interceptor(ctx, in, info, handler)
-}
-
 // Orders_ServiceDesc is the grpc.ServiceDesc for Orders service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -159,9 +123,113 @@ var Orders_ServiceDesc = grpc.ServiceDesc{
 			MethodName: "Countersign",
 			Handler:    _Orders_Countersign_Handler,
 		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "node/nodepb/order.proto",
+}
+
+const (
+	OrderDocuments_Keep_FullMethodName = "/dengbei.node.v1.OrderDocuments/Keep"
+)
+
+// OrderDocumentsClient is the client API for OrderDocuments service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// OrderDocuments is served by the holders of a repository.
+type OrderDocumentsClient interface {
+	// Keep stores the document of an order that the calling centre is about to register, so that it outlives that centre's disk.
+	Keep(ctx context.Context, in *KeepDocumentRequest, opts ...grpc.CallOption) (*KeepDocumentReply, error)
+}
+
+type orderDocumentsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewOrderDocumentsClient(cc grpc.ClientConnInterface) OrderDocumentsClient {
+	return &orderDocumentsClient{cc}
+}
+
+func (c *orderDocumentsClient) Keep(ctx context.Context, in *KeepDocumentRequest, opts ...grpc.CallOption) (*KeepDocumentReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(KeepDocumentReply)
+	err := c.cc.Invoke(ctx, OrderDocuments_Keep_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// OrderDocumentsServer is the server API for OrderDocuments service.
+// All implementations must embed UnimplementedOrderDocumentsServer
+// for forward compatibility.
+//
+// OrderDocuments is served by the holders of a repository.
+type OrderDocumentsServer interface {
+	// Keep stores the document of an order that the calling centre is about to register, so that it outlives that centre's disk.
+	Keep(context.Context, *KeepDocumentRequest) (*KeepDocumentReply, error)
+	mustEmbedUnimplementedOrderDocumentsServer()
+}
+
+// UnimplementedOrderDocumentsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedOrderDocumentsServer struct{}
+
+func (UnimplementedOrderDocumentsServer) Keep(context.Context, *KeepDocumentRequest) (*KeepDocumentReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Keep not implemented")
+}
+func (UnimplementedOrderDocumentsServer) mustEmbedUnimplementedOrderDocumentsServer() {}
+func (UnimplementedOrderDocumentsServer) testEmbeddedByValue()                        {}
+
+// UnsafeOrderDocumentsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to OrderDocumentsServer will
+// result in compilation errors.
+type UnsafeOrderDocumentsServer interface {
+	mustEmbedUnimplementedOrderDocumentsServer()
+}
+
+func RegisterOrderDocumentsServer(s grpc.ServiceRegistrar, srv OrderDocumentsServer) {
+	// If the following call panics, it indicates UnimplementedOrderDocumentsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&OrderDocuments_ServiceDesc, srv)
+}
+
+func _OrderDocuments_Keep_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(KeepDocumentRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(OrderDocumentsServer).Keep(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: OrderDocuments_Keep_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(OrderDocumentsServer).Keep(ctx, req.(*KeepDocumentRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// OrderDocuments_ServiceDesc is the grpc.ServiceDesc for OrderDocuments service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var OrderDocuments_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "dengbei.node.v1.OrderDocuments",
+	HandlerType: (*OrderDocumentsServer)(nil),
+	Methods: []grpc.MethodDesc{
 		{
-			MethodName: "KeepDocument",
-			Handler:    _Orders_KeepDocument_Handler,
+			MethodName: "Keep",
+			Handler:    _OrderDocuments_Keep_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

@@ -167,6 +167,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterItemsServer(server, nodepb.UnimplementedItemsServer{})
 	nodepb.RegisterItemOrdersServer(server, nodepb.UnimplementedItemOrdersServer{})
 	nodepb.RegisterOrdersServer(server, nodepb.UnimplementedOrdersServer{})
+	nodepb.RegisterOrderDocumentsServer(server, nodepb.UnimplementedOrderDocumentsServer{})
 	nodepb.RegisterReplicasServer(server, nodepb.UnimplementedReplicasServer{})
 	nodepb.RegisterCAEscrowServer(server, nodepb.UnimplementedCAEscrowServer{})
 	nodepb.RegisterEnrolmentServer(server, nodepb.UnimplementedEnrolmentServer{})

@@ -45,13 +45,23 @@ func sendTo(ctx context.Context, dial Dialer, serverID string, document []byte) 
 
 	ctx, cancel := context.WithTimeout(ctx, sendTimeout)
 	defer cancel()
-	_, err = nodepb.NewOrdersClient(conn).KeepDocument(ctx, &nodepb.KeepDocumentRequest{Document: document})
+	_, err = nodepb.NewOrderDocumentsClient(conn).Keep(ctx, &nodepb.KeepDocumentRequest{Document: document})
 	return err
 }
 
-// Keep durably stores the document of an order that the calling centre is about to register. Replication then finds it here.
-// It deletes nothing by it.
-func (s *Service) Keep(ctx context.Context, document []byte) error {
+// Server takes the documents of other centres' orders.
+type Server struct {
+	nodepb.UnimplementedOrderDocumentsServer
+	*Service
+}
+
+// Keep implements [nodepb.OrderDocumentsServer].
+func (s Server) Keep(ctx context.Context, req *nodepb.KeepDocumentRequest) (*nodepb.KeepDocumentReply, error) {
+	return &nodepb.KeepDocumentReply{}, s.keep(ctx, req.GetDocument())
+}
+
+// keep durably stores the document of an order that the caller is about to register. Replication then finds it here.
+func (s *Service) keep(ctx context.Context, document []byte) error {
 	doc, err := manifest.Parse(document)
 	if err != nil {
 		return fmt.Errorf("document of an order: %w: %w", rpc.ErrInvalid, err)

@@ -42,7 +42,8 @@ type Holdings struct {
 	serial uint64
 	// Volumes finds and opens every repository and copy of this centre.
 	Volumes *volumes.Set
-	handoff *orderhandoff.Service
+	// Handoff lets an order outlive the node that has issued it.
+	Handoff *orderhandoff.Service
 
 	changed chan struct{} // a value after the state changed
 
@@ -63,7 +64,7 @@ type Holdings struct {
 func NewHoldings(cfg config.Config, l *ledger.Ledger, ks *keyring.Keys, docs *filestore.Documents, conn func(serverID string) (grpc.ClientConnInterface, error), serial uint64) *Holdings {
 	h := &Holdings{cfg: cfg, ledger: l, keys: ks, docs: docs, Conn: conn, serial: serial, Volumes: volumes.New(cfg),
 		changed: make(chan struct{}, 1), stores: map[string]*filestore.Store{}, chains: map[string]chain{}, promised: map[string]uint64{}}
-	h.handoff = &orderhandoff.Service{Centre: cfg.Centre, Serial: serial, Keys: ks, Ledger: l, Documents: docs}
+	h.Handoff = &orderhandoff.Service{Centre: cfg.Centre, Serial: serial, Keys: ks, Ledger: l, Documents: docs}
 	return h
 }
 

@@ -134,7 +134,7 @@ func (k *Repositories) isForeign(x *registrypb.Release) (bool, error) {
 	if done, err := deletedBy(k.ledger.State(), x, k.cfg.Centre); err != nil || done {
 		return !done, err
 	}
-	inherited, err := k.holdings.handoff.IssuedByPredecessor(x, m)
+	inherited, err := k.holdings.Handoff.IssuedByPredecessor(x, m)
 	return !inherited, err
 }
 

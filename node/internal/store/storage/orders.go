@@ -88,7 +88,7 @@ func (s *Service) handOff(ctx context.Context, c *registrypb.ReleaseRecords) err
 	if err := orderhandoff.Send(ctx, s.holdings.Conn, holders, document); err != nil {
 		s.log.Warn("no holder has taken the document of an order in advance", "repository", r.GetId(), "err", err)
 	}
-	return s.holdings.handoff.Sign(c)
+	return s.holdings.Handoff.Sign(c)
 }
 
 // countersign adds the countersignature to an order that needs one.
@@ -182,9 +182,4 @@ func (s OrdersServer) Countersign(ctx context.Context, req *nodepb.CountersignRe
 	}
 	s.log.Info("deletion order countersigned", "centre", c.GetAuthority(), "repository", c.GetManifest().GetRepository())
 	return &nodepb.CountersignReply{Signature: signature, AgreedBy: c.GetTerms().GetAgreedBy()}, nil
-}
-
-// KeepDocument implements [nodepb.OrdersServer].
-func (s OrdersServer) KeepDocument(ctx context.Context, req *nodepb.KeepDocumentRequest) (*nodepb.KeepDocumentReply, error) {
-	return &nodepb.KeepDocumentReply{}, s.holdings.handoff.Keep(ctx, req.GetDocument())
 }
