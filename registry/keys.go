@@ -18,7 +18,7 @@ const (
 	keyAgreement  = 'G' // ID → Agreement
 	keyParties    = 'H' // owner, holder → IDs of their agreements
 	keyRepository = 'I' // ID → Repository
-	keyHead       = 'J' // repository → digest and sequence of its newest manifest
+	keyHead       = 'J' // repository → sequence and digest of its newest manifest
 	keyManifest   = 'K' // repository, 0, sequence → Manifest
 	keyDocument   = 'L' // manifest digest → sequence, repository
 	keyReceipt    = 'M' // repository, 0, holder → its newest Receipt
@@ -32,7 +32,7 @@ const (
 	keyLeaf       = 'b' // seq → leaf
 	keyNumber     = 'c' // authority, year, serial → seq
 	keySubmission = 'd' // submission ID, authority → outcome
-	keyStatement  = 'e' // seq → StatementSignature, signing key
+	keyStatement  = 'e' // seq → SignStatement, signing key
 	keyUnsigned   = 'f' // authority, seq → nothing, until the statement is signed
 	keyTile       = 'g' // level, n → full tile
 	keyEdge       = 'h' // level, slot → index and hash

@@ -329,6 +329,7 @@ func HeldKeyStatement(origin, serverID, vkey string) []byte {
 //	report <digest of the hidden field, hex>
 //	wait <milliseconds between the approval and the first release>
 //	record <position> <end of its new term in milliseconds since 1970-01-01 UTC, -1 for none, 0 to destroy its content>, once for each
+//	items <see docs/formats/statements.md>, once for each verdict on items
 func AppraisalStatement(origin string, c *registrypb.Appraisal) []byte {
 	b := appendLine([]byte("dengbei/appraisal/v1\n"), "network", origin)
 	b = appendLine(b, "appraisal", hex.EncodeToString(c.GetId()))
@@ -394,6 +395,7 @@ func DoubtStatement(origin string, d *registrypb.Doubt) []byte {
 //	deleted <milliseconds since 1970-01-01 UTC, the holder's clock>
 //	copy whole, only if it gives up a surplus copy
 //	locked <milliseconds, or 0>, only if object lock defers the deletion
+//	unlisted <repository> <packs>, or volume <repository> <name>, once for each of its remains
 func DeletionStatement(c *registrypb.Deletion) []byte {
 	b := appendLine([]byte("dengbei/deletion/v1\n"), "repository", c.GetRepository())
 	b = appendLine(b, "order", strconv.FormatUint(c.GetManifestSequence(), 10))
