@@ -692,29 +692,41 @@ func (x *chaos) strike() {
 	mend()
 }
 
+// pauseAllBut stops the state machines of the other voters. The function that it returns may be called more than once.
+func (c *testNetwork) pauseAllBut(index int) (release func()) {
+	others := slices.Delete(slices.Clone(c.voters), index, index+1)
+	for _, v := range others {
+		v.applying.Lock()
+	}
+	return sync.OnceFunc(func() {
+		for _, v := range others {
+			v.applying.Unlock()
+		}
+	})
+}
+
 // A leader whose state machine lags behind what others have committed does not answer from it.
 func TestLeaderReadsWaitForWhatItsPredecessorsRegistered(t *testing.T) {
 	t.Parallel()
 	c := newTestNetwork(t, 3, calm)
 	w := &clients{c: c, began: time.Now()}
 	w.found()
-	old := c.awaitLeader()
-	var late []*voter
-	for _, v := range c.voters {
-		if v.id != old.serverID {
-			v.applying.Lock()
-			late = append(late, v)
-		}
-	}
-	release := sync.OnceFunc(func() {
-		for _, v := range late {
-			v.applying.Unlock()
-		}
+
+	// On a busy machine the lead may pass to a paused voter. Repeated proposals would then fill the queue of its state machine, and block
+	// its Raft loop. So each attempt has its own pause.
+	var home int
+	var s *submission
+	release := func() {}
+	defer func() { release() }()
+	c.until("a registration by the first leader", func() bool {
+		release()
+		old := c.awaitLeader()
+		home = slices.IndexFunc(c.voters, func(v *voter) bool { return v.id == old.serverID })
+		release = c.pauseAllBut(home)
+		s = w.submit(home, 1, false)
+		return w.registerWithin(t.Context(), 2*time.Second, 0, s)
 	})
-	defer release()
-	home := slices.IndexFunc(c.voters, func(v *voter) bool { return v.id == old.serverID })
-	s := w.submit(home, 1, false)
-	c.until("a registration by the first leader", func() bool { return w.register(t.Context(), 0, s) })
+
 	c.voters[home].kill()
 	heir := c.awaitLeader()
 	wait, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
