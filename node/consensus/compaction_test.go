@@ -41,16 +41,24 @@ func TestLogIsBoundedInBytes(t *testing.T) {
 	away := others(ms, awaitLeader(t, ms...))[0]
 	away.stop(t, away.Abort)
 	ms = others(ms, away)
-	index := fill(t, awaitLeader(t, ms...), 5*limit/each, each)
+
+	// A cut keeps the entries that a member has not applied, and they can exceed the bound until the next cut. So no member lags far here.
+	const rounds = 40
+	for round := range uint64(rounds) {
+		index := fill(t, awaitLeader(t, ms...), 5*limit/each/rounds, each)
+		for _, m := range ms {
+			sees(t, m, index, round+1)
+		}
+	}
+
 	for _, m := range ms {
-		sees(t, m, index, 1)
 		until(t, "the log of "+m.id+" is within its bound", func() bool { return size(m) <= limit })
 		if got := size(m); got < limit/4 {
 			t.Errorf("%s has kept %d bytes of its log; want about half of %d at least", m.id, got, limit)
 		}
 	}
 	back := n.start(away.id[:6], identity.Voter)
-	until(t, "who missed what was cut has the state", func() bool { return back.fsm.sum() == 1 })
+	until(t, "who missed what was cut has the state", func() bool { return back.fsm.sum() == rounds })
 }
 
 // thinLine carries 2 MB in a second, and breaks after so many bytes.
