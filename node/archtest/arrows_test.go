@@ -147,7 +147,6 @@ func arrows() map[string][]string {
 		"node/console/internal/handin":    {"chunkstore/digest", "registry/..."},
 		"node/console/internal/copies":    {"node/console/internal/picture", "node/console/internal/routine", "node/console/internal/verdict", "node/nodepb", "registry/..."},
 		"node/console/internal/questions": {"node/nodepb", "registry/..."},
-		"node/console/internal/itemjobs":  {"chunkstore/digest", "node/console/internal/routine", "node/console/internal/widget", "node/nodepb", "node/rpc", "registry/..."},
 		"node/console/internal/imports":   {"node/console/internal/routine", "node/nodepb", "node/rpc", "node/sheet", "registry/..."},
 		"node/console/internal/later":     {"node/nodepb", "node/console/internal/widget"},
 		"node/console/internal/menu":      {},

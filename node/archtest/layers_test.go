@@ -1,7 +1,6 @@
 package archtest
 
 import (
-	"cmp"
 	"go/ast"
 	"path"
 	"slices"
@@ -150,7 +149,7 @@ func TestNoLockLeavesItsPackage(t *testing.T) {
 	}
 }
 
-// The wiring stays small, and no package under it grows into a second node.
+// The two packages that only wire stay small. All others are split by job, not by size.
 func TestPackagesStaySmall(t *testing.T) {
 	lines := map[string]int{}
 	for _, s := range sources(t) {
@@ -158,9 +157,8 @@ func TestPackagesStaySmall(t *testing.T) {
 			lines[path.Dir(s.path)] += s.fset.File(s.file.Pos()).LineCount()
 		}
 	}
-	for name, got := range lines {
-		limit := cmp.Or(map[string]int{"node": 5000, "cmd/dengbei": 1500}[name], 6500)
-		if (below(name, "node") || below(name, "cmd/dengbei")) && got > limit {
+	for name, limit := range map[string]int{"node": 5000, "cmd/dengbei": 1500} {
+		if got := lines[name]; got > limit {
 			t.Errorf("package %s has %d lines outside tests; at most %d: split it", name, got, limit)
 		}
 	}

@@ -60,7 +60,7 @@ func (c *console) findPages(v *visit, text string) *routine.Page {
 	for _, s := range menu.Sections() {
 		for _, t := range s.Tabs {
 			var jobs []string
-			for _, j := range allJobs() {
+			for _, j := range routine.Jobs() {
 				first, _, below := strings.Cut(j.Path, "/")
 				if below && (first == t.Path || t == s.Tabs[0] && slices.Contains(s.Other, first)) && c.may(j.Method) && has("job."+j.Path) {
 					jobs = append(jobs, v.l.text("job."+j.Path))

@@ -17,7 +17,6 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"dengbei/node/console/internal/itemjobs"
 	"dengbei/node/console/internal/routine"
 	"dengbei/registry"
 )
@@ -25,10 +24,8 @@ import (
 // maxJobUpload bounds a form with files: a list of divisions is the largest.
 const maxJobUpload = 4 << 20
 
-func allJobs() []routine.Job { return append(routine.Jobs(), itemjobs.Jobs()...) }
-
 func jobPages() (pages []Page) {
-	for _, j := range allJobs() {
+	for _, j := range routine.Jobs() {
 		show := func(c *console, v *visit) error { return c.runJob(v, j) }
 		if pages = append(pages, Page{"GET /" + j.Path, j.Method, true, show}); j.Form {
 			pages = append(pages, Page{"POST /" + j.Path, j.Method, true, show})
@@ -93,7 +90,7 @@ func (c *console) runJob(v *visit, j routine.Job) error {
 
 // withJobCollectors adds those of the routine jobs. Of several jobs with one method, the first collects.
 func withJobCollectors(all map[string]func(*console, *visit, []byte) error) map[string]func(*console, *visit, []byte) error {
-	for _, j := range allJobs() {
+	for _, j := range routine.Jobs() {
 		if _, ok := j.Collector(nil); ok && all[j.Method] == nil {
 			all[j.Method] = func(c *console, v *visit, call []byte) error {
 				collector, _ := j.Collector(call)
@@ -174,7 +171,7 @@ func (j jobConsole) Size(bytes uint64) string { return size(bytes) }
 func (j jobConsole) Span(seconds float64) string { return j.v.l.span(seconds) }
 
 // Jobs implements [routine.Console].
-func (jobConsole) Jobs() []routine.Job { return allJobs() }
+func (jobConsole) Jobs() []routine.Job { return routine.Jobs() }
 
 // May implements [routine.Console].
 func (j jobConsole) May(method string) bool { return j.c.may(method) }

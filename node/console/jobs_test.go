@@ -19,7 +19,7 @@ func jobKeys(t *testing.T) (keys []string) {
 			keys = append(keys, key)
 		}
 	}
-	for _, j := range allJobs() {
+	for _, j := range routine.Jobs() {
 		keys = append(keys, "job."+j.Path)
 		ifThere("lead." + j.Path)
 	}
@@ -59,13 +59,9 @@ func jobKeys(t *testing.T) (keys []string) {
 			keys = append(keys, family+"."+code)
 		}
 	}
-	var files []string
-	for _, name := range []string{"routine", "itemjobs"} {
-		found, err := filepath.Glob("internal/" + name + "/*.go")
-		if err != nil {
-			t.Fatal(err)
-		}
-		files = append(files, found...)
+	files, err := filepath.Glob("internal/routine/*.go")
+	if err != nil {
+		t.Fatal(err)
 	}
 	named := regexp.MustCompile(`"([a-z]+\.[a-z_]+)"|(?:\bf\.(\w+)\(|scaled\(f, )"([a-z_]+)"[,)]`)
 	for _, file := range files {

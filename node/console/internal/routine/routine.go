@@ -62,9 +62,10 @@ func form(path, method, command string, run func(*Request) error) Job {
 	return Job{Path: path, Method: method, Command: command, Form: true, run: run}
 }
 
-// Jobs returns the pages of this package.
+// Jobs returns all pages.
 func Jobs() []Job {
 	return slices.Concat(memberJobs(), addressJobs(), divisionJobs(), agreementJobs(), unitJobs(), accountJobs(), policyJobs(), escrowJobs(), keyJobs(), settingsJobs(), reinstateJobs(),
 		reportJobs(), recordJobs(), conversionJobs(), purgeJobs(), disposalJobs(), transferJobs(), mediaJobs(), batchJobs(), administrationJobs(), volumeJobs(),
-		offlineJobs(), openingJobs(), guardJobs(), chainJobs(), superiorJobs(), lowerShareJobs(), lostCentreJobs())
+		offlineJobs(), openingJobs(), guardJobs(), chainJobs(), superiorJobs(), lowerShareJobs(), lostCentreJobs(),
+		correctionJobs(), leftOutJobs(), fullTextJobs(), scanJobs())
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 )
@@ -249,7 +248,7 @@ type Attended struct {
 	messages chan receivedMessage
 	last     error // what ended it, once it has ended
 	patience time.Duration
-	batch    call.FileBatch // what is left of the last message
+	batch    fileBatch // what is left of the last message
 }
 
 type receivedMessage struct {
@@ -286,8 +285,8 @@ func (a *Attended) Recv() (*nodepb.SubmitRequest, error) {
 	if a.last != nil {
 		return nil, a.last
 	}
-	if a.batch.More() {
-		return a.batch.Next(), nil
+	if len(a.batch.sizes) > 0 {
+		return a.batch.next(), nil
 	}
 
 	silence := time.NewTimer(a.patience)
@@ -301,8 +300,8 @@ func (a *Attended) Recv() (*nodepb.SubmitRequest, error) {
 		m.err = context.Cause(a.ctx)
 	}
 	if f := m.request.GetFile(); len(f.GetBatchBytes()) > 0 {
-		if m.err = a.batch.Take(f); m.err == nil {
-			m.request = a.batch.Next()
+		if m.err = a.batch.take(f); m.err == nil {
+			m.request = a.batch.next()
 		}
 	}
 	a.last = m.err

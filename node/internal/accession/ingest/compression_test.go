@@ -8,7 +8,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -16,7 +15,7 @@ import (
 func TestCompressedPieces(t *testing.T) {
 	text := bytes.Repeat([]byte("登记备份"), 1000)
 	frame, size := zstd.EncodeTo(nil, text), uint32(len(text))
-	large := zstd.EncodeTo(nil, make([]byte, 2*call.MaxPlainBytes))
+	large := zstd.EncodeTo(nil, make([]byte, 2*maxPlainBytes))
 	for _, tt := range []struct {
 		name    string
 		data    []byte
@@ -30,7 +29,7 @@ func TestCompressedPieces(t *testing.T) {
 		{"cut off", frame[:len(frame)/2], size, rpc.ErrInvalid},
 		{"no frame", text, size, rpc.ErrInvalid},
 		{"no data", nil, size, rpc.ErrInvalid},
-		{"past the limit", large, 2 * call.MaxPlainBytes, rpc.ErrInvalid},
+		{"past the limit", large, 2 * maxPlainBytes, rpc.ErrInvalid},
 		{"past the limit, and stated as small", large, size, rpc.ErrInvalid},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

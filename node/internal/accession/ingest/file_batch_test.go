@@ -11,7 +11,6 @@ import (
 
 	"github.com/klauspost/compress/zstd"
 
-	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -36,7 +35,7 @@ func (s *sentFiles) Recv() (*nodepb.SubmitRequest, error) {
 // receivedFiles describes the messages that a handler gets, and returns what ended them.
 func receivedFiles(t *testing.T, sent ...*nodepb.FileData) (got []string, err error) {
 	stream := Attend(&sentFiles{messages: sent}, time.Hour, t.Context().Done())
-	for range len(sent)*call.MaxBatchedFiles + 1 {
+	for range len(sent)*maxBatchedFiles + 1 {
 		m, err := stream.Recv()
 		if err != nil {
 			return got, err
@@ -63,7 +62,7 @@ func TestAWrongBatchGivesNoFile(t *testing.T) {
 		"too short":       {Data: []byte("ab"), BatchBytes: []uint32{1, 2}, Last: true},
 		"too long":        {Data: []byte("ab"), BatchBytes: []uint32{1}, Last: true},
 		"sizes that wrap": {Data: []byte("ab"), BatchBytes: []uint32{1<<32 - 1, 3}, Last: true},
-		"too many":        {BatchBytes: make([]uint32, call.MaxBatchedFiles+1), Last: true},
+		"too many":        {BatchBytes: make([]uint32, maxBatchedFiles+1), Last: true},
 		"not ended":       {Data: []byte("ab"), BatchBytes: []uint32{1, 1}},
 		"no frame":        {Data: []byte("ab"), PlainBytes: 2, BatchBytes: []uint32{1, 1}, Last: true},
 	} {
@@ -71,4 +70,18 @@ func TestAWrongBatchGivesNoFile(t *testing.T) {
 			t.Errorf("%s: received %q, %v; want ErrInvalid", name, got, err)
 		}
 	}
+}
+
+func FuzzFileBatch(f *testing.F) {
+	f.Add([]byte("abc"), uint32(0), uint32(1), uint32(2))
+	f.Add(zstd.EncodeTo(nil, []byte("abc")), uint32(3), uint32(3), uint32(0))
+	f.Fuzz(func(t *testing.T, data []byte, plainBytes, first, second uint32) {
+		var b fileBatch
+		if b.take(&nodepb.FileData{Data: data, PlainBytes: plainBytes, BatchBytes: []uint32{first, second}, Last: true}) != nil {
+			return
+		}
+		if len(b.next().GetFile().GetData()) != int(first) || len(b.next().GetFile().GetData()) != int(second) || len(b.data) > 0 {
+			t.Error("the files are not the stated ones")
+		}
+	})
 }

@@ -488,7 +488,7 @@ type fileReader struct {
 func (r *fileReader) take(d *nodepb.FileData) (err error) {
 	data := d.GetData()
 	if d.GetPlainBytes() > 0 {
-		if r.plain, err = call.Decompress(r.plain, data, d.GetPlainBytes()); err != nil {
+		if r.plain, err = decompress(r.plain, data, d.GetPlainBytes()); err != nil {
 			return err
 		}
 		data = r.plain

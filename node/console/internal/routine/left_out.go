@@ -1,9 +1,8 @@
-package itemjobs
+package routine
 
 import (
 	"net/url"
 
-	"dengbei/node/console/internal/routine"
 	"dengbei/node/console/internal/widget"
 	"dengbei/node/nodepb"
 	"dengbei/registry/item"
@@ -12,33 +11,33 @@ import (
 // leftOutChoices is how many items the form offers one by one. Others are reached from their own pages.
 const leftOutChoices = 200
 
-func leftOutJobs() []routine.Job {
-	return []routine.Job{routine.FormJob("records/withdraw", "Amendments/Withdraw", "item withdraw ITEM", withdrawLeftOut)}
+func leftOutJobs() []Job {
+	return []Job{form("records/withdraw", "Amendments/Withdraw", "item withdraw ITEM", withdrawLeftOut)}
 }
 
 // withdrawLeftOut is about a superseded record, or about one of its items.
-func withdrawLeftOut(r routine.Builder) error {
-	req := &nodepb.WithdrawLeftOutRequest{Number: r.ID()}
+func withdrawLeftOut(r *Request) error {
+	req := &nodepb.WithdrawLeftOutRequest{Number: r.id()}
 	var ticked []string
-	if id, err := item.ParseID(r.ID()); err == nil {
-		req.Number, ticked = id.Record, []string{r.ID()}
+	if id, err := item.ParseID(r.id()); err == nil {
+		req.Number, ticked = id.Record, []string{r.id()}
 	}
-	r.Page().Back = "records/" + url.PathEscape(req.GetNumber())
+	r.page.Back = "records/" + url.PathEscape(req.GetNumber())
 
 	items, more, err := leftOutItems(r, len(ticked) > 0)
 	if err != nil {
 		return err
 	}
-	s := r.Section("")
-	if r.Fact(s, "column.number", req.GetNumber()); more {
+	s := r.section("")
+	if r.fact(s, "column.number", req.GetNumber()); more {
 		s.Text = []string{r.Text("amendment.unlisted")}
 	}
 
-	var choices []routine.Choice
+	var choices []Choice
 	for _, it := range items {
-		choices = append(choices, routine.Choice{Value: it.GetId(), Text: it.GetTitle(), Note: it.GetCode(), Href: "items/" + it.GetId()})
+		choices = append(choices, Choice{Value: it.GetId(), Text: it.GetTitle(), Note: it.GetCode(), Href: "items/" + it.GetId()})
 	}
-	f := r.Form()
+	f := r.form()
 	req.Items = f.Several("left_out_items", ticked, choices)
 	if len(ticked) == 0 && f.Check("left_out_all", false) {
 		req.Items, req.All = nil, true
@@ -47,17 +46,17 @@ func withdrawLeftOut(r routine.Builder) error {
 	if req.Reason = f.Text("reason", "", widget.Required); !f.Accepted() {
 		return nil
 	}
-	return r.Done(r.Amendments.Withdraw(r.Ctx, req))
+	return r.done(failure(r.Amendments.Withdraw(r.Ctx, req)))
 }
 
 // leftOutItems returns the items that the form offers, and whether the record may have more.
-func leftOutItems(r routine.Builder, one bool) (items []*nodepb.Item, more bool, _ error) {
+func leftOutItems(r *Request, one bool) (items []*nodepb.Item, more bool, _ error) {
 	if one {
-		it, err := r.Items.Show(r.Ctx, &nodepb.ShowItemRequest{Id: r.ID()})
+		it, err := r.Items.Show(r.Ctx, &nodepb.ShowItemRequest{Id: r.id()})
 		return []*nodepb.Item{it}, false, err
 	}
 
-	page, err := r.ItemSearch.List(r.Ctx, &nodepb.ListItemsRequest{Record: r.ID(), Limit: 1000})
+	page, err := r.ItemSearch.List(r.Ctx, &nodepb.ListItemsRequest{Record: r.id(), Limit: 1000})
 	for _, hit := range page.GetHits() {
 		if hit.GetItem().GetLeftOutBy() != "" {
 			items = append(items, hit.GetItem())

@@ -1,4 +1,4 @@
-package call
+package ingest
 
 import (
 	"fmt"
@@ -10,18 +10,18 @@ import (
 	"dengbei/node/rpc"
 )
 
-// MaxPlainBytes is what one compressed message of an upload may hold.
-const MaxPlainBytes = 1 << 20
+// maxPlainBytes is what one compressed message of an upload may hold.
+const maxPlainBytes = 1 << 20
 
 // decoder never writes past the capacity that it is given.
 var decoder = sync.OnceValues(func() (*zstd.Decoder, error) {
-	return zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderMaxMemory(8*MaxPlainBytes))
+	return zstd.NewReader(nil, zstd.WithDecodeAllCapLimit(true), zstd.WithDecoderMaxMemory(8*maxPlainBytes))
 })
 
-// Decompress returns the content of a zstd frame, which must have the stated size, in room's memory if that is large enough.
-func Decompress(room, frame []byte, sizeBytes uint32) ([]byte, error) {
-	if sizeBytes > MaxPlainBytes {
-		return nil, fmt.Errorf("a compressed piece of %d bytes, at most %d: %w", sizeBytes, MaxPlainBytes, rpc.ErrInvalid)
+// decompress returns the content of a zstd frame, which must have the stated size, in room's memory if that is large enough.
+func decompress(room, frame []byte, sizeBytes uint32) ([]byte, error) {
+	if sizeBytes > maxPlainBytes {
+		return nil, fmt.Errorf("a compressed piece of %d bytes, at most %d: %w", sizeBytes, maxPlainBytes, rpc.ErrInvalid)
 	}
 	d, err := decoder()
 	if err != nil {

@@ -1,4 +1,4 @@
-package itemjobs
+package routine
 
 import (
 	"bytes"
@@ -7,30 +7,29 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/console/internal/routine"
 	"dengbei/node/console/internal/widget"
 	"dengbei/node/nodepb"
 )
 
-func scanJobs() []routine.Job {
-	j := routine.FormJob("items/scan", "ItemScans/Add", "item scan ID FILE... --reason TEXT", addScan)
+func scanJobs() []Job {
+	j := form("items/scan", "ItemScans/Add", "item scan ID FILE... --reason TEXT", addScan)
 	j.UploadBytes = 200 << 20 // the form is read into memory; the command takes any size
-	return []routine.Job{j}
+	return []Job{j}
 }
 
-func addScan(r routine.Builder) error {
-	x, err := r.Items.Show(r.Ctx, &nodepb.ShowItemRequest{Id: r.ID()})
+func addScan(r *Request) error {
+	x, err := r.Items.Show(r.Ctx, &nodepb.ShowItemRequest{Id: r.id()})
 	if err != nil {
 		return err
 	}
-	r.Page().Back = "items/" + x.GetId()
-	s := r.Section("")
-	r.Fact(s, "column.title", x.GetTitle())
-	r.Fact(s, "item.code", x.GetCode())
-	r.Fact(s, "item.id", x.GetId())
+	r.page.Back = "items/" + x.GetId()
+	s := r.section("")
+	r.fact(s, "column.title", x.GetTitle())
+	r.fact(s, "item.code", x.GetCode())
+	r.fact(s, "item.id", x.GetId())
 
-	f := r.Form()
-	mode := f.Select("scan_mode", "", widget.Required, r.Words("scan_mode", "replace", "add"))
+	f := r.form()
+	mode := f.Select("scan_mode", "", widget.Required, words(r, "scan_mode", "replace", "add"))
 	files := f.Files("scan_files")
 	scan := &nodepb.NewScan{Item: x.GetId(), Replaces: mode == "replace", Reason: f.Text("reason", "", widget.Required)}
 	if !f.Accepted() {
@@ -45,7 +44,7 @@ func addScan(r routine.Builder) error {
 	}
 	id, err := r.AddScan(r.Ctx, scan, func(n int) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(files[n].Content)), nil })
 	if err == nil {
-		r.Page().Redirect = "submissions/" + id
+		r.page.Redirect = "submissions/" + id
 	}
 	return err
 }

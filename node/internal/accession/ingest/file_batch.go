@@ -1,4 +1,4 @@
-package call
+package ingest
 
 import (
 	"fmt"
@@ -7,22 +7,21 @@ import (
 	"dengbei/node/rpc"
 )
 
-// MaxBatchedFiles is how many files one message of an upload may end.
-const MaxBatchedFiles = 1024
+// maxBatchedFiles is how many files one message of an upload may end.
+const maxBatchedFiles = 1024
 
-// FileBatch splits a message with several files into those that the files would have come in alone.
-type FileBatch struct {
+// fileBatch splits a message with several files into those that the files would have come in alone.
+type fileBatch struct {
 	record, file uint32   // of the next one
 	sizes        []uint32 // of those that are left
 	data         []byte   // their bytes
 	plain        []byte   // room for what comes compressed
 }
 
-// Take begins with a message that states the sizes of its files. An error matches [rpc.ErrInvalid].
-func (b *FileBatch) Take(m *nodepb.FileData) (err error) {
+func (b *fileBatch) take(m *nodepb.FileData) (err error) {
 	data, sizes := m.GetData(), m.GetBatchBytes()
 	if m.GetPlainBytes() > 0 {
-		if b.plain, err = Decompress(b.plain, data, m.GetPlainBytes()); err != nil {
+		if b.plain, err = decompress(b.plain, data, m.GetPlainBytes()); err != nil {
 			return err
 		}
 		data = b.plain
@@ -32,19 +31,16 @@ func (b *FileBatch) Take(m *nodepb.FileData) (err error) {
 	for _, size := range sizes {
 		stated += int64(size)
 	}
-	if len(sizes) > MaxBatchedFiles || stated != int64(len(data)) || !m.GetLast() {
+	if len(sizes) > maxBatchedFiles || stated != int64(len(data)) || !m.GetLast() {
 		return fmt.Errorf("a batch of %d files states %d bytes and has %d; it must end each of at most %d: %w",
-			len(sizes), stated, len(data), MaxBatchedFiles, rpc.ErrInvalid)
+			len(sizes), stated, len(data), maxBatchedFiles, rpc.ErrInvalid)
 	}
 	b.record, b.file, b.sizes, b.data = m.GetRecord(), m.GetFile(), sizes, data
 	return nil
 }
 
-// More reports whether a file is left.
-func (b *FileBatch) More() bool { return len(b.sizes) > 0 }
-
-// Next returns the first file that is left. Its data is valid until the next Take.
-func (b *FileBatch) Next() *nodepb.SubmitRequest {
+// next returns the first file that is left.
+func (b *fileBatch) next() *nodepb.SubmitRequest {
 	f := &nodepb.FileData{Record: b.record, File: b.file, Data: b.data[:b.sizes[0]], Last: true}
 	b.file, b.data, b.sizes = b.file+1, b.data[b.sizes[0]:], b.sizes[1:]
 	return &nodepb.SubmitRequest{Part: &nodepb.SubmitRequest_File{File: f}}

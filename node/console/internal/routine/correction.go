@@ -1,4 +1,4 @@
-package itemjobs
+package routine
 
 import (
 	"cmp"
@@ -9,14 +9,13 @@ import (
 	"strings"
 	"unicode"
 
-	"dengbei/node/console/internal/routine"
 	"dengbei/node/console/internal/widget"
 	"dengbei/node/nodepb"
 	"dengbei/registry/item"
 )
 
-func correctionJobs() []routine.Job {
-	return []routine.Job{routine.FormJob("items/correct", "Corrections/Correct", "item correct ID", correctItem)}
+func correctionJobs() []Job {
+	return []Job{form("items/correct", "Corrections/Correct", "item correct ID", correctItem)}
 }
 
 // usualElement has a field in the form even if the item lacks it.
@@ -36,21 +35,21 @@ func usualElements() []usualElement {
 	}
 }
 
-func correctItem(r routine.Builder) error {
-	x, err := r.Items.Show(r.Ctx, &nodepb.ShowItemRequest{Id: r.ID()})
+func correctItem(r *Request) error {
+	x, err := r.Items.Show(r.Ctx, &nodepb.ShowItemRequest{Id: r.id()})
 	if err != nil {
 		return err
 	}
-	r.Page().Back = "items/" + url.PathEscape(x.GetId())
+	r.page.Back = "items/" + url.PathEscape(x.GetId())
 	if !x.GetCorrectable() {
-		return r.Refuse("correction.not_held")
+		return r.refuse("correction.not_held")
 	}
 
 	// An outdated form would undo a colleague's correction.
-	f, revisions := r.Form(), x.GetRevisions()
+	f, revisions := r.form(), x.GetRevisions()
 	if seen := strconv.Itoa(len(revisions)); f.Hidden("seen", seen) != seen {
-		r.Page().Form = nil
-		return r.Refuse("form.gone")
+		r.page.Form = nil
+		return r.refuse("form.gone")
 	}
 
 	req := &nodepb.CorrectItemRequest{Id: x.GetId(), Reason: f.Text("reason", "", widget.Required)}
@@ -61,13 +60,13 @@ func correctItem(r routine.Builder) error {
 		return err
 	}
 	if lost := len(revisions) > 0 && revisions[len(revisions)-1].GetLost(); len(req.GetChanges()) == 0 && !lost {
-		return r.Refuse("correction.nothing")
+		return r.refuse("correction.nothing")
 	}
-	return r.Done(r.Corrections.Correct(r.Ctx, req))
+	return r.done(failure(r.Corrections.Correct(r.Ctx, req)))
 }
 
 // elementFields adds a field for each element of an item, and returns those that were changed.
-func elementFields(r routine.Builder, f *routine.Form, x *nodepb.Item) (changes []*nodepb.ElementChange) {
+func elementFields(r *Request, f *Form, x *nodepb.Item) (changes []*nodepb.ElementChange) {
 	fields := item.Item{
 		Title: x.GetTitle(), Code: x.GetCode(), Author: x.GetAuthor(), DocumentNumber: x.GetDocumentNumber(), Date: x.GetDate(),
 		Year: int(x.GetYear()), Fonds: x.GetFonds(), Retention: x.GetRetention(),
