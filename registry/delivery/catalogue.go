@@ -336,7 +336,7 @@ func (r *reading) choose(found *catalogues, opened []*catalogue, wanted bool) {
 	// Each round drops a table or ends. Few are needed, and a delivery must not be able to ask for many.
 	for range 4 {
 		found.taken, found.rivals = withoutRivals(ranked, r.opt.Basic)
-		found.listed = r.match(found.taken)
+		found.listed = r.matchWithFallback(found.taken)
 		drop := map[*catalogue]bool{}
 		readable := slices.ContainsFunc(found.taken, func(c *catalogue) bool { return len(c.sheets) > 0 })
 		for _, c := range found.taken {

@@ -93,6 +93,11 @@ type Item struct {
 	Metadata []intake.Element // in the order of the package; unknown names are kept
 	Files    []string         // its content, as paths of the tree
 	Formats  []Format         // of those files, and of embedded documents, as far as it states them
+
+	// Advisory names the elements whose values only warn where a metadata scheme would fail them: codes, and a database's binary fields.
+	Advisory []string
+
+	imported bool // an officer has mapped its codes in the plan of an import
 }
 
 // Format is what metadata say of a file's format (格式信息), in their own words.

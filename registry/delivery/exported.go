@@ -108,6 +108,6 @@ func (f HoldingsFile) readExported(ctx context.Context, s *Sheet) *Holdings {
 
 	layout := table.Layout{Headings: []*table.Headings{headings}, Entries: h.Entries, Overlong: overlong}
 	h.row = row{catalogue: &catalogue{path: f.Name, imported: true}, sheet: &catalogueSheet{Layout: layout, name: s.Name}}
-	h.listing = &listing{reading: newReading(ctx, Tree{}, Options{}), eventTerms: map[string]string{}}
+	h.listing = &listing{reading: newReading(ctx, Tree{}, Options{}), importing: true, eventTerms: map[string]string{}}
 	return h
 }

@@ -84,6 +84,8 @@ var rules = map[string]rule{
 
 	"item_classified":       {"X-1", "国办发〔2023〕26号 15"},
 	"secrecy_cell":          {"X-1", ""},
+	"secrecy_code":          {"X-1", ""},
+	"secrecy_codes_more":    {"X-1", ""},
 	"secrecy_element":       {"X-1", ""},
 	"secrecy_more":          {"X-1", ""},
 	"secrecy_table_unread":  {"X-1", ""},
@@ -136,6 +138,7 @@ var rules = map[string]rule{
 	"cell_code_twice":     {"1-8", "DA/T 13"},
 	"cell_drawing_twice":  {"1-8", ""},
 	"cell_value":          {"1-4", "DA/T 46"},
+	"cell_long":           {"3-1", ""},
 	"cell_sequence":       {"2-6", ""},
 	"cell_volume":         {"1-11", ""},
 	"cell_file":           {"1-11", ""},

@@ -20,6 +20,7 @@ type Fields struct {
 	Volume      string // 案卷档号, or else 案卷号
 	Retention   typed.Term
 	EventTerm   string // the words of a Retention that is [typed.AfterEvent]
+	TermCode    bool   // its 保管期限 is a number that could be read as years, and is not
 	Opening     string // [intake.OpeningOpen] or [intake.OpeningControlled]
 	TradeSecret bool
 	Restricted  bool // its 密级 is not known to mean public
@@ -43,9 +44,10 @@ func (it *Item) Fields() Fields {
 	fonds, codeYear, codeTerm, _ := typed.CodeParts(f.Code)
 	year, _ := typed.ParseYear(byElement[table.Year])
 	f.Year, f.Fonds = cmp.Or(year, codeYear, f.Date.Year), cmp.Or(typed.Code(byElement[table.Fonds]), fonds)
-	if f.Retention, _ = typed.ParseTerm(byElement[table.Retention]); byElement[table.Retention] == "" {
-		f.Retention = codeTerm
-	} else if f.Retention == typed.AfterEvent {
+	f.Retention = it.term(byElement[table.Retention], codeTerm)
+	literal, _ := typed.ParseTerm(byElement[table.Retention])
+	f.TermCode = literal > 0 && literal != f.Retention
+	if f.Retention == typed.AfterEvent {
 		f.EventTerm = typed.Compact(byElement[table.Retention])
 	}
 	label := (&intake.Record{Metadata: it.Metadata}).Label()
@@ -53,6 +55,24 @@ func (it *Item) Fields() Fields {
 	f.TradeSecret = label == intake.TradeSecret || yes || !known && byElement[elementTradeSecret] != ""
 	f.Restricted = label != intake.SecrecyPublic || f.TradeSecret
 	return f
+}
+
+// term returns the retention term from an item's element and from its archival code.
+func (it *Item) term(stated string, inCode typed.Term) typed.Term {
+	if stated == "" {
+		return inCode
+	}
+	literal, _ := typed.ParseTerm(stated)
+	if it.imported {
+		return literal
+	}
+
+	// The archival code settles an ambiguous number, but never with fewer years than that might mean.
+	term := typed.StatedTerm(stated)
+	if term == typed.Ambiguous && (inCode == typed.Permanent || inCode > 0 && inCode >= literal) {
+		return inCode
+	}
+	return term
 }
 
 const (

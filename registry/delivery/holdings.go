@@ -56,7 +56,7 @@ func (f HoldingsFile) Read(ctx context.Context, columns map[string]string, memor
 	table.KeepRows(sheets)
 	names := table.Corrected(sheets, columns)
 	c := &catalogue{path: f.Name}
-	l := &listing{reading: newReading(ctx, Tree{}, Options{Columns: names}), eventTerms: map[string]string{}}
+	l := &listing{reading: newReading(ctx, Tree{}, Options{Columns: names}), importing: true, eventTerms: map[string]string{}}
 	l.takeSheets(c, sheets)
 	for i := range sheets {
 		s := &sheets[i]

@@ -51,7 +51,7 @@ func meaningOf(element, heading, v string) string {
 
 	switch element {
 	case table.Retention:
-		if term, ok := typed.ParseTerm(v); ok && !mayBeTermCode(v, term) {
+		if term := typed.StatedTerm(v); term != typed.Ambiguous {
 			return term.String()
 		}
 	case table.Opening:
@@ -73,13 +73,6 @@ func meaningOf(element, heading, v string) string {
 		}
 	}
 	return ""
-}
-
-// mayBeTermCode reports a number that does not say that it counts years. 10 and 30 are the usual terms, and D15 is the form of DA/T 13.
-func mayBeTermCode(v string, term typed.Term) bool {
-	const mostCodes = 4
-	saysFixedTerm := strings.ContainsAny(typed.Narrow(v), "Dd期") && term > mostCodes
-	return term > 0 && term != 10 && term != 30 && !strings.Contains(v, "年") && !saysFixedTerm
 }
 
 // aboutLevel matches headings such as 密级期限, whose values are no levels.

@@ -64,6 +64,7 @@ func (r *reading) item(it *Item) error {
 	if declares(it.Metadata) {
 		r.fail("item_classified", it.Path, "element", it.Metadata[slices.IndexFunc(it.Metadata, isClassified)].Name)
 	}
+	r.askAboutLevels(it, it.Path, func(e intake.Element) []string { return []string{"element", e.Name} })
 	return r.pass(it)
 }
 

@@ -45,6 +45,8 @@ type reading struct {
 	entered    int                    // archives and encapsulated packages that a search has gone into, and files that may be one
 
 	memos map[string][]intake.File // the memo files of the tree, by folded path; see memoOf
+
+	unknownLevels []intake.Element // that an officer is asked about
 }
 
 // withSum returns the index of the first file with a SHA-256, or -1.

@@ -22,6 +22,7 @@ const (
 type listing struct {
 	*reading
 	alone     bool             // the catalogue has come without what it lists
+	importing bool             // the rows are read for the plan of an import, which asks about codes and sets wrong rows aside
 	items     bool             // there are rows that are no volumes
 	stated    []intake.Element // of the package, for rows that do not say
 	codes     map[string]bool
@@ -60,7 +61,8 @@ func (r *reading) table(alone bool) error {
 		r.common = append(slices.DeleteFunc(r.common, func(e intake.Element) bool { return e.Name != table.Level }),
 			intake.Element{Name: "内容描述", Value: fmt.Sprintf("仅目录，不含原文（%d 条）", r.out.Items)})
 	}
-	elements := slices.Clone(r.common)
+	// An unknown level stays with the items, where officers can correct it. A record's label is final.
+	elements := slices.DeleteFunc(slices.Clone(r.common), func(e intake.Element) bool { return !alone && e.Name == table.Level && hasUnknownLevel(e) })
 	for _, column := range slices.Sorted(maps.Keys(r.opt.Columns)) {
 		elements = append(elements, intake.Element{Name: elementColumn, Value: column + "=" + r.opt.Columns[column]})
 	}
@@ -178,7 +180,7 @@ func sheetNote(name string) string {
 
 // item returns what a row says, without its files.
 func (l *listing) item(r *row) Item {
-	it := Item{Path: r.place()}
+	it := Item{Path: r.place(), imported: l.importing || r.catalogue.imported}
 	for column, cell := range r.Cells[:min(len(r.Cells), len(r.Columns))] {
 		if name := r.Columns[column].Element; name != "" && (!typed.IsPlaceholder(cell) || name == table.Title && cell == "无") {
 			name, cell = r.held(column)
@@ -220,6 +222,7 @@ func (l *listing) read(r *row) error {
 	if params := r.declaration(); params != nil {
 		l.fail("item_classified", r.catalogue.path, params...)
 	}
+	l.askAboutLevels(&it, r.catalogue.path, r.levelCell)
 	return l.pass(&it)
 }
 
@@ -227,23 +230,6 @@ func (l *listing) read(r *row) error {
 func codeSays(it *Item, element string) bool {
 	_, _, _, ok := typed.CodeParts(value(it.Metadata, table.Code))
 	return ok && element != table.Level
-}
-
-// add gives an item the value of a cell, and notes what is wrong with it.
-func (l *listing) add(r *row, it *Item, name, cell string, column int) {
-	e, ok := l.element(r.catalogue.path, name, strings.ReplaceAll(cell, "\r\n", "\n"))
-	if !ok {
-		return
-	}
-	v, advice := normalised(name, e.Value)
-	if advice != "" {
-		l.cellAt("cell_value", r, column, name, "value", e.Value, "example", advice)
-	} else {
-		e.Value = v
-	}
-	if e.Value != "" {
-		it.Metadata = append(it.Metadata, e)
-	}
 }
 
 // Serial numbers that are taken for days in a column of dates: those of five digits from 1970 on. A smaller one may be a year and a month.
@@ -311,7 +297,8 @@ func (l *listing) cellAt(code string, r *row, column int, element string, params
 	if column >= 0 {
 		cell = table.ColumnName(column) + number
 	}
-	l.fail(code, r.catalogue.path, append(params, "row", number, "cell", cell, "sheet", sheetNote(r.sheet.name), "column", element)...)
+	fails := !l.onlyWarns(r, column) || len(r.files) == 0 && code == "cell_file"
+	l.fault(code, fails, r.catalogue.path, append(params, "row", number, "cell", cell, "sheet", sheetNote(r.sheet.name), "column", element))
 }
 
 // identity checks that an item has a title, and a code and numbers of its own. It reports whether a row before has the code, and so the files.

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"dengbei/registry/intake"
+	"dengbei/registry/typed"
 )
 
 // readOnlyRow reads a submission whose catalogue has one row, with the code J1-1 and some further columns.
@@ -56,9 +57,9 @@ func TestCellsAreHeldByTheirHeadings(t *testing.T) {
 	}
 }
 
-func TestOnlyImportsAskAboutABareTerm(t *testing.T) {
-	if it, failed := readOnlyRow(t, "题名,保管期限,日期", "甲,15,200305", nil); failed || it.Fields().Retention != 15 || it.Fields().Year != 2003 {
-		t.Errorf("the item is %+v, failed %v; want 15 years from 2003", it.Fields(), failed)
+func TestBareNumbersInADelivery(t *testing.T) {
+	if it, failed := readOnlyRow(t, "题名,保管期限,日期", "甲,15,200305", nil); failed || it.Fields().Retention != typed.Ambiguous || it.Fields().Year != 2003 {
+		t.Errorf("the item is %+v, failed %v; want an ambiguous term, and 2003", it.Fields(), failed)
 	}
 	if it, failed := readOnlyRow(t, "题名,日期", "甲,120305", nil); !failed || it.Fields().Year != 0 {
 		t.Errorf("120305 has the year %d, failed %v; want it refused", it.Fields().Year, failed)

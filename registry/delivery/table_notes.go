@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"dengbei/registry/intake"
 	"dengbei/registry/internal/clip"
 	"dengbei/registry/internal/table"
 	"dengbei/registry/typed"
@@ -99,7 +100,9 @@ func (r *reading) explain(c *catalogue) {
 		}
 		var values []string
 		for _, element := range []string{table.Code, table.Title, table.Number, table.Author, table.Date, table.Retention} {
-			if v, _ := normalised(element, row.Value(element)); v != "" {
+			if v := row.Value(element); isCode(intake.Element{Name: element, Value: v}) {
+				values = append(values, element+" "+clip.Text(v))
+			} else if v, _ := normalised(element, v); v != "" {
 				values = append(values, element+" "+clip.Text(v))
 			} else if start, _ := row.period(); element == table.Date && start.Year != 0 && !r.opt.Basic {
 				values = append(values, element+" "+start.String())

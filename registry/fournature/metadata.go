@@ -153,6 +153,7 @@ type Described struct {
 	Elements []intake.Element
 	Files    []string // paths of its files in the record
 	Formats  []DeclaredFormat
+	Advisory []string // names of the elements whose values only warn where the scheme would fail them
 }
 
 // describing holds metadata against a scheme, one description after the other. What items found is in items.
@@ -179,6 +180,14 @@ func (d *describing) fail() Result {
 		return Warn
 	}
 	return Fail
+}
+
+// failValue is [describing.fail] for the value of an element.
+func (d *describing) failValue(o *Described, element string) Result {
+	if slices.Contains(o.Advisory, element) {
+		return Warn
+	}
+	return d.fail()
 }
 
 // add looks at one description.
@@ -236,14 +245,14 @@ func (d *describing) element(o *Described, rule *ElementRule, values map[string]
 				known, sane = d.typed(rule.Type, v)
 			}
 			if !known {
-				i.find("element_format", d.fail(), o.Record, o.Path, params)
+				i.find("element_format", d.failValue(o, rule.Name), o.Record, o.Path, params)
 			} else if i := d.looked("1-5"); !sane {
 				i.find("element_unlikely", Warn, o.Record, o.Path, params)
 			}
 		}
 		if len(rule.Values) > 0 {
 			if i := d.looked("1-4"); !slices.Contains(rule.Values, v) {
-				i.find("element_domain", d.fail(), o.Record, o.Path, map[string]string{"element": rule.Name, "value": clip.Bytes(v), "allowed": clip.Bytes(strings.Join(rule.Values, ", "))})
+				i.find("element_domain", d.failValue(o, rule.Name), o.Record, o.Path, map[string]string{"element": rule.Name, "value": clip.Bytes(v), "allowed": clip.Bytes(strings.Join(rule.Values, ", "))})
 			}
 		}
 	}
@@ -297,7 +306,7 @@ func (d *describing) archivalCode(o *Described, values map[string][]string) {
 				differs = len(values[element]) > 0 && retention(values[element][0]) != term && (term == intake.Permanent || !startsWithEvent(values[element][0]))
 			}
 			if differs {
-				i.find("code_segment", d.fail(), o.Record, o.Path, map[string]string{"code": clip.Bytes(v), "segment": clip.Bytes(segment), "element": element, "value": clip.Bytes(strings.Join(values[element], " "))})
+				i.find("code_segment", d.failValue(o, element), o.Record, o.Path, map[string]string{"code": clip.Bytes(v), "segment": clip.Bytes(segment), "element": element, "value": clip.Bytes(strings.Join(values[element], " "))})
 			}
 		}
 	}
@@ -373,8 +382,10 @@ func (d *describing) elsewhere(o *Described) error {
 
 // retention returns the term in years, [intake.Permanent], or 0 if it is none.
 func retention(term string) int {
-	r := intake.Record{Metadata: []intake.Element{{Name: elementRetention, Value: term}}}
-	return r.Terms().Retention
+	if t, _ := typed.ParseTerm(term); t > 0 || t == typed.Permanent {
+		return int(t)
+	}
+	return 0
 }
 
 func startsWithEvent(term string) bool {
@@ -391,7 +402,9 @@ func (d *describing) retention(o *Described, values map[string][]string) {
 		}
 		i := d.looked("X-5")
 		term = retention(v)
-		if len(d.scheme.RetentionTerms) > 0 && !slices.Contains(d.scheme.RetentionTerms, v) || len(d.scheme.RetentionTerms) == 0 && term == 0 && !startsWithEvent(v) {
+		if typed.StatedTerm(v) == typed.Ambiguous {
+			i.find("retention_code", Warn, o.Record, o.Path, map[string]string{"value": clip.Bytes(v)})
+		} else if len(d.scheme.RetentionTerms) > 0 && !slices.Contains(d.scheme.RetentionTerms, v) || len(d.scheme.RetentionTerms) == 0 && term == 0 && !startsWithEvent(v) {
 			i.find("retention_unknown", Warn, o.Record, o.Path, map[string]string{"value": clip.Bytes(v)})
 		}
 	}

@@ -36,7 +36,7 @@ func (r *Record) Terms() Terms {
 	} else if day, ok := typed.ParseDate(r.element(elementDate)); ok {
 		t.Formed = day.Year
 	}
-	if term, _ := typed.ParseTerm(r.element(elementRetention)); term > 0 || term == typed.Permanent {
+	if term := typed.StatedTerm(r.element(elementRetention)); term > 0 || term == typed.Permanent {
 		t.Retention = int(term)
 	}
 	return t

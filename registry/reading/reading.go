@@ -18,7 +18,7 @@ import (
 )
 
 // version changes when readers find other things in the same package.
-const version = "8"
+const version = "9"
 
 // Add reads every record of p that has a form of its own, and adds what was found to p's readings; p.Items then visits what such records
 // describe. Secrecy levels and embedded documents are looked for in every record. p needs its Submission and Open.
@@ -46,7 +46,7 @@ func (s Searched) Add(ctx context.Context, p *fournature.Package) error {
 			}
 		}
 		p.Readings, describes[i] = append(p.Readings, *found), items > 0
-		if slices.ContainsFunc(found.Faults, func(f fournature.Fault) bool { return f.Item == string(intake.RuleSecrecy) }) {
+		if slices.ContainsFunc(found.Faults, refusesAsClassified) {
 			classified[i] = true
 		}
 	}
@@ -75,7 +75,7 @@ func (s Searched) Add(ctx context.Context, p *fournature.Package) error {
 		}
 		r := &records[record]
 		_, err := delivery.Read(ctx, tree(record, r, open), delivery.Options{Form: r.Form, Columns: delivery.Columns(r.Metadata), Basic: r.BasicCatalogue, Skim: true, Item: func(it *delivery.Item) error {
-			o := fournature.Described{Path: it.Path, Elements: it.Metadata, Files: it.Files}
+			o := fournature.Described{Path: it.Path, Elements: it.Metadata, Files: it.Files, Advisory: it.Advisory}
 			for _, f := range it.Formats {
 				o.Formats = append(o.Formats, fournature.DeclaredFormat{Path: f.Path, Format: f.Declared})
 			}
@@ -89,6 +89,10 @@ func (s Searched) Add(ctx context.Context, p *fournature.Package) error {
 		return Inside(ctx, t, records[record].Form, visit)
 	}
 	return nil
+}
+
+func refusesAsClassified(f fournature.Fault) bool {
+	return f.Item == string(intake.RuleSecrecy) && f.Finding.Result == fournature.Fail
 }
 
 // Inside visits what lies in a record that is handed in as one ZIP or TAR file, and then what is embedded in encapsulated packages.
@@ -142,8 +146,10 @@ func of(ctx context.Context, ordinal int, r *intake.Record, open func(int, strin
 		result := fournature.Warn
 		if f.Fail {
 			result = fournature.Fail
+		} else if f.Rule == string(intake.RuleSecrecy) { // a question, of which none may be lost
+			result = fournature.Open
 		}
-		if kept[f.Rule+string(result)]++; kept[f.Rule+string(result)] > fournature.MaxFindings {
+		if kept[f.Rule+string(result)]++; kept[f.Rule+string(result)] > fournature.MaxFindings && result != fournature.Open {
 			out.Omitted[f.Rule]++
 			continue
 		}

@@ -22,6 +22,9 @@ const (
 	dbaseAny     = "\x03\x83\xFB" + dbaseIV + foxPro
 )
 
+// textKinds are the types of the fields that a record holds as text.
+const textKinds = "CNFDL"
+
 // backlinkBytes follow the fields of Visual FoxPro, for the name of the table's database.
 const backlinkBytes = 263
 
@@ -145,6 +148,9 @@ func (b *builder) dbase(content []byte) error {
 		if err := b.set(0, column, r.decode(f.name)); err != nil {
 			return err
 		}
+		if !isOneOf(f.kind, textKinds) {
+			b.sheet.binary = append(b.sheet.binary, column)
+		}
 	}
 
 	for n := range t.count {
@@ -204,7 +210,7 @@ func (r *dbaseReader) cell(f *dbaseField, raw []byte) (string, Cause) {
 		return "", ""
 	case kind == 'D' && (isZeros(trimmed) || string(trimmed) == "18991230"), kind == 'L' && string(trimmed) == "?":
 		return "", ""
-	case isOneOf(kind, "CNFDL"), kind == 'V' && isOneOf(r.version, visualFoxPro):
+	case isOneOf(kind, textKinds), kind == 'V' && isOneOf(r.version, visualFoxPro):
 		return r.decode(trimmed), ""
 	case kind == 'I' && len(raw) == 4:
 		return strconv.Itoa(int(int32(binary.LittleEndian.Uint32(raw)))), ""

@@ -31,6 +31,7 @@ type Headings struct {
 	first map[string]int // column by element
 
 	rivals *rivals // nil if no element has several columns
+	binary []int   // see [IsBinary]
 }
 
 // Literal returns headings that each stand for the element of their own name.
@@ -124,7 +125,7 @@ func (s *Sheet) layout(names Names, sure bool) Layout {
 		}
 		if current == nil || mayBeHeadings(cells, current, names) {
 			if h := s.headingsAt(row, names); h != nil && (h.Sure || !sure && current == nil) {
-				h.Stated, inNotes = maps.Clone(stated), false
+				h.Stated, h.binary, inNotes = maps.Clone(stated), s.binary, false
 				l.add(h, current)
 				current, row = h, h.LastRow
 				continue
@@ -133,7 +134,7 @@ func (s *Sheet) layout(names Names, sure bool) Layout {
 		reason := Caption
 		switch {
 		case current != nil:
-			if reason = current.reason(cells, names, captions, inNotes); reason == Unused && s.keepsRows && s.saysMore(current, row) {
+			if reason = current.reason(s.telling(current, cells), names, captions, inNotes); reason == Unused && s.keepsRows && s.saysMore(current, row) {
 				reason = ""
 			}
 		case len(l.Skipped) == maxHeadingRow:
@@ -196,8 +197,11 @@ func (l *Layout) joinFiles(s *Sheet) {
 	}
 	e, above := &l.Entries[n-1], &l.Entries[n-2]
 	file, others := e.Value(FileName), above.Value(FileName)
+	differs := func(element string) bool {
+		return e.Value(element) != above.Value(element) && !s.differsByFile(e, element)
+	}
 	if file == "" || others == "" || file == others || e.Headings != above.Headings || len(others) > maxCellBytes/2 || e.Value(Code)+e.Value(Sequence) == "" ||
-		slices.ContainsFunc([]string{Code, Sequence, ItemNumber, Title, Number, Date, Retention, Level}, func(element string) bool { return e.Value(element) != above.Value(element) }) {
+		slices.ContainsFunc([]string{Code, Sequence, ItemNumber, Title, Number, Date, Retention, Level}, differs) {
 		return
 	}
 	if s.keepsRows && e.contradicts(above) {
@@ -334,6 +338,9 @@ var (
 
 // reason tells why a row below h is no entry, or "" if it is one.
 func (h *Headings) reason(cells []string, names Names, captions map[string]bool, inNotes bool) Reason {
+	if filled(cells) == 0 {
+		return Unused
+	}
 	get := func(element string) string {
 		if v := cellAt(cells, h.columnIn(cells, element)); !typed.IsPlaceholder(v) {
 			return typed.Compact(v)

@@ -48,6 +48,7 @@ type Sheet struct {
 	Rows [][]string
 
 	gaps
+	binary    []int       // see [IsBinary]
 	keepsRows bool        // see [KeepRows]
 	packed    *packedRows // in the place of Rows; see [ReadPacked]
 }

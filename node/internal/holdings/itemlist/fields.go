@@ -27,6 +27,9 @@ func newItem(own, all delivery.Fields, metadata []intake.Element) *item.Item {
 		Volume: cmp.Or(own.Volume, all.Volume), Retention: retention(cmp.Or(own.Retention, all.Retention)), Opening: cmp.Or(own.Opening, all.Opening),
 		TradeSecret: own.TradeSecret || all.TradeSecret, Restricted: own.Restricted || all.Restricted,
 	}
+	if own.Retention == typed.Ambiguous && all.Retention == typed.Permanent {
+		it.Retention = item.Permanent
+	}
 	if own.Retention != typed.Permanent { // the record's term is the least for each item
 		it.Retention = cmp.Or(own.EventTerm, all.EventTerm, it.Retention)
 	}
