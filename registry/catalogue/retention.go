@@ -13,7 +13,7 @@ import (
 type DerivedTerms struct {
 	Seq uint64
 	Terms
-	Uncounted bool // it has a deadline only by these terms, so [Catalogue.Formed] does not count it
+	Uncounted bool // [Catalogue.Formed] counts it wrongly: it has a deadline either by these terms or by the registered ones
 }
 
 // ItemTerms says when the first items of a record are due, in milliseconds since 1970-01-01 UTC.
@@ -72,6 +72,28 @@ func (c *Catalogue) TermsWereRead(ctx context.Context, seq uint64, at time.Time)
 func (c *Catalogue) ShortenLookBack(ctx context.Context, years int) error {
 	if err := c.exec(ctx, "INSERT OR IGNORE INTO unread_terms SELECT seq, 0 FROM item_terms WHERE look_back > ?", years); err != nil {
 		return fmt.Errorf("schedule reading terms for a look-back period of %d years: %w", years, err)
+	}
+	return nil
+}
+
+// RereadTerms schedules all records of some authorities, once for each version of the rules by which terms are read.
+func (c *Catalogue) RereadTerms(ctx context.Context, rules int, authorities []string) error {
+	err := c.update(ctx, func(tx *sql.Tx) error {
+		var noted int
+		if err := tx.QueryRow("SELECT ifnull(max(value), 0) FROM meta WHERE key = 'term_rules'").Scan(&noted); err != nil || noted >= rules {
+			return err
+		}
+
+		for _, code := range authorities {
+			if _, err := tx.Exec("INSERT OR IGNORE INTO unread_terms SELECT seq, 0 FROM record WHERE authority = ?", code); err != nil {
+				return err
+			}
+		}
+		_, err := tx.Exec("INSERT OR REPLACE INTO meta VALUES ('term_rules', ?)", rules)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("schedule reading all terms again: %w", err)
 	}
 	return nil
 }

@@ -6,6 +6,7 @@ import (
 	"math"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"dengbei/node/internal/holdings/records"
@@ -87,10 +88,15 @@ func (s *Service) itemsOf(ctx context.Context, rec *registrypb.Record) (keptItem
 	if err != nil {
 		return nil, err
 	}
+	hasCodes := sync.OnceValues(func() (bool, error) { return s.hasTermCodes(ctx, rec) })
 	var items keptItems
 	err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 		it.Metadata = nil // most of a long list's memory
-		x := keptItem{Item: it, id: id, end: endOf(it.Year, yearsOf(it)), destroyed: registry.ItemDestroyedAt(rec, id.Ordinal) != 0}
+		years, err := trustedYears(it, hasCodes)
+		if err != nil {
+			return err
+		}
+		x := keptItem{Item: it, id: id, end: endOf(it.Year, years), destroyed: registry.ItemDestroyedAt(rec, id.Ordinal) != 0}
 		if folder && !hasCorrectedTerm(it) {
 			x.end = endOf(whole.Formed, whole.Retention)
 		} else if folder && !hasShortenedTerm(it) {

@@ -29,14 +29,17 @@ func (s *Service) TermsOf(ctx context.Context, rec *registrypb.Record) (catalogu
 		return catalogue.Terms{}, message.New("about.record", "record", rec.GetNumber()).Wrap(err)
 	}
 	sealed := records.SealedTerms(hidden)
-	if sealedTermsHold(hidden) || storage.NotDestroyed(rec) != nil {
+	if sealedTermsHold(rec, hidden) || storage.NotDestroyed(rec) != nil {
 		return sealed, nil
 	}
 	if noted, ok, _ := s.catalogue.DerivedTermsOf(ctx, rec.GetSeq()); ok { // else the files tell
 		return noted.Terms, nil
 	}
-	terms, err := s.readTerms(ctx, rec)
+	terms, err := s.readTerms(ctx, rec, hidden)
 	switch {
+	case errors.Is(err, rpc.ErrLost) && mayBeCode(sealed.Retention):
+		sealed.Retention = 0
+		return sealed, nil
 	case errors.Is(err, rpc.ErrLost): // its items cannot be asked any more
 		return sealed, nil
 	case err != nil:
@@ -46,8 +49,13 @@ func (s *Service) TermsOf(ctx context.Context, rec *registrypb.Record) (catalogu
 	return terms, nil
 }
 
-// sealedTermsHold is false for a record that was registered before retention was computed for each item, and whose items may say otherwise.
-func sealedTermsHold(hidden keyring.Hidden) bool {
+// sealedTermsHold is false for a record whose files may give other terms than it was registered with.
+func sealedTermsHold(rec *registrypb.Record, hidden keyring.Hidden) bool {
+	return sealedByItem(hidden) && !(hasDeadline(records.SealedTerms(hidden)) && mayHaveTermCodes(rec, hidden))
+}
+
+// sealedByItem is false for a record that was registered before retention was computed for each item, and whose items may say otherwise.
+func sealedByItem(hidden keyring.Hidden) bool {
 	sealed, folder := records.SealedTerms(hidden), hidden.Fields[keyring.SealedPackage] == ""
 	return hidden.Fields[keyring.SealedByItem] != "" || sealed.Retention < 0 || folder && hasDeadline(sealed)
 }
@@ -55,15 +63,28 @@ func sealedTermsHold(hidden keyring.Hidden) bool {
 func hasDeadline(t catalogue.Terms) bool { return t.Retention > 0 && t.Formed > 0 }
 
 func (s *Service) noteTerms(ctx context.Context, rec *registrypb.Record, sealed, read catalogue.Terms) error {
-	return s.catalogue.PutDerivedTerms(ctx, catalogue.DerivedTerms{Seq: rec.GetSeq(), Terms: read, Uncounted: !hasDeadline(sealed) && hasDeadline(read)})
+	return s.catalogue.PutDerivedTerms(ctx, catalogue.DerivedTerms{Seq: rec.GetSeq(), Terms: read, Uncounted: hasDeadline(sealed) != hasDeadline(read)})
 }
 
-func (s *Service) readTerms(ctx context.Context, rec *registrypb.Record) (catalogue.Terms, error) {
+func (s *Service) openFiles(ctx context.Context, rec *registrypb.Record) (*kept, error) {
 	bag, err := s.repos.OpenBag(ctx, rec)
 	if err != nil {
-		return catalogue.Terms{}, err
+		return nil, err
 	}
-	k, err := openKept(ctx, bag, nil)
+	return openKept(ctx, bag, nil)
+}
+
+func (s *Service) readTerms(ctx context.Context, rec *registrypb.Record, hidden keyring.Hidden) (catalogue.Terms, error) {
+	if sealedByItem(hidden) { // its files can only take the deadline away
+		terms := records.SealedTerms(hidden)
+		found, err := s.hasTermCodes(ctx, rec)
+		if found {
+			terms.Retention = 0
+		}
+		return terms, err
+	}
+
+	k, err := s.openFiles(ctx, rec)
 	if err != nil {
 		return catalogue.Terms{}, err
 	}
@@ -85,7 +106,7 @@ func (s *Service) DueRetention(ctx context.Context, horizon time.Time) ([]*nodep
 	}
 	for _, t := range uncounted {
 		until := s.units.Deadlines().Retention(t.Formed, t.Retention)
-		if !until.Before(horizon) {
+		if !hasDeadline(t.Terms) || !until.Before(horizon) {
 			continue
 		}
 		rec, err := s.ledger.State().RecordBySeq(t.Seq)
@@ -106,13 +127,13 @@ func (s *Service) DueRetention(ctx context.Context, horizon time.Time) ([]*nodep
 }
 
 // WithoutAppraised corrects the reminders of terms, which go by what was registered: a record that is listed for destruction needs no
-// appraisal any more, and one that was given another term needs it when that ends.
+// appraisal any more, and one that was given another term needs it when that ends. One whose registered term came from a code has none.
 func (s *Service) WithoutAppraised(ctx context.Context, items []*nodepb.DueItem, horizon time.Time) ([]*nodepb.DueItem, error) {
 	all, err := s.ledger.State().Disposals(s.cfg.Centre)
 	if err != nil {
 		return items, err
 	}
-	listed := map[uint64]bool{} // has every appraised record; true if it is to be destroyed
+	listed := map[uint64]bool{} // has every record whose reminder may change; true if it is to be destroyed
 	for _, d := range all {
 		for _, x := range d.GetAppraisal().GetRecords() {
 			listed[x.GetSeq()] = listed[x.GetSeq()] || d.GetStopped() == nil && x.GetKeepUntilMillis() == 0
@@ -123,6 +144,18 @@ func (s *Service) WithoutAppraised(ctx context.Context, items []*nodepb.DueItem,
 			}
 		}
 	}
+	uncounted, err := s.catalogue.UncountedTerms(ctx)
+	if err != nil {
+		return items, err
+	}
+	withoutTerm := map[uint64]bool{}
+	for _, t := range uncounted {
+		if _, appraised := listed[t.Seq]; !appraised && !hasDeadline(t.Terms) {
+			listed[t.Seq] = false
+		}
+		withoutTerm[t.Seq] = !hasDeadline(t.Terms)
+	}
+
 	count := func(unit string, until int64) *uint32 {
 		i := slices.IndexFunc(items, func(i *nodepb.DueItem) bool {
 			return i.GetKind() == "retention" && i.GetSubject() == unit && i.GetUntilMillis() == until
@@ -141,14 +174,14 @@ func (s *Service) WithoutAppraised(ctx context.Context, items []*nodepb.DueItem,
 		if kept := registry.ItemsKeptUntil(rec); kept == registry.KeptForEver || given != registry.KeptForEver && kept > given {
 			given = kept
 		}
-		if rec.GetEnded() != nil || !listed[seq] && given == 0 {
+		if rec.GetEnded() != nil || !listed[seq] && given == 0 && !withoutTerm[seq] {
 			continue
 		}
 		registered := s.registeredEnd(rec)
 		if n := count(rec.GetRegistrant(), registered); *n > 0 {
 			*n--
 		}
-		if until := max(given, registered); !listed[seq] && given != registry.KeptForEver && until < horizon.UnixMilli() {
+		if until := max(given, registered); !listed[seq] && given != 0 && given != registry.KeptForEver && until < horizon.UnixMilli() {
 			*count(rec.GetRegistrant(), until)++
 		}
 	}

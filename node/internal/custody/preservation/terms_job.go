@@ -22,22 +22,25 @@ const (
 	termsSettle = 5 * time.Minute
 )
 
-// HasUnreadTerms reports whether reminders need the files of a record: it is older than terms by item, or its items can have different terms.
+// HasUnreadTerms reports whether reminders need the files of a record: its registered terms may be wrong, or its items can have different terms.
 func HasUnreadTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
-	return mayMixTerms(rec, hidden) || !sealedTermsHold(hidden)
+	return mayMixTerms(rec, hidden) || !sealedTermsHold(rec, hidden)
 }
 
 // termsJob reads the terms of each such record once. The catalogue keeps them, and which records are left.
 func (s *Service) termsJob() job.Job {
-	lookBackChecked := false
+	rulesChecked := false
 	return job.Job{
 		Name: "retention", Every: reinspectPause, Failure: job.Warn("the retention terms of some records are not read yet"),
 		Run: job.Batches(func(ctx context.Context) (int, error) {
-			if !lookBackChecked {
+			if !rulesChecked {
 				if err := s.catalogue.ShortenLookBack(ctx, s.cfg.LookBackYears); err != nil {
 					return 0, err
 				}
-				lookBackChecked = true
+				if err := s.catalogue.RereadTerms(ctx, termRules, s.ledger.State().Kept(s.cfg.Centre)); err != nil {
+					return 0, err
+				}
+				rulesChecked = true
 			}
 			return s.ReadTerms(ctx, time.Now())
 		}),
@@ -86,8 +89,8 @@ func (s *Service) noteAllTerms(ctx context.Context, rec *registrypb.Record) erro
 	if err != nil {
 		return err
 	}
-	if !sealedTermsHold(hidden) {
-		terms, err := s.readTerms(ctx, rec)
+	if !sealedTermsHold(rec, hidden) {
+		terms, err := s.readTerms(ctx, rec, hidden)
 		if err == nil {
 			err = s.noteTerms(ctx, rec, records.SealedTerms(hidden), terms)
 		}
