@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/correction"
@@ -57,6 +59,30 @@ func TestARequestForAFondsCoversItsItemsAlone(t *testing.T) {
 	}
 	if got, err := c.getItems(unit, id, servicetest.ItemID(packed, 2)); err != nil || got != "B.txt=林权" {
 		t.Errorf("the item in the container: %s, %v; want its file", got, err)
+	}
+}
+
+func TestAUnitGetsAllItsRecordsByItsOwnFonds(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	rec := c.Delivered(t, intake.Record{Title: "散件", Form: "table"}, twoFonds())
+	c.ListItems(t)
+	c.Catalogued(t)
+	entry, err := c.Ledger.State().Unit("330000/unit")
+	must(t, err)
+	entry = proto.CloneOf(entry)
+	entry.Version, entry.Change, entry.Fonds, entry.Sealed = entry.GetVersion()+1, registry.UnitCorrected, "J001", []byte("sealed")
+	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutUnit{PutUnit: &registrypb.PutUnit{Unit: entry}}})
+
+	unit := c.Caller(t, "unit", identity.Registrant)
+	approved := func() string { return c.Approved(t, unit, c.Asks("330000/unit", &nodepb.Selection{Fonds: "J001"})) }
+	got := &servicetest.Received{Ctx: unit}
+	must(t, retrieval.UsesServer{Service: c.Retrieval}.Restore(&nodepb.RestoreRequest{Use: approved(), Payload: true}, got))
+	if want := "A.txt=招工 B.txt=林权 目录.csv="; !strings.HasPrefix(got.Payload(), want) {
+		t.Errorf("restored is %s; want %s", got.Payload(), want)
+	}
+	if got, err := c.getItems(unit, approved(), servicetest.ItemID(rec, 2)); err != nil || got != "B.txt=林权" {
+		t.Errorf("the item that states another fonds: %s, %v; want its file", got, err)
 	}
 }
 

@@ -105,6 +105,7 @@ func (s *Service) leavingOf(ctx context.Context, rec *registrypb.Record, g *gran
 		return nil, err
 	}
 
+	fonds := s.fondsIn(g, rec)
 	decide, l := s.restoreDecider(ctx), &leaving{closed: map[fileOf]error{}}
 	return l, s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 		if it.Accompanying {
@@ -115,7 +116,7 @@ func (s *Service) leavingOf(ctx context.Context, rec *registrypb.Record, g *gran
 		if err != nil {
 			return err
 		}
-		why, wanted := own.Require(visibility.Content), s.inFonds(rec, it.Fonds, g.fonds())
+		why, wanted := own.Require(visibility.Content), s.inFonds(rec, it.Fonds, fonds)
 		if !wanted {
 			why = message.New("fonds.shared").Wrap(ErrShared)
 		}

@@ -22,6 +22,15 @@ func (g *grant) fonds() (numbers []string) {
 	return numbers
 }
 
+// fondsIn returns those of a grant's fonds that decide about the items of a record. A unit that asks for the fonds of the record's
+// registrant gets the whole record, whatever its catalogue writes under 全宗号.
+func (s *Service) fondsIn(g *grant, rec *registrypb.Record) []string {
+	if g.use == nil || !g.use.byUnit() {
+		return g.fonds()
+	}
+	return slices.DeleteFunc(g.fonds(), func(fonds string) bool { return s.inFonds(rec, "", []string{fonds}) })
+}
+
 // inFonds reports whether the fonds that an item states is each of the wanted. One that states none is in that of its registrant.
 func (s *Service) inFonds(rec *registrypb.Record, stated string, wanted []string) bool {
 	if stated == "" && len(wanted) > 0 {
@@ -47,8 +56,9 @@ func pathInBag(f item.File) string {
 	return BagPayload + intake.StoredPath(cmp.Or(f.Container, f.Path))
 }
 
-// partOf returns what a record has of the wanted fonds; without any, all of it.
-func (s *Service) partOf(ctx context.Context, rec *registrypb.Record, wanted []string) fondsPart {
+// partOf returns what a record has of a grant's fonds; without any, all of it.
+func (s *Service) partOf(ctx context.Context, rec *registrypb.Record, g *grant) fondsPart {
+	wanted := s.fondsIn(g, rec)
 	if len(wanted) == 0 {
 		return fondsPart{whole: true}
 	}
@@ -113,8 +123,8 @@ func (p fondsPart) narrow(c *cover) {
 }
 
 // keepFonds removes the records that have nothing of the wanted fonds, and reports whether one of the rest has other items too.
-func (s *Service) keepFonds(ctx context.Context, records map[uint64]payload, wanted []string) (partly bool, _ error) {
-	if len(wanted) == 0 {
+func (s *Service) keepFonds(ctx context.Context, records map[uint64]payload, g *grant) (partly bool, _ error) {
+	if len(g.fonds()) == 0 {
 		return false, nil
 	}
 
@@ -123,7 +133,7 @@ func (s *Service) keepFonds(ctx context.Context, records map[uint64]payload, wan
 		if err != nil {
 			return false, err
 		}
-		switch p := s.partOf(ctx, rec, wanted); {
+		switch p := s.partOf(ctx, rec, g); {
 		case ctx.Err() != nil:
 			return false, ctx.Err()
 		case p.whole, p.unknown != nil:

@@ -68,13 +68,13 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry)
 	}
 	sharers := &sharers{service: s}
 	for _, e := range items {
-		if _, ok := selected[e.Record.GetSeq()]; !ok || !s.inFonds(e.Record, e.Item.Fonds, g.fonds()) || !g.wantsItem(e) {
+		if _, ok := selected[e.Record.GetSeq()]; !ok || !s.inFonds(e.Record, e.Item.Fonds, s.fondsIn(g, e.Record)) || !g.wantsItem(e) {
 			return fmt.Errorf("item %s is not among what was approved: %w", e.ID, rpc.ErrDenied)
 		}
 		if err := s.mayHave(ctx, e); err != nil {
 			return err
 		}
-		part := sync.OnceValue(func() fondsPart { return s.partOf(ctx, e.Record, g.fonds()) })
+		part := sync.OnceValue(func() fondsPart { return s.partOf(ctx, e.Record, g) })
 		named := func(other item.ID) bool { return g.names(other) && part().has(other.Ordinal) }
 		if err := sharers.mayLeave(ctx, e, named); err != nil {
 			return err
@@ -144,7 +144,8 @@ func (s *Service) approvalFor(ctx context.Context, e *itemlist.Entry) (string, e
 		return "", err
 	}
 	for _, a := range own {
-		g := grant{use: a, selections: []*nodepb.Selection{a.request.GetSelection()}, unit: a.unit(), by: by}
+		g := a.grant()
+		g.by = by
 		if s.covers(ctx, &g, []*itemlist.Entry{e}) == nil {
 			return fmt.Sprintf("%x", a.GetId()), nil
 		}

@@ -148,7 +148,7 @@ func (s *Service) selected(ctx context.Context, g grant, before uint64) (*select
 	if err != nil {
 		return nil, err
 	}
-	partly, err := s.keepFonds(ctx, in, g.fonds())
+	partly, err := s.keepFonds(ctx, in, &g)
 	if err != nil {
 		return nil, err
 	}
@@ -672,7 +672,7 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 		}
 		var part fondsPart
 		if err == nil {
-			part = s.partOf(ctx, rec, g.fonds())
+			part = s.partOf(ctx, rec, g)
 			err = part.unknown
 		}
 		if err != nil {

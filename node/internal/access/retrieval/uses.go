@@ -58,9 +58,17 @@ type asked struct {
 	stale    error          // why it was read without a quorum
 }
 
+// byUnit reports whether a registrant has asked, and no officer.
+func (a *asked) byUnit() bool { return strings.Contains(a.by, "/") }
+
+// grant returns what the request permits once it is approved.
+func (a *asked) grant() grant {
+	return grant{use: a, selections: []*nodepb.Selection{a.request.GetSelection()}, unit: a.unit()}
+}
+
 // unit returns whose records alone the request is about; empty for any.
 func (a *asked) unit() string {
-	if strings.Contains(a.by, "/") { // a registrant has asked, which has no right to others' records
+	if a.byUnit() { // which has no right to others' records
 		return a.by
 	}
 	return a.request.GetSelection().GetUnit()
@@ -155,8 +163,7 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest, level 
 	} else if len(req.GetSignature()) > 0 {
 		return nil, fmt.Errorf("an officer's request has a basis, and no signature: %w", rpc.ErrInvalid)
 	}
-	g := grant{selections: []*nodepb.Selection{req.GetSelection()}, unit: a.unit()}
-	if found, err := s.selected(ctx, g, s.ledger.State().Size()); err != nil {
+	if found, err := s.selected(ctx, a.grant(), s.ledger.State().Size()); err != nil {
 		return nil, err
 	} else if len(found.records) == 0 {
 		return nil, fmt.Errorf("centre %s has no such records (%s): %w", s.cfg.Centre, use.Words(req.GetSelection()), rpc.ErrNotFound)

@@ -202,7 +202,7 @@ func (s *Service) coversOf(ctx context.Context, rec *registrypb.Record, id strin
 		if selected && !c.all {
 			err = s.selectFiles(ctx, sel, rec, &c)
 		} else if selected && sel.GetFonds() != "" {
-			s.partOf(ctx, rec, []string{sel.GetFonds()}).narrow(&c)
+			s.partOf(ctx, rec, new(a.grant())).narrow(&c)
 		}
 		if err != nil {
 			return nil, err
