@@ -2,8 +2,10 @@ package intake
 
 import (
 	"path"
+	"regexp"
 	"strconv"
 	"strings"
+	"unicode"
 
 	"dengbei/registry/restored"
 )
@@ -11,12 +13,15 @@ import (
 // ZipNames gives out the names of one ZIP file. A name that Windows refuses, or takes for an earlier one, gets a safe name of package
 // restored. Paths are relative and slash separated. The zero value is ready for use.
 type ZipNames struct {
+	// KeepAwkward changes only the names that could lead out of the folder into which the file is unpacked.
+	KeepAwkward bool
+
 	folders map[string]string // where each lies, by the path that was asked for
-	taken   map[string]bool   // in upper case, as Windows compares them
+	taken   map[string]bool   // in upper case, as Windows compares them, unless KeepAwkward is set
 	renamed []restored.Rename
 }
 
-// File returns the path of a new file. No two calls give the same, whatever the case.
+// File returns the path of a new file. No two calls give the same, and without KeepAwkward not in another case either.
 func (n *ZipNames) File(wanted string) string {
 	actual := n.reserve(wanted)
 	if actual != wanted {
@@ -47,7 +52,7 @@ func (n *ZipNames) reserve(wanted string) string {
 		folder = n.Folder(strings.TrimSuffix(folder, "/")) + "/"
 	}
 
-	if CheckPath(name) == nil && PathWarnings(name) == nil && n.take(folder+name) {
+	if n.keeps(folder, name) && n.take(folder+name) {
 		return folder + name
 	}
 	safe := restored.SafeNames(name)
@@ -63,8 +68,24 @@ func (n *ZipNames) reserve(wanted string) string {
 	}
 }
 
+// onDrive matches a path such as C:file, which Windows resolves on that drive.
+var onDrive = regexp.MustCompile(`^[A-Za-z]:`)
+
+func (n *ZipNames) keeps(folder, name string) bool {
+	if !n.KeepAwkward {
+		return CheckPath(name) == nil && PathWarnings(name) == nil
+	}
+
+	// Windows drops the dots and blanks at the end of a name, and some programs drop what cannot be printed.
+	mayBeParent := strings.TrimFunc(name, func(c rune) bool { return c == '.' || c == ' ' || !unicode.IsGraphic(c) }) == ""
+	return !mayBeParent && !strings.ContainsAny(name, "\\\x00") && !isDrive(name) && !onDrive.MatchString(folder+name)
+}
+
 func (n *ZipNames) take(name string) (free bool) {
-	key := strings.ToUpper(name)
+	key := name
+	if !n.KeepAwkward {
+		key = strings.ToUpper(name)
+	}
 	free, n.taken[key] = !n.taken[key], true
 	return free
 }

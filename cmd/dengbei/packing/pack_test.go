@@ -425,11 +425,31 @@ func TestAMarkIsPackedOnlyWithAStatement(t *testing.T) {
 	}
 }
 
-func TestAZIPFileHasNoNameThatWindowsRefuses(t *testing.T) {
-	o := order(office(t, map[string]string{"纪要10:30.txt": "时间\n", "通知.txt": "各科室\n"}))
+func TestAZIPFileHasNoNameThatLeavesItsFolder(t *testing.T) {
+	o := order(office(t, map[string]string{".. /纪要.txt": "时间\n", "通知.txt": "各科室\n"}))
 	o.ZIP = true
 	r, err := Pack(t.Context(), o)
-	if err != nil || r.Package != "" || len(r.Advice) != 1 || r.Advice[0].Path != "纪要10:30.txt" {
+	if err != nil || r.Package != "" || len(r.Advice) != 1 || r.Advice[0].Path != ".. /纪要.txt" {
 		t.Errorf("Pack = %+v, %v; want no package, and the one name", r, err)
+	}
+}
+
+func TestAZIPFileKeepsAwkwardNamesAndWarns(t *testing.T) {
+	o := order(office(t, map[string]string{"纪要10:30.txt": "时间\n", "通\u200b知.txt": "各科室\n", "A.txt": "甲\n", "a.txt": "乙\n"}))
+	o.ZIP = true
+	r, err := Pack(t.Context(), o)
+	if err != nil || r.Package == "" {
+		t.Fatalf("Pack = %+v, %v; want a package", r, err)
+	}
+	packed, err := os.ReadFile(r.Package)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, name := range []string{"纪要10:30.txt", "通\u200b知.txt", "a.txt"} {
+		warned := slices.ContainsFunc(r.Advice, func(a Advice) bool { return a.Path == name })
+		if !warned || !strings.Contains(string(packed), "/"+name) {
+			t.Errorf("%q is not packed with a warning: %+v", name, r.Advice)
+		}
 	}
 }

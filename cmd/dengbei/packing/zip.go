@@ -17,10 +17,10 @@ import (
 	"dengbei/registry/intake"
 )
 
-// unsafeInZIP stops a package with files that Windows could not unpack. They get no safe names here: those would be registered, and the
-// unit's catalogue would not have them.
+// unsafeInZIP stops a package with names that could lead out of its folder. They get no safe names here: those would be registered, and the
+// unit's catalogue would not have them. The inspection warns of names that are only awkward on Windows.
 func (p *plan) unsafeInZIP() (advice []Advice) {
-	var names intake.ZipNames
+	names := intake.ZipNames{KeepAwkward: true}
 	for _, f := range p.files {
 		if names.File(f.Path) != f.Path {
 			advice = append(advice, Advice{Stops: true, Path: cmp.Or(p.origin[f.Path], f.Path), Text: both("zip_name")})
@@ -65,7 +65,7 @@ func (o *Order) writeZIP(ctx context.Context, w *workshop, p *plan, file string,
 	for i := range p.files {
 		done.BytesTotal += p.files[i].SizeBytes
 	}
-	folder := new(intake.ZipNames).Folder(o.name()) + "/"
+	folder := (&intake.ZipNames{KeepAwkward: true}).Folder(o.name()) + "/"
 	for i := range p.files {
 		if err := store(ctx, w, out, folder, &p.files[i]); err != nil {
 			return fmt.Errorf("%s: %w", p.files[i].Path, err)

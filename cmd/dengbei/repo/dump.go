@@ -1,6 +1,7 @@
 package repo
 
 import (
+	"context"
 	"errors"
 	"io"
 	"os"
@@ -18,6 +19,7 @@ import (
 func (r *commands) dumpCommand() *cobra.Command {
 	var sel selection
 	var archive, target string
+	var safeNames bool
 	cmd := &cobra.Command{
 		Use:   "dump SNAPSHOT[:FOLDER] FILE|DIR",
 		Short: "write a file, or a directory as an archive, to standard output",
@@ -27,8 +29,14 @@ the snapshot. Paths in the archive begin at the snapshot's root, or at FOLDER.
 What the repository lacks is left out of an archive and named, and the exit status is 3.`,
 		Args: cobra.ExactArgs(2),
 		RunE: r.run(func(cmd *cobra.Command, args []string) (err error) {
-			if archive != "tar" && archive != "zip" {
+			write := restore.WriteTar
+			switch {
+			case archive == "zip":
+				write = r.zipWriter(safeNames)
+			case archive != "tar":
 				return term.Usagef("--archive %q: want tar or zip", archive)
+			case safeNames:
+				return term.Usagef("--safe-names needs --archive zip")
 			}
 			if target == "" && term.IsTerminal(r.Out) {
 				return term.Usagef("standard output is a terminal: redirect it, or give --target FILE")
@@ -47,30 +55,30 @@ What the repository lacks is left out of an archive and named, and the exit stat
 				return err
 			}
 			if target == "" {
-				return r.dump(cmd, repo, top, found, archive, r.Out)
+				return r.dump(cmd, repo, top, found, write, r.Out)
 			}
-			return writeWhole(target, func(w io.Writer) error { return r.dump(cmd, repo, top, found, archive, w) })
+			return writeWhole(target, func(w io.Writer) error { return r.dump(cmd, repo, top, found, write, w) })
 		}),
 	}
 	f := cmd.Flags()
 	f.StringVarP(&archive, "archive", "a", "tar", "`format` of archives: tar or zip")
 	f.StringVarP(&target, "target", "t", "", "write to this `file`, which appears when it is whole")
+	f.BoolVar(&safeNames, "safe-names", false, "in a ZIP file, change the names that Windows may refuse or confuse")
 	sel.flags(cmd)
 	return cmd
 }
 
+// archiveWriter writes a tree with its paths below prefix, and returns what it had to leave out.
+type archiveWriter = func(ctx context.Context, repo *repository.Repository, tree repository.ID, prefix string, w io.Writer) ([]restore.Outcome, error)
+
 // dump writes what was found. top is where paths in an archive begin.
-func (r *commands) dump(cmd *cobra.Command, repo *opened, top, found *browse.Found, archive string, w io.Writer) error {
+func (r *commands) dump(cmd *cobra.Command, repo *opened, top, found *browse.Found, write archiveWriter, w io.Writer) error {
 	if found.Tree.IsZero() {
 		return restore.Dump(cmd.Context(), repo.Repository, found.Node, w)
 	}
 	prefix, err := filepath.Rel(top.Path, found.Path)
 	if err != nil {
 		return err
-	}
-	write := restore.WriteTar
-	if archive == "zip" {
-		write = r.writeZip
 	}
 	missing, err := write(cmd.Context(), repo.Repository, found.Tree, filepath.Join("/", prefix), w)
 	for _, m := range missing {

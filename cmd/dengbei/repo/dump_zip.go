@@ -10,18 +10,28 @@ import (
 	"dengbei/registry/intake"
 )
 
-// writeZip writes an archive that Windows can unpack, and says which files have other names for that.
-func (r *commands) writeZip(ctx context.Context, repo *repository.Repository, tree repository.ID, prefix string, w io.Writer) ([]restore.Outcome, error) {
-	var names intake.ZipNames
-	missing, err := restore.WriteZipRenamed(ctx, repo, tree, prefix, w, func(name string, isDir bool) string {
+// zipWriter returns a writer that says which files have other names in the archive, and which names are awkward on Windows.
+func (r *commands) zipWriter(safeNames bool) archiveWriter {
+	names := intake.ZipNames{KeepAwkward: !safeNames}
+	var onWindows intake.ZipNames
+	rename := func(name string, isDir bool) string {
+		choose := (*intake.ZipNames).File
 		if isDir {
-			return names.Folder(name)
+			choose = (*intake.ZipNames).Folder
 		}
-		return names.File(name)
-	})
 
-	for _, f := range names.Renamed() {
-		r.Note("renamed: %s: %s", term.Safe(f.Registered), term.Safe(f.Path))
+		actual := choose(&names, name)
+		if choose(&onWindows, actual) != actual {
+			r.Note("warning: %s: Windows may refuse or confuse this name; --safe-names changes it", term.Safe(actual))
+		}
+		return actual
 	}
-	return missing, err
+
+	return func(ctx context.Context, repo *repository.Repository, tree repository.ID, prefix string, w io.Writer) ([]restore.Outcome, error) {
+		missing, err := restore.WriteZipRenamed(ctx, repo, tree, prefix, w, rename)
+		for _, f := range names.Renamed() {
+			r.Note("renamed: %s: %s", term.Safe(f.Registered), term.Safe(f.Path))
+		}
+		return missing, err
+	}
 }

@@ -35,3 +35,18 @@ func TestZipNamesAreSafeOnWindows(t *testing.T) {
 		place("A.txt", false)
 	}
 }
+
+func TestAwkwardZipNamesCanBeKept(t *testing.T) {
+	names := intake.ZipNames{KeepAwkward: true}
+	for _, name := range []string{"A.txt", "a.txt", "con.txt", "aux/1", "10:30", "d/a:b", "end.", "通\u200b知", "\xcd\xa8\xff"} {
+		if got := names.File(name); got != name {
+			t.Errorf("File(%q) = %q; want it kept", name, got)
+		}
+	}
+
+	for _, name := range []string{`..\x`, "../x", "d/.. /x", "d/.\x01./x", "/x", "C:/x", "c:x", "A.txt"} {
+		if got := names.File(name); got == name || intake.CheckPath(got) != nil || intake.PathWarnings(got) != nil {
+			t.Errorf("File(%q) = %q; want a safe name", name, got)
+		}
+	}
+}
