@@ -56,4 +56,17 @@ func TestCommandsActAsTheOfficerWhoHasSignedIn(t *testing.T) {
 	want("", "--as")
 	flags.As = "wang"
 	want("wang", "")
+
+	// A closed account keeps its files.
+	flags.As = ""
+	add("li")
+	_, err = store.Assign(account.Assignment{Name: "operator", Role: identity.Operator}, time.Now())
+	must(err, os.WriteFile(c.Path(credentials, "operator.crt"), nil, 0o600))
+	want("operator", "")
+	must(store.CloseAccount("operator"))
+	want("", "--as (wang, zhang)")
+	must(store.CloseAccount("wang"))
+	want("zhang", "")
+	must(os.Remove(c.Path(credentials, "operator.crt")))
+	want("zhang", "")
 }

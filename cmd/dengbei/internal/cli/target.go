@@ -55,12 +55,21 @@ const (
 // Resolve turns flags and environment into a target. def is the role a command needs on the node's own machine.
 // Where no account is named after that role, as in a small archive, the officer who has signed in there acts.
 func (t TargetFlags) Resolve(env func(string) string, def Role) (rpc.Target, error) {
-	return t.resolve(env, def, func(_ config.Config, own *rpc.Target) (err error) {
+	return t.resolveOpen(env, def, func(_ config.Config, own *rpc.Target) (err error) {
 		if t.As == "" && !hasAccount(own.CredentialDir, own.Name) {
 			own.Name, err = signedIn(own.CredentialDir, own.Name)
 		}
 		return err
 	})
+}
+
+// resolveOpen is [TargetFlags.resolve], but never picks a closed account.
+func (t TargetFlags) resolveOpen(env func(string) string, def Role, choose func(config.Config, *rpc.Target) error) (rpc.Target, error) {
+	target, err := t.resolve(env, def, choose)
+	if err == nil && t.As == "" {
+		target.Name, err = unlessClosed(target.CredentialDir, target.Name, def)
+	}
+	return target, err
 }
 
 // resolve has choose finish a target that uses the node's own credentials.
