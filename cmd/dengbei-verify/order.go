@@ -11,7 +11,7 @@ var errOrderOfItem = errors.New("--order goes with the certificate of a record a
 
 // verifyOrder verifies the order for a record under the first policy that it satisfies.
 func (o *options) verifyOrder(v *certificate.Verified, policies []policy) (order *certificate.VerifiedOrder, err error) {
-	raw, err := readBounded(o.order, certificate.MaxOrderSize)
+	raw, err := readVersioned(o.order, certificate.MaxOrderSize)
 	if err != nil {
 		return nil, err
 	}

@@ -48,7 +48,7 @@ func (o *options) believed(stderr io.Writer) ([]policy, bool) {
 	}
 	var history []tlog.PolicyLink
 	if o.history != "" {
-		b, err := readBounded(o.history, tlog.MaxHistorySize)
+		b, err := readVersioned(o.history, tlog.MaxHistorySize)
 		if err == nil {
 			history, err = tlog.ParseHistory(b)
 		}
@@ -140,7 +140,7 @@ const maxRootsSize = 1 << 20
 // one verifies a certificate under the first policy that it satisfies, its time-stamps if there are roots, and the files that belong to it.
 func (o *options) one(ctx context.Context, path string, policies []policy, roots *timestamp.Roots) outcome {
 	out := outcome{file: path, dir: o.files}
-	raw, err := readBounded(path, int64(certificate.MaxItemProofSize))
+	raw, err := readVersioned(path, int64(certificate.MaxItemProofSize))
 	if err != nil {
 		out.err = err
 		return out
@@ -220,7 +220,7 @@ var errElsewhere = errors.New("status file of none of these certificates")
 // status holds a status file against the certificates: what it ends, does not hold any more.
 func (o *options) status(path string, policies []policy, certificates []outcome) outcome {
 	out := outcome{file: path}
-	raw, err := readBounded(path, tlog.MaxProofSize)
+	raw, err := readVersioned(path, tlog.MaxProofSize)
 	if err != nil {
 		out.err = err
 		return out
@@ -287,6 +287,8 @@ func (o *options) printProof(w io.Writer, out outcome) error {
 		text = t.Text("verify.refused", "file", out.file, "rule", string(refused.Rule), "explain", t.Text("rule."+string(refused.Rule)), "error", refused.Err.Error())
 	case errors.Is(out.err, certificate.ErrNoChain), errors.Is(out.err, certificate.ErrCRL):
 		text = certificate.Printable(out.file) + ": " + t.ChainText(nil, out.err)
+	case errors.Is(out.err, certificate.ErrNewer):
+		text = t.Text("verify.newer", "file", out.file, "error", out.err.Error())
 	case errors.Is(out.err, errElsewhere):
 		text = t.Text("verify.elsewhere", "file", out.file, "number", out.ended.Number)
 	case out.err != nil:
@@ -405,6 +407,15 @@ func readPolicy(path string) (*tlog.Policy, error) {
 		return nil, err
 	}
 	return tlog.ParsePolicy(b)
+}
+
+// readVersioned is [readBounded] for a file that names its format. That must not be newer than this program.
+func readVersioned(path string, limit int64) ([]byte, error) {
+	raw, err := readBounded(path, limit)
+	if err != nil {
+		return nil, err
+	}
+	return raw, certificate.CheckVersion(certificate.FromPaper(raw))
 }
 
 // readBounded reads a file of at most limit bytes, or one byte more, for the parser to refuse.

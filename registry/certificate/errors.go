@@ -8,6 +8,9 @@ import (
 // ErrRefused is returned for a certificate that does not hold. The error is a [*RefusedError].
 var ErrRefused = errors.New("certificate does not hold")
 
+// ErrNewer is returned for a file that names a later version of its format than this program reads. It says nothing of whether the file holds.
+var ErrNewer = errors.New("newer than this program")
+
 // ErrHidden is returned when a check needs a field that the certificate hides.
 var ErrHidden = errors.New("field is hidden in this certificate")
 

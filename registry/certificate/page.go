@@ -106,6 +106,14 @@ func codeTexts(file []byte) ([]string, error) {
 	return texts, err
 }
 
+// codesNote returns withCodes for a page that has codes, and else says that it has none.
+func (t *Texts) codesNote(withCodes string, codes int) string {
+	if codes == 0 {
+		return t.Text("certificate.without_codes")
+	}
+	return withCodes
+}
+
 // codesOf draws a file for its page.
 func codesOf(file []byte) ([]pageCode, error) {
 	texts, err := codeTexts(file)

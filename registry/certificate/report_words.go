@@ -111,6 +111,7 @@ func RenderReportHTML(w io.Writer, r *Report, page Page) error {
 		ReportWords
 		Style                                 template.CSS
 		Lang, Title, ID, Authority, Date, Key string
+		HowToCheck                            string
 		Answer                                Result
 		Differs, Lost                         bool
 		Codes                                 []pageCode
@@ -133,6 +134,7 @@ func RenderReportHTML(w io.Writer, r *Report, page Page) error {
 	if data.Codes, err = codesOf(r.raw); err != nil {
 		return err
 	}
+	data.HowToCheck = t.Text("report.check", "codes", t.codesNote(t.Text("report.with_codes"), len(data.Codes)))
 	if err := render(w, reportHTML, data); err != nil {
 		return fmt.Errorf("verification report page %s: %w", r.ID, err)
 	}

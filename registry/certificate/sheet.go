@@ -104,6 +104,8 @@ func SheetOf(v *Verified, page Page) (*Sheet, error) {
 		return s, nil
 	}
 	s.CodeTexts, err = codeTexts(v.raw)
+	check := t.Text("certificate.check", "codes", t.codesNote(t.Text("certificate.with_codes"), len(s.CodeTexts)))
+	s.Annex = append(s.Annex, Section{Title: t.Text("certificate.check_title"), Notes: []string{check}})
 	return s, err
 }
 
@@ -234,6 +236,5 @@ func (v *Verified) annex(t *Texts) []Section {
 	return []Section{proven, log,
 		{Title: t.Text("certificate.proves_title"), Notes: []string{t.Text("certificate.proves")}},
 		{Title: t.Text("certificate.proves_not_title"), Notes: []string{t.Text("certificate.proves_not")}},
-		{Title: t.Text("certificate.check_title"), Notes: []string{t.Text("certificate.check")}},
 	}
 }

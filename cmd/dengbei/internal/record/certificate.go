@@ -307,7 +307,11 @@ func OpenCertificate(raw []byte, policyFile, rootsFile string) (*certificate.Ver
 	if err != nil {
 		return nil, err
 	}
-	held, err := certificate.Verify(certificate.FromPaper(raw), policy)
+	raw = certificate.FromPaper(raw)
+	if err := certificate.CheckVersion(raw); err != nil {
+		return nil, err
+	}
+	held, err := certificate.Verify(raw, policy)
 	if err == nil && rootsFile != "" {
 		var roots *timestamp.Roots
 		if roots, _, err = readRoots(rootsFile); err == nil {

@@ -329,7 +329,11 @@ func verificationPrintCommand(a *cli.App) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			report, err := certificate.VerifyReport(certificate.FromPaper(raw), policy)
+			raw = certificate.FromPaper(raw)
+			if err := certificate.CheckVersion(raw); err != nil {
+				return fmt.Errorf("report %s: %w", args[0], err)
+			}
+			report, err := certificate.VerifyReport(raw, policy)
 			if err != nil {
 				return term.Falsef("report %s: %w", args[0], err)
 			}

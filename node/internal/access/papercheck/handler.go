@@ -172,6 +172,8 @@ func (h *Handler) refuseHolder(w http.ResponseWriter, r *http.Request, err error
 		status, text = http.StatusNotFound, func(t *certificate.Texts) string { return t.Text("web.lost_checkpoint") }
 	case errors.Is(err, ErrNoMatch), errors.Is(err, rpc.ErrNotFound):
 		status, text = http.StatusNotFound, func(t *certificate.Texts) string { return t.Text("web.no_match") }
+	case errors.Is(err, certificate.ErrNewer):
+		status, text = http.StatusBadRequest, func(t *certificate.Texts) string { return t.Text("web.newer") }
 	case errors.Is(err, ErrTrust):
 		status, text = http.StatusBadRequest, func(t *certificate.Texts) string { return t.Text("web.no_trust") }
 	case errors.Is(err, ErrOtherPaper):
@@ -229,6 +231,9 @@ func (h *Handler) questionOf(r *http.Request) (q Question, err error) {
 		return q, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
 	q.Proof, q.Number, q.Code = certificate.FromPaper(q.Proof), r.PostForm.Get("number"), r.PostForm.Get("code")
+	if err := certificate.CheckVersion(q.Proof); err != nil {
+		return q, err
+	}
 	if text := strings.TrimSpace(r.FormValue("files")); text != "" {
 		if q.File, err = digest.Parse(text); err != nil {
 			return q, ErrFileNotAsked
