@@ -2,6 +2,7 @@ package console
 
 import (
 	"errors"
+	"slices"
 
 	"dengbei/node/console/internal/counter"
 	"dengbei/node/nodepb"
@@ -39,8 +40,23 @@ func (c *console) printItem(v *visit) error {
 
 	p := printPage{Item: x, entered: entered{values: v.r.Form, field: "pages"}}
 	req.Large, req.Copy = true, v.value("copy") != ""
+	if v.value("file")+v.value("page") != "" && v.value("pages") == "" && !req.GetCopy() {
+		return c.printFiles(v, p, req)
+	}
 	if p.Printout, err = counter.Print(v.ctx, c.Viewer, req, v.value("pages")); errors.Is(err, counter.ErrPages) {
 		p.Problem, p.failed, err = v.l.text("print.bad_pages", p.Total), invalid("%w", err), nil
 	}
+	return c.showForm(v, "print", p, p.entered, err)
+}
+
+// printFiles serves the addresses of release 0.4, which name a registered file and a page in it.
+func (c *console) printFiles(v *visit, p printPage, req *nodepb.RecordPageRequest) (err error) {
+	if slices.ContainsFunc(p.Item.GetScans(), (*nodepb.ItemScan).GetReplaces) { // the registered pages may be another person's
+		p.Problem, p.failed = v.l.text("print.replaced"), invalid("%w", counter.ErrPages)
+		return c.showForm(v, "print", p, p.entered, nil)
+	}
+
+	from := counter.Place{File: v.count("file"), Page: v.count("page")}
+	p.Printout, err = counter.PrintFrom(v.ctx, c.Viewer, req, p.Item.GetFiles(), from)
 	return c.showForm(v, "print", p, p.entered, err)
 }

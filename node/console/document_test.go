@@ -45,6 +45,25 @@ func TestChosenPages(t *testing.T) {
 	}
 }
 
+func TestPrintTakesAFileAndAPage(t *testing.T) {
+	n := newHoldingsNode(identity.Custodian)
+	n.item.Files = []*nodepb.ItemFile{{Path: "1.pdf"}, {Path: "2.pdf"}, {Path: "3.pdf"}}
+	p, err := counter.PrintFrom(t.Context(), sixtyPages{}, &nodepb.RecordPageRequest{}, n.item.GetFiles(), counter.Place{File: 2, Page: 59})
+	if err != nil || len(p.Pages) != 2 || p.Pages[0].GetPage() != 59 || p.Next != nil {
+		t.Errorf("PrintFrom = %v, %v; want the last two pages", p, err)
+	}
+
+	n.replies["Viewer/RecordPage"] = &nodepb.FilePageReply{Pages: 60}
+	n.ask(t, "GET /items/"+n.item.GetId()+"/print?file=1&page=51", `id="rest" href="?file=2&amp;page=41`)
+}
+
+func TestCorrectedItemOffersItsProofAsRegistered(t *testing.T) {
+	n := newHoldingsNode(identity.Custodian)
+	n.ask(t, "GET /items/"+n.item.GetId(), "!as-registered")
+	n.item.Revisions = []*nodepb.ItemRevision{{AtMillis: 1}}
+	n.ask(t, "GET /items/"+n.item.GetId(), "proof.txt?as-registered=1")
+}
+
 func TestPagesOfTheCounter(t *testing.T) {
 	n := newHoldingsNode(identity.Custodian)
 	item := "/items/" + n.item.GetId()

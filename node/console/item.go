@@ -58,7 +58,7 @@ func (c *console) item(v *visit) error {
 
 // itemProofFile gives the proof of an item as whoever has to check it needs it.
 func (c *console) itemProofFile(v *visit) error {
-	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id"), WithCorrection: true})
+	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id"), WithCorrection: v.value("as-registered") == ""})
 	if err != nil {
 		return err
 	}

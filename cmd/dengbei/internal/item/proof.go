@@ -9,6 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
@@ -27,6 +29,7 @@ type proofView struct {
 
 func proofCommand(a *cli.App) *cobra.Command {
 	var out, page, lang string
+	var asRegistered bool
 	cmd := a.WithClient(cli.AsCustodian, &cobra.Command{
 		Use:   "proof ID [-o FILE] [--page FILE.html]",
 		Short: "write the proof of one item",
@@ -37,9 +40,13 @@ Whoever has the item's files in DIR checks it with
   dengbei-verify FILE --policy POLICY --files DIR`,
 		Args: oneID,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		if asRegistered && page != "" { // a paper that is sealed today must not hide a correction
+			return term.Usage(message.New("usage.as_registered_page"))
+		}
+
 		id := args[0]
 		reply, err := whenListed(ctx, func() (*nodepb.ItemProofReply, error) {
-			return c.Items.Proof(ctx, &nodepb.ShowItemRequest{Id: id, WithCorrection: true})
+			return c.Items.Proof(ctx, &nodepb.ShowItemRequest{Id: id, WithCorrection: !asRegistered})
 		})
 		if err != nil {
 			return err
@@ -68,6 +75,7 @@ Whoever has the item's files in DIR checks it with
 	})
 	f := cmd.Flags()
 	f.StringVarP(&out, "output", "o", "", "write the proof to `FILE` (default: ID.item-proof)")
+	f.BoolVar(&asRegistered, "as-registered", false, "leave out the item's corrections, which verifiers before 0.5 cannot read")
 	f.StringVar(&page, "page", "", "also write the one-page printed form to `FILE`")
 	f.StringVar(&lang, "lang", certificate.DefaultLanguage, "language of the printed form: zh-CN or en")
 	return cmd

@@ -2,6 +2,7 @@
 package counter
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -72,6 +73,13 @@ type Printout struct {
 	Pages []*nodepb.FilePageReply
 	Total uint32 // of the document
 	Rest  string // the choice of the pages that did not fit
+	Next  *Place // in the place of Rest, from [PrintFrom]
+}
+
+// Place is a page of one of an item's registered files.
+type Place struct {
+	File uint32 // from 0
+	Page uint32 // from 1
 }
 
 // Print draws the chosen pages of the item that req names. With [ErrPages], Total is set and none was drawn.
@@ -111,5 +119,32 @@ func Print(ctx context.Context, viewer nodepb.ViewerClient, req *nodepb.RecordPa
 		}
 	}
 	p.Rest = strings.Join(rest, ",")
+	return p, nil
+}
+
+// PrintFrom draws the registered files of the item that req names, from a place on.
+func PrintFrom(ctx context.Context, viewer nodepb.ViewerClient, req *nodepb.RecordPageRequest, files []*nodepb.ItemFile, at Place) (p Printout, _ error) {
+	req = proto.CloneOf(req)
+	for at.File < uint32(len(files)) {
+		if len(p.Pages) == mostPrinted {
+			p.Next = &at
+			break
+		}
+
+		req.Path, req.Page = files[at.File].GetPath(), at.Page
+		if at.Page == 1 { // in a shared file the item may begin later
+			req.Page = 0
+		}
+		page, err := viewer.RecordPage(ctx, req)
+		if err != nil {
+			return p, err
+		}
+		p.Pages = append(p.Pages, page)
+
+		at.Page = max(at.Page, page.GetPage(), 1) + 1
+		if at.Page > cmp.Or(page.GetLastPage(), page.GetPages()) {
+			at = Place{File: at.File + 1, Page: 1}
+		}
+	}
 	return p, nil
 }
