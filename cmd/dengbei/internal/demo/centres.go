@@ -230,6 +230,10 @@ func (d *demo) everybodyThere(ctx context.Context) error {
 
 // reduceStaff makes a small archive of one county. Enrolment by command gives it five officers: two take all the roles, and the others leave.
 func (d *demo) reduceStaff(ctx context.Context) error {
+	if d.opt.fullStaff {
+		return nil
+	}
+
 	c := d.centre(smallCentre)
 	for _, args := range [][]string{
 		{"account", "staffing", "small", "--as", "security"},

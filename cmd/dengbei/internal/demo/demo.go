@@ -32,6 +32,8 @@ type demoOptions struct {
 	dir   string
 	keep  bool
 	serve bool
+
+	fullStaff bool
 }
 
 // Runner executes one command line of the program in this process and returns its exit code.
@@ -61,6 +63,7 @@ the one that runs in production. Nothing leaves this machine. The exit status is
 	f.StringVar(&o.dir, "dir", "", "work in the empty directory `DIR` (default: a temporary one)")
 	f.BoolVar(&o.keep, "keep", false, "leave data, certificates and restored files in place")
 	f.BoolVar(&o.serve, "serve", false, "add sample holdings, print addresses of a signed-in console, and keep running until Ctrl-C")
+	f.BoolVar(&o.fullStaff, "full-staff", false, "give every centre five officers (default: one county has two)")
 	return cmd
 }
 
