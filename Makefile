@@ -58,10 +58,11 @@ lint:
 generate:
 	go tool -modfile=.ci/tools/go.mod buf generate --config .ci/buf.yaml --template .ci/buf.gen.yaml
 
-# reference rewrites the pages on commands, configuration and rights from what the programs print, and that on the data directory.
+# reference rewrites the pages on commands, configuration and rights from what the programs print, and those on the data directory and stored messages.
 reference:
 	go run ./.ci/docscheck -write
 	go test ./node/internal/host/datadir -update
+	go test ./node/archtest -run '^TestFormatPagesDefineStoredMessages$$' -write-messages
 
 # names rewrites the list of exported Go names.
 names:

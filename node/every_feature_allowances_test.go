@@ -41,7 +41,7 @@ func those[M proto.Message](test func(M) bool) func(proto.Message) bool {
 	}
 }
 
-// knownDifferences are real, and docs/limits.md names them.
+// knownDifferences are real, and docs/known-faults.md or docs/limits.md names them.
 func knownDifferences() []allowance {
 	// A catalogue that is filled again cannot read the files of the blocked, the purged and the destroyed record, nor the size of the
 	// first two. It says that it has not looked through them.
