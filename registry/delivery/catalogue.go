@@ -69,6 +69,8 @@ type catalogueSheet struct {
 	name    string
 	volumes bool // 案卷目录
 	special table.Special
+
+	levelCode string // quotes a code for the secrecy level that a line states for all entries
 }
 
 // row is an entry of a catalogue with the files that were found for it.
@@ -294,6 +296,7 @@ func (r *reading) takeSheets(c *catalogue, sheets []Sheet) {
 			continue
 		}
 		sheet := &catalogueSheet{Layout: layouts[i], name: s.Name, special: special[i], volumes: describesVolumes(path.Base(c.path), s.Name, layouts[i].Headings[0])}
+		sheet.levelCode = codedLevelIn(captions(&s, &sheet.Layout))
 		c.sheets = append(c.sheets, sheet)
 	}
 }

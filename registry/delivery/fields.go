@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"cmp"
+	"strconv"
 
 	"dengbei/registry/intake"
 	"dengbei/registry/internal/table"
@@ -67,9 +68,12 @@ func (it *Item) term(stated string, inCode typed.Term) typed.Term {
 		return literal
 	}
 
-	// The archival code settles an ambiguous number, but never with fewer years than that might mean.
+	// The archival code settles an ambiguous number, but never with fewer years than that might mean, nor with a code of its own.
 	term := typed.StatedTerm(stated)
-	if term == typed.Ambiguous && (inCode == typed.Permanent || inCode > 0 && inCode >= literal) {
+	if term != typed.Ambiguous {
+		return term
+	}
+	if inCode == typed.Permanent || inCode >= literal && typed.StatedTerm("D"+strconv.Itoa(int(inCode))) > 0 {
 		return inCode
 	}
 	return term

@@ -27,6 +27,7 @@ func hasUnknownLevel(e intake.Element) bool {
 const maxLevelQuestions = 20
 
 // askAboutLevels raises a question for each unknown level of an item that no earlier item had. place says where in its file it stands.
+// Its code ends in _unread, so that it stops no sender: nothing classified was found.
 func (r *reading) askAboutLevels(it *Item, file string, place func(intake.Element) []string) {
 	if it.imported {
 		return
@@ -38,9 +39,9 @@ func (r *reading) askAboutLevels(it *Item, file string, place func(intake.Elemen
 		}
 		r.unknownLevels = append(r.unknownLevels, e)
 		if len(r.unknownLevels) > maxLevelQuestions {
-			r.warn("secrecy_codes_more", file)
+			r.warn("secrecy_more_codes_unread", file)
 		} else {
-			r.warn("secrecy_code", file, append(place(e), "mark", secrecy.Quote(e.Name, e.Value))...)
+			r.warn("secrecy_code_unread", file, append(place(e), "mark", secrecy.Quote(e.Name, e.Value))...)
 		}
 	}
 }
@@ -53,4 +54,14 @@ func (r *row) levelCell(e intake.Element) []string {
 		}
 	}
 	return nil
+}
+
+// captions returns the lines that say something of all entries of a sheet.
+func captions(s *Sheet, l *table.Layout) (lines [][]string) {
+	for _, skipped := range l.Skipped {
+		if skipped.Reason == table.Caption {
+			lines = append(lines, table.RowAt(s, skipped.Row))
+		}
+	}
+	return lines
 }

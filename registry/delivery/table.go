@@ -208,6 +208,9 @@ func (l *listing) item(r *row) Item {
 
 func (l *listing) read(r *row) error {
 	it := l.item(r)
+	if r.sheet.levelCode != "" && r.Value(table.Level) == "" {
+		it.Metadata = append(it.Metadata, intake.Element{Name: table.Level, Value: levelWords[typed.Restricted]})
+	}
 	twice := l.identity(r, &it)
 	l.belongs(r, &it)
 	for _, i := range r.files {

@@ -44,6 +44,9 @@ func (r *reading) examine(c *catalogue) {
 	}
 	for _, s := range c.sheets {
 		r.warnOfMisread(c, s)
+		if s.levelCode != "" {
+			r.warn("secrecy_code_unread", c.path, "mark", s.levelCode)
+		}
 		for _, h := range s.Headings {
 			for column, col := range h.Columns {
 				like := table.Resembles(col.Heading)

@@ -119,7 +119,7 @@ func TestPlantedFaults(t *testing.T) {
 	d := read(t, files, Options{})
 	got := map[string]bool{}
 	for i := range d.Faults {
-		if f := &d.Faults[i]; f.Fail || f.Code == "secrecy_code" {
+		if f := &d.Faults[i]; f.Fail || f.Code == "secrecy_code_unread" {
 			got[f.Params["cell"]] = true
 		}
 	}
@@ -260,7 +260,7 @@ func TestCostlyCatalogues(t *testing.T) {
 	csv := withColumns(table.MaxColumns - 2)
 	ctx, stop := context.WithTimeout(t.Context(), max(20*time.Second, 100*time.Since(began)))
 	defer stop()
-	if d, err := Read(ctx, tree(map[string]string{"目录.csv": csv}), Options{}); err != nil || !strings.Contains(codes(d), "secrecy_code") {
+	if d, err := Read(ctx, tree(map[string]string{"目录.csv": csv}), Options{}); err != nil || !strings.Contains(codes(d), "secrecy_code_unread") {
 		t.Errorf("many cells of one kind: %v", err)
 	}
 }

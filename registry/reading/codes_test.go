@@ -135,6 +135,15 @@ func TestUnknownSecrecyCodeIsOneQuestion(t *testing.T) {
 	}
 }
 
+func TestSecrecyCodeAboveTheHeadingsIsAQuestion(t *testing.T) {
+	for code, want := range map[string]int{"3": 1, "JM": 1, "GK": 0} {
+		_, report := findingsOf(t, packageOf("table", files{"目录.csv": "密级：" + code + "\n档号,题名\nA1,通知\n", "A1.txt": "正文"}))
+		if got := report.Questions(); len(got) != want {
+			t.Errorf("%s raises %+v; want %d questions", code, got, want)
+		}
+	}
+}
+
 func TestAmbiguousTermGivesNoDeadline(t *testing.T) {
 	for _, tt := range []struct {
 		code, cell, ofRecord string
@@ -144,6 +153,8 @@ func TestAmbiguousTermGivesNoDeadline(t *testing.T) {
 		{"A1", "０２", "", 0},
 		{"A1", "D1", "", 0},
 		{"A1", "25", "", 0},
+		{"A1", "-10", "", 0},
+		{"J001-WS·1998·D1-0001", "1", "", 0},
 		{"A1", "1", "1年", 0}, // as a client of 0.5 describes it
 		{"A1", "", "1", 0},
 		{"A1", "1年", "", 1},

@@ -80,7 +80,7 @@ func ParseTerm(s string) (Term, bool) {
 // years is [Ambiguous], except for the usual terms 10 and 30. It returns zero for what is no term.
 func StatedTerm(s string) Term {
 	term, ok := ParseTerm(s)
-	if !ok && termCode.MatchString(Compact(s)) { // such as 0 and 9999
+	if bare := Compact(s); termCode.MatchString(bare) && (!ok || bare[0] == '-') { // such as 0, 9999 and -10
 		return Ambiguous
 	}
 	if term <= 0 || term == 10 || term == 30 || strings.Contains(s, "年") {
