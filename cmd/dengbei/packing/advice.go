@@ -55,6 +55,9 @@ func findings(r *fournature.Report, p *plan) []Advice {
 			if path == "" && f.Path != "" {
 				path, ours = f.Path, true
 			}
+			if once := (Advice{Text: f.Message}); ours && f.Code == "retention_code" && !slices.Contains(out, once) { // the value is the clerk's
+				out = append(out, once)
+			}
 			asks := f.Suspects() && len(p.order.statement) == 0
 			if stops := f.Result == fournature.Fail || asks; stops || !ours && !f.Unexamined() {
 				out = append(out, Advice{Path: path, Stops: stops, Asks: asks, Text: f.Message})

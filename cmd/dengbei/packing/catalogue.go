@@ -9,6 +9,8 @@ import (
 	"path"
 	"path/filepath"
 	"slices"
+	"strings"
+	"unicode"
 
 	"dengbei/registry/delivery"
 	"dengbei/registry/fournature"
@@ -91,8 +93,19 @@ func (p *plan) addListed(it *delivery.Item) {
 		if slices.Contains([]string{"件号", "案卷号", "案卷档号", "页数", "备注"}, e.Name) {
 			i.others = append(i.others, e)
 		}
+		if level, named := typed.LevelOf(e.Name, e.Value); named && level == typed.UnknownLevel { // the centre has to ask about it
+			i.others = append(i.others, intake.Element{Name: strings.Map(onlyLetters, e.Name), Value: e.Value})
+		}
 	}
 	p.items = append(p.items, i)
+}
+
+// onlyLetters makes the name of an XML element of a heading.
+func onlyLetters(c rune) rune {
+	if unicode.IsLetter(c) {
+		return c
+	}
+	return -1
 }
 
 // slipOf is the slip with what the catalogue says of an item in its place. The stricter secrecy level and opening opinion count.

@@ -453,3 +453,21 @@ func TestAZIPFileKeepsAwkwardNamesAndWarns(t *testing.T) {
 		}
 	}
 }
+
+func TestCodesStopNoPackageAndReachTheCentre(t *testing.T) {
+	for _, layout := range []Layout{Bag, Tree} {
+		o := order(office(t, map[string]string{"目录.csv": "档号,题名,密级\nJ1-1,通知,3\n", "J1-1.txt": "各科室\n"}))
+		o.Layout, o.Slip.Fonds, o.Slip.Year, o.Slip.Retention = layout, "J001", "1990", "1"
+		r, err := Pack(t.Context(), o)
+		if err != nil || r.Package == "" {
+			t.Fatalf("%v: Pack = %+v, %v; want a package", layout, r, err)
+		}
+
+		if got := r.Report.Questions(); len(got) != 1 || got[0].Params["mark"] != "密级:3" {
+			t.Errorf("%v: the package raises %+v; want the question about its level", layout, got)
+		}
+		if !slices.ContainsFunc(r.Advice, func(a Advice) bool { return strings.Contains(a.Text.En, "may be a code") }) {
+			t.Errorf("%v: no warning of the term among %+v", layout, r.Advice)
+		}
+	}
+}

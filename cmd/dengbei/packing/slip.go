@@ -62,7 +62,7 @@ func Fields() []Field {
 		{Key: "unit", Name: "移交单位", Hint: fournature.Message{Zh: "单位全称，必填", En: "the unit's name, required"}, value: func(s *Slip) *string { return &s.Unit }},
 		{Key: "fonds", Name: "全宗号", Hint: fournature.Message{Zh: "如 J019", En: "the fonds number, such as J019"}, Tree: true, valid: regexp.MustCompile(`^[\p{L}\p{N}]{1,16}$`), value: func(s *Slip) *string { return &s.Fonds }},
 		{Key: "year", Name: "年度", Hint: fournature.Message{Zh: "四位数字", En: "four digits"}, Tree: true, valid: regexp.MustCompile(`^(19|20)[0-9]{2}$`), value: func(s *Slip) *string { return &s.Year }},
-		{Key: "retention", Name: "保管期限", Hint: fournature.Message{Zh: "永久、30年、10年", En: "永久 is permanent, 30年 thirty years"}, Choices: []string{"永久", "30年", "10年"}, Tree: true, valid: regexp.MustCompile(`^(永久|[1-9][0-9]{0,2}年)$`), value: func(s *Slip) *string { return &s.Retention }},
+		{Key: "retention", Name: "保管期限", Hint: fournature.Message{Zh: "永久、30年、10年", En: "永久 is permanent, 30年 thirty years"}, Choices: []string{"永久", "30年", "10年"}, Tree: true, valid: regexp.MustCompile(`^(永久|[1-9][0-9]{0,2}年?)$`), value: func(s *Slip) *string { return &s.Retention }},
 		{Key: "secrecy", Name: "密级", Hint: fournature.Message{Zh: "公开 或 限制；涉密档案不得在此打包", En: "公开 is public, 限制 restricted; classified records must not be packed here"}, Choices: []string{"公开", "限制"}, valid: regexp.MustCompile(`^(公开|限制)$`), value: func(s *Slip) *string { return &s.Secrecy }},
 		{Key: "opening", Name: "开放利用意见", Hint: fournature.Message{Zh: "开放 或 控制", En: "开放 is open, 控制 controlled"}, Choices: []string{"开放", "控制"}, valid: regexp.MustCompile(`^(开放|控制)$`), value: func(s *Slip) *string { return &s.Opening }},
 		{Key: "name", Name: "交接工作名称", Hint: fournature.Message{Zh: "如 市民政局2025年度文书档案第一批；留空则用文件夹名", En: "name of the hand-over; the folder's if empty"}, value: func(s *Slip) *string { return &s.Name }},
@@ -145,7 +145,11 @@ func spelled(key, v string) string {
 			return strconv.Itoa(n)
 		}
 	case "retention":
-		if term, _ := typed.ParseTerm(v); term > 0 || term == typed.Permanent {
+		term, _ := typed.ParseTerm(v)
+		if term > 0 && typed.StatedTerm(v) == typed.Ambiguous { // 年 behind it would hide that from the centre
+			return strconv.Itoa(int(term))
+		}
+		if term > 0 || term == typed.Permanent {
 			return term.String()
 		}
 	case "secrecy":

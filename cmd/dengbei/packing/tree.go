@@ -22,8 +22,8 @@ func (s *Slip) class() string {
 	}
 	if t, _ := typed.ParseTerm(s.Retention); t == typed.AfterEvent {
 		term = "D" // years in a code would be counted from its year
-	} else if years, ok := strings.CutSuffix(s.Retention, "年"); ok {
-		term = "D" + years
+	} else if t > 0 {
+		term = "D" + strconv.Itoa(int(t))
 	} else if s.Retention != "永久" {
 		term = s.Retention
 	}
