@@ -54,7 +54,7 @@ func TestPrintTakesAFileAndAPage(t *testing.T) {
 	}
 
 	n.replies["Viewer/RecordPage"] = &nodepb.FilePageReply{Pages: 60}
-	n.ask(t, "GET /items/"+n.item.GetId()+"/print?file=1&page=51", `id="rest" href="?file=2&amp;page=41`)
+	n.ask(t, "GET /items/"+n.item.GetId()+"/print?file=1&page=51", `id="rest" href="?file=2&amp;page=41`, "该文件共 60 页", "!全件共")
 }
 
 func TestCorrectedItemOffersItsProofAsRegistered(t *testing.T) {

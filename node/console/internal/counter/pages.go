@@ -74,6 +74,8 @@ type Printout struct {
 	Total uint32 // of the document
 	Rest  string // the choice of the pages that did not fit
 	Next  *Place // in the place of Rest, from [PrintFrom]
+
+	ByFile bool // pages are counted within their files
 }
 
 // Place is a page of one of an item's registered files.
@@ -124,7 +126,7 @@ func Print(ctx context.Context, viewer nodepb.ViewerClient, req *nodepb.RecordPa
 
 // PrintFrom draws the registered files of the item that req names, from a place on.
 func PrintFrom(ctx context.Context, viewer nodepb.ViewerClient, req *nodepb.RecordPageRequest, files []*nodepb.ItemFile, at Place) (p Printout, _ error) {
-	req = proto.CloneOf(req)
+	req, p.ByFile = proto.CloneOf(req), true
 	for at.File < uint32(len(files)) {
 		if len(p.Pages) == mostPrinted {
 			p.Next = &at
@@ -139,6 +141,7 @@ func PrintFrom(ctx context.Context, viewer nodepb.ViewerClient, req *nodepb.Reco
 		if err != nil {
 			return p, err
 		}
+		page.Path = req.GetPath()
 		p.Pages = append(p.Pages, page)
 
 		at.Page = max(at.Page, page.GetPage(), 1) + 1
