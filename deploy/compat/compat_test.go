@@ -34,7 +34,10 @@ func (b build) programs() network.Programs {
 	return network.Programs{Dengbei: b.program("dengbei"), Verify: b.program("dengbei-verify")}
 }
 
-var onlyNewest = flag.Bool("newest", false, "build and test only the newest release")
+var (
+	onlyNewest = flag.Bool("newest", false, "build and test only the newest release")
+	oldest     = flag.String("since", release.All()[0].Version, "build and test only the releases from this `version` on")
+)
 
 // Made once by TestMain.
 var (
@@ -53,6 +56,14 @@ func TestMain(m *testing.M) {
 }
 
 func buildAndRun(m *testing.M) error {
+	if *onlyNewest {
+		*oldest = release.Newest().Version
+	}
+	first := releaseIndex(*oldest)
+	if first < 0 {
+		return fmt.Errorf("-since %s: no release has this version", *oldest)
+	}
+
 	root, err := network.ModuleRoot()
 	if err != nil {
 		return err
@@ -67,10 +78,7 @@ func buildAndRun(m *testing.M) error {
 		return err
 	}
 	current = build{name: "this tree", src: root, bin: filepath.Dir(programs.Dengbei)}
-	for _, r := range release.All() {
-		if *onlyNewest && r != release.Newest() {
-			continue
-		}
+	for _, r := range release.All()[first:] {
 		src, bin, err := r.Build(root, cmp.Or(os.Getenv(release.EnvBuilds), dir))
 		if err != nil {
 			return err
@@ -82,15 +90,18 @@ func buildAndRun(m *testing.M) error {
 	return nil
 }
 
-// since reports whether b is the release with a version, or a later one.
+// since reports whether b is the release with a version, or a later one. Levels do not tell, since two releases may share one.
 func (b build) since(version string) bool {
-	return b.level >= releaseOf(version).Level
+	return releaseIndex(b.name) >= releaseIndex(version)
 }
 
 // releaseOf returns the release with a version.
 func releaseOf(version string) release.Release {
-	all := release.All()
-	return all[slices.IndexFunc(all, func(r release.Release) bool { return r.Version == version })]
+	return release.All()[releaseIndex(version)]
+}
+
+func releaseIndex(version string) int {
+	return slices.IndexFunc(release.All(), func(r release.Release) bool { return r.Version == version })
 }
 
 // eachRelease runs a check against every release.
@@ -104,7 +115,7 @@ func eachReleaseIf(t *testing.T, applies func(build) bool, check func(t *testing
 	t.Helper()
 	t.Parallel()
 	if !slices.ContainsFunc(released, applies) {
-		t.Skip("applies only to older releases: run it without -newest")
+		t.Skip("applies only to older releases: run it without -newest and -since")
 	}
 	for _, old := range released {
 		if applies(old) {

@@ -9,7 +9,8 @@ import (
 )
 
 // imports leaves a paused import of four items. One is registered. Of the three with a secrecy mark, one is cleared, one is confirmed and
-// one has no answer. This tree takes the last answer, waits for a new plan and its approval, and finishes the run without asking again.
+// one has no answer. This tree takes the last answer, and finishes the run without asking again. An import of 0.4 first waits for a
+// new plan and its approval.
 func (c *storedNetwork) imports() func() {
 	const marked = "机密★十年\n西湖区人民政府文件\n"
 	catalogue := c.writeHoldings("会议纪要", marked+"甲", marked+"乙", marked+"丙")
@@ -38,17 +39,23 @@ func (c *storedNetwork) imports() func() {
 	awaitItems("paused", 1, 1)
 	problems := c.await(`{"problems": [{"kind": "classified"}, {"kind": "question"}]}`, "import", "problems", id)
 
+	outdated, state := !c.old.since("0.5"), "paused"
+	if outdated {
+		state = "planned"
+	}
+
 	return func() {
-		awaitItems("planned", 1, 1)
+		awaitItems(state, 1, 1)
 		c.await(problems, "import", "problems", id)
 
 		c.run(c.home, nil, "import", "answer", id, open.Item, "--cleared", "--reason", "已于2010年解密")
 		c.run(c.home, nil, "import", "resume", id)
-		awaitItems("planned", 1, 2)
-
-		c.run(c.home, &planned, "import", "plan", id, "--wait")
-		awaitItems("planned", 1, 2)
-		c.run(c.home, nil, "import", "start", id)
+		if outdated {
+			awaitItems("planned", 1, 2)
+			c.run(c.home, &planned, "import", "plan", id, "--wait")
+			awaitItems("planned", 1, 2)
+			c.run(c.home, nil, "import", "start", id)
+		}
 		awaitItems("done", 3, 0)
 
 		c.await(`{"verdict": "agrees"}`, "import", "report", id)

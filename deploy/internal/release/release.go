@@ -21,7 +21,13 @@ type Release struct {
 
 // All returns the releases, oldest first.
 func All() []Release {
-	return []Release{{"0.1", "9db7279", 3}, {"0.2", "e2a0b149", 4}, {"0.3", "de48a189", 5}, {"0.4", "0808651c", 6}}
+	return []Release{
+		{"0.1", "9db7279", 3},
+		{"0.2", "e2a0b149", 4},
+		{"0.3", "de48a189", 5},
+		{"0.4", "0808651c", 6},
+		{"0.5", "29eb2d8b", 7},
+	}
 }
 
 // Newest returns the last release.
