@@ -35,6 +35,16 @@ func startReleased(t *testing.T, old build, specs []network.Spec) *testNetwork {
 	return n
 }
 
+// startUpgraded starts all centres, which must be down, with this tree's program. Commands use it too from then on.
+func (n *testNetwork) startUpgraded() {
+	n.Programs = current.programs()
+	for _, centre := range n.Centres {
+		centre.Program = n.Programs.Dengbei
+	}
+
+	n.StartAll(n.t)
+}
+
 // run gives a command at a centre, and decodes what it prints into into, unless that is nil.
 func (n *testNetwork) run(c *network.Centre, into any, args ...string) {
 	n.t.Helper()

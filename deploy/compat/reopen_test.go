@@ -42,6 +42,10 @@ var kinds = []kind{
 	{"0.4", "deletion guard", atDistrict((*storedNetwork).deletionGuard)},
 	{"0.4", "retired keys", atDistrict((*storedNetwork).retiredKeys)},
 	{"0.4", "seedings", atDistrict((*storedNetwork).seedings)},
+	{"0.5", "corrected items", (*storedNetwork).correctedItems},
+	{"0.5", "new scans", (*storedNetwork).newScans},
+	{"0.5", "fonds names", (*storedNetwork).fondsNames},
+	{"0.5", "left-out items", (*storedNetwork).leftOutItems},
 	{"0.3", "device keys", (*storedNetwork).deviceKeys}, // last, because its rotation outdates the policy and the chain
 }
 
@@ -82,11 +86,7 @@ func TestReopen(t *testing.T) {
 			}
 		}
 		c.county.Stop(t)
-		c.Programs = current.programs()
-		for _, centre := range c.Centres {
-			centre.Program = c.Programs.Dengbei
-		}
-		c.StartAll(t)
+		c.startUpgraded()
 
 		for _, centre := range c.Centres {
 			if got := c.records(centre); !slices.Equal(got, records[centre]) {

@@ -207,28 +207,44 @@ func (c *storedNetwork) volumes() func() {
 
 // transfers leaves one transfer complete, and one that only the unit has signed.
 func (c *storedNetwork) transfers() func() {
-	unit := c.home.Registrant.ID
-	c.run(c.home, nil, "registrant", "agreement", "propose", unit, "2", "--use", "--custody", "central-at-registration")
-	c.asUnit("registrant", "agreement", "sign", "2", "--use", "--custody", "central-at-registration")
-	sign := func(number string) string {
-		var opened struct{ ID string }
-		c.run(c.home, &opened, "record", "transfer", "open", unit, number)
-		c.asUnit("record", "transfer", "opinion", opened.ID, "open", "--wait")
-		c.asUnit("record", "transfer", "sign", opened.ID)
-		return opened.ID
-	}
-	accept := func(id string) string {
-		c.run(c.home, nil, "record", "transfer", "accept", id)
-		return c.await(`{"state": "transferred"}`, "record", "transfer", "show", id)
-	}
+	c.agreeOnCustody()
 	c.transferred = c.register("transferred")
-	complete, signed := sign(c.transferred), sign(c.register("signed"))
-	shown := accept(complete)
+	complete, signed := c.signTransfer(c.transferred), c.signTransfer(c.register("signed"))
+	shown := c.acceptTransfer(complete)
+
 	return func() {
 		c.await(shown, "record", "transfer", "show", complete)
 		c.await(`{"items": 2}`, "record", "export", "--transfer", complete, "--layout", "bag", "-o", c.Path("transfer.zip"))
-		accept(signed)
+		c.acceptTransfer(signed)
 	}
+}
+
+func (c *storedNetwork) agreeOnCustody() {
+	c.run(c.home, nil, "registrant", "agreement", "propose", c.home.Registrant.ID, "2", "--use", "--custody", "central-at-registration")
+	c.asUnit("registrant", "agreement", "sign", "2", "--use", "--custody", "central-at-registration")
+}
+
+func (c *storedNetwork) signTransfer(number string) (id string) {
+	var opened struct{ ID string }
+	c.run(c.home, &opened, "record", "transfer", "open", c.home.Registrant.ID, number)
+
+	c.asUnit("record", "transfer", "opinion", opened.ID, "open", "--wait")
+	c.asUnit("record", "transfer", "sign", opened.ID)
+
+	return opened.ID
+}
+
+func (c *storedNetwork) acceptTransfer(id string) (shown string) {
+	c.run(c.home, nil, "record", "transfer", "accept", id)
+	return c.await(`{"state": "transferred"}`, "record", "transfer", "show", id)
+}
+
+// archivedItem registers a record, transfers it to the archive, and returns the ID of its first item.
+func (c *storedNetwork) archivedItem(title string) string {
+	number := c.register(title)
+	c.acceptTransfer(c.signTransfer(number))
+
+	return number + "-0001"
 }
 
 // papers wants the forms of a submission and of a transfer to print as they were signed.
