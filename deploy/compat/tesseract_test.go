@@ -10,6 +10,7 @@ import (
 	"image/png"
 	"os"
 	"strings"
+	"testing"
 
 	"dengbei/deploy/e2e/network"
 )
@@ -59,15 +60,20 @@ func (n *testNetwork) useFakeTesseract(c *network.Centre) {
 	c.Start(n.t)
 }
 
-// addScan is addFile for a scanned page.
-func (n *testNetwork) addScan(title, name string, s scan) {
+// encode returns the page as a PNG file.
+func (s scan) encode(t *testing.T) []byte {
 	page := image.NewGray(image.Rect(0, 0, int(s), 850))
 	draw.Draw(page, page.Rect, image.White, image.Point{}, draw.Src)
 
 	var encoded bytes.Buffer
-	check(n.t, png.Encode(&encoded, page))
-	n.addFile(title, name, encoded.Bytes())
+	check(t, png.Encode(&encoded, page))
 
+	return encoded.Bytes()
+}
+
+// addScan is addFile for a scanned page.
+func (n *testNetwork) addScan(title, name string, s scan) {
+	n.addFile(title, name, s.encode(n.t))
 	check(n.t, os.WriteFile(n.Path(fmt.Sprintf("tesseract.%d.text", s)), []byte(s.text()+"\n"), 0o600))
 }
 
