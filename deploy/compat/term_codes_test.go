@@ -1,0 +1,150 @@
+//go:build e2e
+
+package compat
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"dengbei/deploy/e2e/network"
+	"dengbei/node/identity"
+)
+
+// TestStoredTermCodes has a release register terms such as 1, which may be a code for 永久, and which it takes for years. Under this tree
+// they give no deadline, even if the release has approved the destruction. Terms that say 年 keep theirs.
+func TestStoredTermCodes(t *testing.T) {
+	eachReleaseIf(t, func(b build) bool { return b.name == "0.4" || b.name == "0.5" }, func(t *testing.T, old build) {
+		specs := loneCity()
+		specs[0].More = "disposal_wait: 1ms\n"
+		n := startReleased(t, old, specs)
+		c := &storedNetwork{testNetwork: n, old: old, home: n.Centres[0]}
+		c.home.AddOfficer(t, "deputy", identity.Registrar, c.Path("deputy"))
+
+		coded, years := c.registerTerms("coded", "1"), c.registerTerms("years", "1年")
+		mixed, codedItem := c.registerTerms("mixed", "1", "10年", "永久"), c.registerTerms("coded item", "1", "永久")
+		folder := c.register("folder", "--metadata", "保管期限=2", "--metadata", "年度=1998")
+
+		approvedRecord := c.approveDestruction(c.registerTerms("approved", "1"))
+		approvedItem := c.approveDestruction(c.registerTerms("approved item", "1", "永久") + "-0001")
+		approvedYears := c.approveDestruction(c.registerTerms("approved years", "1年"))
+
+		c.wantDue(coded, years, folder, mixed+"-0001", mixed+"-0002", codedItem+"-0001")
+		c.awaitTermReminders(c.home.Registrant.ID, 3)
+
+		// The release reads the items' terms at a start. This tree must not trust what it notes then.
+		c.home.Stop(t)
+		c.home.Start(t)
+		c.awaitTermReminders(c.home.Code, 3)
+
+		n.KillAll(t)
+		n.startUpgraded()
+
+		c.wantDue(years, mixed+"-0002")
+		c.awaitTermReminders(c.home.Registrant.ID, 1)
+		c.awaitTermReminders(c.home.Code, 1) // the mixed record
+
+		for _, id := range []string{coded, folder, mixed + "-0001"} {
+			if _, err := c.appraise(id); err == nil || !strings.Contains(err.Error(), "has no retention term") {
+				t.Errorf("the appraisal that destroys %s = %v; want it refused for its term", id, err)
+			}
+		}
+		for _, id := range []string{approvedRecord, approvedItem} {
+			if err := c.destroy(id); err == nil || !strings.Contains(err.Error(), "has no retention term") {
+				t.Errorf("disposal release = %v; want it refused for its term", err)
+			}
+		}
+		check(t, c.destroy(approvedYears))
+	})
+}
+
+// registerTerms registers a catalogue with an item for each term, and returns its number.
+func (c *storedNetwork) registerTerms(name string, terms ...string) string {
+	dir := c.Path("in", name)
+	catalogued(c.t, csvTable, name, vary("保管期限", textCell, terms...)).files.write(c.t, dir)
+
+	var sent struct {
+		Submissions [1]struct{ Submission struct{ Numbers [1]string } }
+	}
+	c.run(c.home, &sent, "submit", dir, "--wait", "registered", "--credential", c.Path("registrants", c.home.Code))
+	number := sent.Submissions[0].Submission.Numbers[0]
+	c.proof(number+"-0001", number)
+
+	return number
+}
+
+// appraise proposes to destroy a record or an item.
+func (c *storedNetwork) appraise(id string) (appraisal string, _ error) {
+	list := filepath.Join(c.t.TempDir(), "list.csv")
+	check(c.t, os.WriteFile(list, []byte("登记号,鉴定意见\n"+id+",销毁\n"), 0o600))
+
+	var made struct{ ID string }
+	err := c.CLI(c.t.Context(), &made,
+		"disposal", "appraise", list, "--archive", "甲/市档案馆", "--unit", "乙/某局", "--opinion", "期满", "--config", c.home.File)
+
+	return made.ID, err
+}
+
+func (c *storedNetwork) approveDestruction(id string) (appraisal string) {
+	appraisal, err := c.appraise(id)
+	check(c.t, err)
+	c.run(c.home, nil, "disposal", "approve", appraisal, "--credential", c.Path("deputy"))
+
+	return appraisal
+}
+
+func (c *storedNetwork) destroy(appraisal string) error {
+	return c.CLI(c.t.Context(), nil, "disposal", "release", appraisal, "--witness", "丙", "--witness", "丁", "--config", c.home.File)
+}
+
+// wantDue checks that exactly these records and items are due for disposal.
+func (c *storedNetwork) wantDue(want ...string) {
+	c.t.Helper()
+
+	var due struct{ Records, Items []struct{ Number string } }
+	c.run(c.home, &due, "disposal", "due")
+
+	var got []string
+	for _, d := range slices.Concat(due.Records, due.Items) {
+		got = append(got, d.Number)
+	}
+	slices.Sort(got)
+	slices.Sort(want)
+	if !slices.Equal(got, want) {
+		c.t.Errorf("disposal due = %q; want %q", got, want)
+	}
+}
+
+// awaitTermReminders waits until the inbox counts so many records whose term has ended. Those of which only items are due count for
+// the centre, and the others for their unit.
+func (c *storedNetwork) awaitTermReminders(unitOrCentre string, want int) {
+	c.t.Helper()
+
+	network.Until(c.t, 2*time.Minute, "the reminders of terms", func(ctx context.Context) error {
+		var inbox struct {
+			Items []struct {
+				Kind, Subject string
+				Count         int
+			}
+		}
+		if err := c.CLI(ctx, &inbox, "due", "--config", c.home.File); err != nil {
+			return err
+		}
+
+		got := 0
+		for _, reminder := range inbox.Items {
+			if reminder.Kind == "retention" && reminder.Subject == unitOrCentre {
+				got += reminder.Count
+			}
+		}
+		if got != want {
+			return fmt.Errorf("%s has %d in %+v; want %d", unitOrCentre, got, inbox.Items, want)
+		}
+		return nil
+	})
+}
