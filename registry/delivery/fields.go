@@ -45,8 +45,8 @@ func (it *Item) Fields() Fields {
 	fonds, codeYear, codeTerm, _ := typed.CodeParts(f.Code)
 	year, _ := typed.ParseYear(byElement[table.Year])
 	f.Year, f.Fonds = cmp.Or(year, codeYear, f.Date.Year), cmp.Or(typed.Code(byElement[table.Fonds]), fonds)
-	f.Retention = it.term(byElement[table.Retention], codeTerm)
 	literal, _ := typed.ParseTerm(byElement[table.Retention])
+	f.Retention = it.term(byElement[table.Retention], literal, codeTerm)
 	f.TermCode = literal > 0 && literal != f.Retention
 	if f.Retention == typed.AfterEvent {
 		f.EventTerm = typed.Compact(byElement[table.Retention])
@@ -58,12 +58,11 @@ func (it *Item) Fields() Fields {
 	return f
 }
 
-// term returns the retention term from an item's element and from its archival code.
-func (it *Item) term(stated string, inCode typed.Term) typed.Term {
+// term returns the retention term from an item's element, which reads as literal, and from its archival code.
+func (it *Item) term(stated string, literal, inCode typed.Term) typed.Term {
 	if stated == "" {
 		return inCode
 	}
-	literal, _ := typed.ParseTerm(stated)
 	if it.imported {
 		return literal
 	}

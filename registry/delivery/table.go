@@ -61,8 +61,10 @@ func (r *reading) table(alone bool) error {
 		r.common = append(slices.DeleteFunc(r.common, func(e intake.Element) bool { return e.Name != table.Level }),
 			intake.Element{Name: "内容描述", Value: fmt.Sprintf("仅目录，不含原文（%d 条）", r.out.Items)})
 	}
-	// An unknown level stays with the items, where officers can correct it. A record's label is final.
-	elements := slices.DeleteFunc(slices.Clone(r.common), func(e intake.Element) bool { return !alone && e.Name == table.Level && hasUnknownLevel(e) })
+	elements := slices.Clone(r.common)
+	if !alone && !found.taken[0].imported { // codes stay with the items, where officers can correct them
+		elements = slices.DeleteFunc(elements, isCode)
+	}
 	for _, column := range slices.Sorted(maps.Keys(r.opt.Columns)) {
 		elements = append(elements, intake.Element{Name: elementColumn, Value: column + "=" + r.opt.Columns[column]})
 	}

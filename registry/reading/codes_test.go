@@ -157,6 +157,7 @@ func TestAmbiguousTermGivesNoDeadline(t *testing.T) {
 		{"J001-WS·1998·D1-0001", "1", "", 0},
 		{"A1", "1", "1年", 0}, // as a client of 0.5 describes it
 		{"A1", "", "1", 0},
+		{"A1", "10年", "50", 0},
 		{"A1", "1年", "", 1},
 		{"A1", "D15", "", 15},
 		{"A1", "30", "", 30},

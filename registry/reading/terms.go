@@ -15,10 +15,10 @@ import (
 // and one without a known end leaves its retention unknown. The record's own metadata stand in for what an item does not say, and no term of
 // theirs is cut short. A record without a form has its form recognised. An error means that the bytes could not be read.
 func Terms(ctx context.Context, r *intake.Record, open func(path string) (io.ReadCloser, error)) (intake.Terms, error) {
-	own := r.Terms()
+	own, stated := r.Terms(), (&delivery.Item{Metadata: r.Metadata}).Fields().Retention
 	var (
 		formed, end int
-		unknown     = (&delivery.Item{Metadata: r.Metadata}).Fields().Retention == typed.AfterEvent
+		unknown     = stated == typed.AfterEvent || stated == typed.Ambiguous
 		permanent   = own.Retention == intake.Permanent
 	)
 	found, err := delivery.Read(ctx, delivery.Tree{Files: r.Files, Open: open}, delivery.Options{

@@ -73,6 +73,22 @@ func TestRetentionComesFromTheItems(t *testing.T) {
 	}
 }
 
+func TestACodeAsTheRecordsTermKeepsItsItems(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewItemDisposal(t, servicetest.NewCentre(t, servicetest.Waiting(0)))
+	files := map[string]string{"目录.csv": "档号,题名,年度,保管期限\nA1,甲,2001,10年\nA2,乙,2001,1\n", "A1.txt": "甲", "A2.txt": "乙"}
+
+	c.Listed("table", files, intake.Element{Name: "保管期限", Value: "50"})
+	if got := c.Due(0); len(got) > 0 {
+		t.Errorf("due are %q; want nothing", got)
+	}
+
+	c.Listed("table", files)
+	if got := c.Due(0); !slices.Equal(got, []string{"甲 shares 0"}) {
+		t.Errorf("without the record's term, due are %q; want the item with ten years", got)
+	}
+}
+
 func TestItemTermsAreReadOnce(t *testing.T) {
 	t.Parallel()
 	c := servicetest.NewItemDisposal(t, servicetest.NewCentre(t, servicetest.Waiting(0)))

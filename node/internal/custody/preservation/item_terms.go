@@ -16,6 +16,7 @@ import (
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
+	"dengbei/registry/typed"
 )
 
 // termEnd is when a retention term ends, in milliseconds. The two that are no instants are later than all others.
@@ -89,6 +90,7 @@ func (s *Service) itemsOf(ctx context.Context, rec *registrypb.Record) (keptItem
 		return nil, err
 	}
 	hasCodes := sync.OnceValues(func() (bool, error) { return s.hasTermCodes(ctx, rec) })
+	leastIsCode := (&delivery.Item{Metadata: metadata}).Fields().Retention == typed.Ambiguous && rec.GetImport() == nil
 	var items keptItems
 	err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 		it.Metadata = nil // most of a long list's memory
@@ -106,6 +108,9 @@ func (s *Service) itemsOf(ctx context.Context, rec *registrypb.Record) (keptItem
 		x.least = max(given, termEnd(deadlines.Retention(cmp.Or(it.Year, registry.Year(rec.GetRegisteredAtMillis())), 0).UnixMilli()))
 		if stated := endOf(cmp.Or(own.Formed, it.Year), own.Retention); stated != unknownEnd && !hasShortenedTerm(it) {
 			x.least = max(x.least, stated)
+		}
+		if leastIsCode && given == 0 && !hasShortenedTerm(it) {
+			x.end = max(x.end, unknownEnd) // it may stand for a longer term than the item's
 		}
 		if x.end == unknownEnd && given != 0 {
 			x.end = given
