@@ -159,6 +159,7 @@ func arrows() map[string][]string {
 		"node/console/internal/sharefile": {"node/escrow", "node/identity", "registry/typed"},
 		"node/console/internal/unitkeys":  {"registry/intake", "node/identity", "node/console/internal/widget"},
 		"node/console/internal/routine": {
+			"chunkstore/digest", // of a new scan's files
 			"node/console/internal/later", "node/console/internal/offered", "node/console/internal/sharefile", "node/console/internal/unitkeys",
 			"node/account", // for its test of similar names
 			"node/review",  // to recognise a request that waits
