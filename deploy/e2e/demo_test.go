@@ -86,3 +86,22 @@ func TestDemoServesASignedInConsole(t *testing.T) {
 		}
 	}
 }
+
+func TestDemoWithFullStaffClosesNoAccount(t *testing.T) {
+	if os.Getenv(network.EnvRun) != "1" {
+		t.Skipf("starts five nodes: set %s=1 to run it", network.EnvRun)
+	}
+	input, dir := t.TempDir(), t.TempDir()
+	must(t, os.WriteFile(filepath.Join(input, "通知.txt"), []byte("关于退休的通知\n"), 0o600))
+
+	said, err := exec.CommandContext(t.Context(), programs.Dengbei, "demo", "--full-staff", "--keep", "--input", input, "--dir", dir).CombinedOutput()
+	if err != nil {
+		t.Fatalf("demo: %v\n%s", err, said)
+	}
+
+	accounts, err := os.ReadFile(filepath.Join(dir, "centres", "330282", "accounts.json"))
+	must(t, err)
+	if !strings.Contains(string(accounts), `"custodian"`) || strings.Contains(string(accounts), `"closed"`) {
+		t.Error("the county 330282 has lost an officer")
+	}
+}

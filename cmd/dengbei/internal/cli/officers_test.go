@@ -31,22 +31,22 @@ func TestCommandsActAsTheOfficerWhoHasSignedIn(t *testing.T) {
 	must(err, os.Mkdir(c.Path(credentials), 0o700))
 
 	add := func(name string) rpc.Target {
-		_, errAssign := store.Assign(account.Assignment{Name: name, Role: identity.Operator}, time.Now())
+		_, errAssign := store.Assign(account.Assignment{Name: name, Role: identity.Custodian}, time.Now())
 		target, err := flags.ResolveSignIn(env, name)
 		must(errAssign, err)
 		return target
 	}
 	want := func(name, refusal string) {
 		t.Helper()
-		got, err := flags.Resolve(env, AsOperator)
+		got, err := flags.Resolve(env, AsCustodian)
 		if got.Name != name || (err == nil) != (refusal == "") || !strings.Contains(fmt.Sprint(err), refusal) {
 			t.Errorf("Resolve = %q, %v; want %q, %q", got.Name, err, name, refusal)
 		}
 	}
 
-	want("operator", "")
+	want("custodian", "")
 	zhang, wang := add("zhang"), add("wang")
-	if _, err := flags.ResolveSignIn(env, "operator"); err == nil {
+	if _, err := flags.ResolveSignIn(env, "custodian"); err == nil {
 		t.Error("an account that does not exist may sign in")
 	}
 	want("", "account sign-in")
@@ -60,13 +60,13 @@ func TestCommandsActAsTheOfficerWhoHasSignedIn(t *testing.T) {
 	// A closed account keeps its files.
 	flags.As = ""
 	add("li")
-	_, err = store.Assign(account.Assignment{Name: "operator", Role: identity.Operator}, time.Now())
-	must(err, os.WriteFile(c.Path(credentials, "operator.crt"), nil, 0o600))
-	want("operator", "")
-	must(store.CloseAccount("operator"))
+	_, err = store.Assign(account.Assignment{Name: "custodian", Role: identity.Custodian}, time.Now())
+	must(err, os.WriteFile(c.Path(credentials, "custodian.crt"), nil, 0o600))
+	want("custodian", "")
+	must(store.CloseAccount("custodian"))
 	want("", "--as (wang, zhang)")
 	must(store.CloseAccount("wang"))
 	want("zhang", "")
-	must(os.Remove(c.Path(credentials, "operator.crt")))
+	must(os.Remove(c.Path(credentials, "custodian.crt")))
 	want("zhang", "")
 }
