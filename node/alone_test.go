@@ -474,6 +474,7 @@ func TestAlarmsOfASmallArchive(t *testing.T) {
 }
 
 func TestTwoPeopleAnswerForANetworkRecovery(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	cfg := stoppedCentre(t, func(t *testing.T, c *testCentre) {
 		c.staffSmall(t)

@@ -120,6 +120,7 @@ func TestAuditLogIsSearchedByWhatItShows(t *testing.T) {
 
 // Paging reaches every entry once, also across the blocks in which the log is read.
 func TestAuditSearchPagesThroughALongLog(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := newTestCentre(t)
 	auditor := c.officers(t).dial("auditor", identity.Auditor)

@@ -27,8 +27,9 @@ import (
 
 // Every method and every route of the console is called as every role and limit, so a new one is covered as soon as it is declared. No
 // answer may have a marker that docs/reference/rights.md keeps from its caller. A drawn page counts as the text of its item.
-// Without DENGBEI_LONG the callers of routes are sampled.
+// Without DENGBEI_LONG=1 the callers of routes are sampled.
 func TestNoAnswerShowsAClosedItem(t *testing.T) {
+	fixture.Slow(t)
 	if testing.Short() {
 		t.Skip("it makes thousands of calls")
 	}

@@ -32,6 +32,7 @@ func (w *orderNetwork) heldItem(t *testing.T, title string) (rec *registrypb.Rec
 }
 
 func TestDeletionLeavesNeitherTitle(t *testing.T) {
+	fixture.Slow(t)
 	forEachDeletion(t, func(t *testing.T, destroy deletionKind) {
 		w := newOrderNetwork(t)
 		holder := w.addHolder(t, "330100", 0)
@@ -97,6 +98,7 @@ func TestRecoveryKeepsCorrectionsOrWhatTheyRestricted(t *testing.T) {
 
 // Each file of a backup of corrections is lost in turn: two packs, an index, the snapshot and the manifest.
 func TestLostCorrectionsCostNoRecord(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for i := range 5 {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {
@@ -121,6 +123,7 @@ func TestLostCorrectionsCostNoRecord(t *testing.T) {
 }
 
 func TestSuccessorKeepsAndMakesCorrections(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	holder, successor, county := newMergerNetwork(t)
 

@@ -242,6 +242,7 @@ func TestCentreThatIsNoHolderAnswersForWhatItHasFetched(t *testing.T) {
 
 // A revert leaves a holder the packs of a backup that the registry has forgotten.
 func TestUnlistedPacksStayAndKeepThePaperOpen(t *testing.T) {
+	fixture.Slow(t)
 	forEachDeletion(t, func(t *testing.T, destroy deletionKind) {
 		w := newOrderNetwork(t)
 		rec := w.Expired(t, doomedText, "stays")[0]
@@ -369,6 +370,7 @@ func TestAutomaticOrderLeavesAFileThatWasDeclaredLost(t *testing.T) {
 
 // An expiry leaves a version's chunks in the packs that other versions need.
 func TestPurgeOfAnExpiredVersion(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for name, besideLoss := range map[string]bool{"sound": false, "beside a loss": true} {
 		t.Run(name, func(t *testing.T) {
@@ -429,6 +431,7 @@ func (w *orderNetwork) submitExpired(t *testing.T, text string) digest.Digest {
 
 // The order cannot name the files of a lost record, by which carriers are found otherwise.
 func TestCarrierWithALostRecordIsNamed(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for name, storedAgain := range map[string]bool{"lost": false, "stored again": true} {
 		t.Run(name, func(t *testing.T) {

@@ -79,6 +79,7 @@ func seen(more ...string) []string {
 }
 
 func TestDeliveryHasOnePage(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	a := archiveWithFile(t)
 	li := a.li

@@ -37,7 +37,7 @@ type response struct {
 }
 
 // questions returns the calls of every method that reads. Everybody sends its first request. Of those who may call it, the first sends all
-// other requests, and the rest a third each, or all with DENGBEI_LONG.
+// other requests, and the rest a third each, or all with DENGBEI_LONG=1.
 func (c *usedCentre) questions() (all []question) {
 	roles := staffRoles()
 	people := strings.Fields("registrar custodian auditor operator security supervisor verifier limited reader unit stranger")

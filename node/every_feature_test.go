@@ -20,6 +20,7 @@ import (
 // A centre uses every feature, and each of its people calls every method that reads. A new such method is asked too, and fails the test
 // until somebody gets an answer from it.
 func TestACentreForgetsNothing(t *testing.T) {
+	fixture.Slow(t)
 	if testing.Short() {
 		t.Skip("it runs three nodes, and makes thousands of calls")
 	}

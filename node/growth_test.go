@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"dengbei/chunkstore"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/store/storage"
 	"dengbei/registry/registrypb"
 )
@@ -56,6 +57,7 @@ func TestOneMoreSubmissionReadsNothingThatIsStored(t *testing.T) {
 }
 
 func TestIndexFilesAreMerged(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	w := newOrderNetwork(t)
 	holder := w.addHolder(t, "330100", oneDay)

@@ -212,6 +212,7 @@ func (o *office) do(_ any, err error) {
 }
 
 func TestEverythingThatWaitsIsInAnInbox(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for kinds, bring := range waitingStates() {
 		t.Run(kinds, func(t *testing.T) {
@@ -261,6 +262,7 @@ func TestNoKindOfReminderIsLeftOut(t *testing.T) {
 
 // [TestEverySecondStepIsTested] keeps the list of these procedures complete.
 func TestASecondStepIsOnlyInTheColleaguesInbox(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for method, p := range ownSecondSteps {
 		t.Run(method, func(t *testing.T) {

@@ -12,6 +12,7 @@ import (
 )
 
 func TestSuccessorKeepsAndWithdrawsLeftOutItems(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	holder, successor, county := newMergerNetwork(t)
 

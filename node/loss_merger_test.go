@@ -19,6 +19,7 @@ import (
 
 // A merger takes whole nodes, so one repository has all losses of the table at once.
 func TestMergerAfterLosses(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	holder, successor, county := newMergerNetwork(t)
 

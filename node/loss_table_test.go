@@ -64,6 +64,7 @@ func (d *damagedNetwork) sound(t *testing.T) (records []*registrypb.Record) {
 }
 
 func TestEverythingWorksOnTheRestAfterALoss(t *testing.T) {
+	fixture.Slow(t)
 	forEachLoss(t, func(t *testing.T, kind lossKind, everywhere bool) {
 		d := newDamagedNetwork(t, kind, everywhere)
 		for _, step := range []struct {
@@ -226,6 +227,7 @@ func (d *damagedNetwork) destroys(t *testing.T, destroy deletionKind, rec *regis
 }
 
 func TestVersionsExpireAfterALoss(t *testing.T) {
+	fixture.Slow(t)
 	forEachLoss(t, func(t *testing.T, kind lossKind, everywhere bool) {
 		w := newOrderNetwork(t)
 		centres := []*Node{w.Node, w.addHolder(t, "330100", 0)}

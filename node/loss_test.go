@@ -51,6 +51,7 @@ func (w *orderNetwork) wantDue(t *testing.T, want ...string) {
 
 // The holder that is given up has the only copy, of a pack or of a whole backup with its manifest.
 func TestLossWaitsForASilentHolderAndEndsWithItsReturn(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for name, kinds := range map[string][]lossKind{"pack": {dataLoss}, "backup": {dataLoss, lossKinds[1], manifestLoss}} {
 		t.Run(name, func(t *testing.T) {

@@ -174,6 +174,7 @@ func (i *installer) sees(texts ...string) {
 }
 
 func TestCentreComesBackFromItsSet(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	s := newLostSet(t)
 	named := func(medium int) string { return " <code>" + filepath.Base(s.media[medium]) + "</code>" }

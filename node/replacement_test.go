@@ -83,6 +83,7 @@ func (c *liveCentre) lastJump() *registrypb.SerialJump {
 }
 
 func TestOnlyVoterIsReplaced(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	all, shares := newLiveNetwork(t, false, false)
 	founder, behind, ahead := all[0], all[1], all[2]
@@ -152,6 +153,7 @@ func TestOnlyVoterIsReplaced(t *testing.T) {
 }
 
 func TestRecoveryIsRefusedOrWithdrawn(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	all, shares := newLiveNetwork(t, true)
 	founder, city := all[0], all[1]
@@ -200,6 +202,7 @@ func TestRecoveryIsRefusedOrWithdrawn(t *testing.T) {
 }
 
 func TestCentreWithTheCAContinues(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	all, _ := newLiveNetwork(t, true, true, false)
 	founder, county := all[0], all[3]
@@ -235,6 +238,7 @@ func TestCentreWithTheCAContinues(t *testing.T) {
 }
 
 func TestCAIsReplacedBesideAMajority(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	all, shares := newLiveNetwork(t, true, true)
 	all[0].stop()

@@ -17,6 +17,7 @@ import (
 )
 
 func TestSuccessorKeepsAndAddsScans(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	holder, successor, county := newMergerNetwork(t)
 

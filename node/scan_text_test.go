@@ -115,6 +115,7 @@ func TestScansAreFoundAfterARecoveryWithoutOCR(t *testing.T) {
 }
 
 func TestDeletionReachesRecognisedText(t *testing.T) {
+	fixture.Slow(t)
 	forEachDeletion(t, func(t *testing.T, destroy deletionKind) {
 		w := newOrderNetwork(t)
 		w.addHolder(t, "330100", 0)
@@ -171,6 +172,7 @@ func TestAPageInHandIsNotKeptAfterItsOrder(t *testing.T) {
 
 // The disposal is planned, and then text is stored: in a backup, or in packs that a failure leaves behind.
 func TestTextStoredWhileADisposalWaitsGoesWithIt(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for _, cutOff := range []bool{false, true} {
 		w := newOrderNetwork(t)
@@ -294,6 +296,7 @@ func (w *orderNetwork) textFiles(t *testing.T) (names []string) {
 
 // Each file of a backup of text is lost at every centre in turn: two packs, an index, the snapshot and the manifest.
 func TestLostTextCostsNoRecordAndIsStoredAgain(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for i := range 5 {
 		t.Run(fmt.Sprint(i), func(t *testing.T) {

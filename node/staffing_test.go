@@ -161,6 +161,7 @@ func (a *smallArchive) hire(name, fullName string, role identity.Role) *colleagu
 }
 
 func TestANewColleagueNeedsTheLinkAndTheCode(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	a := newSmallArchive(t)
 	fields := []string{"full_name", "张敏2", "account", "zhao", "roles", "registrar", "roles", "custodian"}
@@ -205,6 +206,7 @@ func TestANewColleagueNeedsTheLinkAndTheCode(t *testing.T) {
 }
 
 func TestALostFactorIsConfirmedWithTheOther(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	a := newSmallArchive(t)
 	ask := func(lost string) string {
@@ -301,6 +303,7 @@ func TestTheStandInApprovesClosingTheAccountOfWhoeverHasLeft(t *testing.T) {
 }
 
 func TestASmallArchiveGrowsIntoFullSeparation(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	a := newSmallArchive(t)
 	a.li.wantText(a.li.visit(http.StatusOK, "people/staffing"), "还缺：专任安全审计员", "张敏仍兼任")

@@ -388,6 +388,7 @@ func TestAShareHolderAtTheSuperior(t *testing.T) {
 
 // The fixtures' records are the province's, which has no superior: so the reviews are called as the relay calls them.
 func TestAStandInTakesASecondStep(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for kind, method := range map[string]string{
 		"appraisal": "Disposals/Approve", "purge": "Purges/Approve", "cancellation": "Records/Cancel", "use": "Uses/Decide",

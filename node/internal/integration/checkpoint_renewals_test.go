@@ -46,6 +46,7 @@ func (c *testCentre) stampAt(t *testing.T, office *timestamptest.Authority, at t
 
 // The authority replaces its five-year certificate every year.
 func TestProofOfTimeLasts45Years(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := newTestCentre(t)
 	id := c.Accepted(t, "one")

@@ -252,6 +252,7 @@ func TestReaderGetsACorrectionOnlyAfterItsReview(t *testing.T) {
 }
 
 func TestCancelledImportDoesNotUndoARestrictionUnasked(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := imported(t, 3, nil)
 	h.wantOnce(1, 2, 3)

@@ -115,6 +115,7 @@ func (c *counter) listed(req *nodepb.ListUsesRequest) string {
 }
 
 func TestAnItemReadsAsOneDocument(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := newCounter(t)
 	for want, req := range map[string]*nodepb.RecordPageRequest{
@@ -149,6 +150,7 @@ func TestAnItemReadsAsOneDocument(t *testing.T) {
 }
 
 func TestADocumentHasOnlyItsOwnPagesOfAVolume(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := importVolume(t, volumePDF())
 	h.ListItems(t)
@@ -164,6 +166,7 @@ func TestADocumentHasOnlyItsOwnPagesOfAVolume(t *testing.T) {
 }
 
 func TestACopyHasANewScanOnceThatIsOpened(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := newScanning(t)
 	c.open(c.id(1))
@@ -204,6 +207,7 @@ func TestACopyOfASharedFileTakesAllItsItems(t *testing.T) {
 }
 
 func TestTheRegisterOfReaders(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := newCounter(t)
 	first := time.UnixMilli(c.serve("Li Ming", 1, 2).GetRequestedAtMillis()).In(beijing.Zone)
@@ -236,6 +240,7 @@ func (c *counter) regainQuorum() {
 }
 
 func TestTheCounterNeedsNoQuorum(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := newCounter(t)
 	before, approved := c.serve("A", 2), c.serve("B", 3)

@@ -73,6 +73,7 @@ func (h *holdings) inForce() []*registrypb.Record {
 }
 
 func TestANewPlanSaysWhatHasChanged(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := imported(t, 7, nil)
 	lastWeek := time.Now().AddDate(0, 0, -7)
@@ -102,6 +103,7 @@ func TestANewPlanSaysWhatHasChanged(t *testing.T) {
 }
 
 func TestAnItemWithoutACodeIsRegisteredOnce(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 0)
 	h.register()
@@ -144,6 +146,7 @@ func TestAnItemWithoutACodeIsRegisteredOnce(t *testing.T) {
 }
 
 func TestTwoOfficersTakeAnImportBack(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := imported(t, 6, func(h *holdings) {
 		h.write(5, "机密★10年\n五\n")
@@ -197,6 +200,7 @@ func TestTwoOfficersTakeAnImportBack(t *testing.T) {
 }
 
 func TestAWithheldItemOfACancelledRecordStaysOut(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := imported(t, 2, nil)
 	h.wantOnce(1, 2)
@@ -287,6 +291,7 @@ func (h *holdings) oldRecord(items []*importplan.Item) *ingest.ImportRecord {
 }
 
 func TestANewPlanListsWhatRelease04RegisteredWrongly(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 7)
 	h.register()
@@ -343,6 +348,7 @@ func TestANewPlanListsWhatRelease04RegisteredWrongly(t *testing.T) {
 }
 
 func TestAnUnfinishedImportOfRelease04WaitsForANewPlan(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 3)
 	h.register()

@@ -90,6 +90,7 @@ func (h *holdings) wantAgreement() {
 }
 
 func TestChangedItemsAreTakenOverInOneStep(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := importedHoldings(t, 6)
 	later := time.Now().Add(time.Hour)
@@ -134,6 +135,7 @@ func TestChangedItemsAreTakenOverInOneStep(t *testing.T) {
 }
 
 func TestAnOldRowUndoesNoCorrection(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := importedHoldings(t, 3)
 	correct := func(ordinal int, name, value string) {

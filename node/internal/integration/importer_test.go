@@ -238,6 +238,7 @@ func (h *holdings) wantNowhere(texts ...string) {
 }
 
 func TestAnImportSetsFaultyItemsAsideAndTakesThemLater(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 9)
 	h.register()
@@ -319,6 +320,7 @@ func TestAnImportSetsFaultyItemsAsideAndTakesThemLater(t *testing.T) {
 }
 
 func TestAnImportRegistersEachItemOnceWhereverItStops(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 18)
 	h.plan("")
@@ -394,6 +396,7 @@ func TestAnImportRegistersEachItemOnceWhereverItStops(t *testing.T) {
 }
 
 func TestAnImportOfALostNodeWaitsForItsSource(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 2)
 	h.plan("")
@@ -412,6 +415,7 @@ func TestAnImportOfALostNodeWaitsForItsSource(t *testing.T) {
 }
 
 func TestAnImportMakesLostRecordsWholeAndAsksAfterAPurge(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 6)
 	h.register()

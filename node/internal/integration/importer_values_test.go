@@ -7,12 +7,14 @@ import (
 	"strings"
 	"testing"
 
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
 
 func TestAChangedCatalogueStopsAnImportUntilItIsPlannedAgain(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 3)
 	h.register()
@@ -49,6 +51,7 @@ func TestAChangedCatalogueStopsAnImportUntilItIsPlannedAgain(t *testing.T) {
 }
 
 func TestTheSecondOfficerIsShownTheReadings(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 3)
 	h.row(2, "题名2号", "0")
@@ -98,6 +101,7 @@ func TestTheSecondOfficerIsShownTheReadings(t *testing.T) {
 }
 
 func TestAnExampleDoesNotShowAnExcludedFile(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 1)
 	h.register()

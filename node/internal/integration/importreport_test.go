@@ -7,12 +7,14 @@ import (
 	"testing"
 
 	"dengbei/node/internal/accession/importreport"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
 	"dengbei/registry/reconciliation"
 	"dengbei/registry/structure/structuretest"
 )
 
 func TestAReportCountsTheRegistryApartFromThePlan(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 5)
 	h.register()
@@ -52,6 +54,7 @@ func TestAReportCountsTheRegistryApartFromThePlan(t *testing.T) {
 }
 
 func TestAReportAgreesOnSharedFilesAndRowsWithoutFiles(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 0)
 	h.register()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/fixture"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
@@ -95,6 +96,7 @@ func TestCodesAreRegisteredOnce(t *testing.T) {
 
 // TestCodeThatManyHave: units that number their records from 1 have the same codes, and hide nobody's second one.
 func TestCodeThatManyHave(t *testing.T) {
+	fixture.Slow(t)
 	if testing.Short() {
 		t.Skip("registers some hundred records")
 	}

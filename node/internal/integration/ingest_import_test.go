@@ -241,6 +241,7 @@ func TestImportSplitsARecordForWhatNamesNoItem(t *testing.T) {
 }
 
 func TestImportKeepsScansAndAnswers(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := newImportingCentre(t)
 	var calls atomic.Int32

@@ -62,6 +62,7 @@ func TestTheFirstTwoPagesOfEachItemAreRead(t *testing.T) {
 }
 
 func TestUnreadPagesNeitherPassNorBlock(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := newTestCentre(t)
 	fixture.Must(t, c.Cluster.SignApproval(approval.Policy{Name: "all", Registrant: "*", Results: []string{"WARN"}, ValidUntil: time.Now().Add(time.Hour)}))

@@ -19,6 +19,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/node/identity"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
@@ -83,6 +84,7 @@ func seriesCentre(t *testing.T) *testCentre {
 }
 
 func TestVersionsAreSentAsChanges(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c, rows := seriesCentre(t), tableRows(1)
 	first, sent := c.sendVersion(t, "db", rows)
@@ -210,6 +212,7 @@ func TestVersionResumes(t *testing.T) {
 }
 
 func TestWaitingVersionOutlivesItsBase(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c, rows := seriesCentre(t), tableRows(4)
 	first, _ := c.sendVersion(t, "db", rows)
@@ -238,6 +241,7 @@ func TestWaitingVersionOutlivesItsBase(t *testing.T) {
 }
 
 func TestVersionWhoseBaseIsLost(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c, rows := seriesCentre(t), tableRows(5)
 	first, _ := c.sendVersion(t, "db", rows)

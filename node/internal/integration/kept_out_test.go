@@ -96,6 +96,7 @@ func imported(t *testing.T, items int, prepare func(*holdings)) *holdings {
 }
 
 func TestAPurgedItemStaysOutWhateverItsRowAndPath(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := imported(t, 2, nil)
 	purged := h.purgeFirst()
@@ -126,6 +127,7 @@ func TestAPurgedItemStaysOutWhateverItsRowAndPath(t *testing.T) {
 }
 
 func TestQuestionsAndConfirmationsOutliveTheirImport(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := imported(t, 4, func(h *holdings) {
 		h.row(1, "布防方案（机密）", "无")
@@ -164,6 +166,7 @@ func TestQuestionsAndConfirmationsOutliveTheirImport(t *testing.T) {
 }
 
 func TestAMarkIsAskedAboutOnceAfterANewPlan(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := imported(t, 2, func(h *holdings) { h.write(1, "机密★10年\n一\n") })
 	h.again()
@@ -175,6 +178,7 @@ func TestAMarkIsAskedAboutOnceAfterANewPlan(t *testing.T) {
 }
 
 func TestABlankPageOfAPurgedItemHoldsNoOther(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	const blank = "（此页空白）"
 	h := imported(t, 1, func(h *holdings) { h.addPage(1, "002.txt", blank) })
@@ -199,6 +203,7 @@ func TestABlankPageOfAPurgedItemHoldsNoOther(t *testing.T) {
 }
 
 func TestWhatWasKeptOutBeforeTheUpgradeReachesTheRegistry(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldingsAt(t, 4, 6)
 	h.register()
@@ -226,6 +231,7 @@ func TestWhatWasKeptOutBeforeTheUpgradeReachesTheRegistry(t *testing.T) {
 }
 
 func TestARunThatWasApprovedWithOCRWaitsForIt(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 1)
 	h.register()
@@ -247,6 +253,7 @@ func TestARunThatWasApprovedWithOCRWaitsForIt(t *testing.T) {
 }
 
 func TestARunWaitsForTheKeyOfAnExclusion(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 1)
 	h.register()

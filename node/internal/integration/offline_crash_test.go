@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"dengbei/node/internal/fixture"
 	"fmt"
 	"os"
 	"os/exec"
@@ -31,6 +32,7 @@ func wrapXorriso(t *testing.T, after string) (calls func() int) {
 }
 
 func TestDiscImageIsRetriedOnlyAfterACrash(t *testing.T) {
+	fixture.Slow(t)
 	const caught = `{ echo 'UNIX-SIGNAL:  SIGSEGV  errno= 0'; exit 1; }`
 	for name, c := range map[string]struct {
 		after   string

@@ -146,6 +146,7 @@ func wantIn(t *testing.T, dir string, want bool, texts ...string) {
 }
 
 func TestReadableSetLeavesOutSecretsAndSpansMedia(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	v := newVault(t)
 	if media, _ := v.fill("r", 0); len(media) > 0 {
@@ -212,6 +213,7 @@ func (v *vault) said(media ...string) string {
 }
 
 func TestInstructionsNoticeEveryMissingMedium(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	v := newVault(t)
 	v.Delivered(t, intake.Record{Title: "通知"}, map[string]string{"甲.txt": "正文"})
@@ -301,6 +303,7 @@ func TestDamagedMediumIsWrittenAgain(t *testing.T) {
 }
 
 func TestDestructionReachesMedia(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	v := newVault(t)
 	d := servicetest.NewItemDisposal(t, v.Centre)

@@ -308,6 +308,7 @@ func TestDrivesSeedAHolder(t *testing.T) {
 
 // TestAMissingDriveComesByLine once the date has passed, or either end has given it up.
 func TestAMissingDriveComesByLine(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for name, end := range map[string]func(*seeded) (proto.Message, error){
 		"date": func(h *seeded) (proto.Message, error) {

@@ -59,6 +59,7 @@ func findFirstSteps(t *testing.T, c *servicetest.Centre) {
 
 // Decoding a record takes dozens of allocations, so work that takes fewer than three for each has not read them.
 func TestWorkReadsNoRecordsOfOtherCentres(t *testing.T) {
+	fixture.Slow(t)
 	const others = 4000
 	v := newVault(t)
 	c := &testCentre{Centre: v.Centre}

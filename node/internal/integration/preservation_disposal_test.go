@@ -282,6 +282,7 @@ func TestHeldRecordStays(t *testing.T) {
 
 // What an order has released goes, whatever comes between it and the deletion, and does not come back with the next backup.
 func TestCrashBetweenOrderAndDeletion(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for _, mishap := range []string{"the process ends", "the deletion fails", "the reply is lost"} {
 		t.Run(mishap, func(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -19,6 +20,7 @@ import (
 )
 
 func TestEveryFormPassesItsInspectionWithoutDestroyedItems(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := servicetest.NewItemDisposal(t, servicetest.NewCentre(t, servicetest.Waiting(0)))
 	eep := func(code, term, content string) string {

@@ -117,6 +117,7 @@ func stallRecovery(t *testing.T, beforeFire func(*testCentre)) *stalledRecovery 
 
 // An item is found and read while its pack has not come, although the recovery has begun to receive that pack.
 func TestItemIsFoundAndReadBeforeItsPack(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	r := stallRecovery(t, func(*testCentre) {})
 	index := r.WithoutOCR()

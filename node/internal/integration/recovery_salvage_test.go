@@ -18,6 +18,7 @@ import (
 
 // A record was repacked after its carrier was written, and the new packs are lost.
 func TestRecoveryUsesPacksFromBeforeARewrite(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for name, late := range map[string]bool{"the carrier comes first": false, "the carrier comes after the recovery": true} {
 		t.Run(name, func(t *testing.T) {

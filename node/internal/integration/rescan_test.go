@@ -187,6 +187,7 @@ func TestANewScanTakesTwoOfficersAndIsAsClosedAsItsItem(t *testing.T) {
 }
 
 func TestScansAreHeldDestroyedAndPurgedWithTheirItems(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := newScanning(t)
 	both := c.scan("新章程", "新通知")

@@ -37,6 +37,7 @@ func (r relay) Send(m *nodepb.RestoreReply) error { return r.take(proto.CloneOf(
 
 // TestFlippedBitIsCaughtAtEachStage takes enough files that their digests are checked in batches.
 func TestFlippedBitIsCaughtAtEachStage(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	for flipped, want := range map[string]string{
 		"nothing": "", "upload": "receipt", "declared SM3": "receipt", "quarantine before the receipt": "receipt", "quarantine after it": "registration",

@@ -137,6 +137,7 @@ func (h *holdings) correctAndScan() {
 }
 
 func TestHoldingsLeaveForAnotherCentre(t *testing.T) {
+	fixture.Slow(t)
 	from, to := newHoldings(t, 4), newHoldings(t, 0)
 	from.register()
 	to.register()
@@ -168,6 +169,7 @@ func TestHoldingsLeaveForAnotherCentre(t *testing.T) {
 }
 
 func TestDeliveriesLeaveItemByItem(t *testing.T) {
+	fixture.Slow(t)
 	c, to := servicetest.NewCentre(t), newHoldings(t, 0)
 	to.register()
 	c.Permit(t, "unit")

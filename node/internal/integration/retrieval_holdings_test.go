@@ -15,6 +15,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/opening"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/people/succession"
 	"dengbei/node/internal/people/units"
@@ -52,6 +53,7 @@ func (c *testCentre) viewOf(ctx context.Context, number, path string) string {
 }
 
 func TestStaffViewTheHoldingsAndNothingElse(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := newTestCentre(t, servicetest.Waiting(0))
 	c.RealReports = true

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/opening"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/holdings/visibility"
@@ -129,6 +130,7 @@ func TestALargeRecordIsIndexedBehindOtherWork(t *testing.T) {
 }
 
 func TestAMarkOnALaterPageWithholdsItsItem(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	v := newVault(t)
 	c := v.Centre

@@ -91,6 +91,7 @@ func importVolume(t *testing.T, pdf []byte) *holdings {
 }
 
 func TestAMarkInAVolumeIsAskedOfTheItemWithItsPage(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := importVolume(t, structuretest.TextPDF("海塘", "水闸", "机密★10年", "堤防", "渡口"))
 	h.want("done 1/0/3/0 question:3 shared_file:2 shared_file:4")
@@ -107,6 +108,7 @@ func TestAMarkInAVolumeIsAskedOfTheItemWithItsPage(t *testing.T) {
 }
 
 func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	h := importVolume(t, volumePDF())
 	c := &testCentre{h.Centre}
@@ -214,6 +216,7 @@ func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
 }
 
 func TestASharedFileTakesTheRightToAllItsItems(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	c := newTestCentre(t, func(cfg *config.Config) { cfg.Conversion.Ghostscript = os.Args[0] }) // any program: it never runs
 	c.RealReports = true

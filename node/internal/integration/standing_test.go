@@ -192,6 +192,7 @@ func (v *vault) inEveryState() []standingCase {
 }
 
 func TestEveryAnswerGivesTheSameState(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	v := newVault(t)
 	cases := v.inEveryState()

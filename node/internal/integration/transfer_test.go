@@ -39,6 +39,7 @@ type savedBacklog struct {
 }
 
 func TestBacklogOutlivesARestart(t *testing.T) {
+	fixture.Slow(t)
 	t.Parallel()
 	const many = 256 // a smaller backlog is not saved
 	c := servicetest.NewCentre(t)

@@ -19,7 +19,7 @@ type tally struct {
 
 func TestGeneratedHoldings(t *testing.T) {
 	plans := uint64(200)
-	if os.Getenv("DENGBEI_LONG") != "" {
+	if os.Getenv("DENGBEI_LONG") == "1" {
 		plans = 2000
 	}
 
