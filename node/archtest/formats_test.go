@@ -84,6 +84,10 @@ func TestFormatPagesNameEveryHeader(t *testing.T) {
 		}
 	}
 	for _, s := range sources(t) {
+		if strings.Contains(s.path, ".pb.") { // it has no header, and its descriptor is a sum of thousands of literals
+			seen[s.path] = true
+			continue
+		}
 		add(s.path, formatHeaders(s))
 	}
 	for _, file := range files(t) {
