@@ -81,8 +81,8 @@ func parseFlags(text string) (flags []commandFlag) {
 }
 
 // samples are flag values, the hardest to accept first. The first that a release accepts stands for the flag's type: any text, a
-// comma-separated list, float, int64, int32, uint64, uint32, duration, bool.
-var samples = []string{`a"b`, "a,b", "-1.5", "-9000000000", "-1", "9000000000", "7", "1h", "true"}
+// comma-separated list, float, int64, int32, uint64, uint32, duration, bool, a name with a value.
+var samples = []string{`a"b`, "a,b", "-1.5", "-9000000000", "-1", "9000000000", "7", "1h", "true", "a=b"}
 
 // parse has the program parse a command line. It returns the flags that may be given once more, or why it refuses the line.
 func parse(program string, path, args []string) (repeatable []string, refusal string, err error) {
