@@ -30,12 +30,15 @@ func TestStoredTermCodes(t *testing.T) {
 		mixed, codedItem := c.registerTerms("mixed", "1", "10年", "永久"), c.registerTerms("coded item", "1", "永久")
 		folder := c.register("folder", "--metadata", "保管期限=2", "--metadata", "年度=1998")
 
+		packed, zipped := c.registerPacked("packed", "1"), c.registerPacked("packed.zip", "1", "--zip")
+		packedYears := c.registerPacked("packed years", "1年")
+
 		approvedRecord := c.approveDestruction(c.registerTerms("approved", "1"))
 		approvedItem := c.approveDestruction(c.registerTerms("approved item", "1", "永久") + "-0001")
 		approvedYears := c.approveDestruction(c.registerTerms("approved years", "1年"))
 
-		c.wantDue(coded, years, folder, mixed+"-0001", mixed+"-0002", codedItem+"-0001")
-		c.awaitTermReminders(c.home.Registrant.ID, 3)
+		c.wantDue(coded, years, folder, packed, zipped, packedYears, mixed+"-0001", mixed+"-0002", codedItem+"-0001")
+		c.awaitTermReminders(c.home.Registrant.ID, 6)
 
 		// The release reads the items' terms at a start. This tree must not trust what it notes then.
 		c.home.Stop(t)
@@ -45,8 +48,8 @@ func TestStoredTermCodes(t *testing.T) {
 		n.KillAll(t)
 		n.startUpgraded()
 
-		c.wantDue(years, mixed+"-0002")
-		c.awaitTermReminders(c.home.Registrant.ID, 1)
+		c.wantDue(years, packedYears, mixed+"-0002")
+		c.awaitTermReminders(c.home.Registrant.ID, 2)
 		c.awaitTermReminders(c.home.Code, 1) // the mixed record
 
 		for _, id := range []string{coded, folder, mixed + "-0001"} {
@@ -68,10 +71,23 @@ func (c *storedNetwork) registerTerms(name string, terms ...string) string {
 	dir := c.Path("in", name)
 	catalogued(c.t, csvTable, name, vary("保管期限", textCell, terms...)).files.write(c.t, dir)
 
+	return c.registerPackage(dir)
+}
+
+// registerPacked registers a transfer package that `dengbei pack` has made from a catalogue with one term.
+func (c *storedNetwork) registerPacked(name, term string, flags ...string) string {
+	dir, packed := c.Path("in", name), c.Path(name)
+	catalogued(c.t, csvTable, name, vary("保管期限", textCell, term)).files.write(c.t, dir)
+	check(c.t, c.CLI(c.t.Context(), nil, append([]string{"pack", dir, "--layout", "tree", "--unit", "某县劳动局", "-o", packed}, flags...)...))
+
+	return c.registerPackage(packed)
+}
+
+func (c *storedNetwork) registerPackage(path string) string {
 	var sent struct {
 		Submissions [1]struct{ Submission struct{ Numbers [1]string } }
 	}
-	c.run(c.home, &sent, "submit", dir, "--wait", "registered", "--credential", c.Path("registrants", c.home.Code))
+	c.run(c.home, &sent, "submit", path, "--wait", "registered", "--credential", c.Path("registrants", c.home.Code))
 	number := sent.Submissions[0].Submission.Numbers[0]
 	c.proof(number+"-0001", number)
 

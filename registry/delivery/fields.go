@@ -21,7 +21,7 @@ type Fields struct {
 	Volume      string // 案卷档号, or else 案卷号
 	Retention   typed.Term
 	EventTerm   string // the words of a Retention that is [typed.AfterEvent]
-	TermCode    bool   // its 保管期限 is a number that could be read as years, and is not
+	TermCode    bool   // its term is a number that could be read as years, and is not
 	Opening     string // [intake.OpeningOpen] or [intake.OpeningControlled]
 	TradeSecret bool
 	Restricted  bool // its 密级 is not known to mean public
@@ -47,7 +47,7 @@ func (it *Item) Fields() Fields {
 	f.Year, f.Fonds = cmp.Or(year, codeYear, f.Date.Year), cmp.Or(typed.Code(byElement[table.Fonds]), fonds)
 	literal, _ := typed.ParseTerm(byElement[table.Retention])
 	f.Retention = it.term(byElement[table.Retention], literal, codeTerm)
-	f.TermCode = literal > 0 && literal != f.Retention
+	f.TermCode = literal > 0 && literal != f.Retention || byElement[table.Retention] == "" && codeTerm != f.Retention
 	if f.Retention == typed.AfterEvent {
 		f.EventTerm = typed.Compact(byElement[table.Retention])
 	}
@@ -60,6 +60,9 @@ func (it *Item) Fields() Fields {
 
 // term returns the retention term from an item's element, which reads as literal, and from its archival code.
 func (it *Item) term(stated string, literal, inCode typed.Term) typed.Term {
+	if inCode > 0 { // D1 may be a program's code too
+		inCode = typed.StatedTerm("D" + strconv.Itoa(int(inCode)))
+	}
 	if stated == "" {
 		return inCode
 	}
@@ -72,7 +75,7 @@ func (it *Item) term(stated string, literal, inCode typed.Term) typed.Term {
 	if term != typed.Ambiguous {
 		return term
 	}
-	if inCode == typed.Permanent || inCode >= literal && typed.StatedTerm("D"+strconv.Itoa(int(inCode))) > 0 {
+	if inCode == typed.Permanent || inCode > 0 && inCode >= literal {
 		return inCode
 	}
 	return term

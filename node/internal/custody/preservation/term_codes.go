@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strconv"
+	"strings"
 
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/store/storage"
@@ -14,13 +15,14 @@ import (
 	"dengbei/registry/delivery"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
+	"dengbei/registry/transfer"
 	"dengbei/registry/typed"
 )
 
 // Releases up to 0.5 took any number under 保管期限 for years, and certified it so. Only a record's files still tell 1 from 1年.
 
 // termRules is the version of the rules by which terms are read. Raising it has the terms of every record read again.
-const termRules = 1
+const termRules = 2
 
 // mayBeCode reports years that would be ambiguous as a bare number.
 func mayBeCode(years int) bool {
@@ -78,7 +80,40 @@ func (k *kept) statesTermCode(ctx context.Context) (found bool, _ error) {
 	}
 	tree := delivery.Tree{Files: r.Files, Open: func(path string) (io.ReadCloser, error) { return k.Open(0, path) }}
 	_, err := delivery.Read(ctx, tree, delivery.Options{Form: r.Form, Columns: delivery.Columns(r.Metadata), Basic: r.BasicCatalogue, Skim: true, Listed: true, Item: visit})
+	if err != nil || found || !strings.HasPrefix(r.Form, delivery.FormTransfer) {
+		return found, err
+	}
+
+	err = visitPackedCatalogue(ctx, tree, visit)
 	return found, err
+}
+
+// visitPackedCatalogue reads the unit's own catalogue, which `dengbei pack` puts among a transfer package's other files. The package's
+// XML may have its codes as years.
+func visitPackedCatalogue(ctx context.Context, tree delivery.Tree, visit func(*delivery.Item) error) error {
+	inside, container, err := delivery.Inside(ctx, tree, delivery.FormTransfer)
+	if err != nil {
+		return err
+	}
+	defer container.Close()
+	if len(inside.Files) > 0 {
+		tree = inside
+	}
+
+	const folder = transfer.OtherFolder + "/"
+	others := delivery.Tree{Open: func(path string) (io.ReadCloser, error) { return tree.Open(folder + path) }}
+	for _, f := range tree.Files {
+		if path, ok := strings.CutPrefix(f.Path, folder); ok {
+			f.Path = path
+			others.Files = append(others.Files, f)
+		}
+	}
+	if len(others.Files) == 0 {
+		return nil
+	}
+
+	_, err = delivery.Read(ctx, others, delivery.Options{Form: delivery.FormCatalogue, Skim: true, Listed: true, Item: visit})
+	return err
 }
 
 // trustedYears returns the term of an item as [yearsOf] does, but 0 if it may come from a code and no officer has corrected it.
