@@ -62,6 +62,10 @@ type Config struct {
 	// every entry that FSM was handed, configuration entries too if it batches, and is safe for concurrent use.
 	Applied func() uint64
 
+	// Replay makes the applied position durable before each batch, and has Start apply the log up to it, so that no crash takes FSM
+	// back. Raft hands those entries over once more, and FSM must skip them.
+	Replay bool
+
 	// SnapshotApplied returns what Applied will be once the snapshot is restored. A snapshot's own index also counts entries that
 	// FSM never sees. Nil means the snapshot's index, which is safe and restores a little too often.
 	SnapshotApplied func(meta SnapshotMeta) (uint64, error)
@@ -80,6 +84,9 @@ type Config struct {
 	// Diverged reports whether FSM's state is known to be wrong. Such a member follows and votes, but neither leads nor sends a snapshot.
 	// It must not block. Nil means never.
 	Diverged func() bool
+
+	// Stopped reports whether this member must not lead for any other reason. It must not block. Nil means never.
+	Stopped func() bool
 
 	// VetSnapshot returns an error if a snapshot from this sender, with these members, must not be installed. It may take long, and
 	// is called once at a time. Nil accepts every one.
@@ -217,6 +224,11 @@ type Raft struct {
 	vetted  vetted
 	awaited atomic.Pointer[raft.InstallSnapshotRequest] // that was offered last
 
+	applied   *appliedFile  // nil without Config.Replay; of the state machine's goroutine
+	goal      atomic.Uint64 // the index that the state may have had before this start
+	lastPlace atomic.Pointer[logPlace]
+	refused   atomic.Pointer[contradiction]
+
 	stop     chan struct{} // ends the watchers
 	wg       sync.WaitGroup
 	closing  sync.Once
@@ -306,22 +318,27 @@ func (r *Raft) open() (err error) {
 	if stable, err = newWatchedStable(r, stable); err != nil {
 		return err
 	}
+	r.fsm = newCountingFSM(cfg.FSM, cfg.Applied)
+	if cfg.Replay {
+		if err := r.replay(keep); err != nil {
+			return err
+		}
+	}
 	r.trans = newTransport(&raft.NetworkTransportConfig{
 		Stream: r.streams, MaxPool: 4, Timeout: cfg.Timing.Transport, Logger: logger,
 		// Raft's pipeline can lock itself up when a follower refuses an entry or knows a newer term (hashicorp/raft#612): the follower
 		// gets nothing more until the leader is restarted, and the leader does not stop.
 		MaxRPCsInFlight: 1,
 	}, r)
-	r.wg.Go(r.trans.relay)
-	r.fsm = newCountingFSM(cfg.FSM, cfg.Applied)
 	notify := make(chan bool, 16)
 	rc := cfg.raftConfig(logger, notify)
 	rc.NoSnapshotRestoreOnStart = keep
-	fsm := restoringFSM{watchedFSM{r.fsm, r.disk}, r.entries}
+	fsm := restoringFSM{watchedFSM{r.fsm, r.disk, r.beforeApply}, r.entries}
 	if r.raft, err = raft.NewRaft(rc, fsm, r.entries, stable, lazySnapshots{snaps}, r.trans); err != nil {
 		return err
 	}
 	r.trans.member.Store(r.raft)
+	r.wg.Go(r.trans.relay)
 	r.watchDisk()
 	r.every(60, r.removeOvertakenParts)
 	r.wg.Go(func() { r.boundLog(metered) })
@@ -464,6 +481,9 @@ func (r *Raft) release() error {
 	r.wg.Wait()
 	if r.store != nil && stopped { // Raft that still runs must not find its log closed
 		errs = append(errs, r.store.Close())
+	}
+	if r.applied != nil && stopped {
+		errs = append(errs, r.applied.file.Close())
 	}
 	return errors.Join(errs...)
 }

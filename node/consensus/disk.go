@@ -195,12 +195,17 @@ func (l watchedLog) DeleteRange(from, to uint64) error {
 // watchedFSM reports to the watch while entries are applied.
 type watchedFSM struct {
 	*countingFSM
-	disk *diskWatch
+	disk   *diskWatch
+	before func(index uint64) // see Raft.beforeApply
 }
 
 // ApplyBatch implements [raft.BatchingFSM].
 func (f watchedFSM) ApplyBatch(logs []*raft.Log) (out []any) {
-	_ = f.disk.apply.run(func() error { out = f.countingFSM.ApplyBatch(logs); return nil })
+	_ = f.disk.apply.run(func() error {
+		f.before(logs[len(logs)-1].Index)
+		out = f.countingFSM.ApplyBatch(logs)
+		return nil
+	})
 	return out
 }
 

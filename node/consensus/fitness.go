@@ -25,6 +25,9 @@ func (r *Raft) unfit() error {
 	if r.cfg.Diverged() {
 		return errDiverged
 	}
+	if r.cfg.Stopped != nil && r.cfg.Stopped() {
+		return errors.New("this member is stopped")
+	}
 	return r.disk.fault()
 }
 

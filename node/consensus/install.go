@@ -26,6 +26,9 @@ var errSnapshotBusy = errors.New("a snapshot is being compared with the voters, 
 
 // vet comes before a byte is stored: Raft would restore a stored snapshot at the next start.
 func (r *Raft) vet(req *raft.InstallSnapshotRequest) error {
+	if err := r.checkSnapshot(req); err != nil {
+		return err
+	}
 	v := &r.vetted
 	if r.cfg.VetSnapshot == nil || v.term == req.Term && v.index == req.LastLogIndex {
 		return nil

@@ -64,6 +64,7 @@ func (t *transport) AppendEntries(id raft.ServerID, target raft.ServerAddress, r
 		return err
 	}
 	if len(req.Entries) == 0 {
+		t.name(req)
 		err := t.NetworkTransport.AppendEntries(id, target, req, resp)
 		t.lines.setOff(id, err != nil)
 		return err
@@ -116,6 +117,7 @@ func (t *transport) sendPiece(id raft.ServerID, target raft.ServerAddress, p *ra
 	if err := t.unfit(); err != nil {
 		return 0, err
 	}
+	t.name(p)
 	*resp = raft.AppendEntriesResponse{}
 	began := time.Now()
 	err := t.NetworkTransport.AppendEntries(id, target, p, resp)

@@ -23,6 +23,9 @@ type transport struct {
 	offer      func(raft.RPC, *raft.AppendEntriesRequest)                            // takes a piece of one
 	pace       func(ctx context.Context, peer string, sending bool, bytes int) error // see Config.PaceSnapshot
 	recovering func(serverID string) bool                                            // see Config.Recovering
+	check      func(*raft.AppendEntriesRequest) error                                // see Raft.checkAppend
+	name       func(*raft.AppendEntriesRequest)                                      // see Raft.nameCommandBefore
+	refused    func() string                                                         // see Raft.RefusedLeader
 	entries    *snapshotLog
 	log        hclog.Logger
 	running    context.Context           // ends before Raft is stopped
@@ -43,6 +46,7 @@ func newTransport(cfg *raft.NetworkTransportConfig, r *Raft) *transport {
 		unfit: r.unfit, logFault: r.disk.logFault, snapshot: r.receiveSnapshot, offer: r.receiveOffer, pace: r.cfg.PaceSnapshot,
 		recovering: r.cfg.Recovering, log: cfg.Logger, running: r.streams.ctx, turns: make(chan struct{}, turns), heartbeat: r.cfg.Timing.Heartbeat,
 		lines: lines{to: map[raft.ServerID]line{}, off: map[raft.ServerID]bool{}, installed: map[raft.ServerID]installed{}}, entries: r.entries,
+		check: r.checkAppend, name: r.nameCommandBefore, refused: r.RefusedLeader,
 		committed: committed{noted: make(chan struct{}, 1)}, asked: make(chan raft.RPC), stop: r.stop}
 }
 
@@ -53,6 +57,11 @@ func newTransport(cfg *raft.NetworkTransportConfig, r *Raft) *transport {
 func (t *transport) SetHeartbeatHandler(func(raft.RPC)) {
 	t.NetworkTransport.SetHeartbeatHandler(func(rpc raft.RPC) {
 		a, ok := rpc.Command.(*raft.AppendEntriesRequest)
+		if leader := t.refused(); ok && leader != "" && leader == string(a.ID) && a.Term >= t.term() {
+			// Raft must not follow it. It is answered so that it goes on sending entries, which are judged anew.
+			rpc.Respond(&raft.AppendEntriesResponse{Term: a.Term, Success: true}, nil)
+			return
+		}
 		if now := time.Now(); ok && a.Term >= t.term() && t.logFault() == nil {
 			t.heard.Store(&now)
 		}
@@ -138,7 +147,11 @@ func (t *transport) relay() {
 					t.offer(rpc, a)
 					continue
 				}
-				if err := t.refusal(a.Entries); err != nil {
+				err := t.refusal(a.Entries)
+				if err == nil {
+					err = t.check(a)
+				}
+				if err != nil {
 					rpc.Respond(&raft.AppendEntriesResponse{}, err)
 					continue
 				}
