@@ -7,6 +7,7 @@ package job
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"dengbei/node/alarm"
@@ -40,6 +41,19 @@ type Job struct {
 	Retry   Backoff     // after a failure; zero: the job keeps its schedule
 	Failure Report
 	Stop    func() // called once, after the last run
+
+	Gate func(context.Context) // returns when a run may begin; see [Behind]
+
+	loop bool // its one run lasts as long as the node
+}
+
+// Behind returns jobs whose runs wait at a gate.
+func Behind(gate func(context.Context), jobs ...Job) []Job {
+	gated := slices.Clone(jobs)
+	for i := range gated {
+		gated[i].Gate = gate
+	}
+	return gated
 }
 
 // Backoff is the delay after a failure: First, doubled with each further failure up to Max. Without Max it stays at First.
@@ -84,7 +98,7 @@ func Batches(run func(context.Context) (done int, err error)) Func {
 
 // Loop makes a job of a function that runs until ctx ends and handles its own failures.
 func Loop(name string, run func(context.Context)) Job {
-	return Job{Name: name, Once: true, Run: Plain(func(ctx context.Context) error { run(ctx); return nil })}
+	return Job{Name: name, Once: true, loop: true, Run: Plain(func(ctx context.Context) error { run(ctx); return nil })}
 }
 
 // handled is a failure that the job has reported itself.

@@ -37,15 +37,20 @@ type Scheduler struct {
 	incidents *incident.Reporter
 	replaced  error
 	steps     *clockSteps
+	position  func() uint64
 
-	mu     sync.Mutex // guards status, held for an instant
-	status map[string]Status
+	mu       sync.Mutex // guards the rest, held for an instant
+	status   map[string]Status
+	activity map[string]activity
 }
 
 // NewScheduler returns a scheduler that reports failures to log and incidents. replaced is the error of a run that read a registry state
 // which a snapshot has replaced.
 func NewScheduler(log *slog.Logger, incidents *incident.Reporter, replaced error) *Scheduler {
-	return &Scheduler{log: log, incidents: incidents, replaced: replaced, steps: newClockSteps(), status: map[string]Status{}}
+	return &Scheduler{
+		log: log, incidents: incidents, replaced: replaced, steps: newClockSteps(), position: func() uint64 { return 0 },
+		status: map[string]Status{}, activity: map[string]activity{},
+	}
 }
 
 // Run runs each job in its own goroutine and returns when all have ended, at the latest soon after ctx has.
@@ -85,18 +90,30 @@ func (s *Scheduler) loop(ctx context.Context, j Job) {
 	if j.Stop != nil {
 		defer j.Stop()
 	}
+	defer s.noteActivity(j, func(a *activity) { *a = activity{} })
+
 	var backoff time.Duration
 	if j.Delay > 0 {
 		watcher{steps: s.steps}.await(ctx, j.Delay)
 	}
 	for ctx.Err() == nil {
-		w := j.watch(s.steps)
+		s.noteDue(j)
+		if j.Gate != nil {
+			j.Gate(ctx)
+			if ctx.Err() != nil {
+				return
+			}
+		}
+
+		position, w := s.position(), s.watch(j)
 		if j.When != nil && !j.When() {
 			s.update(j.Name, func(st *Status) { st.Skipped = true })
+			s.noteDone(j, position, 0, nil)
 			w.await(ctx, j.Every)
 			continue
 		}
 		next, err := s.runOnce(ctx, j)
+		s.noteDone(j, position, next, err)
 		h, _ := errors.AsType[handled](err)
 		switch {
 		case h.final, err == nil && j.Once:
@@ -111,8 +128,8 @@ func (s *Scheduler) loop(ctx context.Context, j Job) {
 		}
 		if next > 0 {
 			w.changed = nil // a busy registry must not cut a backoff short
-		} else {
-			Sleep(ctx, j.Pause)
+		} else if w.pause(ctx, j.Pause) {
+			continue
 		}
 		if w.await(ctx, cmp.Or(next, j.Every)) {
 			backoff = 0
@@ -162,20 +179,45 @@ func notAfter(earlier, latest time.Time) time.Time {
 type watcher struct {
 	changed <-chan struct{}
 	settle  time.Duration
-	version func() uint64
-	seen    uint64
+	isNew   func() bool // polls the version; nil if there is none
+	due     func()      // is told of a change
 	steps   *clockSteps
 }
 
-func (j Job) watch(steps *clockSteps) watcher {
-	w := watcher{steps: steps, settle: j.Settle, version: j.Version}
+func (s *Scheduler) watch(j Job) watcher {
+	w := watcher{steps: s.steps, settle: j.Settle, due: func() { s.noteActivity(j, func(a *activity) { a.due = true }) }}
 	if j.Changed != nil {
 		w.changed = j.Changed()
 	}
 	if j.Version != nil {
-		w.seen = j.Version()
+		seen := j.Version()
+		w.isNew = func() bool {
+			position := s.position()
+			isNew := j.Version() != seen
+			s.noteActivity(j, func(a *activity) { a.position, a.due = position, isNew })
+			return isNew
+		}
 	}
 	return w
+}
+
+// pause returns after d, and reports whether a change has come meanwhile.
+func (w watcher) pause(ctx context.Context, d time.Duration) (changed bool) {
+	if d <= 0 {
+		return false
+	}
+	over, cancel := context.WithTimeout(ctx, d)
+	defer cancel()
+
+	select {
+	case <-over.Done():
+		return false
+	case <-w.changed:
+		w.due()
+		<-over.Done()
+		Sleep(ctx, w.settle)
+		return true
+	}
 }
 
 // await returns when the next run is due: after limit, unless that is 0, or after a change. It reports whether the version is new.
@@ -189,7 +231,7 @@ func (w watcher) await(ctx context.Context, limit time.Duration) (newVersion boo
 		defer t.Stop()
 		due = t.C
 	}
-	if w.version != nil {
+	if w.isNew != nil {
 		t := time.NewTicker(pollEvery)
 		defer t.Stop()
 		poll = t.C
@@ -203,12 +245,13 @@ func (w watcher) await(ctx context.Context, limit time.Duration) (newVersion boo
 				return false
 			}
 		case <-due:
-			return w.version != nil && w.version() != w.seen
+			return w.isNew != nil && w.isNew()
 		case <-w.changed:
+			w.due()
 			Sleep(ctx, w.settle)
 			return false
 		case <-poll:
-			if w.version() != w.seen {
+			if w.isNew() {
 				return true
 			}
 		}
