@@ -20,7 +20,7 @@ import (
 func (n *Node) guard() rpc.ServerConfig {
 	return rpc.ServerConfig{
 		Current: n.members.Current, Roles: n.rolesOf, Admit: n.admit, Review: n.dualControl.Review, Oversee: n.oversee, Logger: n.log,
-		AlsoReview: n.services.Units.AsksForKeyToRecords,
+		AlsoReview: n.services.Units.AsksForKeyToRecords, Gate: n.mayCall,
 	}
 }
 
@@ -133,7 +133,7 @@ func (s accountsService) Visitor(_ context.Context, req *nodepb.VisitorRequest) 
 	copy(p.Key[:], req.GetKey())
 	p, err := s.n.admitOwn(rpc.Arrival{Caller: p, Secret: req.GetSecret()}, req.GetBare())
 	if err == nil {
-		err = s.n.restrict(req.GetMethod(), p.Subject.Roles)
+		err = s.n.restrictIndirect(req.GetMethod(), p.Subject.Roles)
 	}
 	if err != nil {
 		return nil, err

@@ -73,6 +73,7 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 		err := s.Verdict.Err()
 		return condition(err != nil, err)
 	})
+	add(alarm.Diverged, s.Witnessing.Alarms)
 	addAt(alarm.CatchUp, s.CatchUp.Alarms)
 	try(alarm.Recovering, func() ([]error, error) {
 		recovering, err := n.base.Repos.Recovering()
@@ -123,7 +124,9 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	add(alarm.Rollback, s.Rollbacks.Alarms)
 	add(alarm.Lost, n.losses.Alarms)
 	add(alarm.Damaged, s.Loss.Alarms)
-	try(alarm.Version, s.Preservation.SuspectAlarms)
+	if !n.isClosed() { // its findings are cached
+		try(alarm.Version, s.Preservation.SuspectAlarms)
+	}
 	try(alarm.Shortfall, s.Offsite.FallShort)
 	add(alarm.Lag, func() []error { return condition(s.Offsite.Lag() > mostLag, message.New("copy.lagging")) })
 	add(alarm.Line, func() (found []error) {

@@ -32,6 +32,13 @@ func (n *Node) reminders(ctx context.Context, req *nodepb.DueRequest) ([]*nodepb
 	if err := call.RequireOwnCentre(ctx, n.cfg.Centre); err != nil {
 		return nil, err
 	}
+	if err := n.ready(ctx); err != nil { // a loss must still be approved
+		if caller := rpc.CallerOf(ctx); !caller.Subject.Officer() || !caller.Limits.None() {
+			return nil, err
+		}
+		return n.orFailure(n.dualControl.Due(ctx, time.Now()), err), nil
+	}
+
 	switch caller, now := rpc.CallerOf(ctx), time.Now(); {
 	case caller.Subject.Has(identity.Registrant):
 		return n.unitReminders(ctx, now), ctx.Err()

@@ -4,22 +4,55 @@ import (
 	"slices"
 
 	"dengbei/node/internal/host/job"
+	"dengbei/replication"
 )
 
 // jobs lists everything that a running node does in the background.
 func (n *Node) jobs() []job.Job {
+	return slices.Concat(n.ungatedJobs(), job.Behind(n.services.Witnessing.AwaitOpen, n.gatedJobs()...))
+}
+
+// ungatedJobs keep the node in its network and its people informed, also while its registry cannot be relied on.
+func (n *Node) ungatedJobs() []job.Job {
 	s := &n.services
 	own := []job.Job{
-		job.Loop("proposals", n.ledger.Run), n.base.Outbox.Job(), job.Loop("replication", n.replicate),
-		job.Loop("audit-log", n.oversight.Run), job.Loop("audit-log-head", n.voucher.Register), job.Loop("audit-log-copies", n.voucher.Copy),
-		s.Rollbacks.Job(), n.reserveJob(), n.sessionsJob(), n.alarmsJob(), n.notificationsJob(), s.Comparer.Job(), s.Integrity.Job(),
-		s.Integrity.ScrubJob(), s.Setup.Job(), s.Transfers.Job(), s.Amendments.Job(), s.Syslog.Job(), s.Offline.Job(), s.Openings.Job(), n.keys.SignerJob(),
-		s.Comparer.ConfirmJob(), s.Superior.Job(), s.Guard.Job(), s.Resealing.Job(), s.Replacement.Job(), s.Exclusions.Job(), s.Rescan.Job(),
+		job.Loop("proposals", n.ledger.Run), job.Loop("audit-log", n.oversight.Run), s.Witnessing.Job(), s.Replacement.Job(),
+		n.reserveJob(), n.sessionsJob(), n.alarmsJob(), n.notificationsJob(), s.Syslog.Job(), n.keys.SignerJob(), s.Superior.Job(),
 		n.webCertificate.Job(n.cfg.Web.Advertise, n.network.GetMember().GetWebAddress()),
 	}
+	return slices.Concat(own, s.Cluster.Jobs(), s.Reach.Jobs())
+}
+
+func (n *Node) gatedJobs() []job.Job {
+	s := &n.services
+	own := []job.Job{
+		n.base.Outbox.Job(), job.Loop("replication", n.replicate), job.Loop("audit-log-head", n.voucher.Register),
+		job.Loop("audit-log-copies", n.voucher.Copy), s.Cluster.ConsultJob(), s.Rollbacks.Job(), s.Comparer.Job(), s.Integrity.Job(),
+		s.Integrity.ScrubJob(), s.Setup.Job(), s.Transfers.Job(), s.Amendments.Job(), s.Offline.Job(), s.Openings.Job(),
+		s.Comparer.ConfirmJob(), s.Guard.Job(), s.Resealing.Job(), s.Exclusions.Job(), s.Rescan.Job(),
+	}
 	return slices.Concat(
-		own, s.Volumes.Jobs(), n.base.Storage.Jobs(), s.Checkpoint.Jobs(), s.Cluster.Jobs(), s.Offsite.Jobs(), s.Records.Jobs(),
+		own, s.Volumes.Jobs(), n.base.Storage.Jobs(), s.Checkpoint.Jobs(), s.Offsite.Jobs(), s.Records.Jobs(),
 		s.Search.Jobs(), s.Ingest.Jobs(), s.Conversion.Jobs(), s.Preservation.Jobs(), s.Purge.Jobs(), s.Recovery.Jobs(),
-		s.Reinstate.Jobs(), s.Lister.Jobs(), s.Reach.Jobs(), s.Imports.Jobs(), s.Loss.Jobs(),
+		s.Reinstate.Jobs(), s.Lister.Jobs(), s.Imports.Jobs(), s.Loss.Jobs(),
 	)
+}
+
+// busy names what has yet to act on this replica's state. The scheduler cannot tell that of its loops, nor of the queues.
+func (n *Node) busy() []string {
+	names := n.scheduler.Busy()
+	add := func(name string, busy bool) {
+		if busy && !slices.Contains(names, name) {
+			names = append(names, name)
+		}
+	}
+
+	add("replica", n.raft.Behind())
+	add("outbox", n.base.Outbox.Waits())
+	add("inspection", n.services.Pipeline.Busy())
+	add("witnessing", n.services.Witnessing.Busy())
+	add("replication", slices.ContainsFunc(n.base.Replicator.Status(), func(x replication.Status) bool {
+		return x.State == replication.StateWaiting || x.State == replication.StateFetching
+	}))
+	return names
 }

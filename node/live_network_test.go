@@ -192,3 +192,23 @@ func awaitWhole(t *testing.T, all ...*liveCentre) {
 		})
 	}
 }
+
+// settle waits until the network is whole and quiet: all have one state, and no job or queue has yet to act on it.
+func settle(t *testing.T, all ...*liveCentre) {
+	t.Helper()
+	awaitWhole(t, all...)
+
+	var busy []string
+	defer func() {
+		if len(busy) > 0 {
+			t.Logf("busy with %q", busy)
+		}
+	}()
+	await(t, "a quiet network", func() bool {
+		applied := all[0].node().fsm.AppliedIndex()
+		return !slices.ContainsFunc(slices.Concat(all, all), func(c *liveCentre) bool {
+			busy = c.node().busy()
+			return len(busy) > 0 || c.node().fsm.AppliedIndex() != applied
+		})
+	})
+}

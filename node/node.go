@@ -39,6 +39,7 @@ import (
 	"dengbei/node/internal/host/webcert"
 	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
@@ -87,6 +88,7 @@ type Node struct {
 	fsm     *registry.FSM
 	raft    *consensus.Raft
 	ledger  *ledger.Ledger
+	gate    atomic.Pointer[witnessing.Service] // nil until the node is about to serve
 
 	dialPeer func(serverID string) (grpc.ClientConnInterface, error) // for short calls, which dial's files would delay
 
@@ -214,6 +216,8 @@ func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
 	if err := n.wire(ctx, onClose); err != nil {
 		return err
 	}
+	n.gate.Store(n.services.Witnessing)
+	n.scheduler.Follow(n.fsm.AppliedIndex)
 	server, err := n.rpcServer()
 	if err != nil {
 		return err
@@ -388,9 +392,14 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 			if err != nil {
 				return nil, err
 			}
+			if err := n.mayReplicate(ctx, serverID); err != nil {
+				return nil, errors.Join(err, conn.Close())
+			}
 			return n.mux.Adopt(conn)
 		},
 		Applied:         n.fsm.AppliedIndex,
+		Replay:          true,
+		Stopped:         n.isStopped,
 		SnapshotApplied: n.snapshotApplied,
 		Readable:        func(entry []byte) error { return n.fsm.State().Readable(entry) },
 		Accept:          n.accept,
@@ -411,8 +420,8 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 	n.raft = r
 	n.members.RaftStarted(r)
 	onClose(r.Close)
-	n.ledger = ledger.New(r, n.fsm, n.peers, n.serverID, func(ctx context.Context) error { return n.services.Cluster.Fit(ctx) }, n.log)
-	return nil
+	n.ledger = ledger.New(r, n.fsm, n.peers, n.serverID, n.mayPropose, n.log)
+	return cluster.FollowCA(n.fsm.State(), n.trust) // the replay may have brought a later one
 }
 
 // accept keeps out of the registry what would harm it for good, should a leader let it in: an entry that no node could apply, or one from the

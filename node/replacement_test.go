@@ -159,7 +159,7 @@ func TestRecoveryIsRefusedOrWithdrawn(t *testing.T) {
 	founder, city := all[0], all[1]
 
 	forged := &registrypb.LossNotice{Lost: []string{founder.node().serverID}, Successor: city.node().serverID}
-	err := founder.node().services.Cluster.HeedNotice(&nodepb.LossNoticeReply{Notice: forged, Registered: true})
+	err := founder.node().services.Witnessing.HeedNotice(&nodepb.LossNoticeReply{Notice: forged, Registered: true})
 	if _, stopped := founder.node().keys.Signing(); !errors.Is(err, registry.ErrSignature) || stopped != nil {
 		t.Errorf("a notice without the CA's signature: %v, signing: %v; want it refused", err, stopped)
 	}

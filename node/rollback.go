@@ -30,6 +30,14 @@ func (n *Node) detectRollback(head logbook.Position) (bool, error) {
 	return rolledBack, err
 }
 
+// checkAuditHead restricts the node as soon as its replica has a head that this directory never announced.
+func (n *Node) checkAuditHead() {
+	h, err := n.ledger.State().LogbookHead(n.serverID)
+	if err == nil && !n.rollback.Restricted() && n.rollback.IsOlderThan(positionOf(h)) {
+		_, _ = n.detectRollback(positionOf(h)) // the voucher repeats it until it is stored
+	}
+}
+
 // publishChange has the head of the audit log registered soon after a person's change: only what peers know can be missed after a rollback.
 func (n *Node) publishChange(c rpc.Call) {
 	signIn := []string{nodepb.Accounts_SignIn_FullMethodName, nodepb.SingleSignOn_Begin_FullMethodName, nodepb.SingleSignOn_Finish_FullMethodName}

@@ -30,6 +30,7 @@ import (
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
+	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/internal/people/matters"
 	"dengbei/node/internal/people/succession"
@@ -131,7 +132,8 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterLossesServer(s, loss.Server{Service: n.services.Loss})
 	nodepb.RegisterLostCentresServer(s, replacement.LostCentresServer{Service: n.services.Replacement})
 	nodepb.RegisterReplacementServer(s, replacement.Server{Service: n.services.Replacement})
-	nodepb.RegisterSurvivorsServer(s, replacement.SurvivorsServer{Service: n.services.Replacement})
+	nodepb.RegisterSurvivorsServer(s, replacement.SurvivorsServer{Service: n.services.Replacement, NoticeOf: n.services.Witnessing.NoticeOf})
+	nodepb.RegisterWitnessingServer(s, witnessing.Server{Service: n.services.Witnessing})
 	nodepb.RegisterNetworkServer(s, n.networkService())
 	nodepb.RegisterDivisionsServer(s, cluster.DivisionsServer{Service: n.services.Cluster})
 	nodepb.RegisterClosuresServer(s, recovery.ClosuresServer{Service: n.services.Recovery, Papers: n.services.Certificates})

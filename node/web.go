@@ -41,7 +41,7 @@ func (n *Node) webHandler() http.Handler {
 		mux.Handle("POST /witness/add-checkpoint", n.services.Checkpoint.Witness)
 	}
 	mux.HandleFunc("GET /verify", n.papers.ServeForm)
-	mux.HandleFunc("POST /verify", n.papers.ServeAnswer)
+	mux.HandleFunc("POST /verify", n.papers.Behind(n.ready))
 	mux.Handle("/console/", http.StripPrefix("/console", pages(console.Door(n.dialInside, "/console/"))))
 	mux.Handle("/setup/", n.services.Setup.Pages())
 	mux.Handle(gateway.Prefix, gateway.New(n.dialInside))
@@ -96,14 +96,14 @@ func (n *Node) dialWithoutCredential(r *http.Request, secret string) (*rpc.Clien
 }
 
 func (n *Node) serveHealth(w http.ResponseWriter, r *http.Request) {
-	leader := n.raft.Leader()
+	quorum := n.services.Cluster.HasQuorum()
 	w.Header().Set("Content-Type", "application/json")
-	if leader == "" {
+	if !quorum {
 		w.WriteHeader(http.StatusServiceUnavailable)
 	}
 	// The client may be gone; there is nobody to tell.
 	_ = json.NewEncoder(w).Encode(map[string]any{
-		"centre": n.serverID, "quorum": leader != "", "log_size": n.ledger.State().Size(),
+		"centre": n.serverID, "quorum": quorum, "log_size": n.ledger.State().Size(),
 	})
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"dengbei/node/console"
 	"dengbei/node/internal/access/papercheck"
+	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/store/objectstore"
 	"dengbei/node/internal/wiring"
 	"dengbei/node/internal/wiring/base"
@@ -23,6 +24,9 @@ func (n *Node) parts() *wiring.Parts {
 
 		Observer: observer{n}, OpenBucket: objectstore.Open, FreeBytes: n.freeBytes, Digest: n.digestOf, Export: n.exportTo,
 		ReadLogbookCopy: n.readLogbookAt, UseNotifications: n.useNotifications, RestartWith: n.restartWith, DialPeer: n.dialPeer,
+		MayCertify: n.byGate((*witnessing.Service).MayCertify), MayAnnounce: n.byGate((*witnessing.Service).MayAnnounce),
+		CheckAuditHead: n.checkAuditHead,
+
 		Notifies: func() bool { return len(n.notifier.Load().Outcomes()) > 0 },
 		Restart:  func() { n.restartWith(withConsoleChanges(n.configInForce())) },
 	}

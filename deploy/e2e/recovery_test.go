@@ -14,7 +14,7 @@ import (
 )
 
 // recoveryJobs are the forms that [TestEveryNetworkRecovers] submits.
-var recoveryJobs = []string{"members/lost", "members/withdraw-loss", "members/later-decisions"}
+var recoveryJobs = []string{"members/lost", "members/withdraw-loss", "members/later-decisions", "members/put-back"}
 
 // TestTwoCentresRecoverInBrowser burns the founder of the smallest network: a county whose only partner is its city.
 func TestTwoCentresRecoverInBrowser(t *testing.T) {

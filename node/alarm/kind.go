@@ -45,6 +45,8 @@ const (
 	Logbook     Kind = "logbook"
 	Strangers   Kind = "strangers"
 	Rollback    Kind = "rollback"
+	PutBack     Kind = "put-back"
+	Duplicate   Kind = "duplicate"
 	Conversion  Kind = "conversion"
 	Version     Kind = "version"
 	Address     Kind = "address"
@@ -124,6 +126,8 @@ var kinds = map[Kind]struct {
 	Undeleted:   {Warning, Records},
 	Volume:      {Critical, Records},
 	Rollback:    {Critical, Node},
+	PutBack:     {Critical, Node},
+	Duplicate:   {Critical, Node},
 	Interrupted: {Notice, Node},                                                                     // nothing that was acknowledged is lost by it
 	Forged:      {Critical, Security}, Logbook: {Critical, Security}, Strangers: {Notice, Security}, // anybody can cause it
 }

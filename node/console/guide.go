@@ -42,7 +42,7 @@ func guideName(path string, role identity.Role) string {
 	switch path { // these belong to another task than the rest of their section
 	case "copies/guard", "copies/countersign", "records/purge", "records/purge-progress":
 		return "dispose"
-	case "copies/lost", "due/recovered", "due/reinstate", "members/later-decisions", "members/lost":
+	case "copies/lost", "due/recovered", "due/reinstate", "members/later-decisions", "members/lost", "members/put-back":
 		return "recover"
 	}
 

@@ -2308,7 +2308,7 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\aapprove\x18\x02 \x01(\bR\aapprove\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1c\n" +
-	"\tconfirmed\x18\x04 \x03(\tR\tconfirmed2\x87\n" +
+	"\tconfirmed\x18\x04 \x03(\tR\tconfirmed2\x8d\n" +
 	"\n" +
 	"\bAccounts\x12^\n" +
 	"\x06SignIn\x12\x1e.dengbei.node.v1.SignInRequest\x1a\x1b.dengbei.node.v1.NewSession\"\x17\u0083\x1c\x13\n" +
@@ -2327,25 +2327,25 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x03\x03\x04\x05\x12\x02\x02\a\x18\x02\x90\x02\x01\x12q\n" +
 	"\x03Add\x12\".dengbei.node.v1.AddAccountRequest\x1a .dengbei.node.v1.AddAccountReply\"$\u0083\x1c \n" +
 	"\x01\x03\x18\x03\"\aaccount(\x062\x0e\n" +
-	"\x01\x04\x10\x01\x1a\aaccount\x12l\n" +
-	"\x05Reset\x12\x1f.dengbei.node.v1.AccountRequest\x1a\x1b.dengbei.node.v1.ResetReply\"%\u0083\x1c!\n" +
-	"\x02\x06\a\x18\x03\"\aaccount(\x062\x0e\n" +
+	"\x01\x04\x10\x01\x1a\aaccount\x12o\n" +
+	"\x05Reset\x12\x1f.dengbei.node.v1.AccountRequest\x1a\x1b.dengbei.node.v1.ResetReply\"(\u0083\x1c$\n" +
+	"\x02\x06\a\x12\x01\t\x18\x03\"\aaccount(\x062\x0e\n" +
 	"\x01\x04\x10\x01\x1a\aaccount\x12f\n" +
 	"\x05Limit\x12\x1d.dengbei.node.v1.LimitRequest\x1a\x18.dengbei.node.v1.Account\"$\u0083\x1c \n" +
 	"\x01\x04\x18\x03\"\aaccount(\x062\x0e\n" +
 	"\x01\x03\x10\x00\x1a\aaccount\x12^\n" +
 	"\aSuspend\x12\x1f.dengbei.node.v1.AccountRequest\x1a\x18.dengbei.node.v1.Account\"\x18\u0083\x1c\x14\n" +
-	"\x01\x04\x12\x02\x06\a\x18\x03\"\aaccount(\x06\x12Y\n" +
-	"\x06Unlock\x12\x1f.dengbei.node.v1.AccountRequest\x1a\x18.dengbei.node.v1.Account\"\x14\u0083\x1c\x10\n" +
-	"\x01\x04\x18\x03\"\aaccount(\x06\x12h\n" +
+	"\x01\x04\x12\x02\x06\a\x18\x03\"\aaccount(\x06\x12\\\n" +
+	"\x06Unlock\x12\x1f.dengbei.node.v1.AccountRequest\x1a\x18.dengbei.node.v1.Account\"\x17\u0083\x1c\x13\n" +
+	"\x01\x04\x12\x01\t\x18\x03\"\aaccount(\x06\x12h\n" +
 	"\x05Close\x12\x1f.dengbei.node.v1.AccountRequest\x1a\x18.dengbei.node.v1.Account\"$\u0083\x1c \n" +
 	"\x01\x03\x18\x03\"\aaccount(\x062\x0e\n" +
 	"\x01\x04\x10\x00\x1a\aaccount\x12]\n" +
 	"\aVisitor\x12\x1f.dengbei.node.v1.VisitorRequest\x1a\x1d.dengbei.node.v1.VisitorReply\"\x12\u0083\x1c\x0e\n" +
-	"\x01\v\x18\x01\"\aaccount2\x82\x01\n" +
-	"\rAccountRescue\x12q\n" +
-	"\x04Link\x12\x1f.dengbei.node.v1.AccountRequest\x1a .dengbei.node.v1.AddAccountReply\"&\u0083\x1c\"\n" +
-	"\x02\x03\x04\x18\x03\"\aaccount(\x062\x0f\n" +
+	"\x01\v\x18\x01\"\aaccount2\x85\x01\n" +
+	"\rAccountRescue\x12t\n" +
+	"\x04Link\x12\x1f.dengbei.node.v1.AccountRequest\x1a .dengbei.node.v1.AddAccountReply\")\u0083\x1c%\n" +
+	"\x02\x03\x04\x12\x01\t\x18\x03\"\aaccount(\x062\x0f\n" +
 	"\x02\x06\a\x10\x01\x1a\aaccount2\xce\x01\n" +
 	"\aReviews\x12c\n" +
 	"\x04List\x12#.dengbei.node.v1.ListReviewsRequest\x1a!.dengbei.node.v1.ListReviewsReply\"\x13\u0083\x1c\f\n" +

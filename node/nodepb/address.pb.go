@@ -1204,16 +1204,16 @@ const file_node_nodepb_address_proto_rawDesc = "" +
 	"\bAnnounce\x12'.dengbei.node.v1.AnnounceAddressRequest\x1a\x1b.dengbei.node.v1.Connection\"\x17\u0083\x1c\x13\n" +
 	"\x01\v\x18\x01\"\fpeer_address\x12e\n" +
 	"\bCallBack\x12 .dengbei.node.v1.CallBackRequest\x1a\x1e.dengbei.node.v1.CallBackReply\"\x17\u0083\x1c\x13\n" +
-	"\x01\x01\x18\x02\"\fpeer_address2\xc2\x03\n" +
+	"\x01\x01\x18\x02\"\fpeer_address2\xc4\x03\n" +
 	"\tEndpoints\x12_\n" +
 	"\x04Show\x12%.dengbei.node.v1.ShowEndpointsRequest\x1a!.dengbei.node.v1.EndpointSettings\"\r\u0083\x1c\x06\n" +
-	"\x02\x03\x04\x18\x02\x90\x02\x01\x12h\n" +
-	"\x06Change\x12'.dengbei.node.v1.ChangeEndpointsRequest\x1a!.dengbei.node.v1.EndpointSettings\"\x12\u0083\x1c\x0e\n" +
-	"\x01\x03\x12\x01\x04\x18\x03\"\x04host\x12w\n" +
+	"\x02\x03\x04\x18\x02\x90\x02\x01\x12i\n" +
+	"\x06Change\x12'.dengbei.node.v1.ChangeEndpointsRequest\x1a!.dengbei.node.v1.EndpointSettings\"\x13\u0083\x1c\x0f\n" +
+	"\x01\x03\x12\x02\x04\t\x18\x03\"\x04host\x12w\n" +
 	"\x0eSetPeerAddress\x12&.dengbei.node.v1.SetPeerAddressRequest\x1a!.dengbei.node.v1.EndpointSettings\"\x1a\u0083\x1c\x16\n" +
-	"\x01\x03\x12\x02\x04\x06\x18\x03\"\vpeer.centre\x12q\n" +
-	"\x12InstallCertificate\x12*.dengbei.node.v1.InstallCertificateRequest\x1a!.dengbei.node.v1.EndpointSettings\"\f\u0083\x1c\b\n" +
-	"\x01\x03\x12\x01\x04\x18\x03B\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x01\x03\x12\x02\x04\x06\x18\x03\"\vpeer.centre\x12r\n" +
+	"\x12InstallCertificate\x12*.dengbei.node.v1.InstallCertificateRequest\x1a!.dengbei.node.v1.EndpointSettings\"\r\u0083\x1c\t\n" +
+	"\x01\x03\x12\x02\x04\t\x18\x03B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_address_proto_rawDescOnce sync.Once

@@ -935,6 +935,7 @@ type StatusReply struct {
 	Registrations      uint64                 `protobuf:"varint,15,opt,name=registrations,proto3" json:"registrations,omitempty"`
 	Queues             []*QueueStatus         `protobuf:"bytes,80,rep,name=queues,proto3" json:"queues,omitempty"` // in the order in which work is done
 	Jobs               []*JobStatus           `protobuf:"bytes,81,rep,name=jobs,proto3" json:"jobs,omitempty"`     // by name; only for those who may read the texts of alarms
+	Busy               []string               `protobuf:"bytes,82,rep,name=busy,proto3" json:"busy,omitempty"`     // likewise: the jobs and queues that have yet to act on this replica's state
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -1084,6 +1085,13 @@ func (x *StatusReply) GetQueues() []*QueueStatus {
 func (x *StatusReply) GetJobs() []*JobStatus {
 	if x != nil {
 		return x.Jobs
+	}
+	return nil
+}
+
+func (x *StatusReply) GetBusy() []string {
+	if x != nil {
+		return x.Busy
 	}
 	return nil
 }
@@ -11708,7 +11716,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x14\n" +
 	"\x05alive\x18\x03 \x01(\bR\x05alive\x12\x1b\n" +
 	"\traft_role\x18\x04 \x01(\tR\braftRole\"\x0f\n" +
-	"\rStatusRequest\"\xdc\x04\n" +
+	"\rStatusRequest\"\xf0\x04\n" +
 	"\vStatusReply\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x1b\n" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x12\n" +
@@ -11730,7 +11738,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"recovering\x12$\n" +
 	"\rregistrations\x18\x0f \x01(\x04R\rregistrations\x124\n" +
 	"\x06queues\x18P \x03(\v2\x1c.dengbei.node.v1.QueueStatusR\x06queues\x12.\n" +
-	"\x04jobs\x18Q \x03(\v2\x1a.dengbei.node.v1.JobStatusR\x04jobs\"\xea\x01\n" +
+	"\x04jobs\x18Q \x03(\v2\x1a.dengbei.node.v1.JobStatusR\x04jobs\x12\x12\n" +
+	"\x04busy\x18R \x03(\tR\x04busy\"\xea\x01\n" +
 	"\tJobStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\bR\arunning\x12.\n" +
@@ -12645,7 +12654,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\fLINEARIZABLE\x10\x022j\n" +
 	"\tEnrolment\x12]\n" +
 	"\x05Enrol\x12\x1d.dengbei.node.v1.EnrolRequest\x1a\x1b.dengbei.node.v1.EnrolReply\"\x18\u0083\x1c\x14\n" +
-	"\x01\x01\x18\x03\"\vmember.code(\x012\xbc\x15\n" +
+	"\x01\x01\x18\x03\"\vmember.code(\x012\xc1\x15\n" +
 	"\aNetwork\x12g\n" +
 	"\x06Invite\x12\x1e.dengbei.node.v1.InviteRequest\x1a\x1c.dengbei.node.v1.InviteReply\"\x1f\u0083\x1c\x1b\n" +
 	"\x01\x03\x18\x03\"\x04code(\x012\f\n" +
@@ -12670,16 +12679,17 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x01\x06\x18\x03\"\x04name(\b2\x06\n" +
 	"\x02\x06\x04\x10\x00\x12W\n" +
 	"\x05Issue\x12\x1d.dengbei.node.v1.IssueRequest\x1a\x1b.dengbei.node.v1.IssueReply\"\x12\u0083\x1c\x0e\n" +
-	"\x01\v\x18\x03\"\aaccount\x12R\n" +
-	"\x05Renew\x12\x1d.dengbei.node.v1.RenewRequest\x1a\x1b.dengbei.node.v1.RenewReply\"\r\u0083\x1c\t\n" +
-	"\x02\x02\v\x12\x01\x03\x18\x03\x12[\n" +
+	"\x01\v\x18\x03\"\aaccount\x12S\n" +
+	"\x05Renew\x12\x1d.dengbei.node.v1.RenewRequest\x1a\x1b.dengbei.node.v1.RenewReply\"\x0e\u0083\x1c\n" +
+	"\n" +
+	"\x02\x02\v\x12\x02\x03\t\x18\x03\x12[\n" +
 	"\x06Policy\x12\x1e.dengbei.node.v1.PolicyRequest\x1a\x1c.dengbei.node.v1.PolicyReply\"\x13\u0083\x1c\f\n" +
 	"\x03\x02\n" +
 	"\v\x12\x03\x01\x02\x03\x18\x01\x90\x02\x01\x12^\n" +
 	"\x06Health\x12\x1e.dengbei.node.v1.HealthRequest\x1a\x1c.dengbei.node.v1.HealthReply\"\x16\u0083\x1c\x0f\n" +
-	"\x06\x06\a\t\x03\x04\v\x12\x03\x01\x02\x03\x18\x01\x90\x02\x01\x12|\n" +
-	"\x12TransferLeadership\x12*.dengbei.node.v1.TransferLeadershipRequest\x1a(.dengbei.node.v1.TransferLeadershipReply\"\x10\u0083\x1c\f\n" +
-	"\x02\x03\v\x18\x03\"\x04code\x12o\n" +
+	"\x06\x06\a\t\x03\x04\v\x12\x03\x01\x02\x03\x18\x01\x90\x02\x01\x12\x7f\n" +
+	"\x12TransferLeadership\x12*.dengbei.node.v1.TransferLeadershipRequest\x1a(.dengbei.node.v1.TransferLeadershipReply\"\x13\u0083\x1c\x0f\n" +
+	"\x02\x03\v\x12\x01\t\x18\x03\"\x04code\x12o\n" +
 	"\n" +
 	"ChangeVote\x12\".dengbei.node.v1.ChangeVoteRequest\x1a\x1d.dengbei.node.v1.MemberStatus\"\x1e\u0083\x1c\x1a\n" +
 	"\x01\x03\x18\x03\"\x04code(\x012\v\n" +
@@ -12710,9 +12720,9 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x01\x03\x18\x032\x05\n" +
 	"\x01\x04\x10\x00\x12Z\n" +
 	"\tGossipKey\x12!.dengbei.node.v1.GossipKeyRequest\x1a\x1f.dengbei.node.v1.GossipKeyReply\"\t\u0083\x1c\x05\n" +
-	"\x01\v\x18\x01\x12V\n" +
-	"\x06Export\x12\x1e.dengbei.node.v1.ExportRequest\x1a\x1c.dengbei.node.v1.ExportReply\"\f\u0083\x1c\b\n" +
-	"\x01\x03\x12\x01\x02\x18\x030\x012\xe0\x06\n" +
+	"\x01\v\x18\x01\x12W\n" +
+	"\x06Export\x12\x1e.dengbei.node.v1.ExportRequest\x1a\x1c.dengbei.node.v1.ExportReply\"\r\u0083\x1c\t\n" +
+	"\x01\x03\x12\x02\x02\t\x18\x030\x012\xe0\x06\n" +
 	"\vSubmissions\x12m\n" +
 	"\x06Submit\x12\x1e.dengbei.node.v1.SubmitRequest\x1a\x1c.dengbei.node.v1.SubmitReply\"!\u0083\x1c\x1d\n" +
 	"\x01\n" +

@@ -1232,14 +1232,14 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\x04line\x18\x04 \x01(\rR\x04line\"\x10\n" +
 	"\x0eMetricsRequest\"\"\n" +
 	"\fMetricsReply\x12\x12\n" +
-	"\x04text\x18\x01 \x01(\tR\x04text2\xbe\x04\n" +
+	"\x04text\x18\x01 \x01(\tR\x04text2\xc4\x04\n" +
 	"\tOperation\x12]\n" +
 	"\x06Alarms\x12\x1e.dengbei.node.v1.AlarmsRequest\x1a\x1c.dengbei.node.v1.AlarmsReply\"\x15\u0083\x1c\x0e\n" +
-	"\a\x06\a\t\x03\x04\x05\v\x12\x01\x02\x18\x01\x90\x02\x01\x12a\n" +
-	"\vAcknowledge\x12#.dengbei.node.v1.AcknowledgeRequest\x1a\x1c.dengbei.node.v1.AlarmsReply\"\x0f\u0083\x1c\v\n" +
-	"\x03\x03\a\x05\x18\x03\"\x02id\x12Q\n" +
-	"\x06Notify\x12\x1e.dengbei.node.v1.NotifyRequest\x1a\x1c.dengbei.node.v1.AlarmsReply\"\t\u0083\x1c\x05\n" +
-	"\x01\x03\x18\x03\x12\\\n" +
+	"\a\x06\a\t\x03\x04\x05\v\x12\x01\x02\x18\x01\x90\x02\x01\x12d\n" +
+	"\vAcknowledge\x12#.dengbei.node.v1.AcknowledgeRequest\x1a\x1c.dengbei.node.v1.AlarmsReply\"\x12\u0083\x1c\x0e\n" +
+	"\x03\x03\a\x05\x12\x01\t\x18\x03\"\x02id\x12T\n" +
+	"\x06Notify\x12\x1e.dengbei.node.v1.NotifyRequest\x1a\x1c.dengbei.node.v1.AlarmsReply\"\f\u0083\x1c\b\n" +
+	"\x01\x03\x12\x01\t\x18\x03\x12\\\n" +
 	"\x06Safety\x12\x1e.dengbei.node.v1.SafetyRequest\x1a\x1c.dengbei.node.v1.SafetyReply\"\x14\u0083\x1c\r\n" +
 	"\x05\x06\a\t\x03\x04\x12\x02\x02\x03\x18\x01\x90\x02\x01\x12`\n" +
 	"\bSettings\x12 .dengbei.node.v1.SettingsRequest\x1a\x1e.dengbei.node.v1.SettingsReply\"\x12\u0083\x1c\v\n" +

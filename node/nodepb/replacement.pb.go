@@ -815,11 +815,12 @@ func (x *LossNoticeRequest) GetServerId() string {
 }
 
 type LossNoticeReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Notice        *registrypb.LossNotice `protobuf:"bytes,1,opt,name=notice,proto3" json:"notice,omitempty"`          // absent if none names the server
-	Registered    bool                   `protobuf:"varint,2,opt,name=registered,proto3" json:"registered,omitempty"` // the recovery is complete, and cannot be withdrawn
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Notice         *registrypb.LossNotice `protobuf:"bytes,1,opt,name=notice,proto3" json:"notice,omitempty"`                                       // absent if none names the server
+	Registered     bool                   `protobuf:"varint,2,opt,name=registered,proto3" json:"registered,omitempty"`                              // the recovery is complete, and cannot be withdrawn
+	CaCertificates []byte                 `protobuf:"bytes,3,opt,name=ca_certificates,json=caCertificates,proto3" json:"ca_certificates,omitempty"` // the CA that has signed and those before it, in DER; may be empty
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *LossNoticeReply) Reset() {
@@ -864,6 +865,13 @@ func (x *LossNoticeReply) GetRegistered() bool {
 		return x.Registered
 	}
 	return false
+}
+
+func (x *LossNoticeReply) GetCaCertificates() []byte {
+	if x != nil {
+		return x.CaCertificates
+	}
+	return nil
 }
 
 var File_node_nodepb_replacement_proto protoreflect.FileDescriptor
@@ -928,20 +936,21 @@ const file_node_nodepb_replacement_proto_rawDesc = "" +
 	"\bposition\x18\x02 \x01(\v2\x1e.dengbei.node.v1.PositionReplyR\bposition\x12\x16\n" +
 	"\x06voters\x18\x03 \x03(\tR\x06voters\"0\n" +
 	"\x11LossNoticeRequest\x12\x1b\n" +
-	"\tserver_id\x18\x01 \x01(\tR\bserverId\"j\n" +
+	"\tserver_id\x18\x01 \x01(\tR\bserverId\"\x93\x01\n" +
 	"\x0fLossNoticeReply\x127\n" +
 	"\x06notice\x18\x01 \x01(\v2\x1f.dengbei.registry.v1.LossNoticeR\x06notice\x12\x1e\n" +
 	"\n" +
 	"registered\x18\x02 \x01(\bR\n" +
-	"registered2\xcc\x02\n" +
+	"registered\x12'\n" +
+	"\x0fca_certificates\x18\x03 \x01(\fR\x0ecaCertificates2\xd2\x02\n" +
 	"\vLostCentres\x12c\n" +
 	"\x04Show\x12'.dengbei.node.v1.ShowLostCentresRequest\x1a!.dengbei.node.v1.LostCentresReply\"\x0f\u0083\x1c\v\n" +
-	"\x04\x03\x04\x06\a\x12\x01\x05\x18\x02\x12j\n" +
-	"\aDeclare\x12#.dengbei.node.v1.DeclareLostRequest\x1a!.dengbei.node.v1.DeclareLostReply\"\x17\u0083\x1c\x13\n" +
-	"\x01\x03\x18\x03\"\x04code2\x06\n" +
-	"\x02\x06\a\x10\x00\x12l\n" +
-	"\bWithdraw\x12$.dengbei.node.v1.WithdrawLostRequest\x1a!.dengbei.node.v1.DeclareLostReply\"\x17\u0083\x1c\x13\n" +
-	"\x01\x03\x18\x03\"\x04code2\x06\n" +
+	"\x04\x03\x04\x06\a\x12\x01\x05\x18\x02\x12m\n" +
+	"\aDeclare\x12#.dengbei.node.v1.DeclareLostRequest\x1a!.dengbei.node.v1.DeclareLostReply\"\x1a\u0083\x1c\x16\n" +
+	"\x01\x03\x12\x01\t\x18\x03\"\x04code2\x06\n" +
+	"\x02\x06\a\x10\x00\x12o\n" +
+	"\bWithdraw\x12$.dengbei.node.v1.WithdrawLostRequest\x1a!.dengbei.node.v1.DeclareLostReply\"\x1a\u0083\x1c\x16\n" +
+	"\x01\x03\x12\x01\t\x18\x03\"\x04code2\x06\n" +
 	"\x02\x06\a\x10\x002\x94\x04\n" +
 	"\vReplacement\x12e\n" +
 	"\bDescribe\x12#.dengbei.node.v1.ReplacementRequest\x1a).dengbei.node.v1.DescribeReplacementReply\"\t\u0083\x1c\x05\n" +

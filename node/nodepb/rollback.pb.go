@@ -107,9 +107,10 @@ type RollbackReply struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Id               string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"` // empty = the node is not restricted
 	DetectedAtMillis int64                  `protobuf:"varint,2,opt,name=detected_at_millis,json=detectedAtMillis,proto3" json:"detected_at_millis,omitempty"`
-	Complete         bool                   `protobuf:"varint,3,opt,name=complete,proto3" json:"complete,omitempty"` // the lists come from a copy of the audit log that matches the registry's head
-	Receipts         []*LostEntry           `protobuf:"bytes,4,rep,name=receipts,proto3" json:"receipts,omitempty"`  // for submissions that are neither here nor registered
-	Changes          []*LostEntry           `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`    // that officers and registrants made after the copy was taken
+	Complete         bool                   `protobuf:"varint,3,opt,name=complete,proto3" json:"complete,omitempty"`             // the lists come from a copy of the audit log that matches the registry's head
+	Receipts         []*LostEntry           `protobuf:"bytes,4,rep,name=receipts,proto3" json:"receipts,omitempty"`              // for submissions that are neither here nor registered
+	Changes          []*LostEntry           `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`                // that officers and registrants made after the copy was taken
+	PutBack          *PutBackServer         `protobuf:"bytes,6,opt,name=put_back,json=putBack,proto3" json:"put_back,omitempty"` // set if the registry was put back too; no release ends that
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -179,6 +180,98 @@ func (x *RollbackReply) GetChanges() []*LostEntry {
 	return nil
 }
 
+func (x *RollbackReply) GetPutBack() *PutBackServer {
+	if x != nil {
+		return x.PutBack
+	}
+	return nil
+}
+
+// PutBackServer is what only a server has that was stopped because its registry is not the network's. An entry's actor is the unit.
+type PutBackServer struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Witness          string                 `protobuf:"bytes,1,opt,name=witness,proto3" json:"witness,omitempty"` // server ID of the member that gave the proof
+	DetectedAtMillis int64                  `protobuf:"varint,2,opt,name=detected_at_millis,json=detectedAtMillis,proto3" json:"detected_at_millis,omitempty"`
+	Compared         bool                   `protobuf:"varint,3,opt,name=compared,proto3" json:"compared,omitempty"`      // with that member's log; until then no records are listed
+	Records          []*LostEntry           `protobuf:"bytes,4,rep,name=records,proto3" json:"records,omitempty"`         // registered here alone; the object is the number
+	Submissions      []*LostEntry           `protobuf:"bytes,5,rep,name=submissions,proto3" json:"submissions,omitempty"` // received and not registered; the object is the ID
+	More             bool                   `protobuf:"varint,6,opt,name=more,proto3" json:"more,omitempty"`              // a list has reached its limit
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *PutBackServer) Reset() {
+	*x = PutBackServer{}
+	mi := &file_node_nodepb_rollback_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PutBackServer) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PutBackServer) ProtoMessage() {}
+
+func (x *PutBackServer) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_rollback_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PutBackServer.ProtoReflect.Descriptor instead.
+func (*PutBackServer) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *PutBackServer) GetWitness() string {
+	if x != nil {
+		return x.Witness
+	}
+	return ""
+}
+
+func (x *PutBackServer) GetDetectedAtMillis() int64 {
+	if x != nil {
+		return x.DetectedAtMillis
+	}
+	return 0
+}
+
+func (x *PutBackServer) GetCompared() bool {
+	if x != nil {
+		return x.Compared
+	}
+	return false
+}
+
+func (x *PutBackServer) GetRecords() []*LostEntry {
+	if x != nil {
+		return x.Records
+	}
+	return nil
+}
+
+func (x *PutBackServer) GetSubmissions() []*LostEntry {
+	if x != nil {
+		return x.Submissions
+	}
+	return nil
+}
+
+func (x *PutBackServer) GetMore() bool {
+	if x != nil {
+		return x.More
+	}
+	return false
+}
+
 // LostEntry is an entry of the audit log that only other centres still have.
 type LostEntry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -193,7 +286,7 @@ type LostEntry struct {
 
 func (x *LostEntry) Reset() {
 	*x = LostEntry{}
-	mi := &file_node_nodepb_rollback_proto_msgTypes[3]
+	mi := &file_node_nodepb_rollback_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -205,7 +298,7 @@ func (x *LostEntry) String() string {
 func (*LostEntry) ProtoMessage() {}
 
 func (x *LostEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_rollback_proto_msgTypes[3]
+	mi := &file_node_nodepb_rollback_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -218,7 +311,7 @@ func (x *LostEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostEntry.ProtoReflect.Descriptor instead.
 func (*LostEntry) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *LostEntry) GetNumber() uint64 {
@@ -263,13 +356,21 @@ const file_node_nodepb_rollback_proto_rawDesc = "" +
 	"\x1anode/nodepb/rollback.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\x11\n" +
 	"\x0fRollbackRequest\"0\n" +
 	"\x12ReleaseNodeRequest\x12\x1a\n" +
-	"\brollback\x18\x01 \x01(\tR\brollback\"\xd7\x01\n" +
+	"\brollback\x18\x01 \x01(\tR\brollback\"\x92\x02\n" +
 	"\rRollbackReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12,\n" +
 	"\x12detected_at_millis\x18\x02 \x01(\x03R\x10detectedAtMillis\x12\x1a\n" +
 	"\bcomplete\x18\x03 \x01(\bR\bcomplete\x126\n" +
 	"\breceipts\x18\x04 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\breceipts\x124\n" +
-	"\achanges\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\achanges\"\x86\x01\n" +
+	"\achanges\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\achanges\x129\n" +
+	"\bput_back\x18\x06 \x01(\v2\x1e.dengbei.node.v1.PutBackServerR\aputBack\"\xfb\x01\n" +
+	"\rPutBackServer\x12\x18\n" +
+	"\awitness\x18\x01 \x01(\tR\awitness\x12,\n" +
+	"\x12detected_at_millis\x18\x02 \x01(\x03R\x10detectedAtMillis\x12\x1a\n" +
+	"\bcompared\x18\x03 \x01(\bR\bcompared\x124\n" +
+	"\arecords\x18\x04 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\arecords\x12<\n" +
+	"\vsubmissions\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\vsubmissions\x12\x12\n" +
+	"\x04more\x18\x06 \x01(\bR\x04more\"\x86\x01\n" +
 	"\tLostEntry\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x1b\n" +
 	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x12\x14\n" +
@@ -295,25 +396,29 @@ func file_node_nodepb_rollback_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_rollback_proto_rawDescData
 }
 
-var file_node_nodepb_rollback_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
+var file_node_nodepb_rollback_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
 var file_node_nodepb_rollback_proto_goTypes = []any{
 	(*RollbackRequest)(nil),    // 0: dengbei.node.v1.RollbackRequest
 	(*ReleaseNodeRequest)(nil), // 1: dengbei.node.v1.ReleaseNodeRequest
 	(*RollbackReply)(nil),      // 2: dengbei.node.v1.RollbackReply
-	(*LostEntry)(nil),          // 3: dengbei.node.v1.LostEntry
+	(*PutBackServer)(nil),      // 3: dengbei.node.v1.PutBackServer
+	(*LostEntry)(nil),          // 4: dengbei.node.v1.LostEntry
 }
 var file_node_nodepb_rollback_proto_depIdxs = []int32{
-	3, // 0: dengbei.node.v1.RollbackReply.receipts:type_name -> dengbei.node.v1.LostEntry
-	3, // 1: dengbei.node.v1.RollbackReply.changes:type_name -> dengbei.node.v1.LostEntry
-	0, // 2: dengbei.node.v1.Rollbacks.Show:input_type -> dengbei.node.v1.RollbackRequest
-	1, // 3: dengbei.node.v1.Rollbacks.Release:input_type -> dengbei.node.v1.ReleaseNodeRequest
-	2, // 4: dengbei.node.v1.Rollbacks.Show:output_type -> dengbei.node.v1.RollbackReply
-	2, // 5: dengbei.node.v1.Rollbacks.Release:output_type -> dengbei.node.v1.RollbackReply
-	4, // [4:6] is the sub-list for method output_type
-	2, // [2:4] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	4, // 0: dengbei.node.v1.RollbackReply.receipts:type_name -> dengbei.node.v1.LostEntry
+	4, // 1: dengbei.node.v1.RollbackReply.changes:type_name -> dengbei.node.v1.LostEntry
+	3, // 2: dengbei.node.v1.RollbackReply.put_back:type_name -> dengbei.node.v1.PutBackServer
+	4, // 3: dengbei.node.v1.PutBackServer.records:type_name -> dengbei.node.v1.LostEntry
+	4, // 4: dengbei.node.v1.PutBackServer.submissions:type_name -> dengbei.node.v1.LostEntry
+	0, // 5: dengbei.node.v1.Rollbacks.Show:input_type -> dengbei.node.v1.RollbackRequest
+	1, // 6: dengbei.node.v1.Rollbacks.Release:input_type -> dengbei.node.v1.ReleaseNodeRequest
+	2, // 7: dengbei.node.v1.Rollbacks.Show:output_type -> dengbei.node.v1.RollbackReply
+	2, // 8: dengbei.node.v1.Rollbacks.Release:output_type -> dengbei.node.v1.RollbackReply
+	7, // [7:9] is the sub-list for method output_type
+	5, // [5:7] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_rollback_proto_init() }
@@ -328,7 +433,7 @@ func file_node_nodepb_rollback_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_rollback_proto_rawDesc), len(file_node_nodepb_rollback_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   4,
+			NumMessages:   5,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

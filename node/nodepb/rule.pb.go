@@ -113,6 +113,7 @@ const (
 	MethodRule_AFTER_ROLLBACK   MethodRule_Mark = 6 // allowed, like reads, while the node is restricted after a rollback
 	MethodRule_ON_FULL_DISK     MethodRule_Mark = 7 // its audit entries may use the reserved space: it is needed to shut an account out
 	MethodRule_NEEDS_DECISIONS  MethodRule_Mark = 8 // it gives out or destroys content, and so waits for LaterDecisions/Confirm after a recovery
+	MethodRule_WHILE_BEHIND     MethodRule_Mark = 9 // allowed while the replica may lack what it once had: it is needed to find or replace a leader
 )
 
 // Enum value maps for MethodRule_Mark.
@@ -127,6 +128,7 @@ var (
 		6: "AFTER_ROLLBACK",
 		7: "ON_FULL_DISK",
 		8: "NEEDS_DECISIONS",
+		9: "WHILE_BEHIND",
 	}
 	MethodRule_Mark_value = map[string]int32{
 		"MARK_UNSPECIFIED": 0,
@@ -138,6 +140,7 @@ var (
 		"AFTER_ROLLBACK":   6,
 		"ON_FULL_DISK":     7,
 		"NEEDS_DECISIONS":  8,
+		"WHILE_BEHIND":     9,
 	}
 )
 
@@ -480,7 +483,7 @@ var File_node_nodepb_rule_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_rule_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/rule.proto\x12\x0fdengbei.node.v1\x1a google/protobuf/descriptor.proto\"\xaf\b\n" +
+	"\x16node/nodepb/rule.proto\x12\x0fdengbei.node.v1\x1a google/protobuf/descriptor.proto\"\xc1\b\n" +
 	"\n" +
 	"MethodRule\x126\n" +
 	"\x05roles\x18\x01 \x03(\x0e2 .dengbei.node.v1.MethodRule.RoleR\x05roles\x126\n" +
@@ -515,7 +518,7 @@ const file_node_nodepb_rule_proto_rawDesc = "" +
 	"REGISTRANT\x10\n" +
 	"\x12\n" +
 	"\n" +
-	"\x06CENTRE\x10\v\"\x8e\x01\n" +
+	"\x06CENTRE\x10\v\"\xa0\x01\n" +
 	"\x04Mark\x12\x14\n" +
 	"\x10MARK_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04BARE\x10\x01\x12\t\n" +
@@ -525,7 +528,8 @@ const file_node_nodepb_rule_proto_rawDesc = "" +
 	"\x05QUERY\x10\x05\x12\x12\n" +
 	"\x0eAFTER_ROLLBACK\x10\x06\x12\x10\n" +
 	"\fON_FULL_DISK\x10\a\x12\x13\n" +
-	"\x0fNEEDS_DECISIONS\x10\b\">\n" +
+	"\x0fNEEDS_DECISIONS\x10\b\x12\x10\n" +
+	"\fWHILE_BEHIND\x10\t\">\n" +
 	"\x05Audit\x12\x15\n" +
 	"\x11AUDIT_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05COUNT\x10\x01\x12\b\n" +

@@ -614,7 +614,7 @@ const file_node_nodepb_staffing_proto_rawDesc = "" +
 	"\fnew_password\x18\x04 \x01(\tB\x03\x80\x01\x01R\vnewPassword\x12 \n" +
 	"\tcode_seed\x18\x05 \x01(\tB\x03\x80\x01\x01R\bcodeSeed\x12\x17\n" +
 	"\x04code\x18\x06 \x01(\tB\x03\x80\x01\x01R\x04code\"\x13\n" +
-	"\x11EnrolOfficerReply2\x9c\x05\n" +
+	"\x11EnrolOfficerReply2\x9f\x05\n" +
 	"\bStaffing\x12^\n" +
 	"\x04Show\x12$.dengbei.node.v1.ShowStaffingRequest\x1a\x1e.dengbei.node.v1.StaffingReply\"\x10\u0083\x1c\t\n" +
 	"\x01\x02\x12\x02\x02\x03\x18\x01\x90\x02\x01\x12n\n" +
@@ -626,9 +626,9 @@ const file_node_nodepb_staffing_proto_rawDesc = "" +
 	"\x04\x03\x04\x06\a\x10\x00\x1a\x06person\x12{\n" +
 	"\x06Invite\x12'.dengbei.node.v1.InviteColleagueRequest\x1a\x1e.dengbei.node.v1.EnrolmentLink\"(\u0083\x1c$\n" +
 	"\x04\x03\x04\x06\a\x18\x03\"\aaccount(\x062\x0f\n" +
-	"\x02\x03\x04\x10\x01\x1a\aaccount\x12c\n" +
-	"\x05Reset\x12#.dengbei.node.v1.ResetFactorRequest\x1a\x1e.dengbei.node.v1.EnrolmentLink\"\x15\u0083\x1c\x11\n" +
-	"\x04\x03\x04\x06\a\x18\x03\"\aaccount\x12h\n" +
+	"\x02\x03\x04\x10\x01\x1a\aaccount\x12f\n" +
+	"\x05Reset\x12#.dengbei.node.v1.ResetFactorRequest\x1a\x1e.dengbei.node.v1.EnrolmentLink\"\x18\u0083\x1c\x14\n" +
+	"\x04\x03\x04\x06\a\x12\x01\t\x18\x03\"\aaccount\x12h\n" +
 	"\x05Enrol\x12$.dengbei.node.v1.EnrolOfficerRequest\x1a\".dengbei.node.v1.EnrolOfficerReply\"\x15\u0083\x1c\x11\n" +
 	"\x01\x01\x12\x01\x04\x18\x02\"\aaccountB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 

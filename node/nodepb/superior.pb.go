@@ -874,22 +874,22 @@ const file_node_nodepb_superior_proto_rawDesc = "" +
 	"\fformer_names\x18\t \x03(\v2\x1b.dengbei.node.v1.FormerNameR\vformerNames\x1a9\n" +
 	"\vSharesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x012\x98\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x012\x9b\x03\n" +
 	"\fAppointments\x12e\n" +
 	"\x04Show\x12(.dengbei.node.v1.ShowAppointmentsRequest\x1a\".dengbei.node.v1.AppointmentsReply\"\x0f\u0083\x1c\b\n" +
 	"\x01\x02\x12\x01\x03\x18\x01\x90\x02\x01\x12d\n" +
 	"\aAppoint\x12\x1f.dengbei.node.v1.AppointRequest\x1a\".dengbei.node.v1.AppointmentsReply\"\x14\u0083\x1c\x10\n" +
 	"\x02\x03\x04\x18\x032\b\n" +
-	"\x04\x06\a\x03\x04\x10\x00\x12Q\n" +
-	"\x05Refer\x12\x1d.dengbei.node.v1.ReferRequest\x1a\x17.dengbei.node.v1.Review\"\x10\u0083\x1c\f\n" +
-	"\x04\x06\a\x03\x04\x18\x03\"\x02id\x12h\n" +
+	"\x04\x06\a\x03\x04\x10\x00\x12T\n" +
+	"\x05Refer\x12\x1d.dengbei.node.v1.ReferRequest\x1a\x17.dengbei.node.v1.Review\"\x13\u0083\x1c\x0f\n" +
+	"\x04\x06\a\x03\x04\x12\x01\t\x18\x03\"\x02id\x12h\n" +
 	"\vAcknowledge\x12#.dengbei.node.v1.AcknowledgeRequest\x1a\".dengbei.node.v1.AppointmentsReply\"\x10\u0083\x1c\f\n" +
-	"\x01\x02\x12\x01\x03\x18\x03\"\x02id2\xc4\x05\n" +
+	"\x01\x02\x12\x01\x03\x18\x03\"\x02id2\xc5\x05\n" +
 	"\x06Duties\x12d\n" +
 	"\aReviews\x12\x1c.dengbei.node.v1.DutyRequest\x1a!.dengbei.node.v1.ListReviewsReply\"\x18\u0083\x1c\x11\n" +
-	"\x02\x02\v\x12\x01\x04\x18\x02\"\x06centre\x90\x02\x01\x12V\n" +
-	"\x06Decide\x12\x1c.dengbei.node.v1.DutyRequest\x1a\x17.dengbei.node.v1.Review\"\x15\u0083\x1c\x11\n" +
-	"\x02\x02\v\x12\x01\x04\x18\x03\"\x06centre\x12^\n" +
+	"\x02\x02\v\x12\x01\x04\x18\x02\"\x06centre\x90\x02\x01\x12W\n" +
+	"\x06Decide\x12\x1c.dengbei.node.v1.DutyRequest\x1a\x17.dengbei.node.v1.Review\"\x16\u0083\x1c\x12\n" +
+	"\x02\x02\v\x12\x02\x04\t\x18\x03\"\x06centre\x12^\n" +
 	"\x06Alarms\x12\x1c.dengbei.node.v1.DutyRequest\x1a\x1c.dengbei.node.v1.AlarmsReply\"\x18\u0083\x1c\x11\n" +
 	"\x02\x02\v\x12\x01\x04\x18\x02\"\x06centre\x90\x02\x01\x12`\n" +
 	"\vAcknowledge\x12\x1c.dengbei.node.v1.DutyRequest\x1a\x1c.dengbei.node.v1.AlarmsReply\"\x15\u0083\x1c\x11\n" +

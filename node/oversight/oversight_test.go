@@ -175,6 +175,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterLostCentresServer(server, nodepb.UnimplementedLostCentresServer{})
 	nodepb.RegisterLaterDecisionsServer(server, nodepb.UnimplementedLaterDecisionsServer{})
 	nodepb.RegisterReplacementServer(server, nodepb.UnimplementedReplacementServer{})
+	nodepb.RegisterWitnessingServer(server, nodepb.UnimplementedWitnessingServer{})
 	nodepb.RegisterSurvivorsServer(server, nodepb.UnimplementedSurvivorsServer{})
 	nodepb.RegisterClosuresServer(server, nodepb.UnimplementedClosuresServer{})
 	nodepb.RegisterLossesServer(server, nodepb.UnimplementedLossesServer{})

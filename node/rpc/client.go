@@ -69,6 +69,7 @@ type Client struct {
 	LostCentres   nodepb.LostCentresClient
 	Replacement   nodepb.ReplacementClient
 	Survivors     nodepb.SurvivorsClient
+	Witnessing    nodepb.WitnessingClient
 
 	LaterDecisions nodepb.LaterDecisionsClient
 	Losses         nodepb.LossesClient
@@ -223,6 +224,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		LostCentres:   nodepb.NewLostCentresClient(conn),
 		Replacement:   nodepb.NewReplacementClient(conn),
 		Survivors:     nodepb.NewSurvivorsClient(conn),
+		Witnessing:    nodepb.NewWitnessingClient(conn),
 
 		LaterDecisions: nodepb.NewLaterDecisionsClient(conn),
 		Losses:         nodepb.NewLossesClient(conn),

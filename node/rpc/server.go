@@ -43,6 +43,8 @@ type ServerConfig struct {
 	Oversee func(c Call, refused error) (end End, err error)
 	// Roles, if set, returns all roles of the officer who holds a credential, which carries only the first.
 	Roles func(identity.Peer) []identity.Role
+	// Gate, if set, returns why the node cannot answer a method now. It is asked first, since it may wait for the replica that knows the caller.
+	Gate func(ctx context.Context, method string) error
 	// Logger gets refusals (Warn) and internal errors (Error). Required.
 	Logger *slog.Logger
 }
@@ -125,12 +127,20 @@ func (g guard) current(caller identity.Peer, method string) error {
 		g.cfg.Logger.Warn("call refused", "method", method, "centre", caller.Subject.String(), "err", err)
 		return fmt.Errorf("%s: %w: %w", caller.Subject, ErrDenied, err)
 	}
-	return err // else it says nothing of the caller, and a voter that is denied takes itself for revoked
+	return err // else it says nothing of the caller, and a centre that is denied raises an alarm
 }
 
 // enter returns the context in which a call is handled, or refused.
 func (g guard) enter(ctx context.Context, method string) (context.Context, error) {
+	var closed error
+	if g.cfg.Gate != nil {
+		closed = g.cfg.Gate(ctx, method)
+	}
+
 	caller, err := g.check(ctx, method, false)
+	if closed != nil && (err == nil || caller.Subject.Has(identity.Registrant)) { // a replica that is behind may not know a unit's credential
+		err = closed
+	}
 	if admitted := infoOf(ctx).admitted; admitted != nil && err == nil && !access.Of(method).Open() {
 		admitted()
 	}

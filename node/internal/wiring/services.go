@@ -52,6 +52,7 @@ import (
 	"dengbei/node/internal/network/integrity"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
+	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/people/matters"
 	"dengbei/node/internal/people/settings"
 	"dengbei/node/internal/people/sso"
@@ -191,7 +192,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Checkpoint, err = checkpoint.Open(checkpoint.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, Peers: p.Peers,
-		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner, Repositories: l.Repos,
+		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner, Repositories: l.Repos, MayCertify: p.MayCertify,
 	})
 	if err != nil {
 		return err
@@ -203,6 +204,15 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Credential: p.Cred, Trust: p.Trust, Accounts: p.Accounts, Members: p.Members, Mux: p.Mux, Peers: p.Peers, Gossip: p.Gossip,
 		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner,
 	})
+	s.Witnessing, err = witnessing.Open(witnessing.Config{
+		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Origin: p.Network.GetOrigin(), Keys: c.Keys, CA: p.CA,
+		Trust: p.Trust, Members: p.Members, Peers: p.Peers, Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner, Cluster: s.Cluster,
+		Commitment: s.Declared.Commitment, CheckAuditHead: p.CheckAuditHead,
+	})
+	if err != nil {
+		return err
+	}
+	onClose(s.Witnessing.Close)
 	s.Replacement = replacement.New(replacement.Config{
 		Node: c.Config, ServerID: c.ServerID, Store: &s.Declared, CA: p.CA, Credential: p.Cred, Mux: p.Mux, Peers: p.Peers, Raft: c.Raft,
 		Ledger: c.Ledger, Cluster: s.Cluster, Diverged: s.Verdict.Diverged, Restart: p.Restart,
@@ -296,6 +306,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Rollbacks = rollback.New(rollback.Config{
 		Centre: c.Config.Centre, ServerID: c.ServerID, Log: c.Log, Alarms: c.Alarms, Store: p.Rollback, Accounts: p.Accounts,
 		Logbook: p.Logbook, Oversight: p.Oversight, Ledger: c.Ledger, Pipeline: s.Pipeline, Digest: p.Digest,
+		Quarantine: p.Quarantine, Witnessing: s.Witnessing,
 		ReadCopy: p.ReadLogbookCopy, Members: func() ([]string, error) { return MemberIDs(c.Ledger.State()) },
 	})
 	s.Preservation = preservation.New(preservation.Config{
@@ -429,7 +440,7 @@ func (s *Services) ReachConfig(p *Parts) reach.Config {
 	return reach.Config{
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Credential: p.Cred, Trust: p.Trust, Members: p.Members,
 		Peers: p.Peers, Gossip: p.Gossip, Raft: c.Raft, Ledger: c.Ledger, HasQuorum: s.Cluster.HasQuorum, Audit: p.Oversight.Note,
-		IsRecoveryCode: s.Declared.IsRecoveryCode,
+		IsRecoveryCode: s.Declared.IsRecoveryCode, MayAnnounce: p.MayAnnounce,
 	}
 }
 

@@ -50,6 +50,7 @@ import (
 	"dengbei/node/internal/network/integrity"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
+	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/people/features"
 	"dengbei/node/internal/people/matters"
 	"dengbei/node/internal/people/settings"
@@ -109,6 +110,10 @@ type Parts struct {
 	UseNotifications func(config.Notifications)
 	RestartWith      func(config.Config)
 	Restart          func() // with the present configuration
+
+	// Only a node with ports asks its witnesses. For any other these may be nil.
+	MayCertify, MayAnnounce func(context.Context) error
+	CheckAuditHead          func()
 }
 
 // Services are the services of a centre and the parts that only they use. The zero value needs a Base.
@@ -141,6 +146,7 @@ type Services struct {
 	Lister         *itemlist.Lister
 	Cluster        *cluster.Service
 	Declared       replacement.Store // loaded by the caller, before Raft starts
+	Witnessing     *witnessing.Service
 	Replacement    *replacement.Service
 	Reach          *reach.Service
 	Syslog         *syslog.Sender

@@ -44,6 +44,38 @@ type rollbackView struct {
 	Complete   bool            `json:"complete"`
 	Receipts   []lostEntryView `json:"receipts"`
 	Changes    []lostEntryView `json:"changes"`
+	PutBack    *putBackView    `json:"put_back,omitempty"`
+}
+
+type putBackView struct {
+	Witness     string          `json:"witness"`
+	Compared    bool            `json:"compared"`
+	Records     []lostEntryView `json:"records"`
+	Submissions []lostEntryView `json:"submissions"`
+	More        bool            `json:"more"`
+}
+
+func (v *putBackView) print(w io.Writer) {
+	fmt.Fprintln(w, "本服务器被退回到了过去，已停止办理业务 this server was put back, and has stopped")
+	if v.Compared {
+		printLostEntries(w, "只在本机登记的档案 records that only this server has registered", v.Records)
+	} else {
+		fmt.Fprintln(w, "尚未与其他中心比对完毕 its records are not compared with another centre's yet")
+	}
+	printLostEntries(w, "尚未登记的移交件 submissions that are not registered", v.Submissions)
+	if v.More {
+		fmt.Fprintln(w, "此后的也都只在本机上 all later ones are on this server alone too")
+	}
+
+	fmt.Fprintln(w, "请关机并由另一个中心申报损毁；以上档案重新登记之前请保留硬盘")
+	fmt.Fprintln(w, "switch it off and have another centre declare it lost; keep its disks until these are registered again")
+}
+
+func printLostEntries(w io.Writer, title string, entries []lostEntryView) {
+	fmt.Fprintf(w, "%s: %d\n", title, len(entries))
+	for _, e := range entries {
+		fmt.Fprintf(w, "  %s  %s  %s  %s\n", e.At, term.Safe(e.Actor), term.Safe(e.Action), term.Safe(e.Object))
+	}
 }
 
 type lostEntryView struct {
@@ -67,20 +99,19 @@ func printRollback(a *cli.App, r *nodepb.RollbackReply, restricted bool) error {
 	if r.GetDetectedAtMillis() != 0 {
 		v.Detected = term.Instant(r.GetDetectedAtMillis())
 	}
+	if p := r.GetPutBack(); p != nil {
+		v.Restricted, v.Detected = true, term.Instant(p.GetDetectedAtMillis())
+		v.PutBack = &putBackView{p.GetWitness(), p.GetCompared(), lostEntryViews(p.GetRecords()), lostEntryViews(p.GetSubmissions()), p.GetMore()}
+		return a.Print(v, v.PutBack.print)
+	}
 	return a.Print(v, func(w io.Writer) {
 		if v.ID == "" {
 			fmt.Fprintln(w, "no rollback restricts this node")
 			return
 		}
-		list := func(title string, entries []lostEntryView) {
-			fmt.Fprintf(w, "%s: %d\n", title, len(entries))
-			for _, e := range entries {
-				fmt.Fprintf(w, "  %s  %s  %s  %s\n", e.At, term.Safe(e.Actor), term.Safe(e.Action), term.Safe(e.Object))
-			}
-		}
 		fmt.Fprintf(w, "rollback %s, detected %s\n", term.Safe(v.ID), v.Detected)
-		list("receipts whose submissions must be submitted again", v.Receipts)
-		list("changes to check, and to repeat where they are undone", v.Changes)
+		printLostEntries(w, "receipts whose submissions must be submitted again", v.Receipts)
+		printLostEntries(w, "changes to check, and to repeat where they are undone", v.Changes)
 		if !v.Complete {
 			fmt.Fprintln(w, "no complete copy of the audit log has been read: more may be lost, suspensions included")
 		}

@@ -11,6 +11,7 @@ func lostCentreJobs() []Job {
 	return []Job{
 		form("members/lost", "LostCentres/Declare", "", lostCentres),
 		form("copies/lost", "Losses/GiveUp", "backup lost", lostRecords),
+		view("members/put-back", "Rollbacks/Show", "node rollback", putBack),
 		form("members/withdraw-loss", "LostCentres/Withdraw", "", withdrawLoss),
 		form("members/later-decisions", "LaterDecisions/Confirm", "node later-decisions", laterDecisions),
 	}

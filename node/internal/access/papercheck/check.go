@@ -143,9 +143,6 @@ func (k *Checker) Check(ctx context.Context, q Question, t *certificate.Texts) (
 }
 
 func (k *Checker) find(ctx context.Context, number string) (*registrypb.Record, error) {
-	if err := k.c.Ledger.AwaitReplay(ctx); err != nil { // a block may not be applied yet
-		return nil, fmt.Errorf("%w: %w", rpc.ErrNoLeader, err)
-	}
 	if lost, err := k.c.Repositories.Recovering(); lost || err != nil { // without its keys a genuine paper would look false
 		return nil, errors.Join(rpc.ErrNoLeader, err)
 	}

@@ -95,9 +95,6 @@ func (s *Service) saveRecheck(r recheck) error {
 
 // recheckAll retries the conversions that could not be compared, and then looks at the records registered since its last run.
 func (s *Service) recheckAll(ctx context.Context) error {
-	if err := s.c.Ledger.AwaitReplay(ctx); err != nil {
-		return err
-	}
 	r, size := s.recheck, s.c.Ledger.State().Size()
 	if r.Rules != comparisonRules {
 		r = recheck{Rules: comparisonRules}

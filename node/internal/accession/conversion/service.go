@@ -100,7 +100,6 @@ func (s *Service) runFile() datadir.WatchedFile[run] {
 func (s *Service) Jobs() []job.Job {
 	return []job.Job{s.runJob(), {
 		Name: "unwanted-conversions", Every: 5 * time.Second, Run: job.Plain(s.eraseUnwanted), Failure: job.Warn("unwanted conversions stay in the quarantine"),
-		When: func() bool { return !s.c.Ledger.Replaying() },
 	}, s.recheckJob()}
 }
 

@@ -111,7 +111,7 @@ func (s *Service) Job() job.Job {
 func (s *Service) CatchUp(ctx context.Context) error {
 	s.catchingUp.Lock()
 	defer s.catchingUp.Unlock()
-	if recovering, err := s.c.Repositories.Recovering(); err != nil || recovering || s.c.Ledger.Replaying() || !s.Available() {
+	if recovering, err := s.c.Repositories.Recovering(); err != nil || recovering || !s.Available() {
 		return err
 	}
 

@@ -33,7 +33,7 @@ func (s *Service) PlanAll(ctx context.Context) error {
 	}
 
 	var err error
-	if !s.c.Ledger.Replaying() && !s.c.Restricted() {
+	if !s.c.Restricted() {
 		err = s.excludeAll(ctx)
 	}
 	return errors.Join(err, s.each(ctx, progress.unplanned, s.plan))

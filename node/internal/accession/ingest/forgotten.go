@@ -29,12 +29,8 @@ func (s *Service) forgotten(id digest.Digest) (bool, error) {
 		return false, err
 	}
 
-	replaying := s.ledger.Replaying() // asked first: the replay may end after the look-up
-	switch _, err = state.Outcome(s.cfg.Centre, id.Bytes()); {
-	case !errors.Is(err, registry.ErrNotFound):
+	if _, err = state.Outcome(s.cfg.Centre, id.Bytes()); !errors.Is(err, registry.ErrNotFound) {
 		return false, err
-	case replaying: // a crash may have taken the registration from the state, and left it in the log
-		return false, fmt.Errorf("submission %s: %w", id.Hex(), registry.ErrRebuilding)
 	}
 	return true, nil
 }

@@ -46,7 +46,6 @@ func New(c Config) *Service { return &Service{c} }
 func (s *Service) Job() job.Job {
 	return job.Job{
 		Name: "unwanted-scans", Every: 5 * time.Second, Run: job.Plain(s.EraseUnwanted), Failure: job.Warn("unwanted scans stay in the quarantine"),
-		When: func() bool { return !s.c.Ledger.Replaying() },
 	}
 }
 

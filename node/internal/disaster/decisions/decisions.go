@@ -37,9 +37,6 @@ func (s *Server) Restrict(method string) error {
 	if !declaration.Has(method, nodepb.MethodRule_NEEDS_DECISIONS) {
 		return nil
 	}
-	if err := s.Ledger.AwaitReplay(context.Background()); err != nil { // it has a timeout of its own
-		return err
-	}
 	return s.Ledger.CheckDecisions(s.Member.GetCode())
 }
 

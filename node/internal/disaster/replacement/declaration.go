@@ -185,7 +185,7 @@ func (s LostCentresServer) Show(ctx context.Context, req *nodepb.ShowLostCentres
 		return nil, err
 	}
 
-	reply := &nodepb.LostCentresReply{CommittedTo: codeOf(s.c.Store.commitment().GetSuccessor())}
+	reply := &nodepb.LostCentresReply{CommittedTo: codeOf(s.c.Store.Commitment().GetSuccessor())}
 	if d := s.c.Store.current().Declaration; d != nil {
 		reply.Declared = s.describe(ctx, d)
 	}

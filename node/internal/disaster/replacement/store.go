@@ -126,8 +126,8 @@ func (s *Store) isOpen(notice *registrypb.LossNotice) bool {
 	})
 }
 
-// commitment returns the notice of the unfinished recovery to which this centre has committed, or nil.
-func (s *Store) commitment() *registrypb.LossNotice {
+// Commitment returns the notice of the unfinished recovery to which this centre has committed, or nil.
+func (s *Store) Commitment() *registrypb.LossNotice {
 	if notice := s.current().Commitment; s.isOpen(notice) {
 		return notice
 	}
@@ -136,7 +136,7 @@ func (s *Store) commitment() *registrypb.LossNotice {
 
 // Uncommitted returns an error while this centre is committed to an unfinished recovery.
 func (s *Store) Uncommitted() error {
-	if notice := s.commitment(); notice != nil {
+	if notice := s.Commitment(); notice != nil {
 		return errCommitted(notice)
 	}
 	return nil
@@ -144,7 +144,7 @@ func (s *Store) Uncommitted() error {
 
 // MayDial refuses a Raft connection to a server that this centre has given up.
 func (s *Store) MayDial(serverID string) error {
-	if slices.Contains(s.commitment().GetLost(), serverID) {
+	if slices.Contains(s.Commitment().GetLost(), serverID) {
 		return fmt.Errorf("%s was declared lost: %w", serverID, registry.ErrNotMember)
 	}
 	return nil
@@ -153,7 +153,7 @@ func (s *Store) MayDial(serverID string) error {
 // MayAccept refuses a Raft connection from such a server, and from the machine of a withdrawn recovery. That machine has a genuine
 // credential with the successor's serial, and differs only in its key.
 func (s *Store) MayAccept(p identity.Peer) error {
-	notice := s.commitment()
+	notice := s.Commitment()
 	if notice == nil {
 		return nil
 	}

@@ -3,7 +3,6 @@ package replacement
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -14,13 +13,14 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 )
 
 // SurvivorsServer answers other centres.
 type SurvivorsServer struct {
 	nodepb.UnimplementedSurvivorsServer
 	*Service
+
+	NoticeOf func(serverID string) (*nodepb.LossNoticeReply, error)
 }
 
 // Export implements [nodepb.SurvivorsServer].
@@ -45,7 +45,7 @@ func (s *Service) commit(ctx context.Context, req *nodepb.CommitToRecoveryReques
 	if err := s.c.Cluster.VerifyNotice(notice, req.GetCaCertificates()); err != nil {
 		return nil, err
 	}
-	if !s.c.Store.isOpen(notice) {
+	if !s.c.Store.isOpen(notice) || slices.Contains(notice.GetLost(), notice.GetSuccessor()) { // such a notice only confirms a revocation
 		return nil, errChanged
 	}
 	if err := s.checkSilent(ctx, notice.GetLost()); err != nil {
@@ -130,18 +130,5 @@ func (s *Service) commitAt(ctx context.Context, serverID string, req *nodepb.Com
 
 // Notice implements [nodepb.SurvivorsServer].
 func (s SurvivorsServer) Notice(_ context.Context, req *nodepb.LossNoticeRequest) (*nodepb.LossNoticeReply, error) {
-	network, err := s.c.Ledger.State().Network()
-	if err != nil && !errors.Is(err, registry.ErrNotFound) {
-		return nil, err
-	}
-	for _, r := range network.GetRecoveries() {
-		if notice := r.GetContinuation().GetNotice(); slices.Contains(notice.GetLost(), req.GetServerId()) {
-			return &nodepb.LossNoticeReply{Notice: notice, Registered: true}, nil
-		}
-	}
-
-	if notice := s.c.Store.commitment(); slices.Contains(notice.GetLost(), req.GetServerId()) {
-		return &nodepb.LossNoticeReply{Notice: notice}, nil
-	}
-	return &nodepb.LossNoticeReply{}, nil
+	return s.NoticeOf(req.GetServerId())
 }

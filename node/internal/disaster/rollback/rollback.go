@@ -61,6 +61,13 @@ func idOf(head logbook.Position) string { return hex.EncodeToString(head.Chain[:
 // that was rolled back.
 func (s *Store) Announce(head logbook.Position) error { return s.announced.Save(head) }
 
+// IsOlderThan reports whether this directory is known to be older than a registered head, without a look at the audit log.
+func (s *Store) IsOlderThan(head logbook.Position) bool {
+	var announced logbook.Position
+	found, err := s.announced.Load(&announced)
+	return found && err == nil && announced.Entries < head.Entries
+}
+
 // Detect takes a registered head that the audit log lacks, and reports whether the whole directory is older than it. The node is then
 // restricted; an error means that this would not survive a restart yet, and the call must be repeated.
 func (s *Store) Detect(head logbook.Position, now time.Time) (bool, error) {

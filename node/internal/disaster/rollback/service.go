@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
@@ -21,6 +22,7 @@ import (
 	"dengbei/node/oversight"
 	"dengbei/node/rpc"
 	"dengbei/node/vouch"
+	"dengbei/registry/intake"
 )
 
 // Action is the audit log's action for what the node does by itself after a rollback.
@@ -38,6 +40,9 @@ type Config struct {
 	Oversight *oversight.Oversight
 	Ledger    *ledger.Ledger
 	Pipeline  *ingest.Pipeline
+
+	Quarantine *intake.Quarantine
+	Witnessing *witnessing.Service
 
 	Members  func() (serverIDs []string, err error)
 	Digest   func(kind, id string) string // of an object, for the audit log
@@ -192,12 +197,14 @@ type Server struct {
 }
 
 // Show implements [nodepb.RollbacksServer].
-func (s Server) Show(ctx context.Context, _ *nodepb.RollbackRequest) (*nodepb.RollbackReply, error) {
+func (s Server) Show(ctx context.Context, _ *nodepb.RollbackRequest) (_ *nodepb.RollbackReply, err error) {
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
 	state, _ := s.cfg.Store.Current()
-	return s.view(state), nil
+	reply := s.view(state)
+	reply.PutBack, err = s.putBackView()
+	return reply, err
 }
 
 // Preconditions returns the checks of the methods that need two officers.

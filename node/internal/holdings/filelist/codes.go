@@ -35,10 +35,6 @@ func (f *Lists) Registered(ctx context.Context, sub *intake.Submission) func(rec
 	imported := recordinfo.IsImport(sub.Batch)
 	return func(record int, code string) (string, error) {
 		if until.IsZero() {
-			if f.ledger.AwaitReplay(ctx) != nil {
-				until = time.Now().Add(-time.Second) // no code of this delivery can be looked up
-				return "", fournature.ErrUnread
-			}
 			behind, err := f.IsBehind(ctx, sub.Registrant)
 			if err != nil {
 				return "", err

@@ -80,13 +80,7 @@ func (s *Reader) FindRecord(ctx context.Context, req *nodepb.ShowRecordRequest) 
 	if err := s.c.Ledger.Await(ctx, req.GetLevel()); err != nil {
 		return nil, err
 	}
-	replaying := s.c.Ledger.Replaying()
 	rec, err := s.lookUp(req.GetNumber())
-	if replaying && (errors.Is(err, registry.ErrNotFound) || errors.Is(err, rpc.ErrNotFound)) { // this node may have known it before
-		if err = s.c.Ledger.AwaitReplay(ctx); err == nil {
-			rec, err = s.lookUp(req.GetNumber())
-		}
-	}
 	if err != nil {
 		return nil, err
 	}

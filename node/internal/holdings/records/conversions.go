@@ -58,9 +58,6 @@ func (s *Service) KeptAsOriginal(rec *registrypb.Record) error {
 
 // CatalogueCurrent returns nil once the catalogue knows every record: one that it lacks may be a conversion.
 func (s *Service) CatalogueCurrent(ctx context.Context) error {
-	if err := s.c.Ledger.AwaitReplay(ctx); err != nil {
-		return err
-	}
 	size := s.c.Ledger.State().Size()
 	if err := s.AwaitCatalogue(ctx, size); err != nil {
 		return err

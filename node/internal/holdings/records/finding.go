@@ -101,7 +101,6 @@ func (s RecordsServer) Find(ctx context.Context, req *nodepb.FindRecordsRequest)
 
 func (s *Service) findHere(ctx context.Context, file digest.Digest, registrant string) (*nodepb.FindRecordsReply, error) {
 	caller := rpc.CallerOf(ctx).Subject
-	behind := s.c.Ledger.AwaitReplay(ctx)
 	size := s.c.Ledger.State().Size()
 	if err := s.AwaitCatalogue(ctx, size); err != nil {
 		return nil, err
@@ -116,9 +115,6 @@ func (s *Service) findHere(ctx context.Context, file digest.Digest, registrant s
 	}
 	if watermark < size {
 		searched.Failure = fmt.Sprintf("the newest %d records of the registry are not looked through yet", size-watermark)
-	}
-	if behind != nil {
-		searched.Failure = behind.Error()
 	}
 	for _, x := range found {
 		rec := x.GetRecord().GetRecord()

@@ -23,9 +23,6 @@ const (
 // IndexLists follows the log, deletes some items of destroyed records, indexes the metadata of some lists, and renews some outdated
 // items. It returns how much it did.
 func (s *Service) IndexLists(ctx context.Context) (done int, err error) {
-	if err := s.cfg.Ledger.AwaitReplay(ctx); errors.Is(err, registry.ErrRebuilding) {
-		return 0, nil // until then the log is shorter than it was, which would empty the index
-	}
 	if err := s.cfg.Index.Follow(ctx); err != nil {
 		return 0, err
 	}

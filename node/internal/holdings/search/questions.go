@@ -153,9 +153,6 @@ func (s *Service) Withheld(ctx context.Context, rec *registrypb.Record) (Withhel
 	if storage.NotDestroyed(rec) != nil {
 		return nil, nil
 	}
-	if err := s.cfg.Ledger.AwaitReplay(ctx); err != nil {
-		return nil, err
-	}
 	indexed, _ := s.cfg.Index.QuestionsOf(ctx, rec.GetSeq()) // an index that cannot be made, as on a full disk, must not stop restores
 	all, err := s.questions(rec.GetSeq(), indexed)
 	if err := errors.Join(err, ctx.Err()); err != nil {

@@ -253,9 +253,6 @@ const (
 
 // await waits a moment for records that are being listed or indexed.
 func (s *Service) await(ctx context.Context, scope itemindex.Scope, text bool) error {
-	if err := s.cfg.Ledger.AwaitReplay(ctx); err != nil {
-		return err
-	}
 	for timeout := time.After(maxWait); ; {
 		changed := s.cfg.Index.Changed()
 		status, err := s.cfg.Index.Status(ctx, scope)

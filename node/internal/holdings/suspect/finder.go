@@ -65,7 +65,6 @@ func (f *Finder) Findings(unit, name string) (Findings, error) {
 func (f *Finder) Judge(unit, name string) (History, Findings, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	replaying := f.ledger.Replaying()
 	h, err := f.read(unit, name)
 	if err != nil {
 		return nil, Findings{}, err
@@ -81,9 +80,7 @@ func (f *Finder) Judge(unit, name string) (History, Findings, error) {
 			found.basis = append(found.basis, v.Record)
 		}
 	}
-	if !replaying {
-		f.cache[seriesID{unit, name}] = found
-	}
+	f.cache[seriesID{unit, name}] = found
 	return h, found, nil
 }
 

@@ -104,6 +104,10 @@ func registryStores() []Declaration {
 		Damage:   Damage{Effect: "the node does not start, and names the remedy"},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {
+		Store: Applied, Name: "[applied position](../design/one-history.md#a-replica-never-goes-back)", Kind: Local,
+		Damage:   Damage{Effect: "after a crash, the node shows no records until it has a leader", Unreported: AnyDamage},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
 		Store: RaftSnapshots, Name: "Raft snapshots", Kind: Registry,
 		Damage:   Damage{Effect: "the scrub replaces a damaged one; one that arrives damaged is fetched again", Fixed: true},
 		Recovery: FromNetwork, Merger: Shared, Purge: Erased,
@@ -421,6 +425,14 @@ func localStores() []Declaration {
 		Store: Rollback, Name: "restriction after a [rollback](../operations/recovery.md), and those that were released", Kind: Local,
 		Files:    []string{"rollback.json", "rollback-*.json"},
 		Damage:   Damage{Effect: "the node stays restricted, with an alarm"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: PutBack, Name: "proof that this server was [put back](../design/one-history.md#only-proof-stops-a-server)", Kind: Local,
+		Damage:   Damage{Effect: "the server stays stopped, with an alarm"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
+		Store: Positions, Name: "other servers' signed positions and loss notices", Kind: Local,
+		Damage:   Damage{Effect: "they are collected again, with an alarm"},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {
 		Store: Replacement, Name: "commitment to [another centre's recovery](../design/recovery.md#what-is-on-disk)", Kind: Local,

@@ -21,6 +21,7 @@ const (
 	NewState      Store = "state.new/"
 	ImportedState Store = "importing/"
 	Verdict       Store = "raft/verdict.json"
+	Applied       Store = "raft/applied"
 	RaftSnapshots Store = "raft/snapshots/"
 	Raft          Store = "raft/"
 
@@ -94,6 +95,8 @@ const (
 	Witness             Store = "witness.json"
 	AnnouncedHead       Store = "logbook-head.json"
 	Rollback            Store = "rollback.json"
+	PutBack             Store = "put-back.json"
+	Positions           Store = "positions.json"
 	Replacement         Store = "replacement.json"
 	DeclaredLost        Store = "declared-lost"
 	PeerAddresses       Store = "peer-addresses.json"

@@ -35,6 +35,7 @@ type Publisher struct {
 	ledger *ledger.Ledger
 	raft   *consensus.Raft
 	logKey func(vkey string) (skey string, err error)
+	may    func(context.Context) error // see Config.MayCertify
 	vouch  func(tlog.Checkpoint) error // before the log's key signs
 	Cosign func(ctx context.Context, voter *registrypb.Member, cp tlog.Checkpoint, signed []byte) (line string, err error)
 	late   func(size uint64, lines []string) // takes cosignatures beyond the quorum
@@ -58,7 +59,7 @@ const unfitFor = 30 * time.Second
 func (s *Service) NewPublisher() *Publisher {
 	logKey := func(vkey string) (string, error) { return s.keys.FindLogKey(s.ledger.State(), s.serverID, vkey) }
 	return &Publisher{ledger: s.ledger, raft: s.raft, logKey: logKey, vouch: s.cosigner.Vouch, Cosign: s.AskCosigner, late: s.Witnesses.Add,
-		alarm: s.incidents.For(alarm.Diverged), log: s.log}
+		may: s.may, alarm: s.incidents.For(alarm.Diverged), log: s.log}
 }
 
 // Job publishes checkpoints while this node leads.
@@ -112,6 +113,11 @@ func (p *Publisher) Publish(ctx context.Context) error {
 	}
 	if size == published.GetSize() {
 		return nil
+	}
+	if p.may != nil {
+		if err := p.may(ctx); err != nil {
+			return err
+		}
 	}
 	policy, err := state.Policy()
 	if err != nil {

@@ -3,6 +3,7 @@
 package checkpoint
 
 import (
+	"context"
 	"log/slog"
 
 	"dengbei/node/alarm"
@@ -31,6 +32,7 @@ type Config struct {
 	Ledger       *ledger.Ledger
 	Cosigner     *Cosigner
 	Repositories *storage.Repositories
+	MayCertify   func(context.Context) error // is asked before each checkpoint; may be nil
 }
 
 // Service signs this centre's statements, and publishes checkpoints while the node leads. It is safe for concurrent use.
@@ -45,6 +47,7 @@ type Service struct {
 	raft      *consensus.Raft
 	ledger    *ledger.Ledger
 	cosigner  *Cosigner
+	may       func(context.Context) error
 
 	Signer    *Signer
 	Stamper   *Stamper
@@ -56,7 +59,7 @@ type Service struct {
 func Open(c Config) (*Service, error) {
 	s := &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, network: c.Network, keys: c.Keys, peers: c.Peers,
-		raft: c.Raft, ledger: c.Ledger, cosigner: c.Cosigner,
+		raft: c.Raft, ledger: c.Ledger, cosigner: c.Cosigner, may: c.MayCertify,
 	}
 	s.Signer = &Signer{
 		centre: c.Node.Centre, ledger: c.Ledger, repos: c.Repositories, keys: c.Keys, alarm: c.Incidents.For(alarm.Forged),

@@ -178,7 +178,6 @@ func (s *Service) otherClocks(ctx context.Context) []time.Duration {
 			asked := time.Now()
 			reply, err := client.Clock(ctx, &nodepb.ClockRequest{})
 			if err != nil {
-				s.Heed(registry.MemberID(m), err)
 				return // who does not answer does not count
 			}
 			d := clockOffset(time.UnixMilli(reply.GetNowMillis()), asked, time.Now())

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
 	"time"
 
 	"dengbei/node/alarm"
@@ -35,7 +33,8 @@ func (s *Service) ConsultJob() job.Job {
 	}
 }
 
-// ConsultOnce asks the other voters through ask, and lets the cosigner sign if a majority has answered and agrees.
+// ConsultOnce asks the other voters through ask, and lets the cosigner sign if a majority has answered. What a member
+// claims against this log only raises an alarm, since it proves nothing.
 func (s *Service) ConsultOnce(ctx context.Context, ask func(context.Context, []string) map[string]Position) error {
 	voters, others, err := s.witnessesOfTheLog()
 	if err != nil {
@@ -58,27 +57,24 @@ func (s *Service) ConsultOnce(ctx context.Context, ask func(context.Context, []s
 		return err
 	}
 	var signed []checkpoint.Promise
-	var against []string
 	for id, at := range answers {
 		if at.Err != nil {
 			continue
 		}
-		signed = append(signed, checkpoint.Promise{Size: at.GetCosignedSize(), Root: at.GetCosignedRoot()}, checkpoint.Promise{Size: at.GetPublishedSize(), Root: at.GetPublishedRoot()})
-		if Agrees(s.ledger.State(), at.PositionReply) != nil {
-			against = append(against, id)
+		if err := Agrees(s.ledger.State(), at.PositionReply); errors.Is(err, rpc.ErrDiverged) {
+			s.incidents.Raise(alarm.Diverged, message.New("witness.contradicts", "centre", id), err)
+			continue
+		} else if err != nil {
+			return err
 		}
+		signed = append(signed, checkpoint.Promise{Size: at.GetCosignedSize(), Root: at.GetCosignedRoot()}, checkpoint.Promise{Size: at.GetPublishedSize(), Root: at.GetPublishedRoot()})
 	}
-	err = s.cosigner.Learn(signed)
-	if err != nil && len(against) > 0 {
-		slices.Sort(against)
-		err = fmt.Errorf("compared with %s: %w", strings.Join(against, ", "), err)
-	}
-	return err
+	return s.cosigner.Learn(signed)
 }
 
 // witnessesOfTheLog lists the other voters that the registry here knows, and those that enrolment named: a forged registry would leave them
 // out. After most voters were lost, until the first checkpoint, others are the members without a vote: they may know what only the lost ones
-// have published. At other times their word does not count, for any of them could silence a voter.
+// have published.
 func (s *Service) witnessesOfTheLog() (voters, others []string, err error) {
 	state := s.ledger.State()
 	network, err := state.Network()

@@ -26,8 +26,6 @@ type Membership struct {
 	state   func() *registry.State
 	raft    atomic.Pointer[consensus.Raft] // nil until it runs
 
-	startedAt atomic.Uint64 // the last index of the log when Raft started
-
 	mu    sync.Mutex // guards the rest, held for an instant
 	at    *registry.State
 	since uint64                 // at's roster when known was begun
@@ -51,10 +49,7 @@ func (m *Membership) In(state *registry.State) *Membership {
 }
 
 // RaftStarted lets the membership ask Raft from now on. Peers may call before Raft runs.
-func (m *Membership) RaftStarted(r *consensus.Raft) {
-	m.startedAt.Store(r.Condition().LastIndex)
-	m.raft.Store(r)
-}
+func (m *Membership) RaftStarted(r *consensus.Raft) { m.raft.Store(r) }
 
 // callerKey tells credentials apart.
 type callerKey struct {
@@ -120,8 +115,7 @@ func (m *Membership) check(p identity.Peer) error {
 	if s.Has(identity.Registrant) {
 		r, err := m.state().Registrant(call.RegistrantOf(s))
 		otherKey := err == nil && string(r.GetCredentialSha256()) != string(p.Key[:])
-		replaying := m.state().Applied() < m.startedAt.Load() // a crash may have taken the last replacement from the state
-		if (otherKey && replaying || errors.Is(err, registry.ErrNotFound)) && m.isBehind() {
+		if errors.Is(err, registry.ErrNotFound) && m.isBehind() {
 			return fmt.Errorf("%s: this node has just started and does not know every unit's credential yet, try again: %w", s, rpc.ErrNoLeader)
 		}
 		if errors.Is(err, registry.ErrNotFound) {

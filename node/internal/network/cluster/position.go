@@ -178,7 +178,6 @@ func (s *Service) SendEntries(req *nodepb.EntriesRequest, send func(*nodepb.Entr
 // divergence records whose log differs from the network's after an outage.
 type divergence struct {
 	mu      sync.Mutex // guards the rest, held for an instant
-	out     error      // why this centre proposes nothing any more
 	strange map[string]bool
 }
 
@@ -194,24 +193,6 @@ func (s *divergence) Refuse(id string, strange bool) (news bool) {
 	return news
 }
 
-// PutOut notes why this centre is out. It reports whether that is new.
-func (s *divergence) PutOut(why error) (news bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.out != nil {
-		return false
-	}
-	s.out = why
-	return true
-}
-
-// Out returns why this centre is out, nil if it is not.
-func (s *divergence) Out() error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.out
-}
-
 // Refused reports what was noted last about a member.
 func (s *divergence) Refused(id string) bool {
 	s.mu.Lock()
@@ -219,44 +200,12 @@ func (s *divergence) Refused(id string) bool {
 	return s.strange[id]
 }
 
-const (
-	// LostRemedy of a centre that was revoked.
-	backByInvitation = "stop this node, keep its data directory aside, have the centre invited again (`dengbei network invite CODE --replace`), " +
-		"enrol it in an empty one, and run `dengbei recover`"
+const otherHistory = "most voters of this network were lost, and it went on without this centre, whose registry holds entries that the others do " +
+	"not have, or is too old to tell: stop this node, keep raft, state and catalogue.db* of its data directory aside, and start it; it gets the " +
+	"registry from the others"
 
-	otherHistory = "most voters of this network were lost, and it went on without this centre, whose registry holds entries that the others do " +
-		"not have, or is too old to tell: stop this node, keep raft, state and catalogue.db* of its data directory aside, and start it; it gets the " +
-		"registry from the others"
-)
-
-// Heed takes in how another voter refused this node. One that does not accept its credential knows that the network has revoked this
-// centre: if two dead voters of three come back together, they must not go on as if nothing had happened.
-func (s *Service) Heed(voter string, err error) {
-	if !errors.Is(err, rpc.ErrDenied) {
-		return
-	}
-	s.leave(fmt.Errorf("%s answers: %w: %s", voter, err, backByInvitation))
-}
-
-// leave ends this run's proposing and signing.
-func (s *Service) leave(out error) {
-	if s.divergence.PutOut(out) {
-		s.keys.Stop(message.New("network.left_out").Wrap(rpc.ErrState))
-		s.cosigner.Stop(out)
-		s.incidents.Halt(alarm.LeftOut, message.New("network.left_out"), out)
-	}
-}
-
-// Fit returns nil if this node may propose while it leads: its clock is right, and no other voter has refused it.
-func (s *Service) Fit(ctx context.Context) error {
-	if err := s.clock.Fit(ctx); err != nil {
-		return err
-	}
-	if out := s.divergence.Out(); out != nil {
-		return fmt.Errorf("%w: %w", rpc.ErrNoLeader, out)
-	}
-	return nil
-}
+// Fit returns nil if this node's clock lets it propose while it leads.
+func (s *Service) Fit(ctx context.Context) error { return s.clock.Fit(ctx) }
 
 const divergenceEvery = time.Minute
 
@@ -274,8 +223,7 @@ func (s *Service) divergenceJob() job.Job {
 				ids = append(ids, id)
 			}
 		}
-		for id, at := range PositionsOf(ctx, s.peers, ids) {
-			s.Heed(id, at.Err)
+		for _, at := range PositionsOf(ctx, s.peers, ids) {
 			if why := at.GetKeptOut(); why != "" && why != told {
 				told = why
 				s.incidents.Halt(alarm.LeftOut, message.New("registry.rejected"), errors.New(why))

@@ -1,5 +1,5 @@
 // Package cluster keeps the network's membership: founding and enrolment, votes, the CA, and the renewal and rotation of keys. It makes
-// Raft's configuration follow the registry, and keeps a node with a wrong clock or a diverged log from proposing.
+// Raft's configuration follow the registry, and keeps a node with a wrong clock from proposing.
 package cluster
 
 import (
@@ -80,17 +80,16 @@ func New(c Config) *Service {
 		raft: c.Raft, ledger: c.Ledger, cosigner: c.Cosigner,
 	}
 	s.clock = s.newClock()
-	s.stopIfLost()
 	return s
 }
 
-// Jobs returns the background jobs of the service.
+// Jobs returns the background jobs of the service, except [Service.ConsultJob].
 func (s *Service) Jobs() []job.Job {
 	r := &reconciler{ledger: s.ledger, raft: s.raft, peers: s.peers, divergence: &s.divergence, log: s.log}
 	return []job.Job{
-		s.FoundingJob(s.raft.Bootstrap), s.afterNotices(s.ConsultJob()), s.TakeCAJob(), s.levelJob(),
+		s.FoundingJob(s.raft.Bootstrap), s.TakeCAJob(), s.levelJob(),
 		r.job(), s.clock.job(), s.clock.followerJob(), s.divergenceJob(), s.revocationsJob(), s.voteJob(),
-		s.keysJob(), s.credentialsJob(), s.untrustedJob(), s.gossipKeyJob(), s.noticeJob(),
+		s.keysJob(), s.credentialsJob(), s.untrustedJob(), s.gossipKeyJob(),
 	}
 }
 

@@ -199,7 +199,7 @@ func (k *Checker) checkCA() error {
 		return err
 	}
 	network, err := k.c.Ledger.State().Network()
-	if _, taking := os.Stat(cluster.TakingPath(k.c.Node)); err != nil || taking == nil || k.c.Ledger.Replaying() {
+	if _, taking := os.Stat(cluster.TakingPath(k.c.Node)); err != nil || taking == nil {
 		return nil // this replica may not know the CA yet
 	}
 	for _, c := range ca.Chain {

@@ -66,7 +66,7 @@ func (s *Service) audit(reason string, m *registrypb.Member, addresses ...string
 // registerOwn tells the members this centre's addresses if the registry has others, and registers them once they are confirmed.
 func (s *Service) registerOwn(ctx context.Context) error {
 	own, err := s.c.Members.Member(s.c.ServerID)
-	if err != nil || !registry.Active(own) {
+	if err != nil || !registry.Active(own) || s.c.MayAnnounce(ctx) != nil {
 		return nil
 	}
 	cfg := s.c.Node

@@ -2,6 +2,7 @@
 package reach
 
 import (
+	"context"
 	"crypto/rand"
 	"log/slog"
 	"slices"
@@ -48,6 +49,7 @@ type Config struct {
 	Ledger         *ledger.Ledger
 	HasQuorum      func() bool
 	IsRecoveryCode func(tokenSHA256 []byte) bool // of a loss that was declared here; may be nil
+	MayAnnounce    func(context.Context) error   // this server's address; needed by the jobs
 	Audit          func(logbook.Entry) error
 }
 

@@ -87,9 +87,6 @@ func (s *Service) Jobs() []job.Job {
 
 // RegisterAll calls [Service.Register] for each repository with damage or a loss. During a recovery it does nothing.
 func (s *Service) RegisterAll(ctx context.Context) error {
-	if err := s.c.Ledger.AwaitReplay(ctx); err != nil {
-		return err
-	}
 	if recovering, err := s.c.Repositories.Recovering(); err != nil || recovering {
 		return err
 	}

@@ -51,8 +51,6 @@ type Ledger struct {
 
 	// Now is this centre's clock, which dates commands while it leads.
 	Now func() time.Time
-
-	startedAt uint64 // end of the log at the start, if the state was behind it
 }
 
 // pending is a proposal that waits for its place in a Raft entry.
@@ -72,11 +70,7 @@ func New(raft *consensus.Raft, fsm *registry.FSM, peers *rpc.Peers, self string,
 	if fit == nil {
 		fit = func(context.Context) error { return nil }
 	}
-	l := &Ledger{raft: raft, fsm: fsm, peers: peers, self: self, fit: fit, log: log, queue: make(chan *pending, 1024), Now: time.Now}
-	if raft != nil && raft.Behind() {
-		l.startedAt = raft.Condition().LastIndex
-	}
-	return l
+	return &Ledger{raft: raft, fsm: fsm, peers: peers, self: self, fit: fit, log: log, queue: make(chan *pending, 1024), Now: time.Now}
 }
 
 // State returns the replica of the registry.

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -29,6 +30,8 @@ import (
 // Outbox keeps what happened to this centre's registered records until the registry has it. Most restores happen when
 // something is broken, so an event is a durable file first; it is removed once it is registered.
 type Outbox struct {
+	waits atomic.Bool // the job's last run has failed
+
 	// AuditLog takes the single passes. It is set before the first; without it they become events.
 	AuditLog func(logbook.Entry) error
 
@@ -169,12 +172,20 @@ func commandIn(name string, b []byte) (*registrypb.Command, error) {
 
 // Job registers the events that are kept.
 func (j *Outbox) Job() job.Job {
+	some := func(ctx context.Context) (int, error) {
+		n, err := j.Some(ctx)
+		j.waits.Store(err != nil)
+		return n, err
+	}
 	return job.Job{
 		Name: "events", Changed: func() <-chan struct{} { return j.wake }, Retry: job.Backoff{First: 5 * time.Second},
-		Failure: job.Warn("events of records wait for the registry"), Run: job.Batches(j.Some),
+		Failure: job.Warn("events of records wait for the registry"), Run: job.Batches(some),
 		Every: time.Minute, // for passes, and events that wait for an upgrade
 	}
 }
+
+// Waits reports whether events wait for the job's next attempt.
+func (j *Outbox) Waits() bool { return j.waits.Load() }
 
 // outboxFile is a file with the command that registers it.
 type outboxFile struct {

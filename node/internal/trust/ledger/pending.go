@@ -32,7 +32,7 @@ import (
 // node has ever applied. With err it cannot be relied on at all.
 func (l *Ledger) TryAwait(ctx context.Context, level nodepb.ReadLevel) (stale, err error) {
 	stale = l.Await(ctx, level)
-	if stale != nil && (ctx.Err() != nil || rpc.Refused(stale) || l.Replaying()) {
+	if stale != nil && (ctx.Err() != nil || rpc.Refused(stale)) {
 		return nil, stale
 	}
 	return stale, nil

@@ -1,0 +1,62 @@
+package node
+
+import (
+	"context"
+	"errors"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/network/witnessing"
+)
+
+// Raft starts before the services are built, and everything else after that. The gate is therefore set in between.
+
+// byGate returns one of the gate's checks, for a part that is built before it.
+func (n *Node) byGate(check func(*witnessing.Service, context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		if gate := n.gate.Load(); gate != nil {
+			return check(gate, ctx)
+		}
+		return nil
+	}
+}
+
+func (n *Node) ready(ctx context.Context) error { return n.byGate((*witnessing.Service).Ready)(ctx) }
+
+func (n *Node) mayCall(ctx context.Context, method string) error {
+	if gate := n.gate.Load(); gate != nil {
+		return gate.MayCall(ctx, method)
+	}
+	return nil
+}
+
+// restrictIndirect is for a method that passes no interceptor here: one that is approved, or that an officer calls at another centre.
+func (n *Node) restrictIndirect(method string, roles []identity.Role) error {
+	if err := n.mayCall(context.Background(), method); err != nil { // it has timeouts of its own
+		return err
+	}
+	return n.restrict(method, roles)
+}
+
+func (n *Node) mayPropose(ctx context.Context) error {
+	if err := n.byGate((*witnessing.Service).MayPropose)(ctx); err != nil {
+		return err
+	}
+	return n.services.Cluster.Fit(ctx)
+}
+
+func (n *Node) mayReplicate(ctx context.Context, serverID string) error {
+	if gate := n.gate.Load(); gate != nil {
+		return gate.MayReplicate(ctx, serverID)
+	}
+	return errors.New("this node is starting")
+}
+
+func (n *Node) isStopped() bool {
+	gate := n.gate.Load()
+	return gate != nil && gate.Stopped() != nil
+}
+
+func (n *Node) isClosed() bool {
+	gate := n.gate.Load()
+	return gate != nil && gate.Closed() != nil
+}

@@ -1,0 +1,283 @@
+package witnessing
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/network/cluster"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/node/vouch"
+	"dengbei/registry"
+)
+
+const (
+	// answerWait is how long a round waits for a witness, and askTimeout how long the question stays open.
+	answerWait = 3 * time.Second
+	askTimeout = 10 * time.Second
+)
+
+// witness is what this server knows of a member that it asks.
+type witness struct {
+	asking    chan struct{} // closed when the open question ends; nil if there is none
+	slow      bool          // no round waits for it until it has answered in time
+	exchanges bool          // its last answer was to an exchange
+	keeps     uint64        // index of the newest position that it has shown
+	complaint error         // what it says against this server without proof
+}
+
+// note calls f on a witness, under the lock.
+func (s *Service) note(id string, f func(*witness)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if s.witnesses[id] == nil {
+		s.witnesses[id] = &witness{}
+	}
+	f(s.witnesses[id])
+}
+
+func (s *Service) memberIDs() (all, voters []string) {
+	for _, m := range s.c.Members.Active() {
+		all = append(all, registry.MemberID(m))
+		if m.GetVoter() {
+			voters = append(voters, registry.MemberID(m))
+		}
+	}
+	return all, voters
+}
+
+// nearWitnesses are the other voters and the holders of this server's audit log: a few, however large the network is.
+func (s *Service) nearWitnesses() []string {
+	all, voters := s.memberIDs()
+	near := slices.Concat(voters, vouch.Holders(s.c.ServerID, all))
+	return slices.DeleteFunc(all, func(id string) bool { return id == s.c.ServerID || !slices.Contains(near, id) })
+}
+
+// allWitnesses includes this server's own ID, for whoever answers at its registered address.
+func (s *Service) allWitnesses() []string {
+	if all, voters := s.memberIDs(); slices.Contains(voters, s.c.ServerID) || !s.c.Cluster.HasQuorum() {
+		return all
+	}
+	return append(s.nearWitnesses(), s.c.ServerID)
+}
+
+// consult asks witnesses, all at once, and waits for those that usually answer. It fails only if ctx ends.
+func (s *Service) consult(ctx context.Context, ids []string) error {
+	began := time.Now()
+	awaited := map[string]chan struct{}{}
+	for _, id := range ids {
+		s.note(id, func(w *witness) {
+			s.beginAsking(id, w)
+			if !w.slow && w.asking != nil {
+				awaited[id] = w.asking
+			}
+		})
+	}
+
+	wait, cancel := context.WithTimeout(s.running, answerWait)
+	defer cancel()
+	for id, done := range awaited {
+		select {
+		case <-done:
+		case <-wait.Done():
+			s.note(id, func(w *witness) { w.slow = w.slow || w.asking == done })
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+
+	s.judge(s.openDoubts(), s.isOwnMajority())
+
+	s.mu.Lock()
+	s.askedAt = began
+	s.mu.Unlock()
+
+	s.wakeWaiters()
+	return nil
+}
+
+// isOwnMajority reports whether this server has nobody to catch up with. A founder that gets its log from another leader passes through
+// the time when it was the only voter.
+func (s *Service) isOwnMajority() bool {
+	if !s.c.Raft.IsOnlyVoter() || s.c.Raft.Replaying() {
+		return false
+	}
+	leader := s.c.Raft.Leader()
+	return leader == "" || leader == s.c.ServerID
+}
+
+// beginAsking opens a question, unless one is open. s.mu is held.
+func (s *Service) beginAsking(id string, w *witness) {
+	if w.asking != nil || s.running.Err() != nil {
+		return
+	}
+
+	w.asking = make(chan struct{})
+	s.asking.Go(func() {
+		ctx, cancel := context.WithTimeout(s.running, askTimeout)
+		defer cancel()
+
+		began := time.Now()
+		if err := s.ask(ctx, id); err != nil { // silence has alarms of its own
+			s.c.Log.Debug("a witness gives no answer", "centre", id, "err", err)
+		}
+
+		s.note(id, func(w *witness) {
+			close(w.asking)
+			w.asking, w.slow = nil, time.Since(began) >= answerWait
+		})
+	})
+}
+
+// ask takes in what a member has about this server. After an error, no entries should go to that member.
+func (s *Service) ask(ctx context.Context, id string, options ...grpc.CallOption) error {
+	if id == s.c.ServerID {
+		return s.lookForDuplicate(ctx)
+	}
+
+	evidence, err := s.exchange(ctx, id, options...)
+	s.note(id, func(w *witness) { w.exchanges = err == nil })
+	denied := errors.Is(err, rpc.ErrDenied)
+
+	// A new connection without a credential gets through where the old connection is dead, or the credential was replaced.
+	if err != nil && status.Code(err) != codes.Unimplemented {
+		err = s.withoutCredential(id, func(c *rpc.Client) (err error) {
+			evidence, err = c.Witnessing.Evidence(ctx, &nodepb.ServerEvidenceRequest{ServerId: s.c.ServerID})
+			return err
+		})
+	}
+	if status.Code(err) == codes.Unimplemented {
+		return s.askOlderRelease(ctx, id)
+	}
+
+	s.heed(id, evidence)
+	switch {
+	case denied:
+		s.complain(id, message.New("witness.refuses", "centre", id))
+	case evidence.GetRefusedAsLeader():
+		s.complain(id, message.New("witness.contradicts", "centre", id))
+	case err == nil:
+		s.complain(id, nil)
+	}
+	return err
+}
+
+func (s *Service) exchange(ctx context.Context, id string, options ...grpc.CallOption) (*nodepb.ServerEvidence, error) {
+	client, err := s.client(id)
+	if err != nil {
+		return nil, err
+	}
+	theirs, err := s.evidenceAbout(id)
+	if err != nil {
+		return nil, err
+	}
+
+	n, done := s.drawNonce()
+	defer done()
+	reply, err := client.Exchange(ctx, &nodepb.ExchangeEvidenceRequest{Evidence: theirs, Nonce: n[:], PutBack: s.PutBack() != nil}, options...)
+	s.heedDuplicate(n, reply.GetDuplicate())
+	return reply.GetEvidence(), err
+}
+
+func (s *Service) client(id string) (nodepb.WitnessingClient, error) {
+	conn, err := s.c.Peers.Conn(id)
+	return nodepb.NewWitnessingClient(conn), err
+}
+
+// withoutCredential accepts any centre at a member's address, since what it says counts only with proof.
+func (s *Service) withoutCredential(id string, f func(*rpc.Client) error) error {
+	address, err := s.c.Members.Resolve(id)
+	if err != nil {
+		return err
+	}
+	client, err := rpc.DialEnrolment(address, s.c.Node.ProxyURL(), identity.ClientTLS(nil, s.c.Trust, identity.ExpectCentre, identity.ProtoGRPC))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+
+	return f(client)
+}
+
+// askOlderRelease asks a member on 0.5 or earlier. It has notices of recoveries only, and no other proof.
+func (s *Service) askOlderRelease(ctx context.Context, id string) error {
+	_ = s.withoutCredential(id, func(c *rpc.Client) error { // before 0.5 there were none
+		reply, err := c.Survivors.Notice(ctx, &nodepb.LossNoticeRequest{ServerId: s.c.ServerID})
+		s.heed(id, &nodepb.ServerEvidence{Loss: reply})
+		return err
+	})
+
+	at := cluster.PositionsOf(ctx, s.c.Peers, []string{id})[id]
+	if errors.Is(at.Err, rpc.ErrDenied) {
+		s.heedOlderRefusal(id)
+		return nil
+	}
+	if at.Err != nil {
+		return at.Err
+	}
+
+	contradicts := func() bool { return errors.Is(cluster.Agrees(s.c.Ledger.State(), at.PositionReply), rpc.ErrDiverged) }
+	var complaint error
+	if s.c.Raft.IsLeader() && contradicts() && s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE) == nil && contradicts() {
+		complaint = message.New("witness.contradicts", "centre", id) // it would let its log be overwritten
+	}
+	s.complain(id, complaint)
+	return complaint
+}
+
+// heedOlderRefusal believes a voter that cannot give proof: two dead voters of three that return may meet no other member.
+// One that has left a position here only pretends to be of an earlier release.
+func (s *Service) heedOlderRefusal(id string) {
+	refusal := message.New("witness.refuses", "centre", id)
+	if _, voters := s.memberIDs(); slices.Contains(voters, id) && len(s.kept.of(id).Positions) == 0 {
+		s.leave(refusal)
+		return
+	}
+	s.complain(id, refusal)
+}
+
+func (s *Service) complain(id string, complaint error) {
+	s.note(id, func(w *witness) { w.complaint = complaint })
+}
+
+// complaints returns what active members say against this server without proof.
+func (s *Service) complaints() (all []error) {
+	members, _ := s.memberIDs()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, id := range slices.Sorted(maps.Keys(s.witnesses)) {
+		if c := s.witnesses[id].complaint; c != nil && slices.Contains(members, id) {
+			all = append(all, c)
+		}
+	}
+	return all
+}
+
+// Alarms returns the disagreements with other members. A stop has an alarm of its own.
+func (s *Service) Alarms() []error {
+	if s.Stopped() != nil {
+		return nil
+	}
+
+	all := s.complaints()
+	members, _ := s.memberIDs()
+	for _, id := range members {
+		if s.kept.of(id).PutBack {
+			all = append(all, message.New("witness.put_back", "centre", id))
+		} else if id == s.c.Raft.RefusedLeader() {
+			all = append(all, message.New("witness.leader_refused", "centre", id))
+		}
+	}
+	return all
+}

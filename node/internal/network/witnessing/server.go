@@ -1,0 +1,74 @@
+package witnessing
+
+import (
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"fmt"
+
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+)
+
+// Server answers the calls of the Witnessing service.
+type Server struct {
+	nodepb.UnimplementedWitnessingServer
+	*Service
+}
+
+// Exchange implements [nodepb.WitnessingServer]. The caller's evidence matters where this server no longer knows the caller or its address.
+func (s Server) Exchange(ctx context.Context, req *nodepb.ExchangeEvidenceRequest) (*nodepb.ExchangeEvidenceReply, error) {
+	caller := rpc.CallerOf(ctx).Subject.ServerID()
+	s.heed(caller, req.GetEvidence())
+
+	duplicate, _ := s.challenge(ctx, caller, req.GetNonce(), challengeWait) // silence proves nothing
+	if len(duplicate.GetSignature()) == 0 && s.kept.of(caller).PutBack != req.GetPutBack() {
+		if err := s.kept.change(caller, func(k *kept) { k.PutBack = req.GetPutBack() }); err != nil {
+			s.c.Log.Warn("a member's stop is forgotten at the next start", "centre", caller, "err", err)
+		}
+	}
+
+	evidence, err := s.evidenceAbout(caller)
+	return &nodepb.ExchangeEvidenceReply{Evidence: evidence, Duplicate: duplicate}, err
+}
+
+// Evidence implements [nodepb.WitnessingServer]. Nothing in the reply is about a record.
+func (s Server) Evidence(_ context.Context, req *nodepb.ServerEvidenceRequest) (*nodepb.ServerEvidence, error) {
+	evidence, err := s.evidenceAbout(req.GetServerId())
+	if err != nil {
+		return nil, err
+	}
+
+	if state, size := s.c.Ledger.State(), req.GetRootAt(); size > 0 && size <= state.Size() {
+		root, err := state.Root(size)
+		if err != nil {
+			return nil, err
+		}
+		evidence.Root = root[:]
+	}
+	return evidence, nil
+}
+
+func (s *Service) evidenceAbout(serverID string) (*nodepb.ServerEvidence, error) {
+	published, err := s.c.Ledger.State().LatestCheckpoint()
+	if err != nil && !errors.Is(err, registry.ErrNotFound) {
+		return nil, err
+	}
+
+	loss, err := s.NoticeOf(serverID)
+	return &nodepb.ServerEvidence{
+		Positions: s.kept.of(serverID).Positions, Checkpoint: published.GetNote(), Loss: loss,
+		RefusedAsLeader: serverID != "" && serverID == s.c.Raft.RefusedLeader(),
+	}, err
+}
+
+// Keep implements [nodepb.WitnessingServer]. Only its signer ever verifies a position.
+func (s Server) Keep(ctx context.Context, p *nodepb.SignedPosition) (*nodepb.KeepPositionReply, error) {
+	if len(p.GetKey()) != ed25519.PublicKeySize || len(p.GetSignature()) != ed25519.SignatureSize {
+		return nil, fmt.Errorf("position without a key or a signature: %w", rpc.ErrInvalid)
+	}
+
+	p.ProtoReflect().SetUnknown(nil) // they could be of any size
+	return &nodepb.KeepPositionReply{}, s.kept.change(rpc.CallerOf(ctx).Subject.ServerID(), func(k *kept) { k.add(p) })
+}

@@ -1,0 +1,152 @@
+// Package witnessing decides whether this server's registry can be relied on. It asks the other members for proof that the server was put
+// back, copied or replaced, and keeps such proof for them. docs/design/one-history.md has the reasons.
+package witnessing
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dengbei/node/config"
+	"dengbei/node/consensus"
+	"dengbei/node/identity"
+	"dengbei/node/internal/host/incident"
+	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/network/checkpoint"
+	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
+)
+
+// Config is what a [Service] works with.
+type Config struct {
+	Node      config.Config
+	Log       *slog.Logger
+	Incidents *incident.Reporter
+	ServerID  string
+	Origin    string // of the network's log
+	Keys      *keyring.Keys
+	CA        *cluster.LocalCA
+	Trust     *identity.Trust
+	Members   *cluster.Membership
+	Peers     *rpc.Peers
+	Raft      *consensus.Raft
+	Ledger    *ledger.Ledger
+	Cosigner  *checkpoint.Cosigner
+	Cluster   *cluster.Service
+
+	// Commitment returns the notice of the unfinished recovery to which this centre has committed, or nil.
+	Commitment func() *registrypb.LossNotice
+
+	// CheckAuditHead restricts the node if its replica shows a rollback. It is called before the gate opens.
+	CheckAuditHead func()
+}
+
+// Service is this server as a witness, and before its witnesses. It is safe for concurrent use.
+type Service struct {
+	c    Config
+	kept *store
+
+	running context.Context // bounds the questions that outlast their callers
+	end     context.CancelFunc
+	asking  sync.WaitGroup
+
+	stopped atomic.Pointer[error]
+	putBack atomic.Pointer[PutBack]
+	judging sync.Mutex // held while doubts are judged, and the verdict is written
+
+	lastRound time.Time     // of the job alone
+	offered   atomic.Uint64 // the applied index at that round
+
+	mu        sync.Mutex // guards the rest, held for an instant
+	witnesses map[string]*witness
+	nonces    map[nonce]bool // of this server's open questions
+	doubts    []doubt
+	askedAt   time.Time     // when the last round began; zero until the first has ended
+	changed   chan struct{} // closed and replaced when the gate may have opened
+}
+
+// Open reads what this server keeps, and stops it if an earlier run has found proof. Close the service after use.
+func Open(c Config) (*Service, error) {
+	kept, err := openStore(c.Node, c.Incidents)
+	if err != nil {
+		return nil, err
+	}
+
+	s := &Service{c: c, kept: kept, witnesses: map[string]*witness{}, nonces: map[nonce]bool{}, changed: make(chan struct{})}
+	if err := s.resumeStop(); err != nil {
+		return nil, err
+	}
+
+	s.running, s.end = context.WithCancel(context.Background())
+	return s, nil
+}
+
+// Close ends the open questions.
+func (s *Service) Close() error {
+	s.mu.Lock()
+	s.end()
+	s.mu.Unlock()
+
+	s.asking.Wait()
+	return nil
+}
+
+// Job keeps this server in touch with its witnesses, and opens the gate.
+func (s *Service) Job() job.Job {
+	return job.Job{Name: "witnessing", Every: time.Second, Failure: job.Log(slog.LevelDebug, "the witnesses are asked again"), Run: s.run}
+}
+
+func (s *Service) run(ctx context.Context) (next time.Duration, err error) {
+	if s.Stopped() != nil && s.PutBack() == nil {
+		return 0, nil // no member has anything more to tell
+	}
+
+	if s.isRoundDue() {
+		err = s.runRound(ctx)
+	}
+	if s.catchUp(ctx) != nil && s.Stopped() == nil {
+		next = 200 * time.Millisecond
+	}
+
+	s.wakeWaiters()
+	return next, err
+}
+
+// isRoundDue spaces the rounds by the size of the network, so that a member gets about one question a second.
+func (s *Service) isRoundDue() bool {
+	pause := time.Minute
+	if s.Busy() || !s.c.Cluster.HasQuorum() || len(s.complaints()) > 0 {
+		pause = min(pause, time.Duration(len(s.c.Members.Active()))*time.Second)
+	}
+	return time.Since(s.lastRound) >= pause
+}
+
+// Busy reports whether the witnesses have yet to be offered this server's position.
+func (s *Service) Busy() bool {
+	return s.Stopped() == nil && s.offered.Load() != s.c.Ledger.State().Applied()
+}
+
+func (s *Service) runRound(ctx context.Context) error {
+	s.lastRound = time.Now()
+	defer s.offered.Store(s.c.Ledger.State().Applied())
+
+	if err := s.consult(ctx, s.allWitnesses()); err != nil {
+		return err
+	}
+	if s.PutBack() != nil {
+		return s.completePutBack(ctx)
+	}
+	if s.Closed() != nil {
+		return nil // a new position could replace the proof
+	}
+
+	if err := s.leavePosition(ctx); err != nil {
+		return err
+	}
+	return s.collectNotices(ctx)
+}

@@ -1,0 +1,79 @@
+package witnessing
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"dengbei/node/config"
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/host/incident"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+)
+
+// keptKeys is for how many of a server's keys a position is kept. One that was put back knows only the key of that time.
+const keptKeys = 4
+
+// kept is what this member has about another server. Its parts are replaced, never changed.
+type kept struct {
+	Positions []*nodepb.SignedPosition `json:"positions,omitempty"` // the newest last
+	PutBack   bool                     `json:"put_back,omitempty"`  // by its own word
+	Notice    *nodepb.LossNoticeReply  `json:"notice,omitempty"`
+}
+
+func (k *kept) add(p *nodepb.SignedPosition) {
+	sameKey := func(old *nodepb.SignedPosition) bool { return bytes.Equal(old.GetKey(), p.GetKey()) }
+	if i := slices.IndexFunc(k.Positions, sameKey); i >= 0 {
+		old := k.Positions[i]
+		if cmp.Or(cmp.Compare(p.GetRecoveredAtMillis(), old.GetRecoveredAtMillis()), cmp.Compare(p.GetIndex(), old.GetIndex())) <= 0 {
+			return
+		}
+	}
+
+	all := append(slices.DeleteFunc(slices.Clone(k.Positions), sameKey), p)
+	k.Positions = all[max(0, len(all)-keptKeys):]
+}
+
+// witnessed is the file's content.
+type witnessed struct {
+	Servers map[string]kept `json:"servers"`
+}
+
+// store is safe for concurrent use. Reading never waits for the disk.
+type store struct {
+	file    datadir.WatchedFile[witnessed]
+	writing sync.Mutex
+	now     atomic.Pointer[witnessed]
+}
+
+func openStore(cfg config.Config, incidents *incident.Reporter) (*store, error) {
+	s := &store{file: datadir.WatchedFile[witnessed]{
+		Path: datadir.Positions.Path(cfg), Incidents: incidents, Effect: message.New("store.positions_again"),
+	}}
+
+	content, err := s.file.Load()
+	s.now.Store(&content)
+	return s, err
+}
+
+func (s *store) of(serverID string) kept { return s.now.Load().Servers[serverID] }
+
+// change counts for this run even if it cannot be written.
+func (s *store) change(serverID string, f func(*kept)) error {
+	s.writing.Lock()
+	defer s.writing.Unlock()
+
+	k := s.of(serverID)
+	f(&k)
+
+	next := witnessed{Servers: map[string]kept{}}
+	maps.Copy(next.Servers, s.now.Load().Servers)
+	next.Servers[serverID] = k
+	s.now.Store(&next)
+
+	return s.file.Save(next)
+}
