@@ -42,6 +42,7 @@ const (
 	Failure     Kind = "failure"
 	Undelivered Kind = "undelivered"
 	Forged      Kind = "forged"
+	Certificate Kind = "certificate"
 	Logbook     Kind = "logbook"
 	Strangers   Kind = "strangers"
 	Rollback    Kind = "rollback"
@@ -114,6 +115,7 @@ var kinds = map[Kind]struct {
 	Unreachable: {Warning, Network},
 	Collector:   {Warning, Security},
 	Signer:      {Critical, Node},
+	Certificate: {Critical, Security},
 	Secrecy:     {Critical, Security},
 	Deletion:    {Warning, Security},
 	Purge:       {Critical, Security},

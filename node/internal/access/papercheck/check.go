@@ -18,7 +18,6 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -110,6 +109,8 @@ type paper struct {
 	name string // its number as it is printed
 	rec  *registrypb.Record
 	t    *certificate.Texts
+
+	confirmed *verification.Proof // the uploaded proof, or else the one that is made for a number and its code
 }
 
 // Check answers a question.
@@ -118,9 +119,20 @@ func (k *Checker) Check(ctx context.Context, q Question, t *certificate.Texts) (
 	if p.id, err = q.subject(); err != nil {
 		return nil, err
 	}
-	if p.rec, err = k.find(ctx, p.id.Record); err != nil {
+	if err := k.answersFor(p.id.Record); err != nil {
 		return nil, err
 	}
+
+	// The proof comes first: its number may name another record, of which the answer must tell nothing.
+	if len(q.Proof) > 0 {
+		if p.confirmed, err = k.confirm(ctx, q.Proof); err != nil {
+			return nil, err
+		}
+	}
+	if p.rec, err = k.find(p.id.Record); err != nil {
+		return nil, err
+	}
+
 	describe, label := k.record, t.Field(tlog.FieldNumber)
 	if p.name = p.rec.GetNumber(); p.id.Ordinal != 0 {
 		describe, label, p.name = k.item, t.Text("web.item"), item.ID{Record: p.name, Ordinal: p.id.Ordinal}.String()
@@ -134,26 +146,34 @@ func (k *Checker) Check(ctx context.Context, q Question, t *certificate.Texts) (
 	a := &Answer{Facts: []certificate.Row{
 		{Name: label, Value: p.name}, {Name: t.Text("web.authority"), Value: cmp.Or(authority, t.Text("certificate.authority_of", "area", area))},
 	}}
-	if err := describe(ctx, p, a); errors.Is(err, ErrNoMatch) {
-		return a, cmp.Or(verification.CheckLostCheckpoint(k.c.Ledger.State(), q.Proof), err)
-	} else if err != nil {
+	if err := describe(ctx, p, a); err != nil {
 		return a, err
 	}
 	return a, k.status(p, a)
 }
 
-func (k *Checker) find(ctx context.Context, number string) (*registrypb.Record, error) {
+// answersFor returns nil if this centre can say now what a number names.
+func (k *Checker) answersFor(number string) error {
 	if lost, err := k.c.Repositories.Recovering(); lost || err != nil { // without its keys a genuine paper would look false
-		return nil, errors.Join(rpc.ErrNoLeader, err)
+		return errors.Join(rpc.ErrNoLeader, err)
 	}
 	state := k.c.Ledger.State()
 	if authority, _, _ := strings.Cut(number, "-"); state.CentreOf(authority) != k.c.Node.Centre {
-		return nil, &verification.ElsewhereError{Authority: authority}
+		return &verification.ElsewhereError{Authority: authority}
 	}
-	if err := verification.CheckJump(state, number); err != nil {
-		return nil, err
+	return verification.CheckJump(state, number)
+}
+
+func (k *Checker) confirm(ctx context.Context, raw []byte) (*verification.Proof, error) {
+	proof, err := k.c.Verifications.Confirm(ctx, raw)
+	if errors.Is(err, verification.ErrFalse) {
+		return nil, ErrNoMatch
 	}
-	rec, err := state.RecordByNumber(number)
+	return proof, err
+}
+
+func (k *Checker) find(number string) (*registrypb.Record, error) {
+	rec, err := k.c.Ledger.State().RecordByNumber(number)
 	if errors.Is(err, registry.ErrNotFound) || err == nil && recordinfo.StandingOf(rec).Withheld() {
 		return nil, ErrNoMatch
 	}
@@ -185,17 +205,17 @@ func (k *Checker) status(p paper, a *Answer) error {
 
 // record describes a certificate. One that was uploaded shows only the fields that it discloses.
 func (k *Checker) record(ctx context.Context, p paper, a *Answer) error {
-	raw, policy, err := certificates.CertificateOf(k.c.Ledger.State(), k.c.Keys, p.rec)
-	if err != nil {
-		return err
+	if p.confirmed == nil {
+		raw, _, err := certificates.CertificateOf(k.c.Ledger.State(), k.c.Keys, p.rec)
+		if err != nil {
+			return err
+		}
+		if p.confirmed, err = k.confirm(ctx, raw); err != nil {
+			return err
+		}
 	}
-	if len(p.Proof) > 0 {
-		raw = p.Proof
-	}
-	v, err := certificate.Verify(raw, policy)
-	if err != nil || v.Seq != p.rec.GetSeq() {
-		return ErrNoMatch
-	}
+
+	v := p.confirmed.Record
 	if _, disclosed := v.Value(tlog.FieldManifestSHA256); !disclosed && !p.File.IsZero() {
 		return ErrFileNotAsked
 	}
@@ -255,16 +275,13 @@ func (k *Checker) item(ctx context.Context, p paper, a *Answer) (err error) {
 		if p.Proof, err = k.prove(ctx, p); err != nil {
 			return err
 		}
+		if p.confirmed, err = k.confirm(ctx, p.Proof); err != nil {
+			return err
+		}
 		_, unit = k.c.Info.NamesOf(p.rec)
 	}
-	_, policy, err := checkpoint.CoveredBy(k.c.Ledger.State(), certificate.ItemPosition(p.Proof))
-	if err != nil {
-		return ErrNoMatch
-	}
-	v, err := certificate.VerifyItem(p.Proof, policy)
-	if err != nil || v.Record.Seq != p.rec.GetSeq() {
-		return ErrNoMatch
-	}
+
+	v := p.confirmed.Item
 	a.Facts = append(a.Facts, p.t.ProvedRows(v, unit)...)
 	if err := k.noteLaterCorrection(p, v, a); err != nil {
 		return err

@@ -170,6 +170,8 @@ func (h *Handler) refuseHolder(w http.ResponseWriter, r *http.Request, err error
 		status, text = http.StatusNotFound, func(t *certificate.Texts) string { return t.Text("web.in_jump") }
 	case errors.Is(err, verification.ErrLostCheckpoint):
 		status, text = http.StatusNotFound, func(t *certificate.Texts) string { return t.Text("web.lost_checkpoint") }
+	case errors.Is(err, verification.ErrContradicts):
+		status, text = http.StatusConflict, func(t *certificate.Texts) string { return t.Text("web.contradicts") }
 	case errors.Is(err, ErrNoMatch), errors.Is(err, rpc.ErrNotFound):
 		status, text = http.StatusNotFound, func(t *certificate.Texts) string { return t.Text("web.no_match") }
 	case errors.Is(err, certificate.ErrNewer):

@@ -9,7 +9,6 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/certificate"
 )
 
 // Errors for a paper that may be from the entries which a recovery lacked. The registry can neither confirm it nor call it false.
@@ -33,17 +32,14 @@ func CheckJump(state *registry.State, number string) error {
 	return err
 }
 
-// CheckLostCheckpoint returns [ErrLostCheckpoint] for a proof whose checkpoint the log has signed, and the recovered registry lacks.
-func CheckLostCheckpoint(state *registry.State, proof []byte) error {
+// checkLostCheckpoint returns [ErrLostCheckpoint] for a proof whose checkpoint the log has signed, and the recovered registry lacks.
+func checkLostCheckpoint(state *registry.State, proof []byte) error {
 	jumps, err := ledger.Jumps(state)
 	if err != nil || len(jumps) == 0 {
 		return err
 	}
 
-	if certificate.IsItemProof(proof) { // its format, its item and any correction stand before the log's proof
-		proof = proof[bytes.Index(proof, []byte("\nc2sp.org/"))+1:]
-	}
-	signed, err := cluster.SignedCheckpoint(state, proof)
+	signed, err := cluster.SignedCheckpoint(state, logProofOf(proof))
 	if err != nil || signed.Size == 0 {
 		return nil // the proof is false
 	}

@@ -20,7 +20,6 @@ import (
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/incident"
-	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -648,16 +647,16 @@ func (f *Findings) certificate(ctx context.Context, i Inquiry) error {
 	if err := CheckJump(f.service.c.Ledger.State(), number); err != nil {
 		return err
 	}
+
+	_, err = f.service.Confirm(ctx, raw)
+	if err != nil && !errors.Is(err, ErrFalse) {
+		return err
+	}
+	genuine := err == nil
+
 	rec, err := f.service.c.Ledger.State().RecordByNumber(number)
-	genuine := false
-	if err == nil {
-		genuine, err = f.service.genuine(raw, rec)
-	}
-	if err == nil && !genuine {
-		err = CheckLostCheckpoint(f.service.c.Ledger.State(), raw)
-	}
 	switch {
-	case errors.Is(err, registry.ErrNotFound), errors.Is(err, registry.ErrNumber):
+	case !genuine && (errors.Is(err, registry.ErrNotFound) || errors.Is(err, registry.ErrNumber)):
 	case err != nil:
 		return err
 	case genuine && (i.Holder || i.registrant != "") && recordinfo.StandingOf(rec).Withheld():
@@ -685,27 +684,6 @@ func (e *ElsewhereError) Error() string {
 }
 
 func (e *ElsewhereError) Unwrap() error { return rpc.ErrElsewhere }
-
-// genuine reports whether a certificate proves a record, under the voters of its time or those of now.
-func (s *Service) genuine(raw []byte, rec *registrypb.Record) (bool, error) {
-	_, then, err := checkpoint.CoveredBy(s.c.Ledger.State(), rec.GetSeq())
-	if errors.Is(err, rpc.ErrNotPublished) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	now, err := s.c.Ledger.State().Policy()
-	if err != nil {
-		return false, err
-	}
-	for _, policy := range []*tlog.Policy{then, now} {
-		if held, err := certificate.Verify(raw, policy); err == nil && held.Seq == rec.GetSeq() {
-			return true, nil
-		}
-	}
-	return false, nil
-}
 
 // readAgain reads every stored byte of a record and holds it to what was registered. It returns nil if all of it is there; damaged files
 // of the repository are healed on the way, from other copies.
