@@ -400,7 +400,7 @@ type SafetyReply struct {
 	Outlook          *RepositorySafety      `protobuf:"bytes,8,opt,name=outlook,proto3" json:"outlook,omitempty"`                                                // while all repositories are empty: how the agreements would protect the standard class
 	Sets             []*CopyStanding        `protobuf:"bytes,9,rep,name=sets,proto3" json:"sets,omitempty"`                                                      // of carriers
 	Holdings         *HoldingsTotal         `protobuf:"bytes,10,opt,name=holdings,proto3" json:"holdings,omitempty"`
-	Escrow           string                 `protobuf:"bytes,11,opt,name=escrow,proto3" json:"escrow,omitempty"`                                             // none, outdated (keys were made since), departed (a holder has left), uncollected or held
+	Escrow           string                 `protobuf:"bytes,11,opt,name=escrow,proto3" json:"escrow,omitempty"`                                             // none, outdated (keys were made since), departed (a holder has left), uncollected, uncopied (keep the old shares) or held
 	DrilledAtMillis  int64                  `protobuf:"varint,12,opt,name=drilled_at_millis,json=drilledAtMillis,proto3" json:"drilled_at_millis,omitempty"` // of the last drill of copies; 0 = there was none
 	DrillResult      string                 `protobuf:"bytes,13,opt,name=drill_result,json=drillResult,proto3" json:"drill_result,omitempty"`                // back, failed or not_run; empty if its report cannot be opened
 	Drives           *SeedingsReply         `protobuf:"bytes,14,opt,name=drives,proto3" json:"drives,omitempty"`                                             // copies that travel by drive, or should

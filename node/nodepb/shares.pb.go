@@ -629,6 +629,7 @@ type SplitStatus struct {
 	Missing       uint32                 `protobuf:"varint,6,opt,name=missing,proto3" json:"missing,omitempty"`                            // shares that still have to be presented
 	EarlierHeld   bool                   `protobuf:"varint,7,opt,name=earlier_held,json=earlierHeld,proto3" json:"earlier_held,omitempty"` // enough holders have the shares of an earlier split of the same keys
 	Trials        []*ShareTrial          `protobuf:"bytes,8,rep,name=trials,proto3" json:"trials,omitempty"`                               // the last of each share
+	KeepEarlier   bool                   `protobuf:"varint,9,opt,name=keep_earlier,json=keepEarlier,proto3" json:"keep_earlier,omitempty"` // it follows an earlier split, and no other centre or offline set is known to have what it opens
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -717,6 +718,13 @@ func (x *SplitStatus) GetTrials() []*ShareTrial {
 		return x.Trials
 	}
 	return nil
+}
+
+func (x *SplitStatus) GetKeepEarlier() bool {
+	if x != nil {
+		return x.KeepEarlier
+	}
+	return false
 }
 
 type ShareTrial struct {
@@ -1028,7 +1036,7 @@ const file_node_nodepb_shares_proto_rawDesc = "" +
 	"\fca_replacing\x18\x04 \x01(\bR\vcaReplacing\x12I\n" +
 	"\x11superior_officers\x18\x05 \x03(\v2\x1c.dengbei.node.v1.ShareHolderR\x10superiorOfficers\x12#\n" +
 	"\rkeys_retiring\x18\x06 \x01(\bR\fkeysRetiring\x123\n" +
-	"\x16keys_retired_at_millis\x18\a \x01(\x03R\x13keysRetiredAtMillis\"\xd2\x02\n" +
+	"\x16keys_retired_at_millis\x18\a \x01(\x03R\x13keysRetiredAtMillis\"\xf5\x02\n" +
 	"\vSplitStatus\x12\x1c\n" +
 	"\tthreshold\x18\x01 \x01(\rR\tthreshold\x12\x16\n" +
 	"\x06shares\x18\x02 \x01(\rR\x06shares\x12$\n" +
@@ -1037,7 +1045,8 @@ const file_node_nodepb_shares_proto_rawDesc = "" +
 	"\tpresented\x18\x05 \x03(\v2\x1f.dengbei.node.v1.PresentedShareR\tpresented\x12\x18\n" +
 	"\amissing\x18\x06 \x01(\rR\amissing\x12!\n" +
 	"\fearlier_held\x18\a \x01(\bR\vearlierHeld\x123\n" +
-	"\x06trials\x18\b \x03(\v2\x1b.dengbei.node.v1.ShareTrialR\x06trials\"O\n" +
+	"\x06trials\x18\b \x03(\v2\x1b.dengbei.node.v1.ShareTrialR\x06trials\x12!\n" +
+	"\fkeep_earlier\x18\t \x01(\bR\vkeepEarlier\"O\n" +
 	"\n" +
 	"ShareTrial\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x0e\n" +
