@@ -169,6 +169,7 @@ func (c *usedCentre) recoverOnNewMachine() {
 	c.stop() // settings take effect at a start
 	c.start()
 	c.catchUp()
+	await(c.t, "a copy of the new bundle", func() bool { return c.node().services.Recovery.EscrowState(ctx) != "uncopied" })
 
 	// The county would repeat its report to the new machine within 15 seconds. At a start it does so at once.
 	c.county.stop()

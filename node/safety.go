@@ -24,7 +24,7 @@ func (s operationService) Safety(ctx context.Context, _ *nodepb.SafetyRequest) (
 	if reply.Holdings, err = n.holdingsTotal(ctx); err != nil {
 		return nil, err
 	}
-	reply.Escrow = n.services.Recovery.EscrowState()
+	reply.Escrow = n.services.Recovery.EscrowState(ctx)
 	reply.Recoverability = n.services.Readiness.Assess(ctx)
 	reply.DrilledAtMillis, reply.DrillResult, err = recovery.LastDrill(n.ledger.State(), n.keys, n.cfg.Centre)
 	return reply, err

@@ -28,11 +28,11 @@ func TestShareOfTheCAOutdatesNoOther(t *testing.T) {
 	n.replies["Shares/Show"] = &nodepb.SharesReply{Centre: split, Ca: split}
 	n.replies["ShareFiles/List"] = &nodepb.ListShareFilesReply{Files: []*nodepb.ShareFile{file}}
 
-	n.wantPage(t, "share", []string{"两个都要保留"}, []string{"从此过时"})
+	n.wantPage(t, "share", []string{"两个都要保留"}, []string{"请一并保留"})
 	file.Centre = true
-	n.wantPage(t, "share", []string{"从此过时"}, []string{"两个都要保留"})
+	n.wantPage(t, "share", []string{"请一并保留"}, []string{"两个都要保留"})
 	file.Ca = false
-	n.wantPage(t, "share", []string{"继续保留"}, []string{"从此过时"})
+	n.wantPage(t, "share", []string{"继续保留"}, []string{"请一并保留"})
 }
 
 func TestSplitAfterAColleagueHasLeft(t *testing.T) {

@@ -20,6 +20,8 @@ type sharePage struct {
 	Presented  *routine.Section
 	Refusal    string // key of the text that says why a presented share was not taken
 	Why        problem
+
+	KeepEarlier bool // also said to a former holder, who has only an old share
 }
 
 // CADownloads leaves out those of a file that has both shares.
@@ -78,6 +80,7 @@ func (c *console) showShare(v *visit, code int, p sharePage) error {
 	p.ChecklistReply = need(g, c.Setup.Checklist, nil)
 	all, own := need(g, c.Shares.Show, nil), func(h *nodepb.ShareHolder) bool { return h.GetAccount() == c.me.GetAccount() }
 	p.Split, p.Own, p.OwnCA = all.GetCentre(), find(all.GetCentre().GetHolders(), own), find(all.GetCa().GetHolders(), own)
+	p.KeepEarlier = all.GetCentre().GetKeepEarlier() || all.GetCa().GetKeepEarlier()
 	p.Outside = find(p.Split.GetHolders(), func(h *nodepb.ShareHolder) bool { return strings.Contains(h.GetAccount(), "@") }) != nil
 	// A page that follows the node reloads itself when the share is ready; only that visit shows the passphrase.
 	if v.live == nil && slices.Contains([]string{"ready", "collected", "lost"}, p.GetShare()) && (p.Own.GetAvailable() || p.OwnCA.GetAvailable()) {

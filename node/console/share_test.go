@@ -85,3 +85,25 @@ func TestSplitFormWantsASpareHolder(t *testing.T) {
 		}
 	}
 }
+
+func TestPagesSayToKeepTheOldShares(t *testing.T) {
+	keep, earlier := []string{"新旧份额都要保留"}, []string{"请保留到新份额领齐"}
+	centre, ca := &nodepb.SplitStatus{EarlierHeld: true}, &nodepb.SplitStatus{}
+	n := newFakeNode(identity.Custodian)
+	n.replies["Setup/Checklist"] = &nodepb.ChecklistReply{Share: "collected"}
+	n.replies["Recovery/Plan"] = &nodepb.RecoveryPlanReply{Plan: []byte("{}")}
+	n.replies["Shares/Show"] = &nodepb.SharesReply{Centre: centre, Ca: ca, CaHere: true}
+
+	for _, page := range []string{"share", "escrow"} {
+		n.wantPage(t, page, nil, keep)
+		for _, split := range []*nodepb.SplitStatus{centre, ca} {
+			split.KeepEarlier = true
+			n.wantPage(t, page, keep, earlier)
+			split.KeepEarlier = false
+		}
+	}
+
+	n = nodeWithANearCopy(identity.Operator)
+	n.replies["Operation/Safety"] = &nodepb.SafetyReply{Escrow: "uncopied"}
+	n.wantPage(t, "copies", []string{`badge look">已重新分存，旧份额仍须保留`}, nil)
+}

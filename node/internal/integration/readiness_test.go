@@ -85,12 +85,14 @@ func TestRecoverableFromAPartner(t *testing.T) {
 	online = []string{"330100-2"}
 
 	c.split("jia", "yi", recovery.Envelope)
+	c.wantRecoverable("at_risk uncollected keep_earlier", 1)
+	c.partnerAnswers(c.position())
 	c.wantRecoverable("at_risk uncollected", 0)
 	c.collect("jia")
 	c.collect("yi")
 	fixture.Must(t, c.Accounts.CloseAccount("yi"))
 	c.wantRecoverable("at_risk departed", 0)
-	if got := c.Recovery.EscrowState(); got != "departed" {
+	if got := c.Recovery.EscrowState(t.Context()); got != "departed" {
 		t.Errorf("after a holder has left the escrow is %q", got)
 	}
 
@@ -129,7 +131,7 @@ func TestRecoverableFromASet(t *testing.T) {
 
 	fixture.Must(t, os.Remove(filepath.Join(v.dir, first[0], "data", "media", first[0])))
 	v.await(v.Check(v.ctx, &nodepb.CheckMediumRequest{Folder: filepath.Join(v.dir, first[0])}))
-	c.wantRecoverable("blocked no_set", 1)
+	c.wantRecoverable("blocked no_set keep_earlier", 1)
 }
 
 func TestAnOlderMemberWithoutACopyIsNoPartner(t *testing.T) {

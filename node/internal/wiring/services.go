@@ -344,6 +344,8 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Pipeline: s.Pipeline, Cluster: s.Cluster, Integrity: s.Integrity, Offsite: s.Offsite, Units: s.Units, Storage: l.Storage,
 		Preservation: s.Preservation, Reinstate: s.Reinstate.Restore, Audit: p.Oversight.Note, Superior: s.Superior.Officers,
 		Recoverable: func(ctx context.Context) map[string][]string { return s.Readiness.Sentences(ctx) },
+		OnSetUntil:  func(ctx context.Context) int64 { return s.Offline.EscrowedUntil(ctx) },
+		Peers:       p.Peers,
 	})
 	if err := s.Recovery.LoadShares(); err != nil {
 		return err

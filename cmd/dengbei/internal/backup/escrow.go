@@ -46,7 +46,8 @@ Keep them outside this centre's machine and in different hands: with the machine
 A registrar or custodian approves who gets them; the secret itself never leaves the node.
 
 The shares also cover repositories that are made later. Split again after a recovery, which makes a new sealing key. The shares of
-earlier splits stay good for what they opened, so they are to be kept until the new ones are in the officers' hands.
+earlier splits stay good for what they opened. Keep them until the new ones are in the officers' hands, and another centre or an offline
+set has the new bundle. Until then "backup safety" says to keep both.
 
 With --ca, at the centre that has the network's CA, the shares are for the CA's key alone, and the security administrator approves. Another
 voter recovers the CA from them with "network take-ca --share". Split again after "key rotate-ca".
@@ -64,6 +65,7 @@ A small archive splits only in the console, among named people.`,
 				if err != nil {
 					return err
 				}
+				keep := keepEarlier(cmd.Context(), c, s.ca)
 				v := struct {
 					Threshold uint32   `json:"threshold"`
 					Shares    []string `json:"shares"`
@@ -71,6 +73,9 @@ A small archive splits only in the console, among named people.`,
 				return a.Print(v, func(w io.Writer) {
 					for _, f := range files {
 						fmt.Fprintln(w, f)
+					}
+					if keep {
+						fmt.Fprintln(w, "keep the old shares too, until another centre or an offline set has what the new ones open: see `dengbei backup safety`")
 					}
 					if s.ca {
 						fmt.Fprintf(w, "any %d of these %d shares recover the network's CA\n", s.threshold, s.shares)
@@ -89,6 +94,16 @@ A small archive splits only in the console, among named people.`,
 	f.BoolVar(&s.ca, "ca", false, "split the key of the network's CA instead")
 	f.StringVar(&s.out, "out", "", "`DIR` to write the shares to (required)")
 	return cmd
+}
+
+// keepEarlier reports whether the old shares are still needed. If the node does not answer, they are.
+func keepEarlier(ctx context.Context, c *rpc.Client, ca bool) bool {
+	all, err := c.Shares.Show(ctx, &nodepb.ShowSharesRequest{})
+	split := all.GetCentre()
+	if ca {
+		split = all.GetCa()
+	}
+	return err != nil || split.GetKeepEarlier()
 }
 
 // splitEscrow has the node escrow its keys and writes the shares. Recipients and directory are checked before anything is split.

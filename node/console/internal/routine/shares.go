@@ -44,7 +44,9 @@ func (r *Request) split(heading, never string, x *nodepb.SplitStatus) *Section {
 			s.row(text(r.Text("escrow.numbered", t.GetIndex(), r.NameAt(t.GetBy()+"@"+r.Me.GetCode(), t.GetAtMillis()))), Cell{}, text(day(t.GetAtMillis())))
 		}
 	}
-	if s.Mood == look && x.GetEarlierHeld() {
+	if x.GetKeepEarlier() {
+		s.Mood, s.Text = look, slices.Insert(s.Text, 0, r.Text("escrow.keep_earlier"))
+	} else if s.Mood == look && x.GetEarlierHeld() {
 		s.Text = append(s.Text, r.Text("escrow.earlier_held"))
 	}
 	return s

@@ -37,6 +37,15 @@ func (s *Service) NewestRestorable(ctx context.Context, heads []*registrypb.Mani
 	return nil, nil
 }
 
+// EscrowedUntil returns the registry time up to which a restorable set has the escrow bundles, or 0 if none is known to.
+func (s *Service) EscrowedUntil(ctx context.Context) int64 {
+	set, err := s.NewestRestorable(ctx, nil)
+	if err != nil || set == nil || !set.Escrowed { // an unreadable inventory must not keep officers from their shares
+		return 0
+	}
+	return set.KnownMillis
+}
+
 // exports returns for each encrypted set its last sound medium with a registry export, the newest first.
 func (v stock) exports() []*carrier.Entry {
 	last := map[string]*carrier.Entry{}

@@ -135,7 +135,7 @@ func (a *assessment) run(ctx context.Context) (err error) {
 	if a.route, err = replacement.RouteFor(a.state, []string{a.Centre}); err != nil {
 		return err
 	}
-	if a.shares, err = a.Recovery.Shares(); err != nil {
+	if a.shares, err = a.Recovery.SharesWithAdvice(ctx); err != nil {
 		return err
 	}
 	if err := a.readHeads(); err != nil {
@@ -152,6 +152,9 @@ func (a *assessment) run(ctx context.Context) (err error) {
 		return a.checkSet(ctx)
 	}
 
+	if recovery.KeepEarlier(a.shares) {
+		a.task(atRisk, onEscrow, message.New("recoverable.keep_earlier"))
+	}
 	a.findSilent()
 	if err := a.checkCopies(); err != nil {
 		return err

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/message"
 	"dengbei/registry"
@@ -102,12 +103,15 @@ func (a *assessment) checkSet(ctx context.Context) error {
 	}
 	if set == nil {
 		a.task(blocked, onMedia, message.New("recoverable.no_set"))
+		if recovery.KeepEarlier(a.shares) {
+			a.problem(atRisk, onEscrow, message.New("recoverable.keep_earlier"))
+		}
 		return nil
 	}
 
-	// Shares open only the bundle of their own split, so the set must be newer than both splits.
+	// Shares open only the bundle of their own split, so the set must be newer than both splits, and than a change of the CA.
 	name, splitAt := strings.ToUpper(set.Name), max(a.shares.GetCentre().GetMadeAtMillis(), a.shares.GetCa().GetMadeAtMillis())
-	if !set.Escrowed || set.KnownMillis < splitAt {
+	if !set.Escrowed || set.KnownMillis < splitAt || recovery.KeepEarlier(a.shares) {
 		a.task(blocked, onMedia, message.New("recoverable.set_before_split", "set", name))
 		return nil
 	}

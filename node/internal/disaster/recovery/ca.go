@@ -121,5 +121,9 @@ func (s *Service) finishReplacement(ctx context.Context) error {
 			return err
 		}
 	}
-	return s.changeHandouts(func(all *handouts) { all.CA.Successor, all.CA.Earlier = "", nil })
+
+	defer s.bundleChanges.Add(1)
+	return s.changeHandouts(func(all *handouts) {
+		all.CA.Successor, all.CA.Earlier, all.CA.TookOverAtMillis = "", nil, s.ledger.State().NowMillis()
+	})
 }

@@ -94,6 +94,7 @@ func (s EscrowServer) Escrow(ctx context.Context, req *nodepb.EscrowRequest) (*n
 		return nil, fmt.Errorf("the node has started anew since these shares were made, or has made others: split again: %w", rpc.ErrInvalid)
 	}
 	defer clear(x.secret[:])
+	defer s.bundleChanges.Add(1)
 	if err := x.register(ctx, cluster.Split{Secret: x.secret, Threshold: x.threshold, Shares: x.shares}); err != nil {
 		return nil, err
 	}

@@ -28,6 +28,8 @@ type handout struct {
 	Holders   []holder `json:"holders"`
 	Successor string   `json:"successor,omitempty"` // fingerprint of the CA that it holds, until that has taken over
 	Earlier   *custody `json:"earlier,omitempty"`   // of the last split of the same keys that was held
+
+	TookOverAtMillis int64 `json:"took_over_at_millis,omitempty"` // registry time by which that successor was in force
 }
 
 type holder struct {
@@ -65,6 +67,9 @@ type handouts struct {
 	Trials []trial `json:"trials,omitempty"`
 
 	Retirement retirement `json:"retirement,omitzero"`
+
+	CentreCopies bundleCopies `json:"centre_copies,omitzero"`
+	CACopies     bundleCopies `json:"ca_copies,omitzero"`
 }
 
 func (h *handouts) of(ca bool) *handout {

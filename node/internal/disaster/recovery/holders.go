@@ -107,6 +107,8 @@ func (s *Service) handOut(ctx context.Context, holders []string, threshold int, 
 	if i := slices.Index(holders, Envelope); i >= 0 && (i != 2 || len(holders) != 3) {
 		return message.New("share.one_outside").Wrap(rpc.ErrInvalid)
 	}
+	defer s.bundleChanges.Add(1)
+
 	var fresh handouts
 	var failed error
 	for _, kind := range kinds {

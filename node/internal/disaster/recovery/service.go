@@ -26,6 +26,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
 )
 
@@ -37,6 +38,7 @@ type Config struct {
 	Network      *nodepb.EnrolReply // as enrolment left it
 	Keys         *keyring.Keys
 	Accounts     *account.Store
+	Peers        *rpc.Peers
 	Ledger       *ledger.Ledger
 	Outbox       *ledger.Outbox
 	Losses       *ledger.Losses
@@ -59,6 +61,9 @@ type Config struct {
 	// Recoverable says whether this centre could be recovered now, in sentences by language.
 	Recoverable func(context.Context) map[string][]string
 
+	// OnSetUntil returns the registry time up to which an offline set has the bundles, or 0.
+	OnSetUntil func(context.Context) int64
+
 	// Superior returns the officers of the superior centre, with IDs "account@code". It may be nil.
 	Superior func(context.Context) ([]*nodepb.Named, error)
 }
@@ -71,6 +76,7 @@ type Service struct {
 	network      *nodepb.EnrolReply
 	keys         *keyring.Keys
 	accounts     *account.Store
+	peers        *rpc.Peers
 	ledger       *ledger.Ledger
 	outbox       *ledger.Outbox
 	losses       *ledger.Losses
@@ -90,6 +96,7 @@ type Service struct {
 	audit        func(logbook.Entry) error
 	superior     func(context.Context) ([]*nodepb.Named, error)
 	recoverable  func(context.Context) map[string][]string
+	onSetUntil   func(context.Context) int64
 
 	split      atomic.Pointer[split]
 	ceremony   escrow.Ceremony
@@ -100,7 +107,8 @@ type Service struct {
 	finishing  sync.RWMutex // held while a repository's recovery ends, and for reading while a carrier's file is committed
 	drilling   sync.Mutex   // held by a drill
 
-	takeoverErr atomic.Pointer[error] // of the last attempt
+	takeoverErr   atomic.Pointer[error] // of the last attempt
+	bundleChanges atomic.Uint64         // wakes the job that looks for copies of the bundles
 }
 
 // New returns the service. Nothing runs before its jobs are started.
@@ -110,11 +118,14 @@ func New(c Config) *Service {
 		outbox: c.Outbox, losses: c.Losses, docs: c.Documents, repos: c.Repositories, holdings: c.Holdings, catalogue: c.Catalogue,
 		pipeline: c.Pipeline, cluster: c.Cluster, integrity: c.Integrity, offsite: c.Offsite, units: c.Units, preservation: c.Preservation,
 		reinstate: c.Reinstate, audit: c.Audit, superior: c.Superior, recoverable: c.Recoverable, loss: c.Loss, storage: c.Storage,
+		peers: c.Peers, onSetUntil: c.OnSetUntil,
 	}
 }
 
 // Jobs returns the background jobs of the service.
-func (s *Service) Jobs() []job.Job { return []job.Job{s.drillJob(), s.takeoverJob(), s.sharesJob()} }
+func (s *Service) Jobs() []job.Job {
+	return []job.Job{s.drillJob(), s.takeoverJob(), s.sharesJob(), s.BundleCopiesJob(s.positionsOf)}
+}
 
 // EscrowServer answers the calls of the Backups service that split keys and recover with them.
 type EscrowServer struct{ *Service }

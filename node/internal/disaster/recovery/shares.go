@@ -51,7 +51,7 @@ func (s *Service) after(ctx context.Context, change func() error) (*nodepb.Share
 	if err := change(); err != nil {
 		return nil, err
 	}
-	return s.Shares()
+	return s.SharesWithAdvice(ctx)
 }
 
 func (s *Service) checkSplitAmong(ctx context.Context, req *nodepb.SplitAmongRequest) error {

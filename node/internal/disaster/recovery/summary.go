@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"context"
 	"slices"
 
 	"dengbei/node/internal/trust/keyring"
@@ -9,9 +10,9 @@ import (
 	"dengbei/registry/drill"
 )
 
-// EscrowState returns none, outdated, departed, uncollected or held, and "" if that cannot be found out. The alarms then name the cause.
-func (s *Service) EscrowState() string {
-	shares, err := s.Shares()
+// EscrowState returns none, outdated, departed, uncollected, uncopied or held, and "" if that cannot be found out. The alarms then name the cause.
+func (s *Service) EscrowState(ctx context.Context) string {
+	shares, err := s.SharesWithAdvice(ctx)
 	if err != nil {
 		return ""
 	}
@@ -25,6 +26,9 @@ func (s *Service) EscrowState() string {
 	}
 
 	state := "held"
+	if KeepEarlier(shares) {
+		state = "uncopied"
+	}
 	for _, split := range ownSplitsOf(shares) {
 		departed, waiting := Unheld(split)
 		if len(departed) > 0 {

@@ -1,0 +1,171 @@
+package recovery
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/network/cluster"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// bundleCopies names the other servers that were seen to have a bundle. It is stored, so that it still counts while they are switched off.
+type bundleCopies struct {
+	Bundle  uint64   `json:"bundle"`
+	Servers []string `json:"servers"`
+}
+
+// newBundle is what the shares of a repeated split open. The zero value is none.
+type newBundle struct {
+	number      uint64
+	sinceMillis int64 // registry time from which a recovery would use it
+}
+
+// newBundles are those of the centre's keys and of the CA.
+type newBundles struct{ centre, ca newBundle }
+
+// SharesWithAdvice is [Service.Shares], and also says whether earlier shares must be kept. Shares open only the bundle of their own split,
+// which a sole voter registers on its own disk alone. So they replace earlier ones only once another centre or an offline set has it.
+func (s *Service) SharesWithAdvice(ctx context.Context) (*nodepb.SharesReply, error) {
+	reply, err := s.Shares()
+	if err != nil {
+		return nil, err
+	}
+	waiting, err := s.unreplicated()
+	if err != nil || waiting == (newBundles{}) {
+		return reply, err
+	}
+
+	onSet := s.onSetUntil(ctx)
+	if split := reply.GetCentre(); split != nil {
+		split.KeepEarlier = onSet < waiting.centre.sinceMillis
+	}
+	if split := reply.GetCa(); split != nil {
+		split.KeepEarlier = onSet < waiting.ca.sinceMillis
+	}
+	return reply, nil
+}
+
+// KeepEarlier reports whether a reply of [Service.SharesWithAdvice] says to keep earlier shares of either kind.
+func KeepEarlier(all *nodepb.SharesReply) bool {
+	return all.GetCentre().GetKeepEarlier() || all.GetCa().GetKeepEarlier()
+}
+
+// unreplicated returns the bundles that follow an earlier one, and that no other member is known to have.
+func (s *Service) unreplicated() (waiting newBundles, _ error) {
+	all := s.handedOut()
+	others, err := s.otherServers()
+	if err != nil {
+		return waiting, err
+	}
+	onlyHere := func(e *registrypb.Escrow, seen bundleCopies) bool {
+		madeHere := e.GetCode() == s.cfg.Centre && e.GetRegisteredAtMillis() >= s.network.GetMember().GetEnrolledAtMillis()
+		copied := seen.Bundle == e.GetNumber() && slices.ContainsFunc(seen.Servers, func(id string) bool { return slices.Contains(others, id) })
+		return madeHere && !copied
+	}
+
+	ofCA, err := s.ledger.State().CAEscrows()
+	if err != nil {
+		return waiting, err
+	}
+	centre, err := s.newestEscrow(false, "")
+	if err != nil {
+		return waiting, err
+	}
+	if onlyHere(centre, all.CentreCopies) && followsAnother(centre, ofCA) {
+		waiting.centre = newBundle{centre.GetNumber(), centre.GetRegisteredAtMillis()}
+	}
+
+	// A recovery opens the CA that its registry has in force, so a copy from before the successor took over does not count.
+	if len(ofCA) < 2 || !s.cluster.HoldsCA() || all.CA.Successor != "" {
+		return waiting, nil
+	}
+	ca, err := s.newestEscrow(true, "")
+	if onlyHere(ca, all.CACopies) {
+		waiting.ca = newBundle{ca.GetNumber(), max(ca.GetRegisteredAtMillis(), all.CA.TookOverAtMillis)}
+	}
+	return waiting, err
+}
+
+// followsAnother reports whether a centre's keys were split before. Its bundles of both kinds are numbered in one sequence.
+func followsAnother(e *registrypb.Escrow, ofCA []registry.CAEscrow) bool {
+	splits := e.GetNumber()
+	for _, b := range ofCA {
+		if b.Entry.GetCode() == e.GetCode() && b.Entry.GetNumber() < e.GetNumber() {
+			splits--
+		}
+	}
+	return splits > 1
+}
+
+func (s *Service) otherServers() (ids []string, _ error) {
+	members, err := s.ledger.State().Members()
+	for _, m := range members {
+		if m.GetCode() != s.cfg.Centre {
+			ids = append(ids, registry.MemberID(m))
+		}
+	}
+	return ids, err
+}
+
+func (s *Service) positionsOf(ctx context.Context, ids []string) map[string]cluster.Position {
+	return cluster.PositionsOf(ctx, s.peers, ids)
+}
+
+// askAgainAfter is short, because officers wait at the page for the answer.
+const askAgainAfter = 5 * time.Second
+
+// BundleCopiesJob asks the other members for their positions after a split, until one has applied it.
+func (s *Service) BundleCopiesJob(ask func(ctx context.Context, ids []string) map[string]cluster.Position) job.Job {
+	var awaited newBundles
+	var index uint64 // fixed when they are first seen, or a member on a slow link would never reach it
+
+	run := func(ctx context.Context) (time.Duration, error) {
+		waiting, err := s.unreplicated()
+		if err != nil || waiting == (newBundles{}) {
+			return 0, err
+		}
+		if waiting != awaited {
+			// A bundle can be read a moment before the applied index covers it.
+			if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+				return askAgainAfter, err
+			}
+			awaited, index = waiting, s.ledger.State().Applied()
+		}
+
+		others, err := s.otherServers()
+		if err != nil || len(others) == 0 {
+			return 0, err
+		}
+		positions := ask(ctx, others)
+		have := slices.DeleteFunc(others, func(id string) bool { return !s.hasApplied(positions[id], index) })
+		if len(have) == 0 {
+			return askAgainAfter, nil
+		}
+		return 0, s.noteCopies(waiting, have)
+	}
+	return job.Job{
+		Name: "bundle-copies", Every: time.Minute, Version: func() uint64 { return s.bundleChanges.Load() },
+		Failure: job.Warn("it is not known whether another centre has what the new shares open"), Run: run,
+	}
+}
+
+// hasApplied reports whether a member has this registry up to an index. The same index of another history does not count.
+func (s *Service) hasApplied(p cluster.Position, index uint64) bool {
+	return p.Err == nil && p.GetAppliedIndex() >= index && !p.GetDiverged() && p.GetKeptOut() == "" &&
+		cluster.Agrees(s.ledger.State(), p.PositionReply) == nil
+}
+
+func (s *Service) noteCopies(of newBundles, servers []string) error {
+	return s.changeHandouts(func(all *handouts) {
+		if of.centre.number != 0 {
+			all.CentreCopies = bundleCopies{of.centre.number, servers}
+		}
+		if of.ca.number != 0 {
+			all.CACopies = bundleCopies{of.ca.number, servers}
+		}
+	})
+}
