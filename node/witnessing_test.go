@@ -67,7 +67,8 @@ func (c *liveCentre) awaitAlarm(code message.Code) {
 	c.t.Helper()
 	await(c.t, string(code), func() bool {
 		return slices.ContainsFunc(c.node().allAlarms(time.Now()), func(a alarm.Alarm) bool {
-			return a.Kind.Severity() == alarm.Critical && slices.ContainsFunc(a.Parts, func(p message.Part) bool { return p.Code == code })
+			return a.Kind.Severity() == alarm.Critical && a.Message != nil &&
+				slices.ContainsFunc(a.Message.Parts, func(p message.Part) bool { return p.Code == code })
 		})
 	})
 }
