@@ -126,11 +126,11 @@ func TestDisputedSnapshotIsRefused(t *testing.T) {
 func TestDivergedVoterGivesOnlyItsLogToARecovery(t *testing.T) {
 	t.Parallel()
 	l := leftAlone(t)
-	a := answers{positions: map[string]*nodepb.PositionReply{
+	a := answers{log: l.longerLog(t), positions: map[string]*nodepb.PositionReply{
 		"330100-2": l.as(func(p *nodepb.PositionReply) { p.LastIndex, p.Diverged = p.LastIndex+1, true }), "330200-3": l.as(nil),
 	}}
-	s, err := l.recover(t, RecoverOptions{Lost: []string{"330300", "330400"}, Reason: "fire"}, a)
-	if err != nil || s.From != "330100-2" || len(s.Obstacles) > 0 {
-		t.Errorf("survey %+v, %v; want to go on here with the log of 330100", s, err)
+	s, err := l.recover(t, RecoverOptions{Lost: []string{"330300", "330400"}, Reason: "fire", From: "330100", Act: true}, a)
+	if err != nil || s.From != "330100-2" || !s.Done || s.SkippedSerials > 0 {
+		t.Errorf("survey %+v, %v; want to go on here with the log of 330100, and without a jump", s, err)
 	}
 }

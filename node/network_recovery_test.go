@@ -15,6 +15,8 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
@@ -33,17 +35,18 @@ type left struct {
 	last consensus.Position
 	size uint64 // of the public log
 	key  string // that signs it
+	vkey string
 }
 
 // stoppedCentre runs f with a centre that is its whole network, and returns what is on its disk afterwards.
-func stoppedCentre(t *testing.T, f func(t *testing.T, c *testCentre)) config.Config {
+func stoppedCentre(t *testing.T, f func(t *testing.T, c *testCentre), change ...func(*config.Config)) config.Config {
 	t.Helper()
 	var cfg config.Config
 	data := filepath.Join(t.TempDir(), "data")
 	if !t.Run("before", func(t *testing.T) {
 		t.TempDir() // is removed after the copy was made
 		t.Cleanup(func() { servicetest.CopyPrivate(t, data, cfg.DataDir) })
-		c := newTestCentre(t)
+		c := newTestCentre(t, change...)
 		cfg = c.cfg
 		f(t, c)
 	}) {
@@ -53,8 +56,16 @@ func stoppedCentre(t *testing.T, f func(t *testing.T, c *testCentre)) config.Con
 	return cfg
 }
 
-func leftAlone(t *testing.T) *left {
+func leftAlone(t *testing.T) *left { return leftWith(t, registry.BuildLevel) }
+
+// leftWith has all members registered at a level. The one that is left runs this build.
+func leftWith(t *testing.T, level uint32) *left {
 	t.Helper()
+	sealing, err := identity.LoadOrCreateSealingKey(filepath.Join(t.TempDir(), "sealing.key"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
 	l := &left{}
 	codes := []string{"330100", "330200", "330300", "330400", "330282"}
 	l.cfg = stoppedCentre(t, func(t *testing.T, c *testCentre) {
@@ -62,14 +73,19 @@ func leftAlone(t *testing.T) *left {
 		l.size = c.Grow(t, 3)
 		for i, code := range codes {
 			m := fixture.MemberOf(t, code)
-			m.Voter = i < 4
+			m.Voter, m.SealingRecipient = i < 4, sealing.Recipient().String()
+			m.Level = level
 			c.Enrol(t, m)
 		}
-		var err error
+		network, err := c.ledger.State().Network()
+		fixture.Must(t, err)
+		l.vkey = network.GetLogVkey()
 		if l.key, err = c.logSecret(); err != nil {
 			t.Fatal(err)
 		}
-	})
+	}, func(c *config.Config) { c.Level = level })
+	l.cfg.Level = 0
+
 	conf := raft.Configuration{}
 	for i, code := range append([]string{"330000"}, codes[:4]...) {
 		id := registry.ServerID(code, uint64(i+1))
@@ -107,6 +123,7 @@ type answers struct {
 	positions map[string]*nodepb.PositionReply
 	log       []consensus.Entry
 	broken    error // after the log
+	refusal   error // to commit
 }
 
 func (a answers) Positions(_ context.Context, ids []string) map[string]cluster.Position {
@@ -120,10 +137,16 @@ func (a answers) Positions(_ context.Context, ids []string) map[string]cluster.P
 	return out
 }
 
-func (a answers) Log(_ context.Context, _ string, after consensus.Position, f func(consensus.Entry) error) error {
+func (a answers) Commit(_ context.Context, id string, _ *nodepb.CommitToRecoveryRequest) (*nodepb.RecoveryCommitment, error) {
+	voters := []string{"330000-1", "330100-2", "330200-3", "330300-4", "330400-5"}
+	return &nodepb.RecoveryCommitment{ServerId: id, Position: a.positions[id], Voters: voters}, a.refusal
+}
+
+func (a answers) Entries(_ context.Context, _ string, after *nodepb.EntriesRequest, send func(*nodepb.EntriesReply) error) error {
 	for _, e := range a.log {
-		if e.Index > after.Applied {
-			if err := f(e); err != nil {
+		if e.Index > after.GetAfterIndex() {
+			entry := &nodepb.LogEntry{Index: e.Index, Term: e.Term, Type: uint32(e.Type), Data: e.Data}
+			if err := send(&nodepb.EntriesReply{Entries: []*nodepb.LogEntry{entry}}); err != nil {
 				return err
 			}
 		}
@@ -134,7 +157,7 @@ func (a answers) Log(_ context.Context, _ string, after consensus.Position, f fu
 func (l *left) recover(t *testing.T, o RecoverOptions, a answers) (survey *Survey, err error) {
 	t.Helper()
 	l.open(t, func(s *stopped) {
-		survey, err = (&rescue{stopped: s, options: o, survey: &Survey{}, others: a}).run(t.Context())
+		survey, err = s.recoverNetwork(t.Context(), o, func(context.Context, *registry.State) replacement.Others { return a })
 	})
 	return survey, err
 }
@@ -172,6 +195,7 @@ func TestWhoMayGoOn(t *testing.T) {
 		{"alone with the word that all others are gone", gone, nil, 0, ""},
 		{"with a county that is as far", gone, others(county, nil), 0, ""},
 		{"with a voter that is as far", gone[1:], others("330100-2", nil), 0, ""},
+		{"with a voter and a county, which are no majority", gone[1:], map[string]*nodepb.PositionReply{"330100-2": l.as(nil), county: l.as(nil)}, 0, ""},
 		{"with a certificate of a log that it has", gone, nil, 3, ""},
 		{"without a word about one of them", gone[1:], nil, 0, "--lost 330100"},
 		{"although a lost one answers", gone, others("330100-2", nil), 0, "330100 answers"},
@@ -181,8 +205,8 @@ func TestWhoMayGoOn(t *testing.T) {
 		{"although a voter has more", gone[1:], others("330100-2", func(p *nodepb.PositionReply) { p.LastIndex++ }), 0, "run this there"},
 		{"although a voter has a later term", gone[1:], others("330100-2", func(p *nodepb.PositionReply) { p.LastIndex, p.LastTerm = 9, p.LastTerm+1 }), 0, "run this there"},
 		{"although a county has applied another entry", gone, others(county, func(p *nodepb.PositionReply) { p.AppliedTerm++ }), 0, "knows for certain"},
-		{"although a county knows a larger log", gone, others(county, func(p *nodepb.PositionReply) { p.PublishedSize = 4 }), 0, "knows another public log"},
-		{"although a voter has signed another log", gone[1:], others("330100-2", func(p *nodepb.PositionReply) { p.CosignedSize, p.CosignedRoot = 3, make([]byte, 32) }), 0, "knows another public log"},
+		{"although a county knows a larger log", gone, others(county, func(p *nodepb.PositionReply) { p.PublishedSize = 4 }), 0, "has seen another registry"},
+		{"although a voter has signed another log", gone[1:], others("330100-2", func(p *nodepb.PositionReply) { p.CosignedSize, p.CosignedRoot = 3, make([]byte, 32) }), 0, "has seen another registry"},
 		{"although a certificate proves more", gone, nil, 4, "a certificate proves"},
 		{"with a clock that is a year ahead", gone[1:], others("330100-2", func(p *nodepb.PositionReply) { p.NowMillis -= 365 * 24 * 3600 * 1000 }), 0, "the clock"},
 	} {
@@ -207,23 +231,23 @@ func TestWhoMayGoOn(t *testing.T) {
 		})
 	}
 
-	t.Run("a centre without a vote is no part of a majority", func(t *testing.T) {
-		l.open(t, func(s *stopped) {
-			r := &rescue{stopped: s, survey: &Survey{}, voters: []string{"330100-2"}}
-			err := r.judgeOthers(s.fsm.State())
-			if got := strings.Join(r.survey.Obstacles, "\n"); err != nil || strings.Contains(got, "majority") {
-				t.Errorf("obstacles %q, %v; want no word of a majority", got, err)
-			}
-		})
+	t.Run("although a county does not commit", func(t *testing.T) {
+		a := answers{positions: others(county, nil), refusal: errors.New("it follows another recovery")}
+		if s, err := l.recover(t, RecoverOptions{Lost: gone}, a); err != nil || len(s.Obstacles) > 0 {
+			t.Errorf("survey %+v, %v; want no commitment asked for without Act", s, err)
+		}
+		s, err := l.recover(t, RecoverOptions{Lost: gone, Act: true}, a)
+		if err != nil || s.Done || !strings.Contains(strings.Join(s.Obstacles, "\n"), a.refusal.Error()) {
+			t.Errorf("survey %+v, %v; want the county's refusal", s, err)
+		}
 	})
 
 	t.Run("although the centre that says it has more sends nothing", func(t *testing.T) {
-		l.open(t, func(s *stopped) {
-			r := &rescue{stopped: s, survey: &Survey{EndIndex: l.last.Last}, tail: func(func(consensus.Entry) error) error { return nil }}
-			if err := r.follow(); !errors.Is(err, rpc.ErrState) {
-				t.Errorf("follow = %v; want ErrState", err)
-			}
-		})
+		a := answers{positions: others(county, func(p *nodepb.PositionReply) { p.LastIndex++ })}
+		s, err := l.recover(t, RecoverOptions{Lost: gone, From: "330282", Act: true}, a)
+		if err != nil || s.Done || !strings.Contains(strings.Join(s.Obstacles, "\n"), "further entries") {
+			t.Errorf("survey %+v, %v; want a refusal", s, err)
+		}
 	})
 
 	t.Run("although it has signed more than it has", func(t *testing.T) {
@@ -241,11 +265,41 @@ func TestWhoMayGoOn(t *testing.T) {
 	})
 }
 
-// takeOver has a centre without a vote that has one entry more than the centre that is left, and lets the network go on. With cut it was
-// killed before, when it had written that entry.
-func (l *left) takeOver(t *testing.T, cut bool) {
+// The centre without a vote is silent in every row, and stays a member.
+func TestNetworkRecoverSkipsNumbers(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	for _, tt := range []struct {
+		name            string
+		level           uint32
+		restrict, jumps bool
+	}{
+		{"by default nothing is restricted", registry.BuildLevel, false, true},
+		{"a restriction can be asked for", registry.BuildLevel, true, true},
+		{"a member on 0.4 could not read a jump", 6, false, false},
+	} {
+		t.Run(tt.name, func(t *testing.T) {
+			l := leftWith(t, tt.level)
+			o := RecoverOptions{Lost: []string{"330100", "330200", "330300", "330400"}, Reason: "fire", Act: true, Restrict: tt.restrict}
+			s, err := l.recover(t, o, answers{})
+			if err != nil || !s.Done || len(s.Revoked) != 4 || (s.SkippedSerials >= 1_000_000) != tt.jumps || s.NumbersMayRepeat == tt.jumps {
+				t.Fatalf("survey %+v, %v; want it done, with a jump: %t", s, err, tt.jumps)
+			}
+
+			c := startTestCentre(t, l.cfg)
+			if u, err := c.ledger.Unconfirmed("330282"); err != nil || (u.Recoveries == 1) != tt.jumps || u.Restricts != tt.restrict {
+				t.Errorf("Unconfirmed = %+v, %v; want a question: %t, and a restriction: %t", u, err, tt.jumps, tt.restrict)
+			}
+			if policy, err := c.ledger.State().Policy(); err != nil || (policy.Spec().Logs[0].VKey != l.vkey) != tt.jumps {
+				t.Errorf("Policy = %v, %v; want a new key of the log: %t", policy, err, tt.jumps)
+			}
+		})
+	}
+}
+
+// longerLog returns the unapplied end of the log, and one entry more.
+func (l *left) longerLog(t *testing.T) []consensus.Entry {
 	t.Helper()
-	end := l.last.Last
 	var log []consensus.Entry
 	l.open(t, func(s *stopped) {
 		if err := s.history.Entries(l.last.Applied+1, func(e consensus.Entry) error { log = append(log, e); return nil }); err != nil {
@@ -258,7 +312,15 @@ func (l *left) takeOver(t *testing.T, cut bool) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	log = append(log, consensus.Entry{Index: end + 1, Term: l.last.LastTerm, Type: uint8(raft.LogCommand), Data: data})
+	return append(log, consensus.Entry{Index: l.last.Last + 1, Term: l.last.LastTerm, Type: uint8(raft.LogCommand), Data: data})
+}
+
+// takeOver has a centre without a vote that has one entry more than the centre that is left, and lets the network go on. With cut it was
+// killed before, when it had written that entry.
+func (l *left) takeOver(t *testing.T, cut bool) {
+	t.Helper()
+	end := l.last.Last
+	log := l.longerLog(t)
 	ahead := l.as(func(p *nodepb.PositionReply) { p.LastIndex, p.AppliedIndex, p.AppliedTerm = end+1, end+1, p.LastTerm })
 	o := RecoverOptions{Lost: []string{"330100", "330200", "330300", "330400"}, Reason: "fire", Act: true}
 	a := answers{positions: map[string]*nodepb.PositionReply{"330282-6": ahead}, log: log, broken: errors.New("the line was cut")}

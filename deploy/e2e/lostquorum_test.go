@@ -22,7 +22,7 @@ import (
 )
 
 // TestMostVotersLost destroys two of three voters, the founder with the network's CA among them, and lets the network go on from the
-// third. Numbers, certificates and the public log continue. One of the dead comes back from an old disk and is kept out; then both centres
+// third. The numbers jump, and certificates stay valid. One of the dead comes back from an old disk and is kept out; then both centres
 // are enrolled anew.
 func TestMostVotersLost(t *testing.T) {
 	t.Parallel()
@@ -72,6 +72,7 @@ func TestMostVotersLost(t *testing.T) {
 		Voters    []string `json:"voters_afterwards"`
 		From      string   `json:"log_taken_from"`
 		Done      bool     `json:"done"`
+		Skipped   uint64   `json:"skipped_serials"`
 	}
 	refused(recover(), "take-ca")
 	if err := n.CLI(t.Context(), nil, "network", "take-ca", saved, "--config", survivor.File); err != nil {
@@ -88,7 +89,7 @@ func TestMostVotersLost(t *testing.T) {
 		act = append(act, "--log-from", code)
 	}
 	refused(n.Alone(t.Context(), survivor.Password+"\nguessed\n", nil, act...), "password or second factor is wrong") // the operator alone
-	if err := n.Alone(t.Context(), strings.Repeat(survivor.Password+"\n", 2), &survey, act...); err != nil || !survey.Done {
+	if err := n.Alone(t.Context(), strings.Repeat(survivor.Password+"\n", 2), &survey, act...); err != nil || !survey.Done || survey.Skipped == 0 {
 		t.Fatalf("network recover = %+v, %v", survey, err)
 	}
 	if err := recover("--yes", "--lost", "330000", "--reason", "again"); err != nil {
@@ -105,8 +106,12 @@ func TestMostVotersLost(t *testing.T) {
 	after := pack(t, n.Centres, "灾后", 9)
 	handIn(t.Context(), after, 9).wait(t)
 	registered(t, n, time.Minute)
-	continued := slices.DeleteFunc(slices.Clone(before), func(d *delivery) bool { return !d.centre.Running() })
-	checkNumbers(t, survivor, append(continued, after...))
+	checkNumbers(t, survivor, before)
+	for authority, serials := range serialsOf(t, survivor, after) {
+		if slices.Min(serials) <= survey.Skipped {
+			t.Errorf("new serials of %s: %v; want them beyond the jump of %d", authority, serials, survey.Skipped)
+		}
+	}
 	network.AwaitComparison(t, n.Centres...)
 	fresh := certificates(t, n, survivor, after)
 	for id, c := range certificates(t, n, survivor, before) {

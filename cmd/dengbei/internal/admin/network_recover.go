@@ -16,6 +16,9 @@ import (
 	"dengbei/node/identity"
 )
 
+const repeatWarning = `warning: registration numbers can repeat. The last entries may be missing, and numbers are skipped only if the registry has every
+remaining member at release 0.5 or later. --restrict has no effect either: enter later purges, blocks and holds again first.`
+
 func networkRecoverCommand(a *cli.App) *cobra.Command {
 	var file string
 	var certificates []string
@@ -37,6 +40,10 @@ with --lost: a voter that is only switched off or cut off must be brought back i
 again with its old disk. Two of three that come back together are a majority of their own. The operator and the security administrator
 are both at the machine for this, and each gives his password. Where no accounts are named after these roles, two people who have them are
 asked; --operator and --security name others.
+
+The centres that answer commit to this recovery, and the public log gets a new key. If the last registrations may be missing, the numbers
+jump, and each centre is asked to enter later purges, blocks and holds again. With --restrict it gives out and destroys nothing until then.
+None of this happens while a remaining member runs a release before 0.5: the command then warns that numbers can repeat.
 
 Registrants may have certificates of records that only the lost voters had. Bring the newest ones (--certificate): if one proves that this
 centre's registry is not the newest, the command refuses.
@@ -74,6 +81,9 @@ The command may be interrupted and repeated at any time.`,
 			if err := a.Print(v, func(w io.Writer) { v.text(w, cmp.Or(file, a.Env("DENGBEI_CONFIG")), o) }); err != nil {
 				return err
 			}
+			if v.MayRepeat {
+				fmt.Fprintln(a.Err, repeatWarning)
+			}
 			if len(v.Obstacles) > 0 {
 				return term.Falsef("the network cannot go on from here: %s", term.Safe(strings.Join(cli.FirstOf(v.Obstacles, 3), "; ")))
 			}
@@ -88,6 +98,7 @@ The command may be interrupted and repeated at any time.`,
 	f.StringVar(&o.Reason, "reason", "", "what happened, `TEXT` for the registry")
 	f.StringVar(&o.Operator.Account, "operator", string(cli.AsOperator), "`ACCOUNT` of the operator who answers for it")
 	f.StringVar(&o.Security.Account, "security", string(cli.AsSecurity), "`ACCOUNT` of the security administrator who does")
+	f.BoolVar(&o.Restrict, "restrict", false, "if the numbers jump, let no centre give out or destroy records until it has confirmed its decisions")
 	f.BoolVar(&o.Act, "yes", false, "do it")
 	return cmd
 }
@@ -133,6 +144,8 @@ type surveyView struct {
 	Revoked       []string       `json:"revoked"`
 	Voters        []string       `json:"voters_afterwards"`
 	Quorum        uint32         `json:"cosignatures"` // 0 = a majority of the voters
+	Skipped       uint64         `json:"skipped_serials"`
+	MayRepeat     bool           `json:"numbers_may_repeat"`
 }
 
 type survivorView struct {
@@ -151,7 +164,7 @@ func surveyOf(s *node.Survey) surveyView {
 	v := surveyView{
 		ServerID: s.Here.ServerID, Alone: s.Alone, Done: s.Done, Obstacles: term.OrEmpty(s.Obstacles), From: s.From, Taken: s.Taken, EndIndex: s.EndIndex,
 		Unconfirmed: s.Unconfirmed, Registrations: s.Registrations, Holders: s.Holders, Electorate: s.Electorate,
-		Revoked: term.OrEmpty(s.Revoked), Voters: term.OrEmpty(s.Voters), Quorum: s.Quorum,
+		Revoked: term.OrEmpty(s.Revoked), Voters: term.OrEmpty(s.Voters), Quorum: s.Quorum, Skipped: s.SkippedSerials, MayRepeat: s.NumbersMayRepeat,
 	}
 	if s.EndMillis > 0 {
 		v.EndAt = term.Instant(s.EndMillis)
@@ -189,7 +202,7 @@ func (v surveyView) text(w io.Writer, file string, o node.RecoverOptions) {
 		return
 	}
 	if len(v.Obstacles) > 0 {
-		fmt.Fprintln(w, "The network cannot go on from here, and nothing was changed:")
+		fmt.Fprintln(w, "The network cannot go on from here, and nothing was changed at this centre:")
 		for _, o := range v.Obstacles {
 			fmt.Fprintf(w, "- %s\n", term.Safe(o))
 		}
@@ -204,6 +217,12 @@ func (v surveyView) text(w io.Writer, file string, o node.RecoverOptions) {
 `, v.Holders, v.Electorate, strings.Join(silent, ", "))
 	if v.Unconfirmed > 0 {
 		fmt.Fprintf(w, "The last %d entries may never have been confirmed by a majority. They count from now on; nobody was told that they do not.\n", v.Unconfirmed)
+	}
+	if v.Skipped > 0 {
+		fmt.Fprintf(w, "This year's numbers jump by %d. Each centre has to enter later purges, blocks and holds again: see `dengbei node later-decisions`.\n", v.Skipped)
+		if !o.Restrict {
+			fmt.Fprintln(w, "Without --restrict, centres give out and destroy records meanwhile.")
+		}
 	}
 	quorum := "a majority of the voters"
 	if v.Quorum > 0 {
@@ -225,6 +244,9 @@ func (v surveyView) text(w io.Writer, file string, o node.RecoverOptions) {
 	}
 	if o.Operator.Account != string(cli.AsOperator) || o.Security.Account != string(cli.AsSecurity) {
 		fmt.Fprintf(w, " --operator %s --security %s", term.Safe(o.Operator.Account), term.Safe(o.Security.Account))
+	}
+	if o.Restrict {
+		fmt.Fprint(w, " --restrict")
 	}
 	fmt.Fprintln(w, " --reason TEXT --yes")
 }

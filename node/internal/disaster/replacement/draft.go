@@ -25,6 +25,33 @@ type draft struct {
 
 	tail      []consensus.Entry
 	tailBytes int
+
+	// Only for a [StoppedVoter].
+	stopped string   // its server ID
+	excused []string // silent members without a vote, whose state the leader compares when they return
+}
+
+// openDraft opens the copy of a registry that was taken at a point of the log.
+func openDraft(dir string, at consensus.Point) (*draft, error) {
+	state, err := registry.Open(dir, registry.Options{})
+	if err != nil {
+		return nil, err
+	}
+
+	d := &draft{state: state, index: at.Index, term: at.Term}
+	d.voters, d.nonvoters = byVote(at.Servers)
+	return d, nil
+}
+
+func byVote(servers []consensus.Server) (voters, nonvoters []string) {
+	for _, x := range servers {
+		if x.Voter {
+			voters = append(voters, x.ID)
+		} else {
+			nonvoters = append(nonvoters, x.ID)
+		}
+	}
+	return voters, nonvoters
 }
 
 // maxTailBytes bounds the entries that are kept in memory. A log's unapplied end is normally a few entries.
@@ -67,7 +94,7 @@ func (d *draft) extend(reply *nodepb.EntriesReply) error {
 	return nil
 }
 
-// check refuses unless every member is lost or has committed, and none knows more than the draft. It reports whether confirmed entries may
+// check refuses unless every member is lost, excused or committed, and none knows more than the draft. It reports whether confirmed entries may
 // be missing all the same.
 func (d *draft) check(lost []string, commitments []*nodepb.RecoveryCommitment) (incomplete bool, _ error) {
 	end := consensus.Position{Last: d.end().GetAfterIndex(), LastTerm: d.end().GetAfterTerm()}
@@ -92,10 +119,10 @@ func (d *draft) check(lost []string, commitments []*nodepb.RecoveryCommitment) (
 	if err != nil {
 		return false, err
 	}
-	if unasked := without(serverIDs(members), slices.Concat(lost, committed)); len(unasked) > 0 {
+	if unasked := without(serverIDs(members), slices.Concat(lost, committed, d.excused)); len(unasked) > 0 {
 		return false, message.New("loss.unknown_member", "centre", codeOf(unasked[0])).Wrap(rpc.ErrState)
 	}
-	if isMajority(committed, lastVoters) { // they could elect a leader of their own
+	if isMajority(without(committed, []string{d.stopped}), lastVoters) { // they could elect a leader of their own
 		return false, errChanged
 	}
 	return mayLackEntries(committed, d.voters) || mayLackEntries(committed, lastVoters), nil
@@ -129,10 +156,16 @@ func (d *draft) command(ca *identity.CA, successor *registrypb.Member, t Terms) 
 	}
 
 	voters, err := d.votersAfter(c)
-	if int(network.GetQuorum()) <= len(voters) { // one that is out of reach becomes a majority
-		c.Quorum = network.GetQuorum()
-	}
+	c.Quorum = quorumAmong(network, len(voters))
 	return c, err
+}
+
+// quorumAmong returns the network's quorum of cosignatures, or 0 for a majority if so few voters cannot reach it.
+func quorumAmong(network *registrypb.Network, voters int) uint32 {
+	if int(network.GetQuorum()) > voters {
+		return 0
+	}
+	return network.GetQuorum()
 }
 
 func (d *draft) votersAfter(c *registrypb.RecoverNetwork) ([]*registrypb.Member, error) {
@@ -152,18 +185,31 @@ func (d *draft) force(ca *identity.CA, c *registrypb.RecoverNetwork, t Terms, co
 	}
 
 	now := max(time.Now().UnixMilli(), d.state.NowMillis())
-	x := c.GetContinuation()
-	x.EndIndex = d.end().GetAfterIndex()
-	if incomplete {
-		x.Jump = jumpAfter(d.state.NowMillis(), now)
-		x.Jump.Skipped += t.LaterSerial
-		x.Jump.Restricts = t.Restricts
+	if c.GetContinuation() != nil {
+		if err := d.completeContinuation(c, commitments); err != nil {
+			return nil, err
+		}
+		if incomplete {
+			jump := jumpAfter(d.state.NowMillis(), now)
+			jump.Skipped += t.LaterSerial
+			jump.Restricts = t.Restricts
+			c.Continuation.Jump = jump
+		}
 	}
 
-	out := &forcedEntries{Tail: d.tail, EndIndex: x.GetEndIndex(), Above: d.end().GetAfterTerm()}
+	out := &forcedEntries{Tail: d.tail, EndIndex: d.end().GetAfterIndex(), Above: d.end().GetAfterTerm()}
 	for _, survivor := range commitments {
 		out.Above = max(out.Above, survivor.GetPosition().GetTerm())
+	}
+	out.Command, err = try(d.state, ca, c, now)
+	return out, err
+}
 
+// completeContinuation adds the end of the log, who follows it, and its new key.
+func (d *draft) completeContinuation(c *registrypb.RecoverNetwork, commitments []*nodepb.RecoveryCommitment) error {
+	x := c.GetContinuation()
+	x.EndIndex = d.end().GetAfterIndex()
+	for _, survivor := range commitments {
 		// A member outside Raft's configuration may have been kept out by an earlier recovery, for having another history.
 		if id := survivor.GetServerId(); slices.Contains(d.voters, id) || slices.Contains(d.nonvoters, id) {
 			x.Followers = append(x.Followers, id)
@@ -172,22 +218,18 @@ func (d *draft) force(ca *identity.CA, c *registrypb.RecoverNetwork, t Terms, co
 
 	network, err := d.state.Network()
 	if err != nil {
-		return nil, err
+		return err
 	}
 	voters, err := d.votersAfter(c)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if x.LogKey, err = cluster.NewLogKey(network.GetOrigin(), voters, ""); err != nil {
-		return nil, err
-	}
-
-	out.Command, err = Try(d.state, ca, c, now)
-	return out, err
+	x.LogKey, err = cluster.NewLogKey(network.GetOrigin(), voters, "")
+	return err
 }
 
-// Try has the CA sign a recovery, and applies it to a copy of the registry. It returns the log entry.
-func Try(state *registry.State, ca *identity.CA, c *registrypb.RecoverNetwork, nowMillis int64) ([]byte, error) {
+// try has the CA sign a recovery, and applies it to a copy of the registry. It returns the log entry.
+func try(state *registry.State, ca *identity.CA, c *registrypb.RecoverNetwork, nowMillis int64) ([]byte, error) {
 	network, err := state.Network()
 	if err != nil {
 		return nil, err

@@ -12,7 +12,6 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/registry"
 )
 
 // forcedEntries are what a successor appends to its Raft log while its node does not run.
@@ -31,9 +30,12 @@ func (f *forcedEntries) write(cfg config.Config, serverID string) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, log.Close()) }()
+	return f.writeTo(log, serverID)
+}
 
+func (f *forcedEntries) writeTo(log *consensus.Offline, serverID string) error {
 	written := false
-	err = log.Entries(f.EndIndex+1, func(e consensus.Entry) error {
+	err := log.Entries(f.EndIndex+1, func(e consensus.Entry) error {
 		written = written || bytes.Equal(e.Data, f.Command)
 		return nil
 	})
@@ -54,9 +56,12 @@ func (f *forcedEntries) write(cfg config.Config, serverID string) (err error) {
 	return log.Force(serverID, f.Command, f.Above)
 }
 
+// draftDir is where a member copies its registry. What a crash leaves of that name, the next start removes.
+func draftDir(cfg config.Config) string { return datadir.State.Path(cfg, "snapshot-preview-recovery") }
+
 // continueHere prepares the entries with which this centre, which has the CA, continues the log, and restarts the node to write them.
 func (s *Service) continueHere(ctx context.Context, d declaration) (err error) {
-	dir := datadir.State.Path(s.c.Node, "snapshot-preview-recovery") // what a crash leaves of that name, the next start removes
+	dir := draftDir(s.c.Node)
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	copied, err := s.copyRegistry(dir)
 	if err != nil {
@@ -108,17 +113,7 @@ func (s *Service) copyRegistry(dir string) (*draft, error) {
 	if err != nil {
 		return nil, err
 	}
-
-	d := &draft{index: point.Index, term: point.Term}
-	for _, x := range point.Servers {
-		if x.Voter {
-			d.voters = append(d.voters, x.ID)
-		} else {
-			d.nonvoters = append(d.nonvoters, x.ID)
-		}
-	}
-	d.state, err = registry.Open(dir, registry.Options{})
-	return d, err
+	return openDraft(dir, point)
 }
 
 // Resume writes the entries that the last run has prepared, if there are any. Raft must not run yet.

@@ -125,7 +125,7 @@ func (m *Machine) join(caDir string, t Terms, propose func(*registrypb.RecoverNe
 		return err
 	}
 	if c.GetMember() != nil { // else an interrupted attempt has registered it
-		if _, err := Try(m.State(), ca, c, time.Now().UnixMilli()); err != nil {
+		if _, err := try(m.State(), ca, c, time.Now().UnixMilli()); err != nil {
 			return err
 		}
 	}

@@ -1,5 +1,6 @@
 // Package replacement makes a new machine the member for a lost centre, whether or not a quorum and the CA are left. Its [Service] runs at
-// the survivors, and its [Machine] on the new server. Package recovery then brings the records back. docs/design/recovery.md gives the reasons.
+// the survivors, and its [Machine] on the new server. [StoppedVoter] is `dengbei network recover`.
+// Package recovery then brings the records back. docs/design/recovery.md gives the reasons.
 package replacement
 
 import (

@@ -184,12 +184,8 @@ func (s *Service) survivors(lost []string) ([]string, error) {
 }
 
 // voters returns those of Raft's configuration at the end of this centre's log.
-func (s *Service) voters() (ids []string, _ error) {
+func (s *Service) voters() ([]string, error) {
 	servers, err := s.c.Raft.Servers()
-	for _, x := range servers {
-		if x.Voter {
-			ids = append(ids, x.ID)
-		}
-	}
-	return ids, err
+	voters, _ := byVote(servers)
+	return voters, err
 }

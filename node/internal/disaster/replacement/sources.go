@@ -1,14 +1,18 @@
 package replacement
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
+	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 )
 
 // best returns the survivor that ranks highest, and this centre among equals. All of them must answer.
@@ -69,16 +73,75 @@ func (s *Service) bestEntries(ctx context.Context, lost []string, after *nodepb.
 	if source == s.c.ServerID {
 		return s.c.Cluster.SendEntries(after, send)
 	}
+	return fromSurvivor(source, remote{s.c.Peers}.Entries(ctx, source, after, send))
+}
 
-	client, err := s.c.Peers.Peering(source)
+// Others are the other centres, as a [StoppedVoter] asks them.
+type Others interface {
+	Positions(ctx context.Context, ids []string) map[string]cluster.Position
+	Entries(ctx context.Context, id string, after *nodepb.EntriesRequest, send func(*nodepb.EntriesReply) error) error
+	Commit(ctx context.Context, id string, req *nodepb.CommitToRecoveryRequest) (*nodepb.RecoveryCommitment, error)
+}
+
+// Remote returns the centres that peers reaches.
+func Remote(peers *rpc.Peers) Others { return remote{peers} }
+
+type remote struct{ peers *rpc.Peers }
+
+// Positions implements [Others].
+func (r remote) Positions(ctx context.Context, ids []string) map[string]cluster.Position {
+	return cluster.PositionsOf(ctx, r.peers, ids)
+}
+
+// Entries implements [Others].
+func (r remote) Entries(ctx context.Context, id string, after *nodepb.EntriesRequest, send func(*nodepb.EntriesReply) error) error {
+	client, err := r.peers.Peering(id)
 	if err != nil {
 		return err
 	}
 	stream, err := client.Entries(ctx, after)
-	if err == nil {
-		err = receive(stream, send)
+	if err != nil {
+		return err
 	}
-	return fromSurvivor(source, err)
+	return receive(stream, send)
+}
+
+// Commit implements [Others].
+func (r remote) Commit(ctx context.Context, id string, req *nodepb.CommitToRecoveryRequest) (*nodepb.RecoveryCommitment, error) {
+	conn, err := r.peers.Conn(id)
+	if err != nil {
+		return nil, err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	reply, err := nodepb.NewSurvivorsClient(conn).Commit(ctx, req)
+	if err != nil {
+		return nil, fromSurvivor(id, err)
+	}
+	reply.ServerId = id // no centre answers for another
+	return reply, nil
+}
+
+type commitAtFunc func(ctx context.Context, id string, req *nodepb.CommitToRecoveryRequest) (*nodepb.RecoveryCommitment, error)
+
+// commitEach has servers commit to a notice. The first is asked alone: it decides between two recoveries that start at once, and the
+// other one then holds no commitment.
+func commitEach(ctx context.Context, ids []string, req *nodepb.CommitToRecoveryRequest, commit commitAtFunc) ([]*nodepb.RecoveryCommitment, error) {
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	all, failures := make([]*nodepb.RecoveryCommitment, len(ids)), make([]error, len(ids))
+	if all[0], failures[0] = commit(ctx, ids[0], req); failures[0] != nil {
+		return nil, failures[0]
+	}
+
+	var asking sync.WaitGroup
+	for i := 1; i < len(ids); i++ {
+		asking.Go(func() { all[i], failures[i] = commit(ctx, ids[i], req) })
+	}
+	asking.Wait()
+	return all, cmp.Or(failures...)
 }
 
 // receive passes every message of a stream to f.
