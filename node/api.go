@@ -7,6 +7,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
+	"dengbei/node/internal/admin/move"
 	"dengbei/node/internal/holdings/inspection"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
@@ -25,6 +26,8 @@ var (
 	ErrEnrolled = datadir.ErrEnrolled
 	// ErrRunning is returned when a node must stand still and runs.
 	ErrRunning = consensus.ErrRunning
+	// ErrMove is returned when the data directory is marked for a move, or is the wrong one for a step of it.
+	ErrMove = move.ErrRefused
 )
 
 type (
@@ -73,6 +76,15 @@ func RecoverCA(cfg config.Config, secret identity.Secret) error {
 	}
 	return errors.Join(err, s.oversight.Note(e), s.close())
 }
+
+// BeginMove marks the data directory of a stopped node for a move to another machine. Neither it nor a copy starts while it has the mark.
+func BeginMove(cfg config.Config) error { return move.Begin(cfg) }
+
+// FinishMove removes the mark from a copy, and refuses the old directory.
+func FinishMove(cfg config.Config) error { return move.Finish(cfg) }
+
+// CancelMove removes the mark from the old directory. No copy may have run, or run later.
+func CancelMove(cfg config.Config) error { return move.Cancel(cfg) }
 
 // InspectionOf reads the scheme and the options that a centre's inspection settings name.
 func InspectionOf(c config.Inspection) (scheme fournature.Scheme, options fournature.Options, err error) {

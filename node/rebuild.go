@@ -11,6 +11,7 @@ import (
 
 	"dengbei/node/alarm"
 	"dengbei/node/config"
+	"dengbei/node/internal/admin/move"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/host/programs"
@@ -40,6 +41,10 @@ func run(ctx context.Context, cfg config.Config, web net.Listener, shares replac
 	var repaired *registry.DamageError
 	var previous *config.Config // until the one after it has served
 	for rebuilds := 0; ; rebuilds++ {
+		if err := move.Check(cfg); err != nil {
+			return err
+		}
+
 		n, began, served := newNode(programs.Find(ctx, cfg), log), time.Now(), false
 		n.repaired, n.webListener, n.shares = repaired, web, shares
 		err := n.serve(ctx, func(a Addresses) {

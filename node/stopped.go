@@ -9,6 +9,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/internal/admin/move"
 	"dengbei/node/internal/host/datadir"
 )
 
@@ -20,6 +21,10 @@ type stopped struct {
 }
 
 func openStopped(cfg config.Config) (s *stopped, err error) {
+	if err := move.Check(cfg); err != nil {
+		return nil, err
+	}
+
 	s = &stopped{Node: newNode(cfg, slog.New(slog.DiscardHandler))}
 	stopping := make(chan struct{})
 	close(stopping)

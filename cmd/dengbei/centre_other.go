@@ -27,7 +27,9 @@ func addCentreCommands(root *cobra.Command, a *cli.App) {
 const repoExitHelp = repo.ExitHelp
 
 // centreRefusals are the errors with which those commands refuse.
-func centreRefusals() []error { return []error{node.ErrEnrolled, node.ErrRunning, node.ErrSnapshot} }
+func centreRefusals() []error {
+	return []error{node.ErrEnrolled, node.ErrRunning, node.ErrSnapshot, node.ErrMove}
+}
 
 func prepareProcess() {
 	_ = node.KeepOutOfCores() // for passwords and shares; a node says if it cannot

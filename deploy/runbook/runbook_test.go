@@ -178,6 +178,7 @@ func (l *life) fullDisk() {
 
 func (l *life) move() {
 	l.county.follow("Move to new hardware 1", "")
+	l.county.says(dengbei("node run"), "marked for a move")
 	l.county.run("dpkg --purge dengbei; test ! -e /usr/bin/dengbei; test -s /var/lib/dengbei/credentials/node.key; test -s /etc/dengbei/node.yaml")
 	l.county.off()
 	l.county = l.boot()

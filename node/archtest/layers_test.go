@@ -29,7 +29,7 @@ func nodeGroups() []group {
 		{"access", []string{"verification", "papercheck", "retrieval", "viewer"}},
 		{"custody", []string{"preservation", "transfer", "opening", "correction", "purge"}},
 		{"disaster", []string{"snapshot", "replacement", "recovery", "offline", "readiness", "rollback", "reinstate", "reseal", "decisions"}},
-		{"admin", []string{"setup", "centres", "dossier"}},
+		{"admin", []string{"setup", "centres", "dossier", "move"}},
 		{"wiring", []string{"base", "."}},
 
 		// Only tests use these.

@@ -21,7 +21,7 @@ import (
 func nodeCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "node", Short: "run, enrol and examine this machine's node"}
 	cmd.AddCommand(nodeRunCommand(a), nodeEnrolCommand(a), nodeDoctorCommand(a), nodeSupportCommand(a), nodeRollbackCommand(a), nodeReleaseCommand(a),
-		nodeLaterDecisionsCommand(a), nodeRecoveredCommand(a), nodeReinstateCommand(a))
+		nodeLaterDecisionsCommand(a), nodeRecoveredCommand(a), nodeReinstateCommand(a), nodeMoveCommand(a))
 	return cmd
 }
 
@@ -77,6 +77,9 @@ func runNode(ctx context.Context, a *cli.App, c config.Config, run func(context.
 	})
 	if err != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		err = nil // told to stop, and stopped
+	}
+	if errors.Is(err, node.ErrMove) {
+		return &term.CodeError{Code: exitMoved, Err: err}
 	}
 	return errors.Join(err, printed)
 }

@@ -456,6 +456,10 @@ func localStores() []Declaration {
 		Damage:   Damage{Effect: "the medium is written again", Unreported: AnyDamage},
 		Recovery: Gone, Merger: Ends, Purge: Temporary, Gone: "server",
 	}, {
+		Store: Move, Name: "mark of a [move to another machine](../handbook/en/install.md#move-to-a-new-server)", Kind: Local,
+		Damage:   Damage{Effect: "the node still does not start, and the move can only be cancelled"},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
 		Store: Running, Name: "mark of a running node", Kind: Local,
 		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",

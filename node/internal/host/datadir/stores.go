@@ -102,5 +102,6 @@ const (
 	PeerAddresses       Store = "peer-addresses.json"
 	Setup               Store = "setup.json"
 	OfflineWork         Store = "offline-scratch/"
+	Move                Store = "move.json"
 	Running             Store = "running"
 )

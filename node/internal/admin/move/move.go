@@ -1,0 +1,115 @@
+// Package move keeps the old data directory from starting after a planned move to another machine. The directory is marked before it is
+// copied, and the mark is then removed from the copy.
+package move
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"syscall"
+
+	"dengbei/node/config"
+	"dengbei/node/consensus"
+	"dengbei/node/durable"
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/message"
+)
+
+// mark tells the old directory from a copy. Host names, addresses and paths would not: a new machine often takes them over.
+type mark struct {
+	Inode uint64 `json:"inode"` // of the enrolment file, which nothing replaces in a marked directory
+}
+
+func markFile(cfg config.Config) durable.JSONFile[mark] {
+	return durable.JSONFile[mark]{Path: datadir.Move.Path(cfg), Checksum: true}
+}
+
+func markOf(cfg config.Config) (mark, error) {
+	var stat syscall.Stat_t
+	if err := syscall.Stat(datadir.NetworkPath(cfg), &stat); err != nil {
+		return mark{}, &fs.PathError{Op: "stat", Path: datadir.NetworkPath(cfg), Err: err}
+	}
+	return mark{Inode: stat.Ino}, nil
+}
+
+// Check returns an error matching [ErrRefused] for a marked directory, even if the mark is damaged.
+func Check(cfg config.Config) error {
+	_, err := os.Lstat(datadir.Move.Path(cfg))
+	switch {
+	case err == nil:
+		return refusal{message.New("move.marked", "path", cfg.DataDir)}
+	case errors.Is(err, fs.ErrNotExist):
+		return nil
+	}
+	return err
+}
+
+// Begin durably marks the directory of a stopped node. A mark that is there stays, so a copy is still known as one.
+func Begin(cfg config.Config) (err error) {
+	if _, err := datadir.LoadNetwork(cfg); err != nil {
+		return err
+	}
+	if errors.Is(Check(cfg), ErrRefused) {
+		return nil
+	}
+
+	log, err := consensus.OpenOffline(datadir.Raft.Path(cfg)) // for its lock
+	if err == nil {
+		defer func() { err = errors.Join(err, log.Close()) }()
+	} else if !errors.Is(err, fs.ErrNotExist) { // a node that never ran has no log
+		return err
+	}
+
+	own, err := markOf(cfg)
+	if err != nil {
+		return err
+	}
+	return markFile(cfg).Save(own)
+}
+
+// Finish lets a copy of a marked directory start.
+func Finish(cfg config.Config) error {
+	switch copied, err := isCopy(cfg); {
+	case errors.Is(err, durable.ErrDamaged):
+		return refusal{message.New("move.damaged", "path", datadir.Move.Path(cfg))}
+	case err != nil:
+		return err
+	case !copied:
+		return refusal{message.New("move.original", "path", cfg.DataDir)}
+	}
+	return unmark(cfg)
+}
+
+// Cancel lets the old directory start again. Only the caller can know that no copy has run.
+func Cancel(cfg config.Config) error {
+	switch copied, err := isCopy(cfg); {
+	case err != nil && !errors.Is(err, durable.ErrDamaged):
+		return err
+	case copied:
+		return refusal{message.New("move.copy", "path", cfg.DataDir)}
+	}
+	return unmark(cfg)
+}
+
+func isCopy(cfg config.Config) (bool, error) {
+	own, err := markOf(cfg)
+	if err != nil {
+		return false, err
+	}
+
+	var stored mark
+	switch found, err := markFile(cfg).Load(&stored); {
+	case err != nil:
+		return false, err
+	case !found:
+		return false, refusal{message.New("move.unmarked", "path", cfg.DataDir)}
+	}
+	return stored != own, nil
+}
+
+func unmark(cfg config.Config) error {
+	if err := os.Remove(datadir.Move.Path(cfg)); err != nil {
+		return err
+	}
+	return durable.SyncDir(cfg.DataDir)
+}
