@@ -124,9 +124,12 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	add(alarm.Rollback, s.Rollbacks.Alarms)
 	add(alarm.Lost, n.losses.Alarms)
 	add(alarm.Damaged, s.Loss.Alarms)
-	if !n.isClosed() { // its findings are cached
-		try(alarm.Version, s.Preservation.SuspectAlarms)
-	}
+	try(alarm.Version, func() ([]error, error) {
+		if n.isClosed() { // findings from an old state would stay in the cache
+			return nil, nil
+		}
+		return s.Preservation.SuspectAlarms()
+	})
 	try(alarm.Shortfall, s.Offsite.FallShort)
 	add(alarm.Lag, func() []error { return condition(s.Offsite.Lag() > mostLag, message.New("copy.lagging")) })
 	add(alarm.Line, func() (found []error) {

@@ -1,9 +1,12 @@
 package node
 
 import (
+	"context"
 	"slices"
+	"time"
 
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/host/stall"
 	"dengbei/replication"
 )
 
@@ -39,7 +42,7 @@ func (n *Node) gatedJobs() []job.Job {
 }
 
 // busy names what has yet to act on this replica's state. The scheduler cannot tell that of its loops, nor of the queues.
-func (n *Node) busy() []string {
+func (n *Node) busy(ctx context.Context) []string {
 	names := n.scheduler.Busy()
 	add := func(name string, busy bool) {
 		if busy && !slices.Contains(names, name) {
@@ -47,6 +50,10 @@ func (n *Node) busy() []string {
 		}
 	}
 
+	watermark := func() (uint64, error) { return n.services.Catalogue.Watermark(ctx) }
+	catalogued, _ := stall.Call(&n.catalogued, stall.After(time.Second), watermark, nil) // 0 while its disk fails
+
+	add("catalogue", catalogued < n.ledger.State().Size())
 	add("replica", n.raft.Behind())
 	add("outbox", n.base.Outbox.Waits())
 	add("inspection", n.services.Pipeline.Busy())

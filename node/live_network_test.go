@@ -110,6 +110,7 @@ func newLiveNetwork(t *testing.T, votes ...bool) ([]*liveCentre, replacement.Sha
 	_, err := cluster.Found(founder.cfg, cluster.FoundOptions{Name: "test"})
 	fixture.Must(t, err)
 	founder.start()
+	await(t, "the founding", func() bool { return founder.network() != nil })
 
 	all := []*liveCentre{founder}
 	for i, vote := range votes {
@@ -207,7 +208,7 @@ func settle(t *testing.T, all ...*liveCentre) {
 	await(t, "a quiet network", func() bool {
 		applied := all[0].node().fsm.AppliedIndex()
 		return !slices.ContainsFunc(slices.Concat(all, all), func(c *liveCentre) bool {
-			busy = c.node().busy()
+			busy = c.node().busy(t.Context())
 			return len(busy) > 0 || c.node().fsm.AppliedIndex() != applied
 		})
 	})

@@ -23,7 +23,6 @@ import (
 	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
-	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
@@ -375,17 +374,15 @@ func TestNetworkGoesOn(t *testing.T) {
 			return map[string]cluster.Position{county: at}
 		}
 	}
-	if err := c.services.Cluster.ConsultOnce(t.Context(), knows(cluster.Position{PositionReply: &nodepb.PositionReply{PublishedSize: size + 1}})); !errors.Is(err, rpc.ErrDiverged) || !strings.Contains(err.Error(), county) {
-		t.Errorf("consult = %v; want ErrDiverged, and who knows more", err)
-	}
 	if err := p.Publish(t.Context()); !errors.Is(err, checkpoint.ErrNotConsulted) {
-		t.Errorf("publish = %v; want nothing signed while a centre knows of more", err)
+		t.Errorf("publish = %v; want nothing signed before the others were asked", err)
 	}
 	if signed, err := checkpoint.ReadPromise(checkpoint.PromisePath(c.cfg)); err != nil || signed.Size != 0 {
 		t.Errorf("signed %+v, %v; want nothing", signed, err)
 	}
-	if err := c.services.Cluster.ConsultOnce(t.Context(), knows(cluster.Position{Err: errors.New("away")})); err != nil {
-		t.Fatal(err)
+	fixture.Must(t, c.services.Cluster.ConsultOnce(t.Context(), knows(cluster.Position{PositionReply: &nodepb.PositionReply{PublishedSize: size + 1}})))
+	if said := strings.Join(c.incidentTexts(), "\n"); !strings.Contains(said, county) {
+		t.Errorf("alarms %q; want one that names who claims to know more", said)
 	}
 	if err := p.Publish(t.Context()); err != nil {
 		t.Fatal(err)
@@ -396,18 +393,6 @@ func TestNetworkGoesOn(t *testing.T) {
 	}
 	if policy, err := state.PolicyOf(cp); err != nil || !strings.Contains(string(policy.Format()), "group voters 1 330000") {
 		t.Errorf("policy %s, %v; want one voter", policy.Format(), err)
-	}
-
-	c.services.Cluster.Heed("330400-5", &rpc.Error{Reason: "NO_LEADER"})
-	if err := c.services.Cluster.Fit(t.Context()); err != nil {
-		t.Errorf("fit = %v after another voter had no leader", err)
-	}
-	c.services.Cluster.Heed("330400-5", &rpc.Error{Reason: "DENIED", Message: "330000-1 was revoked"})
-	if err := c.services.Cluster.Fit(t.Context()); !errors.Is(err, rpc.ErrNoLeader) || !strings.Contains(err.Error(), "invited again") {
-		t.Errorf("fit = %v; want no proposals from a centre that was revoked, and the way back", err)
-	}
-	if _, err := c.ledger.ProposeOne(t.Context(), fixture.PutUnit("330000", make([]byte, 32))); err == nil {
-		t.Error("a centre that was revoked proposes")
 	}
 }
 

@@ -139,6 +139,7 @@ type Node struct {
 
 	conditions incident.Conditions
 	lastBackup stall.Guard // of the dates in notifications
+	catalogued stall.Guard // of the catalogue's position in the status
 }
 
 // newNode returns a node with nothing opened yet.

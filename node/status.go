@@ -84,7 +84,7 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 		reply.Alarms = append(reply.Alarms, a.Text)
 	}
 	if detailed {
-		reply.Jobs, reply.Busy = n.jobStatus(), n.busy()
+		reply.Jobs, reply.Busy = n.jobStatus(), n.busy(ctx)
 	}
 	reply.Queues = n.services.Pipeline.Queues(time.Now())
 	for _, q := range reply.GetQueues() {

@@ -1,10 +1,8 @@
 package replacement
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	"dengbei/node/identity"
@@ -85,8 +83,7 @@ func (s *Service) checkNoLeader(ctx context.Context) error {
 	return nil
 }
 
-// commitAll has every survivor commit to a notice. The first is asked alone: it decides between two recoveries that start at once, and the
-// other one then holds no commitment.
+// commitAll has every survivor commit to a notice.
 func (s *Service) commitAll(ctx context.Context, req *nodepb.CommitToRecoveryRequest) ([]*nodepb.RecoveryCommitment, error) {
 	ids, err := s.survivors(req.GetNotice().GetLost())
 	if err != nil {
@@ -95,37 +92,14 @@ func (s *Service) commitAll(ctx context.Context, req *nodepb.CommitToRecoveryReq
 	if !slices.Contains(ids, s.c.ServerID) {
 		return nil, errChanged
 	}
-
-	all, failures := make([]*nodepb.RecoveryCommitment, len(ids)), make([]error, len(ids))
-	if all[0], err = s.commitAt(ctx, ids[0], req); err != nil {
-		return nil, err
-	}
-
-	var asking sync.WaitGroup
-	for i := 1; i < len(ids); i++ {
-		asking.Go(func() { all[i], failures[i] = s.commitAt(ctx, ids[i], req) })
-	}
-	asking.Wait()
-	return all, cmp.Or(failures...)
+	return commitEach(ctx, ids, req, s.commitAt)
 }
 
 func (s *Service) commitAt(ctx context.Context, serverID string, req *nodepb.CommitToRecoveryRequest) (*nodepb.RecoveryCommitment, error) {
 	if serverID == s.c.ServerID {
 		return s.commit(ctx, req)
 	}
-	conn, err := s.c.Peers.Conn(serverID)
-	if err != nil {
-		return nil, err
-	}
-
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	reply, err := nodepb.NewSurvivorsClient(conn).Commit(ctx, req)
-	if err != nil {
-		return nil, fromSurvivor(serverID, err)
-	}
-	reply.ServerId = serverID // no centre answers for another
-	return reply, nil
+	return remote{s.c.Peers}.Commit(ctx, serverID, req)
 }
 
 // Notice implements [nodepb.SurvivorsServer].

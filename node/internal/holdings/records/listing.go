@@ -63,7 +63,7 @@ func CatalogueOptions(state func() *registry.State, centre string, k *keyring.Ke
 // catalogueJob keeps the catalogue up with the state, also when a snapshot puts another state in its place.
 func (s *Service) catalogueJob() job.Job {
 	return job.Job{
-		Name: "catalogue", Every: time.Second, Failure: job.Alarm(alarm.Failure, message.New("catalogue.stale")),
+		Name: "catalogue", Lasts: true, Every: time.Second, Failure: job.Alarm(alarm.Failure, message.New("catalogue.stale")),
 		Run: job.Plain(func(ctx context.Context) error { return s.c.Catalogue.Follow(ctx, s.c.Ledger.State()) }),
 	}
 }

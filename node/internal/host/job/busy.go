@@ -15,13 +15,13 @@ type activity struct {
 	position uint64 // at which it has last looked
 }
 
-func (j Job) isPolling() bool { return j.Every > 0 && j.Every <= pollsWithin }
+func (j Job) isPolling() bool { return !j.Lasts && j.Every > 0 && j.Every <= pollsWithin }
 
 // Follow gives the scheduler the position of the state on which the jobs act. Call it before [Scheduler.Run].
 func (s *Scheduler) Follow(position func() uint64) { s.position = position }
 
 // Busy returns the names of the jobs that have yet to act on the present state. One that waits after a failure is not among them, and
-// neither is a [Loop].
+// neither is one whose run lasts.
 func (s *Scheduler) Busy() (names []string) {
 	now := s.position()
 
@@ -48,7 +48,7 @@ func (s *Scheduler) noteActivity(j Job, change func(*activity)) {
 
 // noteDue leaves out a polling job, which is nearly always about to run.
 func (s *Scheduler) noteDue(j Job) {
-	s.noteActivity(j, func(a *activity) { a.due, a.polls = a.due || !j.loop && !j.isPolling(), a.polls || j.isPolling() })
+	s.noteActivity(j, func(a *activity) { a.due, a.polls = a.due || !j.Lasts && !j.isPolling(), a.polls || j.isPolling() })
 }
 
 // noteDone records a run that began at a position, and asked for the next after a delay.

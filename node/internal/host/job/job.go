@@ -44,7 +44,7 @@ type Job struct {
 
 	Gate func(context.Context) // returns when a run may begin; see [Behind]
 
-	loop bool // its one run lasts as long as the node
+	Lasts bool // a run waits for work itself, so the scheduler cannot tell whether it is busy
 }
 
 // Behind returns jobs whose runs wait at a gate.
@@ -98,7 +98,7 @@ func Batches(run func(context.Context) (done int, err error)) Func {
 
 // Loop makes a job of a function that runs until ctx ends and handles its own failures.
 func Loop(name string, run func(context.Context)) Job {
-	return Job{Name: name, Once: true, loop: true, Run: Plain(func(ctx context.Context) error { run(ctx); return nil })}
+	return Job{Name: name, Once: true, Lasts: true, Run: Plain(func(ctx context.Context) error { run(ctx); return nil })}
 }
 
 // handled is a failure that the job has reported itself.
