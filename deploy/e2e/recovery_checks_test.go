@@ -35,11 +35,16 @@ func (n *consoleNetwork) addRecord(c *consoleCentre) {
 
 // certify registers a record of the archive itself.
 func (n *consoleNetwork) certify(c *consoleCentre) keptRecord {
+	return n.certifyText(c, fmt.Sprintf("%s的第 %d 号通知", c.name, len(n.numbers)+1))
+}
+
+// certifyText is certify with a given title and content.
+func (n *consoleNetwork) certifyText(c *consoleCentre, text string) keptRecord {
 	if c.unitSite != c.site {
 		n.enrolUnit(c)
 	}
 
-	r := keptRecord{text: fmt.Sprintf("%s的第 %d 号通知", c.name, len(n.numbers)+1)}
+	r := keptRecord{text: text}
 	submission := "submissions/" + n.handIn(c.started, r.text, lay(n.t, map[string]string{recordFile: r.text}))
 	n.b.sees("完整检测报告")
 	n.as(c.started, firstOfficer, submission).fill("[name=reason]", "已查杀病毒，并当面核对")
@@ -78,13 +83,8 @@ func (n *consoleNetwork) papers(c *consoleCentre, number string) (certificate, p
 	return save("certificate.txt"), save("policy.txt")
 }
 
-// wantRecords restores all records of a centre. Each must verify with the papers that its unit has kept, and with today's.
-func (n *consoleNetwork) wantRecords(c *consoleCentre) {
-	var numbers []string
-	for _, r := range c.records {
-		numbers = append(numbers, r.number)
-	}
-
+// openDownload has two officers approve the use of records, and opens the form that fetches them.
+func (n *consoleNetwork) openDownload(c *consoleCentre, numbers ...string) *browser {
 	n.as(c.started, firstOfficer, "")
 	n.follow("nav [href$='/uses']").
 		fill("[name=numbers]", strings.Join(numbers, " "), "[name=purpose]", "灾后核对", "[name=recipient]", "本馆", "[name=basis]", "恢复单")
@@ -93,7 +93,17 @@ func (n *consoleNetwork) wantRecords(c *consoleCentre) {
 	n.submit("[value=approve]")
 
 	n.as(c.started, firstOfficer, request)
-	files := unzipped(n.t, n.follow("main .main").download("main form .main", "*.zip"))
+	return n.follow("main .main")
+}
+
+// wantRecords restores all records of a centre. Each must verify with the papers that its unit has kept, and with today's.
+func (n *consoleNetwork) wantRecords(c *consoleCentre) {
+	var numbers []string
+	for _, r := range c.records {
+		numbers = append(numbers, r.number)
+	}
+
+	files := unzipped(n.t, n.openDownload(c, numbers...).download("main form .main", "*.zip"))
 	n.forms++
 	dir := lay(n.t, files)
 
@@ -115,12 +125,17 @@ func (n *consoleNetwork) wantRecords(c *consoleCentre) {
 func (n *consoleNetwork) wantGreen() {
 	n.t.Helper()
 	for _, c := range n.centres {
-		newest := "records/" + c.records[len(c.records)-1].number
-		for _, partner := range c.partners {
-			n.await(c, newest, fmt.Sprintf(`document.querySelector("#record + section table")?.innerText.includes(%q)`, partner.name))
-		}
+		n.awaitCopies(c, c.records[len(c.records)-1])
 		n.await(c, "copies", `document.querySelector("#recoverable.good")`)
 		n.shot("safety")
+	}
+}
+
+// awaitCopies waits until every partner has a record.
+func (n *consoleNetwork) awaitCopies(c *consoleCentre, r keptRecord) {
+	n.t.Helper()
+	for _, partner := range c.partners {
+		n.await(c, "records/"+r.number, fmt.Sprintf(`document.querySelector("#record + section table")?.innerText.includes(%q)`, partner.name))
 	}
 }
 

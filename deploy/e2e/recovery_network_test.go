@@ -165,14 +165,18 @@ func (n *consoleNetwork) restart(c *consoleCentre) {
 	n.await(c, "", `document.querySelector("nav")`)
 }
 
+func (n *consoleNetwork) restartWithQuorum(c *consoleCentre) {
+	n.restart(c)
+	n.await(c, "../healthz", `document.body.innerText.includes('"quorum":true')`)
+}
+
 // writeSet has a centre without partners burn a complete offline set and read it back.
 func (n *consoleNetwork) writeSet(c *consoleCentre) {
 	// The test's folder takes the place of /media, which no page changes.
 	c.media = cmp.Or(c.media, n.t.TempDir())
 	if file := filepath.Join(c.dir, "node.yaml"); !strings.Contains(textOf(n.t, file), c.media) {
 		must(n.t, os.WriteFile(file, fmt.Appendf(nil, "%s\ncarriers: {folders: [%q]}\n", textOf(n.t, file), c.media), 0o600))
-		n.restart(c)
-		n.await(c, "../healthz", `document.body.innerText.includes('"quorum":true')`)
+		n.restartWithQuorum(c)
 	}
 
 	s := &shelf{walk: n.walk, c: c.started, media: c.media}

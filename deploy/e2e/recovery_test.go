@@ -13,7 +13,7 @@ import (
 	"dengbei/deploy/internal/release"
 )
 
-// recoveryJobs are the forms that [TestEveryNetworkRecovers] submits.
+// recoveryJobs are the pages that [TestEveryNetworkRecovers] and [TestFounderIsPutBack] use.
 var recoveryJobs = []string{"members/lost", "members/withdraw-loss", "members/later-decisions", "members/put-back"}
 
 // TestTwoCentresRecoverInBrowser burns the founder of the smallest network: a county whose only partner is its city.

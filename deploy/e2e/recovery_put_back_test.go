@@ -1,0 +1,184 @@
+//go:build e2e
+
+package e2e
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"dengbei/chunkstore/chunktest"
+	"dengbei/deploy/e2e/network"
+	"dengbei/node/config"
+)
+
+// putBackRefusal is part of what a server says once it knows that it was put back.
+const putBackRefusal = "本服务器被退回到"
+
+// TestFounderIsPutBack returns the only voter of two counties to a snapshot, which lacks one record and still has a purged one.
+// Its staff then follow the handbook.
+func TestFounderIsPutBack(t *testing.T) {
+	n := newConsoleNetwork(t, 1)
+	n.build(pingjiang, fenghuang)
+	founder, partner := n.centres[0], n.centres[1]
+
+	purged := n.certifyText(founder, "误交的布防方案")
+	n.awaitCopies(founder, purged)
+	snapshot := n.takeSnapshot(founder)
+
+	n.addRecord(founder)
+	forgotten := founder.records[len(founder.records)-1]
+	n.purge(founder, purged)
+	n.wantGreen()
+
+	partner.kill()
+	n.putBack(founder, snapshot)
+	delete(n.numbers, forgotten.number) // without a witness, nothing keeps this number from repeating
+	alone := n.certifyText(founder, "退回之后的通知")
+	if alone.number != forgotten.number {
+		t.Fatalf("the record after the rollback is %s; want %s again, so that the registries contradict each other", alone.number, forgotten.number)
+	}
+
+	n.openDownload(founder, purged.number)
+	n.run(partner.started)
+	n.awaitStop()
+	n.wantNothingGivenOut(founder, purged)
+	n.wantListed(founder, alone)
+	n.wantWitnessAlarm(partner, founder)
+
+	n.lose(founder, loss{at: partner, jumps: true})
+	founder.records = append(founder.records, n.certifyText(founder, alone.text))
+	n.wantGreen()
+	n.wantRecords(founder)
+
+	for _, c := range n.centres {
+		n.await(c, "alarms", `document.querySelector("#due") && !/退回|不一致|回滚/.test(document.querySelector("#due").textContent)`)
+		n.as(c.started, firstOfficer, "records/"+purged.number).sees("因涉密，已清除")
+	}
+	n.wantErased(purged, forgotten, snapshot)
+}
+
+// takeSnapshot returns a copy of a centre's disk, as a power failure would leave it.
+func (n *consoleNetwork) takeSnapshot(c *consoleCentre) string {
+	snapshot := filepath.Join(n.t.TempDir(), "snapshot")
+
+	c.kill()
+	chunktest.Run(n.t, exec.Command("cp", "-a", c.dir, snapshot))
+	n.restartWithQuorum(c)
+	return snapshot
+}
+
+func (n *consoleNetwork) putBack(c *consoleCentre, snapshot string) {
+	c.kill()
+	must(n.t, os.RemoveAll(c.dir))
+	chunktest.Run(n.t, exec.Command("cp", "-a", snapshot, c.dir))
+	n.restartWithQuorum(c)
+}
+
+// purge is for a centre without a guardian. It returns when every centre has confirmed.
+func (n *consoleNetwork) purge(c *consoleCentre, r keptRecord) {
+	n.as(c.started, firstOfficer, about("records/purge", r.number)).fill("[name=reason]", "保密局通知").click("#job .main")
+	n.as(c.started, secondOfficer, about("records/approve-purge", r.number)).press("[name=final]").click("#job .main")
+	n.await(c, about("records/purge-progress", r.number), `document.body.innerText.includes("各中心均已确认")`)
+}
+
+// fetch returns the status and the body of an answer, and leaves the open page as it is.
+func (n *consoleNetwork) fetch(address string) (status, body string) {
+	answer := n.b.text(fmt.Sprintf(`fetch(%q).then(async r => r.status + " " + await r.text())`, address))
+	status, body, _ = strings.Cut(answer, " ")
+	return status, body
+}
+
+// awaitStop waits until the server of the open page knows that it was put back.
+func (n *consoleNetwork) awaitStop() {
+	network.Until(n.t, 2*time.Minute, "the server stops", func(context.Context) error {
+		if _, alarms := n.fetch("/console/alarms"); !strings.Contains(alarms, putBackRefusal) {
+			return errors.New("it has no such alarm")
+		}
+		return nil
+	})
+}
+
+// wantNothingGivenOut begins at the form of a download that was approved before the stop.
+func (n *consoleNetwork) wantNothingGivenOut(c *consoleCentre, r keptRecord) {
+	n.b.click("main form .main").until(`document.body.textContent.includes(%q)`, putBackRefusal)
+
+	record := "records/" + r.number
+	for _, page := range []string{
+		"/console/" + record, "/console/" + record + "/certificate.txt", "/console/records", "/console/items?text=布防", "/console/submissions",
+		"/unit/" + record, "/unit/records",
+	} {
+		status, body := n.fetch(page)
+		if shown, refused := strings.Contains(body, r.text), strings.Contains(body, putBackRefusal); shown || !refused {
+			n.t.Errorf("%s: status %s, shows the record: %t, names the stop: %t; want only the stop", page, status, shown, refused)
+		}
+	}
+
+	n.as(c.started, firstOfficer, record)
+	n.lookInBothLanguages("put-back-refused")
+}
+
+// wantListed goes from the first page to the list of what only this server has, which must be one record.
+func (n *consoleNetwork) wantListed(c *consoleCentre, r keptRecord) {
+	n.await(c, "members/put-back", `document.querySelector("main td")`) // the registries are compared after the stop
+
+	n.as(c.started, firstOfficer, "alarms").sees(putBackRefusal)
+	n.lookInBothLanguages("put-back-alarms")
+	n.as(c.started, firstOfficer, "")
+	n.lookInBothLanguages("put-back-overview")
+	n.follow("nav [href$='/due']").sees(putBackRefusal)
+	n.lookInBothLanguages("put-back-inbox")
+	n.follow("#due [href$='members/put-back']").sees("请保留它的硬盘")
+	n.lookInBothLanguages("put-back-list")
+
+	if got := n.b.text(`[...document.querySelectorAll("main td:first-child")].map(cell => cell.innerText.trim()).join()`); got != r.number {
+		n.t.Errorf("the page lists %q; want only %s", got, r.number)
+	}
+}
+
+// wantWitnessAlarm wants a critical alarm that names the centre which was put back.
+func (n *consoleNetwork) wantWitnessAlarm(witness, putBack *consoleCentre) {
+	n.await(witness, "alarms", fmt.Sprintf(`[...document.querySelectorAll("#due tr:has(.badge.bad)")].some(row =>
+		/%s.*的服务器被退回到了过去/.test(row.textContent))`, putBack.name))
+	n.lookInBothLanguages("put-back-partner-alarms")
+
+	n.as(witness.started, firstOfficer, "")
+	n.lookInBothLanguages("put-back-partner-overview")
+}
+
+// lookInBothLanguages checks the open page, which no other test reaches in this state.
+func (n *consoleNetwork) lookInBothLanguages(name string) {
+	n.t.Helper()
+	n.looked, n.b.axe = map[string]bool{}, n.axe
+	n.look(name)
+	n.looked, n.b.axe = nil, ""
+}
+
+// wantErased switches all centres off, and searches their disks with their keys and those of the snapshot.
+// That it finds the kept record there, and the purged one in the snapshot, shows that the search works.
+func (n *consoleNetwork) wantErased(purged, kept keptRecord, snapshot string) {
+	disks := []*network.Centre{{Config: config.Config{DataDir: snapshot}}}
+	for _, c := range n.centres {
+		c.kill()
+		disks = append(disks, &network.Centre{Config: config.Config{DataDir: c.dir}})
+	}
+
+	search := newDiskSearch(n.t, &network.Network{Centres: disks}, []string{purged.text, kept.text})
+	for _, disk := range disks {
+		present, absent := kept.text, purged.text
+		if disk.Config.DataDir == snapshot {
+			present, absent = absent, present
+		}
+
+		found, err := search.in(disk)
+		if err != nil || len(found[present]) == 0 || len(found[absent]) > 0 {
+			n.t.Errorf("%s has %q, %v; want only %q", disk.Config.DataDir, found, err, present)
+		}
+	}
+}
