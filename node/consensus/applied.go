@@ -81,7 +81,7 @@ func (f *appliedFile) store(p appliedPosition) error {
 	return nil
 }
 
-// replay brings the state machine back to where it was, before Raft runs. A state that Raft has yet to restore gets there with a leader.
+// replay brings the state machine back to where it was, before Raft runs.
 func (r *Raft) replay(keepsState bool) (err error) {
 	if r.applied, err = openApplied(r.cfg.Dir); err != nil {
 		return err
@@ -99,6 +99,17 @@ func (r *Raft) replay(keepsState bool) (err error) {
 		return err
 	}
 	return r.applyUpTo(goal.index)
+}
+
+// replayRestored is [Raft.replay] for a state that Raft has restored while it starts.
+func (r *Raft) replayRestored() error {
+	if r.applied == nil || r.trans.member.Load() != nil || !r.applied.known {
+		return nil
+	}
+	if newest, err := keepsState(r.cfg, r.store, r.snaps); err != nil || !newest { // Raft may have fallen back to an older snapshot
+		return err
+	}
+	return r.applyUpTo(r.applied.index)
 }
 
 // findGoal returns how far the state may have been before this start. Only a known position is certain to be committed.
@@ -139,6 +150,7 @@ func (r *Raft) applyUpTo(goal uint64) error {
 		return err
 	}
 
+	handed := r.fsm.handed
 	var batch []*raft.Log
 	for i := max(r.cfg.Applied(), snap.Index) + 1; i <= goal; i++ {
 		e := new(raft.Log)
@@ -155,7 +167,7 @@ func (r *Raft) applyUpTo(goal uint64) error {
 		}
 	}
 
-	r.fsm.handed = 0 // Raft begins at its snapshot all the same
+	r.fsm.handed = handed // Raft begins at its snapshot all the same
 	return nil
 }
 

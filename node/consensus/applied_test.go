@@ -67,6 +67,7 @@ func TestStartReplaysUpToTheAppliedPosition(t *testing.T) {
 func TestOnlyVoterReplaysBeforeItsElection(t *testing.T) {
 	t.Parallel()
 	n, voter, _ := pair(t)
+	must(t, voter.Snapshot())
 	propose(t, voter, 10)
 	voter.stop(t, voter.Abort)
 	must(t, os.Remove(voter.fsm.path))

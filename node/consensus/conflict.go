@@ -112,7 +112,8 @@ func (l *snapshotLog) StoreLogs(entries []*raft.Log) error {
 // restoringFSM tells the log of each snapshot that was restored.
 type restoringFSM struct {
 	watchedFSM
-	log *snapshotLog
+	log  *snapshotLog
+	then func() error // see Raft.replayRestored
 }
 
 // Restore implements [raft.FSM].
@@ -120,5 +121,8 @@ func (f restoringFSM) Restore(content io.ReadCloser) error {
 	if err := f.watchedFSM.Restore(content); err != nil {
 		return err
 	}
-	return f.log.restored()
+	if err := f.log.restored(); err != nil {
+		return err
+	}
+	return f.then()
 }

@@ -333,7 +333,7 @@ func (r *Raft) open() (err error) {
 	notify := make(chan bool, 16)
 	rc := cfg.raftConfig(logger, notify)
 	rc.NoSnapshotRestoreOnStart = keep
-	fsm := restoringFSM{watchedFSM{r.fsm, r.disk, r.beforeApply}, r.entries}
+	fsm := restoringFSM{watchedFSM{r.fsm, r.disk, r.beforeApply}, r.entries, r.replayRestored}
 	if r.raft, err = raft.NewRaft(rc, fsm, r.entries, stable, lazySnapshots{snaps}, r.trans); err != nil {
 		return err
 	}
