@@ -91,9 +91,10 @@ func (s *Service) readCatalogue(ctx context.Context, level nodepb.ReadLevel) err
 	if err := s.c.Ledger.Await(ctx, level); err != nil {
 		return err
 	}
-	if level == nodepb.ReadLevel_LOCAL {
+	if level == nodepb.ReadLevel_LOCAL && s.awaited.Load() { // the first read waits, since a crash takes the catalogue back
 		return nil
 	}
+	defer s.awaited.Store(true)
 	return s.AwaitCatalogue(ctx, s.c.Ledger.State().Size())
 }
 

@@ -15,6 +15,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
 	"sync"
+	"sync/atomic"
 )
 
 // Config is what a [Service] works with.
@@ -38,7 +39,8 @@ type Service struct {
 	suspects  *suspect.Finder
 	questions *call.Limiter // bounds how often one caller looks for files
 
-	firstSteps sync.Map // positions of records, see [Service.NoteFirstStep]
+	firstSteps sync.Map    // positions of records, see [Service.NoteFirstStep]
+	awaited    atomic.Bool // a read has waited for the catalogue
 }
 
 // New returns the service. Nothing runs before its jobs are started.
