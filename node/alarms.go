@@ -62,7 +62,9 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	addAt := func(kind alarm.Kind, check func(time.Time) []error) {
 		add(kind, func() []error { return check(now) })
 	}
-	add(alarm.Quorum, func() []error { return condition(!s.Cluster.HasQuorum(), message.New("network.no_quorum")) })
+	add(alarm.Quorum, func() []error {
+		return condition(!s.Cluster.HasQuorum() && !n.isStopped(), message.New("network.no_quorum"))
+	})
 	add(alarm.Disk, func() []error {
 		if err := n.raft.DiskFault(); err != nil {
 			return []error{message.New("registry.disk_failed").Wrap(err)}
@@ -73,7 +75,8 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 		err := s.Verdict.Err()
 		return condition(err != nil, err)
 	})
-	add(alarm.Diverged, s.Witnessing.Alarms)
+	add(alarm.Diverged, s.Witnessing.Complaints)
+	add(alarm.PeerPutBack, s.Witnessing.OtherHistories)
 	addAt(alarm.CatchUp, s.CatchUp.Alarms)
 	try(alarm.Recovering, func() ([]error, error) {
 		recovering, err := n.base.Repos.Recovering()

@@ -36,6 +36,9 @@ func (n *Node) reminders(ctx context.Context, req *nodepb.DueRequest) ([]*nodepb
 		if caller := rpc.CallerOf(ctx); !caller.Subject.Officer() || !caller.Limits.None() {
 			return nil, err
 		}
+		if n.isStopped() { // its alarm is the only task
+			return nil, nil
+		}
 		return n.orFailure(n.dualControl.Due(ctx, time.Now()), err), nil
 	}
 

@@ -141,7 +141,7 @@ func TestOnlyVoterThatWasPutBackStops(t *testing.T) {
 	fixture.Must(t, machine.recoverWith(partner.recoveryCode(replacement.WayLead), shares))
 	machine.start()
 	wantWorking(t, machine, partner)
-	if left := partner.node().services.Witnessing.Alarms(); len(left) > 0 {
+	if left := partner.node().services.Witnessing.OtherHistories(); len(left) > 0 {
 		t.Errorf("alarms after the recovery: %v", left)
 	}
 }

@@ -19,7 +19,7 @@ import (
 )
 
 // putBackRefusal is part of what a server says once it knows that it was put back.
-const putBackRefusal = "本服务器被退回到"
+const putBackRefusal = "本服务器被回滚到"
 
 // TestFounderIsPutBack returns the only voter of two counties to a snapshot, which lacks one record and still has a purged one.
 // Its staff then follow the handbook.
@@ -145,11 +145,15 @@ func (n *consoleNetwork) wantListed(c *consoleCentre, r keptRecord) {
 // wantWitnessAlarm wants a critical alarm that names the centre which was put back.
 func (n *consoleNetwork) wantWitnessAlarm(witness, putBack *consoleCentre) {
 	n.await(witness, "alarms", fmt.Sprintf(`[...document.querySelectorAll("#due tr:has(.badge.bad)")].some(row =>
-		/%s.*的服务器被退回到了过去/.test(row.textContent))`, putBack.name))
+		/%s.*的服务器被回滚到了过去/.test(row.textContent))`, putBack.name))
 	n.lookInBothLanguages("put-back-partner-alarms")
 
 	n.as(witness.started, firstOfficer, "")
 	n.lookInBothLanguages("put-back-partner-overview")
+	if n.b.text(`String(document.querySelectorAll(".answers .good").length)`) != "0" {
+		n.t.Error("the overview calls something good, although the only holder was put back")
+	}
+	n.follow("#due [href$='members/lost']")
 }
 
 // lookInBothLanguages checks the open page, which no other test reaches in this state.

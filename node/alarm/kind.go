@@ -47,6 +47,7 @@ const (
 	Strangers   Kind = "strangers"
 	Rollback    Kind = "rollback"
 	PutBack     Kind = "put-back"
+	PeerPutBack Kind = "peer-put-back"
 	Duplicate   Kind = "duplicate"
 	Conversion  Kind = "conversion"
 	Version     Kind = "version"
@@ -128,7 +129,8 @@ var kinds = map[Kind]struct {
 	Undeleted:   {Warning, Records},
 	Volume:      {Critical, Records},
 	Rollback:    {Critical, Node},
-	PutBack:     {Critical, Node},
+	PutBack:     {Critical, Records},
+	PeerPutBack: {Critical, Copies},
 	Duplicate:   {Critical, Node},
 	Interrupted: {Notice, Node},                                                                     // nothing that was acknowledged is lost by it
 	Forged:      {Critical, Security}, Logbook: {Critical, Security}, Strangers: {Notice, Security}, // anybody can cause it

@@ -279,7 +279,8 @@ type LostEntry struct {
 	AtMillis      int64                  `protobuf:"varint,2,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
 	Actor         string                 `protobuf:"bytes,3,opt,name=actor,proto3" json:"actor,omitempty"`
 	Action        string                 `protobuf:"bytes,4,opt,name=action,proto3" json:"action,omitempty"`
-	Object        string                 `protobuf:"bytes,5,opt,name=object,proto3" json:"object,omitempty"` // of a receipt, the submission's ID
+	Object        string                 `protobuf:"bytes,5,opt,name=object,proto3" json:"object,omitempty"`         // of a receipt, the submission's ID
+	Submission    string                 `protobuf:"bytes,6,opt,name=submission,proto3" json:"submission,omitempty"` // of a record in PutBackServer
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -349,6 +350,13 @@ func (x *LostEntry) GetObject() string {
 	return ""
 }
 
+func (x *LostEntry) GetSubmission() string {
+	if x != nil {
+		return x.Submission
+	}
+	return ""
+}
+
 var File_node_nodepb_rollback_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_rollback_proto_rawDesc = "" +
@@ -370,13 +378,16 @@ const file_node_nodepb_rollback_proto_rawDesc = "" +
 	"\bcompared\x18\x03 \x01(\bR\bcompared\x124\n" +
 	"\arecords\x18\x04 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\arecords\x12<\n" +
 	"\vsubmissions\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\vsubmissions\x12\x12\n" +
-	"\x04more\x18\x06 \x01(\bR\x04more\"\x86\x01\n" +
+	"\x04more\x18\x06 \x01(\bR\x04more\"\xa6\x01\n" +
 	"\tLostEntry\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x1b\n" +
 	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x12\x14\n" +
 	"\x05actor\x18\x03 \x01(\tR\x05actor\x12\x16\n" +
 	"\x06action\x18\x04 \x01(\tR\x06action\x12\x16\n" +
-	"\x06object\x18\x05 \x01(\tR\x06object2\xd9\x01\n" +
+	"\x06object\x18\x05 \x01(\tR\x06object\x12\x1e\n" +
+	"\n" +
+	"submission\x18\x06 \x01(\tR\n" +
+	"submission2\xd9\x01\n" +
 	"\tRollbacks\x12]\n" +
 	"\x04Show\x12 .dengbei.node.v1.RollbackRequest\x1a\x1e.dengbei.node.v1.RollbackReply\"\x13\u0083\x1c\f\n" +
 	"\x05\x03\x04\x05\x06\a\x12\x01\x02\x18\x02\x90\x02\x01\x12m\n" +

@@ -29,8 +29,6 @@ type paperCentre struct {
 
 // twoHistories starts two servers from copies of one data directory, after before has run on it.
 func twoHistories(t *testing.T, before func(paperCentre)) (first, second paperCentre) {
-	fixture.Slow(t)
-	t.Parallel()
 	cfg := servicetest.FoundNetwork(t)
 	cfg.AutomaticVerification = true
 	if !t.Run("before the copy", func(t *testing.T) { before(paperCentre{servicetest.StartCentre(t, cfg), t}) }) {
@@ -99,6 +97,8 @@ func (c paperCentre) wantAlarm(want bool) {
 }
 
 func TestProofOfAnotherLeafIsNotConfirmed(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
 	first, c := twoHistories(t, paperCentre.certify)
 	lost, own := first.issue("退休批复"), c.issue("调资通知")
 	if lost.number != own.number {
@@ -127,6 +127,8 @@ func TestProofOfAnotherLeafIsNotConfirmed(t *testing.T) {
 }
 
 func TestProofBeyondTheEndOfTheRegistry(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
 	first, c := twoHistories(t, paperCentre.certify)
 	lost := first.issue("退休批复")
 	c.wantForProofs(verification.ErrContradicts, lost.certificate, lost.itemProof)
@@ -134,6 +136,8 @@ func TestProofBeyondTheEndOfTheRegistry(t *testing.T) {
 }
 
 func TestProofAtAReplicaThatMayLag(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
 	first, c := twoHistories(t, paperCentre.certify)
 	fixture.Must(t, c.Raft.Abort())
 	if _, err := c.Verifications.Confirm(t.Context(), first.issue("退休批复").certificate); !errors.Is(err, rpc.ErrNoLeader) {
@@ -143,6 +147,8 @@ func TestProofAtAReplicaThatMayLag(t *testing.T) {
 }
 
 func TestProofOfAnotherCorrectionIsNotConfirmed(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
 	var common issuedPapers
 	first, c := twoHistories(t, func(c paperCentre) {
 		common = c.issue("退休批复")
@@ -159,6 +165,8 @@ func TestProofOfAnotherCorrectionIsNotConfirmed(t *testing.T) {
 }
 
 func TestProofFromBeforeARecoveryRaisesNoAlarm(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
 	first, c := twoHistories(t, paperCentre.certify)
 	lost, own := first.issue("退休批复"), c.issue("调资通知")
 	c.Jump(t, "330100", false)
@@ -170,6 +178,8 @@ func TestProofFromBeforeARecoveryRaisesNoAlarm(t *testing.T) {
 }
 
 func TestProofFromAfterARecoveryRaisesAnAlarm(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
 	first, c := twoHistories(t, func(c paperCentre) {
 		c.certify()
 		c.Jump(c.t, "330100", false)

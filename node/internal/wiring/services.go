@@ -3,6 +3,7 @@ package wiring
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -374,7 +375,8 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Readiness = &readiness.Service{
 		Centre: c.Config.Centre, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Cluster: s.Cluster, Offsite: s.Offsite,
-		Recovery: s.Recovery, Offline: s.Offline, Online: p.online,
+		Recovery: s.Recovery, Offline: s.Offline,
+		Online: func() []string { return slices.DeleteFunc(p.online(), s.Witnessing.HasOtherHistory) },
 	}
 	s.Setup, err = setup.Open(setup.Config{
 		Shares: p.Shares, Offline: s.Offline,

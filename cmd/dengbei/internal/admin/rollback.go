@@ -56,7 +56,7 @@ type putBackView struct {
 }
 
 func (v *putBackView) print(w io.Writer) {
-	fmt.Fprintln(w, "本服务器被退回到了过去，已停止办理业务 this server was put back, and has stopped")
+	fmt.Fprintln(w, "本服务器被回滚到了过去，已停止办理业务 this server was put back, and has stopped")
 	if v.Compared {
 		printLostEntries(w, "只在本机登记的档案 records that only this server has registered", v.Records)
 	} else {

@@ -1,6 +1,9 @@
 package routine
 
-import "dengbei/node/nodepb"
+import (
+	"dengbei/node/nodepb"
+	"dengbei/registry/intake"
+)
 
 // putBack tells the staff of a server that was put back how to go on, and what only that server has.
 func putBack(r *Request) error {
@@ -10,33 +13,33 @@ func putBack(r *Request) error {
 	}
 	p := reply.GetPutBack()
 	if p == nil {
-		r.result(good, r.Text("put_back.none"))
+		r.result(good, r.Text("rollback.none"))
 		return nil
 	}
 
-	r.result(bad, r.Text("put_back.what", moment(p.GetDetectedAtMillis())), r.Text("put_back.moved"))
-	r.section("put_back.steps").Text = []string{
-		r.Text("put_back.print"), r.Text("put_back.switch_off"), r.Text("put_back.declare"), r.Text("put_back.again"),
+	r.result(bad, r.Text("rollback.what", moment(p.GetDetectedAtMillis())), r.Text("rollback.moved"))
+	r.section("rollback.steps").Text = []string{
+		r.Text("rollback.print"), r.Text("rollback.switch_off"), r.Text("rollback.declare"), r.Text("rollback.again"),
 	}
 
-	empty := "put_back.no_records"
+	empty := "rollback.no_records"
 	if !p.GetCompared() {
-		empty = "put_back.not_compared"
+		empty = "rollback.not_compared"
 	}
-	records := r.table("put_back.records", empty, "later.record", "put_back.unit", "later.at")
+	records := r.table("rollback.records", empty, "later.record", "recovered.submission", "rollback.unit", "later.at")
 	for _, e := range p.GetRecords() {
-		records.Rows = append(records.Rows, []Cell{{Text: e.GetObject()}, {Text: r.Name(e.GetActor())}, {Text: moment(e.GetAtMillis())}})
+		records.row(text(e.GetObject()), text(intake.ReceiptNumber(e.GetSubmission())), text(r.Name(e.GetActor())), text(moment(e.GetAtMillis())))
 	}
 	if len(records.Rows) > 0 {
-		records.Text = []string{r.Text("put_back.recall")}
+		records.Text = []string{r.Text("rollback.recall")}
 	}
 
-	submissions := r.table("put_back.submissions", "put_back.no_submissions", "put_back.unit", "later.at")
+	submissions := r.table("rollback.submissions", "rollback.no_submissions", "recovered.submission", "rollback.unit", "later.at")
 	for _, e := range p.GetSubmissions() {
-		submissions.Rows = append(submissions.Rows, []Cell{{Text: r.Name(e.GetActor())}, {Text: moment(e.GetAtMillis())}})
+		submissions.row(text(intake.ReceiptNumber(e.GetObject())), text(r.Name(e.GetActor())), text(moment(e.GetAtMillis())))
 	}
 	if p.GetMore() {
-		r.section("").Text = []string{r.Text("put_back.more")}
+		r.section("").Text = []string{r.Text("rollback.more")}
 	}
 	return nil
 }

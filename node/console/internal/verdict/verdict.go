@@ -35,6 +35,8 @@ func OfNetwork(s *nodepb.StatusReply, h *nodepb.HealthReply, alarms []*nodepb.Al
 		}
 	}
 	switch grave := Alarms(alarms, alarm.Critical, alarm.Network); {
+	case slices.ContainsFunc(alarms, isStop):
+		return Verdict{"bad", "network.stopped", 0}
 	case !s.GetQuorum() || h == nil:
 		return Verdict{"bad", "network.no_quorum", 0}
 	case grave > 0:
@@ -49,4 +51,8 @@ func OfNetwork(s *nodepb.StatusReply, h *nodepb.HealthReply, alarms []*nodepb.Al
 		return Verdict{"look", "network.no_spare", 0}
 	}
 	return Verdict{"good", "network.whole", 0}
+}
+
+func isStop(a *nodepb.Alarm) bool {
+	return slices.Contains([]alarm.Kind{alarm.PutBack, alarm.Duplicate, alarm.LeftOut}, alarm.Kind(a.GetKind()))
 }

@@ -1,6 +1,8 @@
 package rollback
 
 import (
+	"encoding/hex"
+
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
@@ -24,7 +26,9 @@ func (s *Service) putBackView() (*nodepb.PutBackServer, error) {
 
 	records, err := s.cfg.Ledger.State().Records(*p.Shared, maxLostEntries)
 	for _, r := range records {
-		v.Records = append(v.Records, &nodepb.LostEntry{AtMillis: r.GetRegisteredAtMillis(), Actor: r.GetRegistrant(), Object: r.GetNumber()})
+		v.Records = append(v.Records, &nodepb.LostEntry{
+			AtMillis: r.GetRegisteredAtMillis(), Actor: r.GetRegistrant(), Object: r.GetNumber(), Submission: hex.EncodeToString(r.GetSubmission()),
+		})
 	}
 	v.More = max(len(v.Records), len(v.Submissions)) == maxLostEntries
 	return v, err

@@ -3,7 +3,6 @@ package witnessing
 import (
 	"context"
 	"errors"
-	"maps"
 	"slices"
 	"time"
 
@@ -244,40 +243,4 @@ func (s *Service) heedOlderRefusal(id string) {
 		return
 	}
 	s.complain(id, refusal)
-}
-
-func (s *Service) complain(id string, complaint error) {
-	s.note(id, func(w *witness) { w.complaint = complaint })
-}
-
-// complaints returns what active members say against this server without proof.
-func (s *Service) complaints() (all []error) {
-	members, _ := s.memberIDs()
-
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, id := range slices.Sorted(maps.Keys(s.witnesses)) {
-		if c := s.witnesses[id].complaint; c != nil && slices.Contains(members, id) {
-			all = append(all, c)
-		}
-	}
-	return all
-}
-
-// Alarms returns the disagreements with other members. A stop has an alarm of its own.
-func (s *Service) Alarms() []error {
-	if s.Stopped() != nil {
-		return nil
-	}
-
-	all := s.complaints()
-	members, _ := s.memberIDs()
-	for _, id := range members {
-		if s.kept.of(id).PutBack {
-			all = append(all, message.New("witness.put_back", "centre", id))
-		} else if id == s.c.Raft.RefusedLeader() {
-			all = append(all, message.New("witness.leader_refused", "centre", id))
-		}
-	}
-	return all
 }

@@ -120,7 +120,7 @@ func (s *Service) run(ctx context.Context) (next time.Duration, err error) {
 // isRoundDue spaces the rounds by the size of the network, so that a member gets about one question a second.
 func (s *Service) isRoundDue() bool {
 	pause := time.Minute
-	if s.Busy() || !s.c.Cluster.HasQuorum() || len(s.complaints()) > 0 {
+	if s.Busy() || !s.c.Cluster.HasQuorum() || len(s.Complaints()) > 0 {
 		pause = min(pause, time.Duration(len(s.c.Members.Active()))*time.Second)
 	}
 	return time.Since(s.lastRound) >= pause

@@ -21,9 +21,15 @@ func (s *Service) Stopped() error {
 	return nil
 }
 
+// stopError matches [rpc.ErrState], whose text would add nothing.
+type stopError struct{ *message.Message }
+
+// Unwrap returns [rpc.ErrState].
+func (stopError) Unwrap() error { return rpc.ErrState }
+
 // stop keeps its first reason, and reports whether this is it.
 func (s *Service) stop(kind alarm.Kind, what *message.Message, proof error) bool {
-	why := what.Wrap(rpc.ErrState)
+	var why error = stopError{what}
 	if !s.stopped.CompareAndSwap(nil, &why) {
 		return false
 	}
