@@ -50,7 +50,13 @@ func randomLayout(seed uint64) layout {
 
 	// Most networks follow the advice to have three voters.
 	voters := []int{1, 2, 3, 3, 3, 5}[random.IntN(6)]
-	return layout{codes: codes, voters: min(voters, len(codes)), small: random.IntN(2) == 0, guard: random.IntN(2) == 0}
+	l := layout{codes: codes, voters: min(voters, len(codes)), small: random.IntN(2) == 0, guard: random.IntN(2) == 0}
+
+	// The console proposes two counties with one voter, which the draws above seldom give.
+	if random.IntN(6) == 0 {
+		l.codes, l.voters = shuffled([]string{county, district}), 1
+	}
+	return l
 }
 
 // String gives a word such as @330282v,330200,small,guard, where v marks a voter.
@@ -95,16 +101,22 @@ func parseLayout(text string) (l layout, _ error) {
 }
 
 func TestLayouts(t *testing.T) {
-	sizes := map[int]bool{}
+	sizes, pairs := map[int]bool{}, 0
 	for seed := range uint64(100) {
 		l := randomLayout(seed)
 		sizes[len(l.codes)] = true
+		if len(l.codes) == 2 && l.voters == 1 && slices.Contains(l.codes, district) {
+			pairs++
+		}
 		if back, err := parseLayout(l.String()); err != nil || back.String() != l.String() {
 			t.Errorf("%s is read as %s: %v", l, back, err)
 		}
 	}
 	if got := slices.Sorted(maps.Keys(sizes)); !slices.Equal(got, []int{1, 2, 3, 4, 5, 6}) {
 		t.Errorf("networks have %v centres", got)
+	}
+	if pairs < 10 {
+		t.Errorf("%d of 100 networks are two counties with one voter; want at least 10", pairs)
 	}
 
 	for _, text := range []string{"@", "@330282", "@330000v", "@330282,330000v", "@330282v,330282", "@330282v,large"} {
