@@ -52,6 +52,7 @@ func (w *world) firstOfficers(c *centre) {
 	c.registrar, c.custodian = officer(identity.Registrar), officer(identity.Custodian)
 
 	if w.layout.small && c.hasUnits() {
+		w.awaitReplica(c) // until then a new machine refuses changes
 		w.reduceStaff(c)
 	}
 }
@@ -76,9 +77,14 @@ func (p *person) node() rpc.Target {
 	return t
 }
 
+// officers may name one person several times.
+func (c *centre) officers() []*person {
+	return []*person{c.operator, c.security, c.auditor, c.registrar, c.custodian, cmp.Or(c.deputy, c.operator)}
+}
+
 // endSessions has the centre's officers sign in again.
 func (c *centre) endSessions() {
-	for _, p := range []*person{c.operator, c.security, c.auditor, c.registrar, c.custodian, cmp.Or(c.deputy, c.operator)} {
+	for _, p := range c.officers() {
 		p.signedIn = time.Time{}
 	}
 }
