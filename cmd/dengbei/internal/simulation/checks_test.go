@@ -30,6 +30,19 @@ func (w *world) quiet() {
 	}
 }
 
+// awaitIdle returns when all replicas have one state, and no node reports work on it. The witnesses then have every position.
+func (w *world) awaitIdle() {
+	w.eventually(func() {
+		var applied uint64
+		for _, c := range slices.Repeat(w.running(), 2) { // the last centre's work may have given the first one more
+			s := c.status()
+			applied = cmp.Or(applied, s.GetAppliedIndex())
+			expect(len(s.GetBusy()) == 0, "a node finishes its work", "%s is busy with %q", c.Code, s.GetBusy())
+			expect(s.GetQuorum() && s.GetAppliedIndex() == applied, "all replicas reach one state", "%s has quorum %t", c.Code, s.GetQuorum())
+		}
+	})
+}
+
 type listedRecord struct{ Number, Title, State string }
 
 func (p *person) listRecords() []listedRecord {

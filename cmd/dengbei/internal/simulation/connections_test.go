@@ -29,7 +29,7 @@ type connectionKey struct {
 // connect returns nil if the credential cannot be used. A command then tries by itself, and reports why.
 func (p *person) connect() *rpc.Client {
 	certificate, _ := os.ReadFile(filepath.Join(p.target.CredentialDir, p.target.Name+".crt")) // a lost centre's is gone
-	key := connectionKey{p.centre.PID(), p.signedIn, string(certificate)}
+	key := connectionKey{p.centre.processID(), p.signedIn, string(certificate)}
 
 	if kept, ok := p.w.connections[p]; ok && kept.madeWith == key && isReady(kept.client) {
 		return kept.client
@@ -42,6 +42,13 @@ func (p *person) connect() *rpc.Client {
 	}
 	p.w.connections[p] = connection{client, key}
 	return client
+}
+
+func (c *centre) processID() int {
+	if c.cloned != nil {
+		return c.cloned.PID()
+	}
+	return c.PID()
 }
 
 // isReady is false for a connection that has broken, and would fail calls until its next attempt.

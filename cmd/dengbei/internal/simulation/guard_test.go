@@ -71,6 +71,11 @@ const askAgain = 11 * time.Minute
 
 // awaitOrder takes an approved purge past the guard.
 func (w *world) awaitOrder(r *record) {
+	w.awaitGuardian(r)
+	w.awaitEarlierOrders()
+}
+
+func (w *world) awaitGuardian(r *record) {
 	if !w.layout.guard {
 		return
 	}
@@ -79,7 +84,6 @@ func (w *world) awaitOrder(r *record) {
 		out := r.centre.registrar.do(purgeCommand, r.number)
 		expect(slices.Contains([]string{"ordered", "open", "done"}, decode[struct{ State string }](out).State), "an agreed purge is ordered", "%s", out)
 	})
-	w.awaitEarlierOrders()
 }
 
 // awaitEarlierOrders lets the orders come due that the guard delays at the holders. Their files may have what was just deleted.

@@ -5,7 +5,6 @@ package simulation
 import (
 	"context"
 	"fmt"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -182,6 +181,6 @@ func (w *world) rotateCA() {
 
 func (w *world) copyCA() (dir string) {
 	dir = w.path("ca")
-	must(exec.CommandContext(w.ctx, "cp", "-a", w.ca.Config.Path("ca"), dir).Run()) // with its modes
+	w.copyDir(w.ca.Config.Path("ca"), dir)
 	return dir
 }

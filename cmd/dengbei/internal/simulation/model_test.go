@@ -10,6 +10,7 @@ import (
 
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/alarm"
+	"dengbei/node/launch"
 )
 
 // model is what the events so far imply.
@@ -34,6 +35,8 @@ type model struct {
 
 type centre struct {
 	*network.Centre
+	cloned *launch.Process // of a clone, which the network does not manage
+
 	operator, security, auditor, registrar, custodian *person
 
 	deputy        *person // a second registrar, where there are units

@@ -107,14 +107,14 @@ func (r *record) printedCode() string {
 
 var headline = regexp.MustCompile(`<h1 class="(\w+)"`)
 
-// expectAnswer asks /verify as the reader of a certificate does. file is a digest, or empty.
-func (w *world) expectAnswer(want answer, r *record, code, file string) {
+// askVerify asks /verify as the reader of a certificate does. file is a digest, or empty.
+func (c *centre) askVerify(number, code, file string) (answer, []byte) {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
-	must(errors.Join(form.WriteField("number", r.number), form.WriteField("code", code), form.WriteField("files", file), form.Close()))
+	must(errors.Join(form.WriteField("number", number), form.WriteField("code", code), form.WriteField("files", file), form.Close()))
 	// The public has no root of the network.
 	client := http.Client{Timeout: *patience, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, DisableKeepAlives: true}}
-	reply, err := client.Post("https://"+r.centre.Config.Web.Listen+"/verify", form.FormDataContentType(), &body)
+	reply, err := client.Post("https://"+c.Config.Web.Listen+"/verify", form.FormDataContentType(), &body)
 	expect(err == nil, "/verify answers", "%v", err)
 	defer reply.Body.Close()
 	page, err := io.ReadAll(reply.Body)
@@ -125,6 +125,11 @@ func (w *world) expectAnswer(want answer, r *record, code, file string) {
 	} else if reply.StatusCode == http.StatusNotFound {
 		got = noMatch
 	}
+	return got, page
+}
+
+func (w *world) expectAnswer(want answer, r *record, code, file string) {
+	got, page := r.centre.askVerify(r.number, code, file)
 	expect(got == want, "/verify says how a record stands", "%s with code %q and file %q: %s; want %s", r.number, code, file, got, want)
 	var titles []string
 	if want != noMatch && !r.imported {

@@ -82,11 +82,7 @@ func (w *world) accept(r *record) (await func()) {
 	r.registered, r.policy = today(), w.policy
 	w.eventually(func() { r.centre.registrar.do("record accept", r.submission) })
 	return func() {
-		w.eventually(func() {
-			s := decode[submitted](r.unit.clerk.do("submit", r.submitted...)).Submissions[0].Submission
-			expect(s.Published && len(s.Numbers) == 1, "an accepted submission is registered once", "%s: %+v", r.submission, s)
-			r.number = s.Numbers[0]
-		})
+		w.awaitNumber(r)
 		in, _ := strconv.Atoi(strings.Split(r.number, "-")[1])
 		expect(r.registered.Year() <= in && in <= today().Year(), "a number has its year in Beijing", "%s on %v", r.number, today())
 		expect(!slices.ContainsFunc(w.records, func(o *record) bool { return o.number == r.number }), "no number is given twice", "%s", r.number)
@@ -94,6 +90,14 @@ func (w *world) accept(r *record) (await func()) {
 		w.keepPaper(certificateCommand, r.number, r)
 		w.keepPaper("submission form", r.submission, r)
 	}
+}
+
+func (w *world) awaitNumber(r *record) {
+	w.eventually(func() {
+		s := decode[submitted](r.unit.clerk.do("submit", r.submitted...)).Submissions[0].Submission
+		expect(s.Published && len(s.Numbers) == 1, "an accepted submission is registered once", "%s: %+v", r.submission, s)
+		r.number = s.Numbers[0]
+	})
 }
 
 func (w *world) submit() {

@@ -30,6 +30,7 @@ type recoveryPlan struct {
 	mayLose     []*record     // that were not called safe
 	importing   bool          // there may be records that the model does not know yet
 	interrupted bool          // the recovery is only begun
+	leaderless  bool          // the only voter has stopped, so nobody can catch up any more
 }
 
 // loseNow destroys some centres, and recovers one after the other. The one with the CA goes first where it has to invite the others.
@@ -38,8 +39,10 @@ func (w *world) loseNow(plan recoveryPlan, lost ...*centre) {
 	voters, offlineCA := filter(survivors, (*centre).votes), w.copyCA()
 	hasMajority := 2*len(voters) > len(w.voters())
 
-	for _, c := range survivors { // a decision that none of them knows would have to be entered again
-		w.awaitReplica(c)
+	if !plan.leaderless {
+		for _, c := range survivors { // a decision that none of them knows would have to be entered again
+			w.awaitReplica(c)
+		}
 	}
 	time.Sleep(plan.delay)
 	w.destroyMachines(lost...)

@@ -40,7 +40,8 @@ type event struct {
 
 func events() []event {
 	return slices.Concat(recordEvents(), deletionEvents(), institutionEvents(), machineEvents(), timeEvents(),
-		carrierEvents(), publicEvents(), networkEvents(), lossEvents(), diskEvents(), fileEvents(), importEvents(), itemEvents(), guardEvents())
+		carrierEvents(), publicEvents(), networkEvents(), lossEvents(), diskEvents(), fileEvents(), importEvents(), itemEvents(), guardEvents(),
+		witnessEvents())
 }
 
 func eventNamed(name string) (event, bool) {
@@ -138,6 +139,8 @@ func TestKnownHistories(t *testing.T) {
 		"new credential after a kill":    "@330282v replace-credential replace-credential:1 full-disk",
 		"carrier of the successor":       "@330205v,330282 submit submit:1 carrier:1 lose-file-everywhere:23 lose-file-everywhere:17 submit-again purge merge-county close-county",
 		"purged record on a carrier":     "@330282v submit submit:1 carrier lose-file-everywhere:23 submit-again purge:1 lose-centre submit:2 lose-file-everywhere:6",
+
+		"one history of two counties": "@330205v,330282,small crash clone put-back-non-voter put-back-only-voter:1 put-back-cut-off",
 	})
 }
 

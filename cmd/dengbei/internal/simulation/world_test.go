@@ -9,6 +9,7 @@ import (
 	"io"
 	"math/rand/v2"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"runtime/debug"
 	"slices"
@@ -126,6 +127,12 @@ func readFile(path string) string {
 func writeFile(path, text string) {
 	must(os.MkdirAll(filepath.Dir(path), 0o700))
 	must(os.WriteFile(path, []byte(text), 0o600))
+}
+
+// copyDir keeps modes and times.
+func (w *world) copyDir(from, to string) {
+	out, err := exec.CommandContext(w.ctx, "cp", "-aT", from, to).CombinedOutput()
+	expect(err == nil, "the simulation works", "%v: %s", err, out)
 }
 
 // try lets an event happen if it can, and checks the network.
