@@ -232,6 +232,11 @@ func (b *Book) Announce() (Position, error) {
 func (b *Book) Continue(at Position) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	return b.continueAt(at)
+}
+
+// continueAt is called with b.mu held.
+func (b *Book) continueAt(at Position) error {
 	if err := b.rewrite(); err != nil {
 		return err
 	}
@@ -248,6 +253,25 @@ func (b *Book) Continue(at Position) error {
 		return fmt.Errorf("%w: %w", ErrUnwritable, err)
 	}
 	return nil
+}
+
+// CrossGap takes the first of the lines if it follows a gap that [Book.Continue] has left in the original, and returns the others for
+// [Book.Take]. Otherwise it returns all. Nothing links that line to this copy, so the caller must report the gap.
+// After an error, the copy must be opened again.
+func (b *Book) CrossGap(lines []byte) (rest []byte, err error) {
+	first, rest, whole := bytes.Cut(lines, []byte("\n"))
+	e, _, at, bad := parse(first)
+
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if follows := whole && bad == nil && e.Reason == ReasonTurnedBack && e.Number > b.end.Entries+1; !follows {
+		return lines, nil
+	}
+
+	if err := b.continueAt(Position{Entries: e.Number - 1}); err != nil {
+		return nil, err
+	}
+	return rest, b.write(lines[:len(first)+1], at)
 }
 
 // Take adds lines of another node's logbook to this copy, and syncs them. They must follow on what is here, else the error matches

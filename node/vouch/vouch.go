@@ -274,7 +274,7 @@ func (v *Voucher) fetch(ctx context.Context, id string, end logbook.Position) er
 			if err := v.cfg.Room(); err != nil {
 				return err
 			}
-			return b.Take(lines)
+			return v.take(b, id, lines)
 		}); err != nil {
 			return err
 		}
@@ -286,6 +286,22 @@ func (v *Voucher) fetch(ctx context.Context, id string, end logbook.Position) er
 		return fmt.Errorf("the registry knows another entry %d: %w", end.Entries, logbook.ErrDiverged)
 	}
 	return nil
+}
+
+// take adds lines to a copy. What a rollback has lost never comes, so the copy goes on after one alarm.
+func (v *Voucher) take(b *logbook.Book, id string, lines []byte) error {
+	next := b.End().Entries + 1
+	rest, err := b.CrossGap(lines)
+	if err != nil {
+		delete(v.copies, id)
+		return errors.Join(err, b.Close())
+	}
+
+	if len(rest) < len(lines) {
+		gap := fmt.Errorf("it says that entries %d to %d were lost in a rollback", next, b.End().Entries-1)
+		v.raise(message.New("audit_log.copy_differs", "centre", id), gap)
+	}
+	return b.Take(rest)
 }
 
 // copiesOfEach is how many other centres keep a copy of a logbook.

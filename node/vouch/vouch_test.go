@@ -239,6 +239,16 @@ func TestTurnedBackMachine(t *testing.T) {
 	if entries, found := verify(t, r, holder.dir); entries != 12 || len(found) > 0 || len(holder.alarms) > 0 {
 		t.Errorf("the copy has %d entries, %v, alarms %q; want all 12", entries, found, holder.alarms)
 	}
+
+	// A later holder cannot get the lost entries. It says so once, and copies the rest.
+	later := start(t, r, t.TempDir(), "330100-3", n)
+	for range 2 {
+		later.copy(t.Context())
+		clear(later.later)
+	}
+	if entries, found := verify(t, r, later.dir); entries != 12 || len(found) != 1 || len(later.alarms) != 1 {
+		t.Errorf("a later copy has %d entries, %v, alarms %q; want 12, the gap and one alarm", entries, found, later.alarms)
+	}
 }
 
 // Whoever writes his logbook anew is found out by who has a copy.
