@@ -30,6 +30,7 @@ type model struct {
 	caShares   []share
 	caReplaced []time.Time
 	retired    []string // server IDs of the machines that were lost or closed
+	released   []string // server IDs of those that went on after a rollback, with a gap in their audit log
 	machines   int      // that were ever enrolled
 }
 

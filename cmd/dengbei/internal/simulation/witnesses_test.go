@@ -230,6 +230,8 @@ func (w *world) awaitAuditHead(c *centre) {
 func (w *world) releaseNode(c *centre) {
 	w.eventually(func() { expect(c.rollback().Complete, "a member finds out what a rollback has lost", "%s", c.Code) })
 	c.operator.do("node release", c.rollback().ID)
+	w.released = append(w.released, c.status().GetServerId())
+
 	w.eventually(func() { c.operator.do("backup check") })
 	c.tolerated = append(c.tolerated, alarm.Healed) // for the files that come back after the release
 }
