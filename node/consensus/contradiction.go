@@ -149,6 +149,11 @@ func (r *Raft) checkAppend(a *raft.AppendEntriesRequest) error {
 		return r.refuseLeader(a.ID, a.PrevLogEntry)
 	}
 
+	// Where this log was cut, nothing can be compared. A sound leader goes back so far only after a lost reply, and has committed more.
+	if own.index == 0 && a.PrevLogEntry > 0 && max(a.PrevLogEntry, a.LeaderCommitIndex) < applied {
+		return r.refuseLeader(a.ID, applied)
+	}
+
 	for _, e := range a.Entries {
 		if e.Index <= last && r.contradicts(e, applied) {
 			return r.refuseLeader(a.ID, e.Index)

@@ -19,6 +19,7 @@ func TestMemberRefusesALeaderThatWasPutBack(t *testing.T) {
 		{name: "a later term", runs: []int{0, 0}},
 		{name: "a longer log that ends in a later term", runs: []int{9, 0}},
 		{name: "the member has erased its log", runs: []int{0, 0}, countyErases: true},
+		{name: "the same term where the member has erased its log", runs: []int{1}, countyErases: true},
 		{name: "the leader has only a snapshot", runs: []int{0, 1}, voterErases: true},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
