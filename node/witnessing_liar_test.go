@@ -12,7 +12,6 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/internal/network/cluster"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -104,10 +103,7 @@ func TestVoterThatLiesStopsNobody(t *testing.T) {
 		// New keys are a leaf, whose checkpoint needs the cosignatures of both sound voters.
 		n := founder.node()
 		before := n.ledger.State().Size()
-		founder.withLeader(func() error {
-			_, err := cluster.NetworkServer{Service: n.services.Cluster}.RotateKeys(founder.as("zhang"), &nodepb.RotateKeysRequest{})
-			return err
-		})
+		founder.rotateKeys()
 		await(t, "a checkpoint", func() bool {
 			published, _ := n.ledger.State().LatestCheckpoint()
 			return published.GetSize() > before

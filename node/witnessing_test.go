@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/network/cluster"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -102,10 +103,10 @@ func TestOnlyVoterThatWasPutBackStops(t *testing.T) {
 	founder, partner := all[0], all[1]
 	snapshot := founder.snapshot()
 	wantWorking(t, all...)
-	chain, _ := partner.node().ledger.State().Chain()
 
 	founder.putBack(snapshot)
 	founder.wantStopped("server.put_back")
+	chain, _ := partner.node().ledger.State().Chain()
 	partner.awaitAlarm("witness.put_back")
 	for method, open := range map[string]bool{
 		"Accounts/SignIn": true, "Accounts/Suspend": true, "Network/Status": true, "Operation/Alarms": true, "Rollbacks/Show": true,
@@ -161,6 +162,37 @@ func TestWitnessThatJoinedLaterIsHeard(t *testing.T) {
 	founder.putBack(snapshot)
 	partner.start()
 	founder.awaitAlarm("server.put_back")
+	partner.awaitAlarm("witness.put_back")
+	await(t, "the comparison of the logs", func() bool { return founder.node().services.Witnessing.PutBack().Shared != nil })
+}
+
+func (c *liveCentre) rotateKeys() {
+	c.withLeader(func() error {
+		_, err := cluster.NetworkServer{Service: c.node().services.Cluster}.RotateKeys(c.as("zhang"), &nodepb.RotateKeysRequest{})
+		return err
+	})
+}
+
+// The partner sees nothing that the old keys have signed in time, since it is off until they are erased.
+func TestServerPutBackBeforeItsNewKeysStops(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	founder, partner := all[0], all[1]
+	partner.stop()
+	snapshot := founder.snapshot()
+	for range 2 {
+		founder.rotateKeys()
+		await(t, "the end of the old keys", func() bool {
+			now, err := founder.node().keys.Signing()
+			return err == nil && len(founder.node().keys.Before(now)) == 0
+		})
+	}
+	partner.start()
+	wantWorking(t, all...)
+
+	founder.putBack(snapshot)
+	founder.wantStopped("server.put_back")
 }
 
 func TestMemberThatWasPutBackOrRebuiltStopsNobody(t *testing.T) {

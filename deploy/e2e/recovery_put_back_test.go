@@ -38,6 +38,7 @@ func TestFounderIsPutBack(t *testing.T) {
 	n.wantGreen()
 
 	partner.kill()
+	newer := n.takeSnapshot(founder)
 	n.putBack(founder, snapshot)
 	delete(n.numbers, forgotten.number) // without a witness, nothing keeps this number from repeating
 	alone := n.certifyText(founder, "退回之后的通知")
@@ -51,6 +52,12 @@ func TestFounderIsPutBack(t *testing.T) {
 	n.wantNothingGivenOut(founder, purged)
 	n.wantListed(founder, alone)
 	n.wantWitnessAlarm(partner, founder)
+
+	// The newer disk does not know the number that was issued meanwhile, so it must stop too.
+	founder.kill()
+	must(t, os.RemoveAll(founder.dir), os.Rename(newer, founder.dir))
+	n.run(founder.started)
+	n.await(founder, "alarms", fmt.Sprintf(`document.body.textContent.includes(%q)`, putBackRefusal))
 
 	n.lose(founder, loss{at: partner, jumps: true})
 	founder.records = append(founder.records, n.certifyText(founder, alone.text))

@@ -197,14 +197,16 @@ func (x *ServerEvidenceRequest) GetRootAt() uint64 {
 }
 
 type ServerEvidence struct {
-	state           protoimpl.MessageState `protogen:"open.v1"`
-	Positions       []*SignedPosition      `protobuf:"bytes,1,rep,name=positions,proto3" json:"positions,omitempty"`   // the server's newest under each of its last keys
-	Checkpoint      []byte                 `protobuf:"bytes,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // the newest published note
-	Loss            *LossNoticeReply       `protobuf:"bytes,3,opt,name=loss,proto3" json:"loss,omitempty"`
-	RefusedAsLeader bool                   `protobuf:"varint,4,opt,name=refused_as_leader,json=refusedAsLeader,proto3" json:"refused_as_leader,omitempty"` // its log contradicts this member's
-	Root            []byte                 `protobuf:"bytes,5,opt,name=root,proto3" json:"root,omitempty"`                                                 // at root_at; empty if this member's log is shorter
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Positions        []*SignedPosition      `protobuf:"bytes,1,rep,name=positions,proto3" json:"positions,omitempty"`   // the server's newest under each of its last keys
+	Checkpoint       []byte                 `protobuf:"bytes,2,opt,name=checkpoint,proto3" json:"checkpoint,omitempty"` // the newest published note
+	Loss             *LossNoticeReply       `protobuf:"bytes,3,opt,name=loss,proto3" json:"loss,omitempty"`
+	RefusedAsLeader  bool                   `protobuf:"varint,4,opt,name=refused_as_leader,json=refusedAsLeader,proto3" json:"refused_as_leader,omitempty"` // its log contradicts this member's
+	Root             []byte                 `protobuf:"bytes,5,opt,name=root,proto3" json:"root,omitempty"`                                                 // at root_at; empty if this member's log is shorter
+	ForkedCheckpoint []byte                 `protobuf:"bytes,6,opt,name=forked_checkpoint,json=forkedCheckpoint,proto3" json:"forked_checkpoint,omitempty"` // that the server has published while it was put back, over records of its own
+	Witness          *WitnessState          `protobuf:"bytes,7,opt,name=witness,proto3" json:"witness,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ServerEvidence) Reset() {
@@ -272,18 +274,92 @@ func (x *ServerEvidence) GetRoot() []byte {
 	return nil
 }
 
+func (x *ServerEvidence) GetForkedCheckpoint() []byte {
+	if x != nil {
+		return x.ForkedCheckpoint
+	}
+	return nil
+}
+
+func (x *ServerEvidence) GetWitness() *WitnessState {
+	if x != nil {
+		return x.Witness
+	}
+	return nil
+}
+
+// WitnessState is what a member says of itself.
+type WitnessState struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	PeerAddress     string                 `protobuf:"bytes,1,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
+	PutBack         bool                   `protobuf:"varint,2,opt,name=put_back,json=putBack,proto3" json:"put_back,omitempty"`                         // it has stopped for that reason
+	RegisteredAlone bool                   `protobuf:"varint,3,opt,name=registered_alone,json=registeredAlone,proto3" json:"registered_alone,omitempty"` // and has records that the network lacks
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *WitnessState) Reset() {
+	*x = WitnessState{}
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *WitnessState) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*WitnessState) ProtoMessage() {}
+
+func (x *WitnessState) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use WitnessState.ProtoReflect.Descriptor instead.
+func (*WitnessState) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *WitnessState) GetPeerAddress() string {
+	if x != nil {
+		return x.PeerAddress
+	}
+	return ""
+}
+
+func (x *WitnessState) GetPutBack() bool {
+	if x != nil {
+		return x.PutBack
+	}
+	return false
+}
+
+func (x *WitnessState) GetRegisteredAlone() bool {
+	if x != nil {
+		return x.RegisteredAlone
+	}
+	return false
+}
+
 type ExchangeEvidenceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Evidence      *ServerEvidence        `protobuf:"bytes,1,opt,name=evidence,proto3" json:"evidence,omitempty"`               // about the callee
-	Nonce         []byte                 `protobuf:"bytes,2,opt,name=nonce,proto3" json:"nonce,omitempty"`                     // 16 random bytes
-	PutBack       bool                   `protobuf:"varint,3,opt,name=put_back,json=putBack,proto3" json:"put_back,omitempty"` // the caller has stopped for that reason
+	Evidence      *ServerEvidence        `protobuf:"bytes,1,opt,name=evidence,proto3" json:"evidence,omitempty"` // about the callee
+	Nonce         []byte                 `protobuf:"bytes,2,opt,name=nonce,proto3" json:"nonce,omitempty"`       // 16 random bytes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExchangeEvidenceRequest) Reset() {
 	*x = ExchangeEvidenceRequest{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -295,7 +371,7 @@ func (x *ExchangeEvidenceRequest) String() string {
 func (*ExchangeEvidenceRequest) ProtoMessage() {}
 
 func (x *ExchangeEvidenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -308,7 +384,7 @@ func (x *ExchangeEvidenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeEvidenceRequest.ProtoReflect.Descriptor instead.
 func (*ExchangeEvidenceRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ExchangeEvidenceRequest) GetEvidence() *ServerEvidence {
@@ -325,13 +401,6 @@ func (x *ExchangeEvidenceRequest) GetNonce() []byte {
 	return nil
 }
 
-func (x *ExchangeEvidenceRequest) GetPutBack() bool {
-	if x != nil {
-		return x.PutBack
-	}
-	return false
-}
-
 type ExchangeEvidenceReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Evidence      *ServerEvidence        `protobuf:"bytes,1,opt,name=evidence,proto3" json:"evidence,omitempty"`   // about the caller
@@ -342,7 +411,7 @@ type ExchangeEvidenceReply struct {
 
 func (x *ExchangeEvidenceReply) Reset() {
 	*x = ExchangeEvidenceReply{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -354,7 +423,7 @@ func (x *ExchangeEvidenceReply) String() string {
 func (*ExchangeEvidenceReply) ProtoMessage() {}
 
 func (x *ExchangeEvidenceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -367,7 +436,7 @@ func (x *ExchangeEvidenceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeEvidenceReply.ProtoReflect.Descriptor instead.
 func (*ExchangeEvidenceReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ExchangeEvidenceReply) GetEvidence() *ServerEvidence {
@@ -393,7 +462,7 @@ type DuplicateChallenge struct {
 
 func (x *DuplicateChallenge) Reset() {
 	*x = DuplicateChallenge{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -405,7 +474,7 @@ func (x *DuplicateChallenge) String() string {
 func (*DuplicateChallenge) ProtoMessage() {}
 
 func (x *DuplicateChallenge) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -418,7 +487,7 @@ func (x *DuplicateChallenge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateChallenge.ProtoReflect.Descriptor instead.
 func (*DuplicateChallenge) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *DuplicateChallenge) GetNonce() []byte {
@@ -437,7 +506,7 @@ type DuplicateProof struct {
 
 func (x *DuplicateProof) Reset() {
 	*x = DuplicateProof{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -449,7 +518,7 @@ func (x *DuplicateProof) String() string {
 func (*DuplicateProof) ProtoMessage() {}
 
 func (x *DuplicateProof) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -462,7 +531,7 @@ func (x *DuplicateProof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateProof.ProtoReflect.Descriptor instead.
 func (*DuplicateProof) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DuplicateProof) GetSignature() []byte {
@@ -487,7 +556,7 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\x11KeepPositionReply\"M\n" +
 	"\x15ServerEvidenceRequest\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x17\n" +
-	"\aroot_at\x18\x02 \x01(\x04R\x06rootAt\"\xe5\x01\n" +
+	"\aroot_at\x18\x02 \x01(\x04R\x06rootAt\"\xcb\x02\n" +
 	"\x0eServerEvidence\x12=\n" +
 	"\tpositions\x18\x01 \x03(\v2\x1f.dengbei.node.v1.SignedPositionR\tpositions\x12\x1e\n" +
 	"\n" +
@@ -495,11 +564,16 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"checkpoint\x124\n" +
 	"\x04loss\x18\x03 \x01(\v2 .dengbei.node.v1.LossNoticeReplyR\x04loss\x12*\n" +
 	"\x11refused_as_leader\x18\x04 \x01(\bR\x0frefusedAsLeader\x12\x12\n" +
-	"\x04root\x18\x05 \x01(\fR\x04root\"\x87\x01\n" +
+	"\x04root\x18\x05 \x01(\fR\x04root\x12+\n" +
+	"\x11forked_checkpoint\x18\x06 \x01(\fR\x10forkedCheckpoint\x127\n" +
+	"\awitness\x18\a \x01(\v2\x1d.dengbei.node.v1.WitnessStateR\awitness\"w\n" +
+	"\fWitnessState\x12!\n" +
+	"\fpeer_address\x18\x01 \x01(\tR\vpeerAddress\x12\x19\n" +
+	"\bput_back\x18\x02 \x01(\bR\aputBack\x12)\n" +
+	"\x10registered_alone\x18\x03 \x01(\bR\x0fregisteredAlone\"l\n" +
 	"\x17ExchangeEvidenceRequest\x12;\n" +
 	"\bevidence\x18\x01 \x01(\v2\x1f.dengbei.node.v1.ServerEvidenceR\bevidence\x12\x14\n" +
-	"\x05nonce\x18\x02 \x01(\fR\x05nonce\x12\x19\n" +
-	"\bput_back\x18\x03 \x01(\bR\aputBack\"\x93\x01\n" +
+	"\x05nonce\x18\x02 \x01(\fR\x05nonce\"\x93\x01\n" +
 	"\x15ExchangeEvidenceReply\x12;\n" +
 	"\bevidence\x18\x01 \x01(\v2\x1f.dengbei.node.v1.ServerEvidenceR\bevidence\x12=\n" +
 	"\tduplicate\x18\x02 \x01(\v2\x1f.dengbei.node.v1.DuplicateProofR\tduplicate\"*\n" +
@@ -530,37 +604,39 @@ func file_node_nodepb_witnessing_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_witnessing_proto_rawDescData
 }
 
-var file_node_nodepb_witnessing_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_node_nodepb_witnessing_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_node_nodepb_witnessing_proto_goTypes = []any{
 	(*SignedPosition)(nil),          // 0: dengbei.node.v1.SignedPosition
 	(*KeepPositionReply)(nil),       // 1: dengbei.node.v1.KeepPositionReply
 	(*ServerEvidenceRequest)(nil),   // 2: dengbei.node.v1.ServerEvidenceRequest
 	(*ServerEvidence)(nil),          // 3: dengbei.node.v1.ServerEvidence
-	(*ExchangeEvidenceRequest)(nil), // 4: dengbei.node.v1.ExchangeEvidenceRequest
-	(*ExchangeEvidenceReply)(nil),   // 5: dengbei.node.v1.ExchangeEvidenceReply
-	(*DuplicateChallenge)(nil),      // 6: dengbei.node.v1.DuplicateChallenge
-	(*DuplicateProof)(nil),          // 7: dengbei.node.v1.DuplicateProof
-	(*LossNoticeReply)(nil),         // 8: dengbei.node.v1.LossNoticeReply
+	(*WitnessState)(nil),            // 4: dengbei.node.v1.WitnessState
+	(*ExchangeEvidenceRequest)(nil), // 5: dengbei.node.v1.ExchangeEvidenceRequest
+	(*ExchangeEvidenceReply)(nil),   // 6: dengbei.node.v1.ExchangeEvidenceReply
+	(*DuplicateChallenge)(nil),      // 7: dengbei.node.v1.DuplicateChallenge
+	(*DuplicateProof)(nil),          // 8: dengbei.node.v1.DuplicateProof
+	(*LossNoticeReply)(nil),         // 9: dengbei.node.v1.LossNoticeReply
 }
 var file_node_nodepb_witnessing_proto_depIdxs = []int32{
-	0, // 0: dengbei.node.v1.ServerEvidence.positions:type_name -> dengbei.node.v1.SignedPosition
-	8, // 1: dengbei.node.v1.ServerEvidence.loss:type_name -> dengbei.node.v1.LossNoticeReply
-	3, // 2: dengbei.node.v1.ExchangeEvidenceRequest.evidence:type_name -> dengbei.node.v1.ServerEvidence
-	3, // 3: dengbei.node.v1.ExchangeEvidenceReply.evidence:type_name -> dengbei.node.v1.ServerEvidence
-	7, // 4: dengbei.node.v1.ExchangeEvidenceReply.duplicate:type_name -> dengbei.node.v1.DuplicateProof
-	4, // 5: dengbei.node.v1.Witnessing.Exchange:input_type -> dengbei.node.v1.ExchangeEvidenceRequest
-	2, // 6: dengbei.node.v1.Witnessing.Evidence:input_type -> dengbei.node.v1.ServerEvidenceRequest
-	0, // 7: dengbei.node.v1.Witnessing.Keep:input_type -> dengbei.node.v1.SignedPosition
-	6, // 8: dengbei.node.v1.Witnessing.Challenge:input_type -> dengbei.node.v1.DuplicateChallenge
-	5, // 9: dengbei.node.v1.Witnessing.Exchange:output_type -> dengbei.node.v1.ExchangeEvidenceReply
-	3, // 10: dengbei.node.v1.Witnessing.Evidence:output_type -> dengbei.node.v1.ServerEvidence
-	1, // 11: dengbei.node.v1.Witnessing.Keep:output_type -> dengbei.node.v1.KeepPositionReply
-	7, // 12: dengbei.node.v1.Witnessing.Challenge:output_type -> dengbei.node.v1.DuplicateProof
-	9, // [9:13] is the sub-list for method output_type
-	5, // [5:9] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	0,  // 0: dengbei.node.v1.ServerEvidence.positions:type_name -> dengbei.node.v1.SignedPosition
+	9,  // 1: dengbei.node.v1.ServerEvidence.loss:type_name -> dengbei.node.v1.LossNoticeReply
+	4,  // 2: dengbei.node.v1.ServerEvidence.witness:type_name -> dengbei.node.v1.WitnessState
+	3,  // 3: dengbei.node.v1.ExchangeEvidenceRequest.evidence:type_name -> dengbei.node.v1.ServerEvidence
+	3,  // 4: dengbei.node.v1.ExchangeEvidenceReply.evidence:type_name -> dengbei.node.v1.ServerEvidence
+	8,  // 5: dengbei.node.v1.ExchangeEvidenceReply.duplicate:type_name -> dengbei.node.v1.DuplicateProof
+	5,  // 6: dengbei.node.v1.Witnessing.Exchange:input_type -> dengbei.node.v1.ExchangeEvidenceRequest
+	2,  // 7: dengbei.node.v1.Witnessing.Evidence:input_type -> dengbei.node.v1.ServerEvidenceRequest
+	0,  // 8: dengbei.node.v1.Witnessing.Keep:input_type -> dengbei.node.v1.SignedPosition
+	7,  // 9: dengbei.node.v1.Witnessing.Challenge:input_type -> dengbei.node.v1.DuplicateChallenge
+	6,  // 10: dengbei.node.v1.Witnessing.Exchange:output_type -> dengbei.node.v1.ExchangeEvidenceReply
+	3,  // 11: dengbei.node.v1.Witnessing.Evidence:output_type -> dengbei.node.v1.ServerEvidence
+	1,  // 12: dengbei.node.v1.Witnessing.Keep:output_type -> dengbei.node.v1.KeepPositionReply
+	8,  // 13: dengbei.node.v1.Witnessing.Challenge:output_type -> dengbei.node.v1.DuplicateProof
+	10, // [10:14] is the sub-list for method output_type
+	6,  // [6:10] is the sub-list for method input_type
+	6,  // [6:6] is the sub-list for extension type_name
+	6,  // [6:6] is the sub-list for extension extendee
+	0,  // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_witnessing_proto_init() }
@@ -576,7 +652,7 @@ func file_node_nodepb_witnessing_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_witnessing_proto_rawDesc), len(file_node_nodepb_witnessing_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -65,6 +65,7 @@ import (
 	"dengbei/node/internal/store/guard"
 	"dengbei/node/internal/store/loss"
 	"dengbei/node/internal/store/volumes"
+	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/replica"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -204,6 +205,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, CA: p.CA,
 		Credential: p.Cred, Trust: p.Trust, Accounts: p.Accounts, Members: p.Members, Mux: p.Mux, Peers: p.Peers, Gossip: p.Gossip,
 		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner,
+		LastUse: func(old *keyring.SigningKeys) error { return s.Witnessing.SignLastPosition(old) },
 	})
 	s.Witnessing, err = witnessing.Open(witnessing.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Origin: p.Network.GetOrigin(), Keys: c.Keys, CA: p.CA,

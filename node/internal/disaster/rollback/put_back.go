@@ -20,11 +20,8 @@ func (s *Service) putBackView() (*nodepb.PutBackServer, error) {
 	for _, sub := range s.cfg.Quarantine.List(intake.Filter{Phases: waiting, Limit: maxLostEntries}) {
 		v.Submissions = append(v.Submissions, &nodepb.LostEntry{AtMillis: call.MillisOf(sub.ReceivedAt), Actor: sub.Registrant, Object: sub.ID.Hex()})
 	}
-	if p.Shared == nil {
-		return v, nil
-	}
 
-	records, err := s.cfg.Ledger.State().Records(*p.Shared, maxLostEntries)
+	records, err := s.cfg.Witnessing.RegisteredAlone(maxLostEntries)
 	for _, r := range records {
 		v.Records = append(v.Records, &nodepb.LostEntry{
 			AtMillis: r.GetRegisteredAtMillis(), Actor: r.GetRegistrant(), Object: r.GetNumber(), Submission: hex.EncodeToString(r.GetSubmission()),

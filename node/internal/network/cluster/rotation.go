@@ -142,6 +142,9 @@ func (s *Service) finishRotation() error {
 		return err
 	}
 	for _, old := range before {
+		if err := s.lastUse(old); err != nil {
+			return err
+		}
 		if err := s.keys.Forget(old); err != nil {
 			return err
 		}

@@ -40,6 +40,8 @@ type Config struct {
 	Raft       *consensus.Raft
 	Ledger     *ledger.Ledger
 	Cosigner   *checkpoint.Cosigner
+
+	LastUse func(old *keyring.SigningKeys) error // is given replaced keys before they are erased
 }
 
 // Service manages this node's part in the network. It is safe for concurrent use.
@@ -61,6 +63,7 @@ type Service struct {
 	raft      *consensus.Raft
 	ledger    *ledger.Ledger
 	cosigner  *checkpoint.Cosigner
+	lastUse   func(*keyring.SigningKeys) error
 
 	clock      *clock
 	divergence divergence
@@ -77,7 +80,7 @@ func New(c Config) *Service {
 	s := &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, network: c.Network, keys: c.Keys, ca: c.CA,
 		cred: c.Credential, trust: c.Trust, accounts: c.Accounts, members: c.Members, mux: c.Mux, peers: c.Peers, gossip: c.Gossip,
-		raft: c.Raft, ledger: c.Ledger, cosigner: c.Cosigner,
+		raft: c.Raft, ledger: c.Ledger, cosigner: c.Cosigner, lastUse: c.LastUse,
 	}
 	s.clock = s.newClock()
 	return s

@@ -30,7 +30,7 @@ type witness struct {
 	asking    chan struct{} // closed when the open question ends; nil if there is none
 	slow      bool          // no round waits for it until it has answered in time
 	exchanges bool          // its last answer was to an exchange
-	keeps     uint64        // index of the newest position that it has shown
+	keeps     kept          // the positions that it has shown
 	complaint error         // what it says against this server without proof
 }
 
@@ -183,9 +183,14 @@ func (s *Service) exchange(ctx context.Context, id string, options ...grpc.CallO
 
 	n, done := s.drawNonce()
 	defer done()
-	reply, err := client.Exchange(ctx, &nodepb.ExchangeEvidenceRequest{Evidence: theirs, Nonce: n[:], PutBack: s.PutBack() != nil}, options...)
+	reply, err := client.Exchange(ctx, &nodepb.ExchangeEvidenceRequest{Evidence: theirs, Nonce: n[:]}, options...)
+	if err != nil {
+		return nil, err
+	}
+
 	s.heedDuplicate(n, reply.GetDuplicate())
-	return reply.GetEvidence(), err
+	s.noteStop(id, reply.GetEvidence())
+	return reply.GetEvidence(), nil
 }
 
 func (s *Service) client(id string) (nodepb.WitnessingClient, error) {
@@ -199,6 +204,10 @@ func (s *Service) withoutCredential(id string, f func(*rpc.Client) error) error 
 	if err != nil {
 		return err
 	}
+	return s.callAddress(address, f)
+}
+
+func (s *Service) callAddress(address string, f func(*rpc.Client) error) error {
 	client, err := rpc.DialEnrolment(address, s.c.Node.ProxyURL(), identity.ClientTLS(nil, s.c.Trust, identity.ExpectCentre, identity.ProtoGRPC))
 	if err != nil {
 		return err

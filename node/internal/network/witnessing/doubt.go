@@ -16,6 +16,7 @@ import (
 // doubt is a position or a checkpoint that this server has signed, and that its replica does not have.
 type doubt struct {
 	Witness    string                 `json:"witness"`
+	Address    string                 `json:"address,omitempty"` // of the witness, by its own word
 	Position   *nodepb.SignedPosition `json:"position,omitempty"`
 	Checkpoint []byte                 `json:"checkpoint,omitempty"`
 }
@@ -35,10 +36,13 @@ func (s *Service) heed(witnessID string, e *nodepb.ServerEvidence) {
 		s.c.Log.Warn("a loss notice was not heeded", "centre", witnessID, "err", err)
 	}
 
-	var newest uint64
-	shown := []doubt{{Witness: witnessID, Checkpoint: e.GetCheckpoint()}}
-	for _, p := range e.GetPositions()[:min(len(e.GetPositions()), keptKeys)] {
-		shown, newest = append(shown, doubt{Witness: witnessID, Position: p}), p.GetIndex()
+	positions, address := e.GetPositions()[:min(len(e.GetPositions()), keptKeys)], e.GetWitness().GetPeerAddress()
+	var shown []doubt
+	for _, signed := range [][]byte{e.GetCheckpoint(), e.GetForkedCheckpoint()} {
+		shown = append(shown, doubt{Witness: witnessID, Address: address, Checkpoint: signed})
+	}
+	for _, p := range positions {
+		shown = append(shown, doubt{Witness: witnessID, Address: address, Position: p})
 	}
 	shown = slices.DeleteFunc(shown, func(d doubt) bool {
 		unknown, err := s.isUnknown(d)
@@ -46,7 +50,7 @@ func (s *Service) heed(witnessID string, e *nodepb.ServerEvidence) {
 	})
 
 	s.note(witnessID, func(w *witness) {
-		w.keeps = newest
+		w.keeps = kept{Positions: positions}
 		for _, d := range shown {
 			s.doubts = append(slices.DeleteFunc(s.doubts, d.replaces), d)
 		}

@@ -4,8 +4,10 @@ import (
 	"context"
 	"crypto/ed25519"
 	"fmt"
+	"slices"
 	"sync"
 
+	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 )
 
@@ -21,40 +23,61 @@ func (s *Service) isOwnSignature(statement, signature []byte) bool {
 	return len(key) == ed25519.PublicKeySize && ed25519.Verify(key, statement, signature)
 }
 
-// leavePosition gives this server's position to the witnesses that have answered with an older one.
-func (s *Service) leavePosition(ctx context.Context) error {
-	network, err := s.c.Ledger.State().Network()
-	if err != nil {
+// signPosition returns nil if the log has no applied command.
+func (s *Service) signPosition(keys *keyring.SigningKeys) (*nodepb.SignedPosition, error) {
+	recovered, err := s.recoveredAtMillis()
+	last := s.c.Raft.LastApplied()
+	if err != nil || last.Index == 0 {
+		return nil, err
+	}
+
+	p := &nodepb.SignedPosition{
+		Index: last.Index, Term: last.Term, Checksum: last.Checksum, RecoveredAtMillis: recovered, Key: keys.Receipt.Public().(ed25519.PublicKey),
+	}
+	p.Signature = ed25519.Sign(keys.Receipt, s.positionStatement(p))
+	return p, nil
+}
+
+// SignLastPosition has replaced keys sign a position before they are erased. A copy from before the rotation knows no other keys.
+func (s *Service) SignLastPosition(old *keyring.SigningKeys) error {
+	p, err := s.signPosition(old)
+	if p == nil {
 		return err
 	}
+
+	defer s.signedMore.Store(true)
+	return s.kept.change(s.c.ServerID, func(k *kept) { k.add(p) })
+}
+
+// leavePositions gives each witness that has answered the positions that it lacks: the present one, and the last under earlier keys.
+func (s *Service) leavePositions(ctx context.Context) error {
 	keys, err := s.c.Keys.Signing()
 	if err != nil {
 		return err
 	}
-	last := s.c.Raft.LastApplied()
-	if last.Index == 0 {
-		return nil
+	now, err := s.signPosition(keys)
+	if now == nil {
+		return err
 	}
-
-	p := &nodepb.SignedPosition{
-		Index: last.Index, Term: last.Term, Checksum: last.Checksum, RecoveredAtMillis: network.GetRecoveredAtMillis(),
-		Key: keys.Receipt.Public().(ed25519.PublicKey),
-	}
-	p.Signature = ed25519.Sign(keys.Receipt, s.positionStatement(p))
+	own := s.kept.of(s.c.ServerID)
+	own.add(now)
 
 	ctx, cancel := context.WithTimeout(ctx, answerWait)
 	defer cancel()
 	var sending sync.WaitGroup
 	for _, id := range s.allWitnesses() {
-		var due bool
-		s.note(id, func(w *witness) { due = w.exchanges && w.keeps != p.GetIndex() })
-		if !due {
-			continue
-		}
+		var due []*nodepb.SignedPosition
+		s.note(id, func(w *witness) {
+			if w.exchanges {
+				due = slices.DeleteFunc(slices.Clone(own.Positions), w.keeps.covers)
+			}
+		})
 
 		sending.Go(func() {
-			if client, err := s.client(id); err == nil {
-				_, _ = client.Keep(ctx, p) // the next round shows whether it was kept
+			for _, p := range due {
+				if client, err := s.client(id); err == nil {
+					_, _ = client.Keep(ctx, p) // the next round shows whether it was kept
+				}
 			}
 		})
 	}

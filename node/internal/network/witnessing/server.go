@@ -1,6 +1,7 @@
 package witnessing
 
 import (
+	"bytes"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -23,14 +24,32 @@ func (s Server) Exchange(ctx context.Context, req *nodepb.ExchangeEvidenceReques
 	s.heed(caller, req.GetEvidence())
 
 	duplicate, _ := s.challenge(ctx, caller, req.GetNonce(), challengeWait) // silence proves nothing
-	if len(duplicate.GetSignature()) == 0 && s.kept.of(caller).PutBack != req.GetPutBack() {
-		if err := s.kept.change(caller, func(k *kept) { k.PutBack = req.GetPutBack() }); err != nil {
-			s.c.Log.Warn("a member's stop is forgotten at the next start", "centre", caller, "err", err)
-		}
+	if len(duplicate.GetSignature()) == 0 {
+		s.noteStop(caller, req.GetEvidence())
 	}
 
 	evidence, err := s.evidenceAbout(caller)
 	return &nodepb.ExchangeEvidenceReply{Evidence: evidence, Duplicate: duplicate}, err
+}
+
+// maxCheckpointBytes bounds what a member can have stored here.
+const maxCheckpointBytes = 64 << 10
+
+// noteStop keeps a member's word that it was put back. If it has issued numbers since, its checkpoint stays as proof: its newer disk
+// may be put in again, and would issue them once more.
+func (s *Service) noteStop(id string, e *nodepb.ServerEvidence) {
+	known, putBack := s.kept.of(id), e.GetWitness().GetPutBack()
+	forked := known.Forked
+	if e.GetWitness().GetRegisteredAlone() && len(e.GetCheckpoint()) <= maxCheckpointBytes {
+		forked = e.GetCheckpoint()
+	}
+	if putBack == known.PutBack && bytes.Equal(forked, known.Forked) {
+		return
+	}
+
+	if err := s.kept.change(id, func(k *kept) { k.PutBack, k.Forked = putBack, forked }); err != nil {
+		s.c.Log.Warn("a member's stop is forgotten at the next start", "centre", id, "err", err)
+	}
 }
 
 // Evidence implements [nodepb.WitnessingServer]. Nothing in the reply is about a record.
@@ -56,9 +75,16 @@ func (s *Service) evidenceAbout(serverID string) (*nodepb.ServerEvidence, error)
 		return nil, err
 	}
 
+	alone, err := s.RegisteredAlone(1)
+	if err != nil {
+		return nil, err
+	}
+
+	k := s.kept.of(serverID)
 	loss, err := s.NoticeOf(serverID)
 	return &nodepb.ServerEvidence{
-		Positions: s.kept.of(serverID).Positions, Checkpoint: published.GetNote(), Loss: loss,
+		Witness:   &nodepb.WitnessState{PeerAddress: s.c.Node.Peer.Advertise, PutBack: s.PutBack() != nil, RegisteredAlone: len(alone) > 0},
+		Positions: k.Positions, Checkpoint: published.GetNote(), ForkedCheckpoint: k.Forked, Loss: loss,
 		RefusedAsLeader: serverID != "" && serverID == s.c.Raft.RefusedLeader(),
 	}, err
 }

@@ -59,8 +59,9 @@ type Service struct {
 	putBack atomic.Pointer[PutBack]
 	judging sync.Mutex // held while doubts are judged, and the verdict is written
 
-	lastRound time.Time     // of the job alone
-	offered   atomic.Uint64 // the applied index at that round
+	lastRound  time.Time     // of the job alone
+	offered    atomic.Uint64 // the applied index at that round
+	signedMore atomic.Bool   // since then, with replaced keys
 
 	mu        sync.Mutex // guards the rest, held for an instant
 	witnesses map[string]*witness
@@ -128,11 +129,12 @@ func (s *Service) isRoundDue() bool {
 
 // Busy reports whether the witnesses have yet to be offered this server's position.
 func (s *Service) Busy() bool {
-	return s.Stopped() == nil && s.offered.Load() != s.c.Ledger.State().Applied()
+	return s.Stopped() == nil && (s.signedMore.Load() || s.offered.Load() != s.c.Ledger.State().Applied())
 }
 
 func (s *Service) runRound(ctx context.Context) error {
 	s.lastRound = time.Now()
+	s.signedMore.Store(false)
 	defer s.offered.Store(s.c.Ledger.State().Applied())
 
 	if err := s.consult(ctx, s.allWitnesses()); err != nil {
@@ -145,7 +147,7 @@ func (s *Service) runRound(ctx context.Context) error {
 		return nil // a new position could replace the proof
 	}
 
-	if err := s.leavePosition(ctx); err != nil {
+	if err := s.leavePositions(ctx); err != nil {
 		return err
 	}
 	return s.collectNotices(ctx)

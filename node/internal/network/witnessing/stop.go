@@ -7,10 +7,12 @@ import (
 	"time"
 
 	"dengbei/node/alarm"
+	"dengbei/node/config"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
 )
 
 // Stopped returns why this server signs and gives out nothing for the rest of this run, or nil.
@@ -52,6 +54,14 @@ type PutBack struct {
 
 // PutBack returns nil unless this server has stopped for that reason. Callers do not change it.
 func (s *Service) PutBack() *PutBack { return s.putBack.Load() }
+
+// RegisteredAlone returns the first records that a server which was put back has, and its witness lacks. It has none until they are compared.
+func (s *Service) RegisteredAlone(limit int) ([]*registrypb.Record, error) {
+	if p := s.PutBack(); p != nil && p.Shared != nil {
+		return s.c.Ledger.State().Records(*p.Shared, limit)
+	}
+	return nil, nil
+}
 
 func (s *Service) putBackFile() datadir.WatchedFile[PutBack] {
 	return datadir.WatchedFile[PutBack]{
@@ -114,11 +124,16 @@ func (s *Service) completePutBack(ctx context.Context) error {
 
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
-	err := s.withoutCredential(p.Proof.Witness, func(c *rpc.Client) error {
+	compare := func(c *rpc.Client) error {
 		shared, err := s.sharedLeaves(ctx, c.Witnessing)
 		p.Shared = &shared
 		return err
-	})
+	}
+
+	err := s.withoutCredential(p.Proof.Witness, compare)
+	if err != nil && config.ValidAddress(p.Proof.Address) { // it may have joined or moved in the lost time
+		err = s.callAddress(p.Proof.Address, compare)
+	}
 	if err != nil {
 		return err
 	}

@@ -18,22 +18,28 @@ import (
 // keptKeys is for how many of a server's keys a position is kept. One that was put back knows only the key of that time.
 const keptKeys = 4
 
-// kept is what this member has about another server. Its parts are replaced, never changed.
+// kept is what this member has about a server. Its parts are replaced, never changed.
 type kept struct {
 	Positions []*nodepb.SignedPosition `json:"positions,omitempty"` // the newest last
 	PutBack   bool                     `json:"put_back,omitempty"`  // by its own word
+	Forked    []byte                   `json:"forked,omitempty"`    // a checkpoint over records that it has registered while it was put back
 	Notice    *nodepb.LossNoticeReply  `json:"notice,omitempty"`
 }
 
+// covers reports whether a position under the same key is kept that is as new.
+func (k kept) covers(p *nodepb.SignedPosition) bool {
+	return slices.ContainsFunc(k.Positions, func(old *nodepb.SignedPosition) bool {
+		order := cmp.Or(cmp.Compare(old.GetRecoveredAtMillis(), p.GetRecoveredAtMillis()), cmp.Compare(old.GetIndex(), p.GetIndex()))
+		return bytes.Equal(old.GetKey(), p.GetKey()) && order >= 0
+	})
+}
+
 func (k *kept) add(p *nodepb.SignedPosition) {
-	sameKey := func(old *nodepb.SignedPosition) bool { return bytes.Equal(old.GetKey(), p.GetKey()) }
-	if i := slices.IndexFunc(k.Positions, sameKey); i >= 0 {
-		old := k.Positions[i]
-		if cmp.Or(cmp.Compare(p.GetRecoveredAtMillis(), old.GetRecoveredAtMillis()), cmp.Compare(p.GetIndex(), old.GetIndex())) <= 0 {
-			return
-		}
+	if k.covers(p) {
+		return
 	}
 
+	sameKey := func(old *nodepb.SignedPosition) bool { return bytes.Equal(old.GetKey(), p.GetKey()) }
 	all := append(slices.DeleteFunc(slices.Clone(k.Positions), sameKey), p)
 	k.Positions = all[max(0, len(all)-keptKeys):]
 }
