@@ -44,14 +44,14 @@ func TestWrongAddresses(t *testing.T) {
 			return err
 		})
 	}
-	wantRefused := func(p *launch.Process, why string) {
+	wantRefused := func(p *launch.Process, kind, why string) {
 		t.Helper()
 		client, err := rpc.Dial(t.Context(), rpc.Target{Address: free[0], CredentialDir: cfg.Path("credentials"), Name: "node"})
 		must(t, err)
 		defer client.Close()
 		network.Until(t, time.Minute, "the alarm", func(ctx context.Context) error {
 			r, err := client.Operation.Alarms(ctx, &nodepb.AlarmsRequest{})
-			if !slices.ContainsFunc(r.GetAlarms(), func(a *nodepb.Alarm) bool { return a.GetKind() == "address" && strings.Contains(a.GetText(), why) }) {
+			if !slices.ContainsFunc(r.GetAlarms(), func(a *nodepb.Alarm) bool { return a.GetKind() == kind && strings.Contains(a.GetText(), why) }) {
 				return fmt.Errorf("%v: %v", r, err)
 			}
 			return nil
@@ -62,10 +62,10 @@ func TestWrongAddresses(t *testing.T) {
 	county.Stop(t)
 	must(t, exec.Command("cp", "-a", cfg.DataDir, n.Path("copy")).Run())
 	county.Start(t)
-	wantRefused(run(n.Path("copy"), free[0]), "another machine still runs as that centre")
+	wantRefused(run(n.Path("copy"), free[0]), "duplicate", "another machine still runs as that centre")
 	county.Stop(t)
-	wantRefused(run(cfg.DataDir, free[3]), "330100-1 cannot connect to 330102-2 at "+free[3])
-	wantRefused(run(cfg.DataDir, city.Config.Peer.Listen), "something else answers")
+	wantRefused(run(cfg.DataDir, free[3]), "address", "330100-1 cannot connect to 330102-2 at "+free[3])
+	wantRefused(run(cfg.DataDir, city.Config.Peer.Listen), "address", "something else answers")
 	moved := run(cfg.DataDir, free[0])
 	wantAt(free[0])
 	must(t, moved.Kill())

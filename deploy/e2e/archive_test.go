@@ -122,7 +122,8 @@ func (w *walk) replaceHolder(c *started) (outdated string) {
 		until(`document.querySelector("[name=threshold]").value == 3`).look("split")
 	w.byTwo(c, identity.Registrar)
 	w.b.sees("王芳")
-	w.as(c, identity.Operator, "escrow").sees("上一次分存的份额仍然有效").sees("新的加密密钥尚未生效").look("retiring")
+	w.reload(c, identity.Operator, "escrow", `document.body.innerText.includes("上一次分存的份额仍然有效")`) // once another centre has the split
+	w.b.sees("新的加密密钥尚未生效").look("retiring")
 	w.as(c, identity.Operator, "alarms").until(`!document.body.textContent.includes("份额不足以恢复")`)
 	outdated = c.shares[identity.Auditor]
 	for _, role := range account.First() {

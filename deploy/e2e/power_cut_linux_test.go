@@ -168,13 +168,11 @@ func wantNothingForgotten(t *testing.T, c *network.Centre, before replicaView) {
 	}
 
 	// The indexes are not synced. They follow the replica again, and must need no quorum for that.
-	network.Until(t, time.Minute, c.Code+" lists and searches alone", func(ctx context.Context) error {
-		listed, err := c.Registrar.Records.List(ctx, &nodepb.ListRecordsRequest{Limit: allRecords})
-		if got := len(listed.GetRecords()); err != nil || got < len(before.numbers) {
-			return fmt.Errorf("%d of %d records, %v", got, len(before.numbers), err)
-		}
-
-		_, err = c.Registrar.ItemSearch.List(ctx, &nodepb.ListItemsRequest{Text: "停电"})
+	if got := len(viewOf(t, c).numbers); got < len(before.numbers) {
+		t.Errorf("the first list at %s has %d of %d records", c.Code, got, len(before.numbers))
+	}
+	network.Until(t, time.Minute, c.Code+" searches alone", func(ctx context.Context) error {
+		_, err := c.Registrar.ItemSearch.List(ctx, &nodepb.ListItemsRequest{Text: "停电"})
 		return err
 	})
 }
@@ -199,7 +197,7 @@ func (n *diskNetwork) wantWhole(t *testing.T, all []*delivery) {
 
 	for _, c := range n.Centres {
 		byTwo(t, n.Network, c, "backup check --read-data")
-		alarms := alarmsOf(t, c, "damaged", "healed", "lost", "disk", "logbook", "rollback", "put-back", "duplicate", "diverged", "left-out")
+		alarms := alarmsOf(t, c, "damaged", "healed", "lost", "disk", "logbook", "rollback", "put-back", "peer-put-back", "duplicate", "diverged", "left-out")
 		if len(alarms) > 0 {
 			t.Errorf("%s has the alarms %q", c.Code, alarms)
 		}

@@ -46,6 +46,7 @@ func TestGuidesCommandsAtASmallArchive(t *testing.T) {
 	at.run(at.command(operatorGuide, "policy get"))
 	w.reload(county, identity.Operator, "copies", `document.querySelector("[id^=copies-] tbody tr") && !document.querySelector("[id^=copies-] tbody .bad")`)
 	at.run(at.command(operatorGuide, "account sign-out"))
+	(&consoleNetwork{walk: w, voters: 2, centres: []*consoleCentre{{started: county}, {started: city}}}).wantVoters()
 	county.kill()
 	must(t, os.RemoveAll(county.dir))
 
@@ -160,7 +161,10 @@ func (s guideShell) continueNetwork() {
 	for _, who := range s.c.officers() {
 		s.as(s.c, who, "share").look("share-of-ca").collectShare()
 	}
-	s.reload(s.c, identity.Operator, "escrow", `document.querySelectorAll("section.good").length == 2`)
+
+	// The new CA has taken over. No other centre is left to have it, so the old shares are still needed.
+	s.reload(s.c, identity.Operator, "escrow", `document.querySelectorAll("section.good").length == 1 &&
+		document.body.innerText.includes("新旧份额都要保留") && !document.body.innerText.includes("这是新的根密钥")`)
 }
 
 // recover has set-up recover the centre, and repeats that by command.

@@ -377,7 +377,7 @@ func (s *smallCounty) splitAgain(*testing.T) {
 	s.cityShare = s.shot("share-collected").download("a[download]", "*.age")
 	must(s.t, os.WriteFile(s.cityShare+passphraseSuffix, []byte(passphrase), 0o600))
 	s.as(s.city, cityHolder, "escrow/lower-try?id="+c.code).chooseShare(s.cityShare).click("#job .main").sees("验证成功")
-	s.as(c, stays, "escrow").until(`document.querySelector("section.good")?.innerText.includes("刘洋")`)
+	s.reload(c, stays, "escrow", `document.querySelector("section.good")?.innerText.includes("刘洋")`)
 	s.shot("escrow")
 }
 
