@@ -67,8 +67,8 @@ func (v *putBackView) print(w io.Writer) {
 		fmt.Fprintln(w, "此后的也都只在本机上 all later ones are on this server alone too")
 	}
 
-	fmt.Fprintln(w, "请关机并由另一个中心申报损毁；以上档案重新登记之前请保留硬盘")
-	fmt.Fprintln(w, "switch it off and have another centre declare it lost; keep its disks until these are registered again")
+	fmt.Fprintln(w, "请关机并由另一个中心申报损毁；以上档案重新登记、确认没有档案丢失之前请保留硬盘")
+	fmt.Fprintln(w, "switch it off and have another centre declare it lost; keep its disks until these are registered again and no record is lost")
 }
 
 func printLostEntries(w io.Writer, title string, entries []lostEntryView) {
