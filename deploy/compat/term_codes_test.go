@@ -78,7 +78,8 @@ func (c *storedNetwork) registerTerms(name string, terms ...string) string {
 func (c *storedNetwork) registerPacked(name, term string, flags ...string) string {
 	dir, packed := c.Path("in", name), c.Path(name)
 	catalogued(c.t, csvTable, name, vary("保管期限", textCell, term)).files.write(c.t, dir)
-	check(c.t, c.CLI(c.t.Context(), nil, append([]string{"pack", dir, "--layout", "tree", "--unit", "某县劳动局", "-o", packed}, flags...)...))
+	pack := []string{"pack", dir, "--layout", "tree", "--unit", "某县劳动局", "--fonds", unitFonds, "--year", "1980", "--retention", "1年", "-o", packed}
+	check(c.t, c.CLI(c.t.Context(), nil, append(pack, flags...)...))
 
 	return c.registerPackage(packed)
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -100,7 +101,7 @@ func visitPackedCatalogue(ctx context.Context, tree delivery.Tree, visit func(*d
 		tree = inside
 	}
 
-	const folder = transfer.OtherFolder + "/"
+	folder := topFolder(tree) + transfer.OtherFolder + "/"
 	others := delivery.Tree{Open: func(path string) (io.ReadCloser, error) { return tree.Open(folder + path) }}
 	for _, f := range tree.Files {
 		if path, ok := strings.CutPrefix(f.Path, folder); ok {
@@ -114,6 +115,20 @@ func visitPackedCatalogue(ctx context.Context, tree delivery.Tree, visit func(*d
 
 	_, err = delivery.Read(ctx, others, delivery.Options{Form: delivery.FormCatalogue, Skim: true, Listed: true, Item: visit})
 	return err
+}
+
+// topFolder returns the folders around a whole package, as a ZIP file has one, with a final slash.
+func topFolder(tree delivery.Tree) string {
+	if len(tree.Files) == 0 {
+		return ""
+	}
+
+	// The files are sorted, so what the first and the last share, all do.
+	top, _ := path.Split(tree.Files[0].Path)
+	for !strings.HasPrefix(tree.Files[len(tree.Files)-1].Path, top) {
+		top, _ = path.Split(strings.TrimSuffix(top, "/"))
+	}
+	return top
 }
 
 // trustedYears returns the term of an item as [yearsOf] does, but 0 if it may come from a code and no officer has corrected it.
