@@ -63,15 +63,16 @@ func badCertificates(t *testing.T, b *badNetwork) {
 		verdicts := 0
 		for dec := json.NewDecoder(strings.NewReader(r.stdout)); ; verdicts++ {
 			var v struct {
-				File, Rule string
-				Holds      bool
+				File, Rule, Error string
+				Holds             bool
 			}
 			if err := dec.Decode(&v); errors.Is(err, io.EOF) {
 				break
 			} else if err != nil {
 				t.Fatal(err)
 			}
-			if v.Holds || v.Rule == "" {
+			newer := strings.Contains(v.Error, "newer than this program") // the byte was the format's version
+			if v.Holds || v.Rule == "" && !newer {
 				t.Errorf("%s holds: %t, rule %q; want it refused by a rule", filepath.Base(v.File), v.Holds, v.Rule)
 			}
 		}
