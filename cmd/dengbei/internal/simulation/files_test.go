@@ -82,6 +82,7 @@ func (w *world) damageCopy(kind chunkstore.Kind, harm func(path string) error) {
 	path := filepath.Join(w.repositoryAt(c, shown.Repository), w.fileOf(r, shown, kind))
 	sound := readFile(path)
 	must(harm(path))
+	c.harmed = filepath.Base(path)
 
 	w.awaitScrub()
 	w.eventually(func() {

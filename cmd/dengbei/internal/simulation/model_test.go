@@ -36,6 +36,7 @@ type model struct {
 
 type centre struct {
 	*network.Centre
+	harmed string          // the file that was last damaged here
 	cloned *launch.Process // of a clone, which the network does not manage
 
 	operator, security, auditor, registrar, custodian *person

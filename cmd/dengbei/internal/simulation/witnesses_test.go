@@ -260,6 +260,11 @@ func (w *world) crash() {
 	voters := filter(w.voters(), func(v *centre) bool { return v != c })
 
 	blocked, kept := w.newWanted(u), w.newWanted(u)
+	w.eventually(func() { // its item list follows the registration, and needs a quorum
+		listed := reply{marks: marksOf(c.registrar.do("item list --limit 1000"))}
+		expect(listed.shows(kept.record), "a record's items are listed", "%s", kept.number)
+	})
+
 	blocked.block()
 	must(c.End())
 	for _, v := range voters {
