@@ -144,6 +144,8 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return s.admitHold(k.LiftHold.GetCentre(), k.LiftHold.GetSeq(), k.LiftHold.GetSealed())
 	case *registrypb.Command_CorrectItems:
 		return s.admitCorrections(k.CorrectItems)
+	case *registrypb.Command_ReportCopy:
+		return admitID("repository", k.ReportCopy.GetRepository())
 	case *registrypb.Command_PutTextBackup:
 		return s.admitTextBackup(k.PutTextBackup)
 	case *registrypb.Command_RewriteBackup:

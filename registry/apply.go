@@ -197,6 +197,8 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.liftHold(k.LiftHold)
 	case *registrypb.Command_CorrectItems:
 		return t.correctItems(k.CorrectItems)
+	case *registrypb.Command_ReportCopy:
+		return t.reportCopy(k.ReportCopy)
 	case *registrypb.Command_PutTextBackup:
 		return t.putTextBackup(k.PutTextBackup)
 	case *registrypb.Command_RewriteBackup:

@@ -227,7 +227,6 @@ func (s *State) Closable(code string) error {
 	if open != nil {
 		return waits("complete or withdraw transfer %x", open)
 	}
-	damaged := s.Closure(code).GetOffer().GetDamaged()
 	unfinished, _, errLists := s.WithoutItemRoot(code, Number{})
 	unsigned, errSigned := s.Unsigned(code, 0, maxSignatures)
 	repositories, errRepositories := s.Repositories(code)
@@ -242,7 +241,7 @@ func (s *State) Closable(code string) error {
 		if err != nil {
 			return err
 		}
-		if r.GetDestroyedAtMillis() == 0 && !slices.Contains(damaged, r.GetRepository()) {
+		if r.GetDestroyedAtMillis() == 0 && !Lost(r) {
 			return waits("its node has yet to certify record %s and list its items", r.GetNumber())
 		}
 	}
@@ -251,7 +250,38 @@ func (s *State) Closable(code string) error {
 			return first(err, waits("its node has yet to carry out a deletion in %s", p.GetId()))
 		}
 	}
-	return s.admitLoss(m, damaged)
+
+	if err := s.admitLoss(m, nil); !errors.Is(err, ErrLastCopy) {
+		return err
+	}
+	excused, err := s.withoutSoundRecords(code, s.Closure(code).GetOffer().GetDamaged())
+	return first(err, s.admitLoss(m, excused))
+}
+
+// withoutSoundRecords returns those of a centre's damaged repositories that need no copy. Any other can get one, because holders sign
+// without the files that are registered as lost.
+func (s *State) withoutSoundRecords(centre string, damaged []string) ([]string, error) {
+	if len(damaged) == 0 {
+		return nil, nil
+	}
+	var positions []uint64
+	for _, authority := range s.Kept(centre) {
+		if err := s.PositionsOf(authority, func(seq uint64) bool { positions = append(positions, seq); return true }); err != nil {
+			return nil, err
+		}
+	}
+
+	excused := slices.Clone(damaged)
+	for i := 0; i < len(positions) && len(excused) > 0; i++ {
+		r, err := s.RecordBySeq(positions[i])
+		if err != nil {
+			return nil, err
+		}
+		if r.GetDestroyedAtMillis() == 0 && r.GetPurgedAtMillis() == 0 && !Lost(r) {
+			excused = slices.DeleteFunc(excused, func(id string) bool { return id == r.GetRepository() })
+		}
+	}
+	return excused, nil
 }
 
 // orderPending reports whether holders wait for the owner to confirm its newest order. An old unconfirmed order was undone.

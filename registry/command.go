@@ -175,6 +175,8 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return unknownIn(k.LiftHold)
 	case *registrypb.Command_CorrectItems:
 		return max(unknownIn(k.CorrectItems, k.CorrectItems.GetManifest()), unknownInEach(k.CorrectItems.GetLists()))
+	case *registrypb.Command_ReportCopy:
+		return unknownIn(k.ReportCopy)
 	case *registrypb.Command_PutTextBackup:
 		return unknownIn(k.PutTextBackup, k.PutTextBackup.GetManifest())
 	case *registrypb.Command_RewriteBackup:

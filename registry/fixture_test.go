@@ -149,6 +149,8 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_NoteSilence{NoteSilence: k}
 	case *registrypb.CorrectItems:
 		c.Kind = &registrypb.Command_CorrectItems{CorrectItems: k}
+	case *registrypb.CopyReport:
+		c.Kind = &registrypb.Command_ReportCopy{ReportCopy: k}
 	case *registrypb.PutTextBackup:
 		c.Kind = &registrypb.Command_PutTextBackup{PutTextBackup: k}
 	case *registrypb.PutItemRoots:

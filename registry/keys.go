@@ -70,6 +70,7 @@ const (
 	keySilence         = 0x83 // code → Silence
 	keyArrival         = 0x84 // repository, 0, holder by media → its newest PutArrival
 	keyDoubt           = 0x86 // repository, 0, holder → the newest Doubt
+	keyCopyReport      = 0xf8 // repository, 0, centre → the newest CopyReport
 
 	keyRecordEvent     = 'v'  // seq, time, ID → Event
 	keyRepositoryEvent = 'w'  // repository, 0, time, ID → Event

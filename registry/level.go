@@ -11,7 +11,7 @@ import (
 
 // BuildLevel is how new this build is. It rises with each release that has a kind of command, or a field of one, which the release before
 // cannot read; what came with it is then named in levelOf.
-const BuildLevel = 7
+const BuildLevel = 8
 
 // divisionsLevel is the level from which on the table of divisions is in the registry.
 const divisionsLevel = 4
@@ -86,6 +86,8 @@ func levelOf(c *registrypb.Command) uint32 {
 		return exclusionLevel
 	case *registrypb.Command_CorrectItems:
 		return correctionLevel
+	case *registrypb.Command_ReportCopy:
+		return copyReportLevel
 	case *registrypb.Command_PutTextBackup:
 		return textLevel
 	case *registrypb.Command_PutItemRoots:

@@ -261,63 +261,6 @@ func (s *State) admitHolder(a *registrypb.Agreement) error {
 	return fmt.Errorf("agreement %s: %s: %w", a.GetId(), MemberID(m), ErrDraining)
 }
 
-// Copy is what a member has of a repository: its own, or one that it holds for another centre.
-type Copy struct {
-	Repository string
-	Owner      string
-	Elsewhere  int // other members that are known to have all of it
-}
-
-// CopiesAt returns the copies that a member has, by repository. Who owns a repository has all of it, unless it took it over or was enrolled again: whether
-// it has recovered is known there only. Others have what their receipts say.
-func (r *Reader) CopiesAt(m *registrypb.Member) ([]Copy, error) {
-	all, err := r.AllMembers()
-	if err != nil {
-		return nil, err
-	}
-	active, enrolments := map[string]uint64{}, map[string]int{}
-	for _, x := range all {
-		enrolments[x.GetCode()]++
-		if Active(x) {
-			active[x.GetCode()] = x.GetSerial()
-		}
-	}
-	repositories, err := r.Repositories("")
-	if err != nil {
-		return nil, err
-	}
-	var out []Copy
-	for _, p := range repositories {
-		head, err := r.Head(p.GetId())
-		if errors.Is(err, ErrNotFound) {
-			continue // nothing is in it
-		}
-		if err != nil {
-			return nil, err
-		}
-		receipts, err := r.Receipts(p.GetId())
-		if err != nil {
-			return nil, err
-		}
-		c, has := Copy{Repository: p.GetId(), Owner: p.GetOwner()}, p.GetOwner() == m.GetCode()
-		if !has && active[p.GetOwner()] != 0 && enrolments[p.GetOwner()] == 1 && FirstOwner(p.GetId()) == p.GetOwner() {
-			c.Elsewhere++
-		}
-		for _, x := range receipts {
-			switch {
-			case x.GetHolder() == m.GetCode():
-				has = has || x.GetHolderSerial() == m.GetSerial()
-			case x.GetHolderSerial() == active[x.GetHolder()] && x.GetManifestSequence() >= head.GetSequence():
-				c.Elsewhere++
-			}
-		}
-		if has {
-			out = append(out, c)
-		}
-	}
-	return out, nil
-}
-
 // RegisteredBy returns how many records an authority has registered.
 func (r *Reader) RegisteredBy(authority string) (count uint64, err error) {
 	if !validCode(authority) {

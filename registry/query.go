@@ -218,54 +218,6 @@ func (r *Reader) receipts(prefix []byte) ([]*registrypb.Receipt, error) {
 	return list(r, "receipts", prefix, func() *registrypb.Receipt { return &registrypb.Receipt{} }, nil)
 }
 
-// OffsiteCopies returns the receipts that prove copies of a record, by holder: the newest of each holder, if it covers
-// the record's manifest and the holder is still the member that signed it. A centre that was lost and enrolled again
-// counts from its next receipt on, and so does one that has obeyed a later order. A lost record has none.
-func (r *Reader) OffsiteCopies(record *registrypb.Record) ([]*registrypb.Receipt, error) {
-	if !validID(record.GetRepository()) || record.GetLostAtMillis() != 0 {
-		return nil, nil
-	}
-	var out []*registrypb.Receipt
-	err := r.glance(func(db keyReader) error {
-		out = nil
-		return scan(db, key(keyReceipt, record.GetRepository(), byte(0)), nil, func(_, v []byte) (bool, error) {
-			c, err := decode("receipt", v, &registrypb.Receipt{})
-			if err != nil || c.GetManifestSequence() < record.GetManifestSequence() {
-				return true, err
-			}
-			place, err := read(db, key(keyPlace, c.GetHolder()))
-			if err != nil {
-				return false, err
-			}
-			if serial, active := decodePlace(place); !active || serial != c.GetHolderSerial() {
-				return true, nil
-			}
-
-			deleted, err := deletedSince(db, c)
-			if err == nil && !deleted {
-				out = append(out, c)
-			}
-			return true, err
-		})
-	})
-	if err != nil {
-		return nil, fmt.Errorf("copies of %s: %w", record.GetNumber(), err)
-	}
-	return out, nil
-}
-
-// deletedSince reports whether a receipt's holder has obeyed an order that is newer than the receipt. A centre that no longer follows a
-// repository does so without fetching the rewritten files, so its copy may lack blobs of the records that stay.
-func deletedSince(db keyReader, c *registrypb.Receipt) (deleted bool, _ error) {
-	prefix := key(keyDeletion, c.GetRepository(), byte(0))
-	err := scan(db, prefix, key(keyDeletion, c.GetRepository(), byte(0), c.GetManifestSequence()+1), func(_, v []byte) (bool, error) {
-		d, err := decode("deletion", v, &registrypb.Deletion{})
-		deleted = d.GetHolder() == c.GetHolder() && d.GetHolderSerial() == c.GetHolderSerial()
-		return !deleted, err
-	})
-	return deleted, err
-}
-
 // Escrow returns a centre's keys as they were escrowed by the split of this number, counted from 1; 0 stands for the newest
 // that is no [CAEscrow].
 func (r *Reader) Escrow(code string, number uint64) (*registrypb.Escrow, error) {

@@ -14,7 +14,7 @@ func (r *revisions) of(repository []byte) *atomic.Uint64 {
 	return &r[crc32.ChecksumIEEE(repository)%uint32(len(r))]
 }
 
-// Revision returns a number that changes with every manifest, receipt, doubt, loss, order and deletion of a repository; for "", with every new
+// Revision returns a number that changes with every manifest, receipt, doubt, report, loss, order and deletion of a repository; for "", with every new
 // repository. It is not replicated, and starts again with each State. To miss nothing, take it first, then read.
 func (s *State) Revision(repository string) uint64 { return s.revisions.of([]byte(repository)).Load() }
 
@@ -29,7 +29,7 @@ func (r *revisions) revise(writes []keyValue) {
 			r.of([]byte(PurgesRevision)).Add(1)
 		case keyRepository:
 			r.of(nil).Add(1)
-		case keyHead, keyReceipt, keyDoubt, keyRelease, keyDeletion, keyLostFile:
+		case keyHead, keyReceipt, keyDoubt, keyCopyReport, keyRelease, keyDeletion, keyLostFile:
 			repository, _, _ := bytes.Cut(w.key[1:], []byte{0})
 			r.of(repository).Add(1)
 		}

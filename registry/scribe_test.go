@@ -99,6 +99,7 @@ func (g *scribe) write(n int) (log []LogEntry, results [][]Result) {
 	for _, c := range testPurge(g.t, g.s, started+20, "old", 2) {
 		add(entry(c))
 	}
+	add(entry(cmd(started+20, g.copyReport(shangcheng))))
 	add(entry(cmd(started+20, testFondsName("J001", "某县劳动局"))))
 	add(entry(cmd(started+20, testUnit(ArchiveUnit(shangcheng))),
 		cmd(started+20, testImport("import", shangcheng, 1, max(1, g.next(RepositoryID(shangcheng, "standard", 1)))))))
@@ -194,6 +195,9 @@ func (g *scribe) kind() proto.Message {
 	if g.seldom(40) {
 		if g.seldom(3) {
 			return g.textBackup(code)
+		}
+		if g.seldom(4) {
+			return g.copyReport(code)
 		}
 		if g.seldom(3) {
 			return g.corrections(code, g.record(code).Seq)

@@ -120,6 +120,7 @@ type Command struct {
 	//	*Command_LiftHold
 	//	*Command_RewriteBackup
 	//	*Command_PutTextBackup
+	//	*Command_ReportCopy
 	//	*Command_ReleaseRecords
 	//	*Command_PutDeletion
 	//	*Command_PutGuardStep
@@ -603,6 +604,15 @@ func (x *Command) GetPutTextBackup() *PutTextBackup {
 	if x != nil {
 		if x, ok := x.Kind.(*Command_PutTextBackup); ok {
 			return x.PutTextBackup
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetReportCopy() *CopyReport {
+	if x != nil {
+		if x, ok := x.Kind.(*Command_ReportCopy); ok {
+			return x.ReportCopy
 		}
 	}
 	return nil
@@ -1098,6 +1108,10 @@ type Command_PutTextBackup struct {
 	PutTextBackup *PutTextBackup `protobuf:"bytes,255,opt,name=put_text_backup,json=putTextBackup,proto3,oneof"`
 }
 
+type Command_ReportCopy struct {
+	ReportCopy *CopyReport `protobuf:"bytes,280,opt,name=report_copy,json=reportCopy,proto3,oneof"`
+}
+
 type Command_ReleaseRecords struct {
 	ReleaseRecords *ReleaseRecords `protobuf:"bytes,101,opt,name=release_records,json=releaseRecords,proto3,oneof"`
 }
@@ -1323,6 +1337,8 @@ func (*Command_LiftHold) isCommand_Kind() {}
 func (*Command_RewriteBackup) isCommand_Kind() {}
 
 func (*Command_PutTextBackup) isCommand_Kind() {}
+
+func (*Command_ReportCopy) isCommand_Kind() {}
 
 func (*Command_ReleaseRecords) isCommand_Kind() {}
 
@@ -7602,7 +7618,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xea-\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xaf.\n" +
 	"\aCommand\x12\x1b\n" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
@@ -7657,7 +7673,9 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"holdRecord\x12<\n" +
 	"\tlift_hold\x18c \x01(\v2\x1d.dengbei.registry.v1.LiftHoldH\x00R\bliftHold\x12K\n" +
 	"\x0erewrite_backup\x18d \x01(\v2\".dengbei.registry.v1.RewriteBackupH\x00R\rrewriteBackup\x12M\n" +
-	"\x0fput_text_backup\x18\xff\x01 \x01(\v2\".dengbei.registry.v1.PutTextBackupH\x00R\rputTextBackup\x12N\n" +
+	"\x0fput_text_backup\x18\xff\x01 \x01(\v2\".dengbei.registry.v1.PutTextBackupH\x00R\rputTextBackup\x12C\n" +
+	"\vreport_copy\x18\x98\x02 \x01(\v2\x1f.dengbei.registry.v1.CopyReportH\x00R\n" +
+	"reportCopy\x12N\n" +
 	"\x0frelease_records\x18e \x01(\v2#.dengbei.registry.v1.ReleaseRecordsH\x00R\x0ereleaseRecords\x12B\n" +
 	"\fput_deletion\x18f \x01(\v2\x1d.dengbei.registry.v1.DeletionH\x00R\vputDeletion\x12G\n" +
 	"\x0eput_guard_step\x18\xf0\x01 \x01(\v2\x1e.dengbei.registry.v1.GuardStepH\x00R\fputGuardStep\x12U\n" +
@@ -8407,44 +8425,45 @@ var file_registry_registrypb_command_proto_goTypes = []any{
 	(*DecideAppraisal)(nil),     // 82: dengbei.registry.v1.DecideAppraisal
 	(*HoldRecord)(nil),          // 83: dengbei.registry.v1.HoldRecord
 	(*LiftHold)(nil),            // 84: dengbei.registry.v1.LiftHold
-	(*Deletion)(nil),            // 85: dengbei.registry.v1.Deletion
-	(*GuardStep)(nil),           // 86: dengbei.registry.v1.GuardStep
-	(*GiveUp)(nil),              // 87: dengbei.registry.v1.GiveUp
-	(*ExcludeItems)(nil),        // 88: dengbei.registry.v1.ExcludeItems
-	(*Drill)(nil),               // 89: dengbei.registry.v1.Drill
-	(*Plan)(nil),                // 90: dengbei.registry.v1.Plan
-	(*LogbookHead)(nil),         // 91: dengbei.registry.v1.LogbookHead
-	(*Profile)(nil),             // 92: dengbei.registry.v1.Profile
-	(*RefundRestore)(nil),       // 93: dengbei.registry.v1.RefundRestore
-	(*Use)(nil),                 // 94: dengbei.registry.v1.Use
-	(*DecideUse)(nil),           // 95: dengbei.registry.v1.DecideUse
-	(*Restore)(nil),             // 96: dengbei.registry.v1.Restore
-	(*RotateCA)(nil),            // 97: dengbei.registry.v1.RotateCA
-	(*RotateCredential)(nil),    // 98: dengbei.registry.v1.RotateCredential
-	(*RotateGossipKey)(nil),     // 99: dengbei.registry.v1.RotateGossipKey
-	(*ChangeBrowsers)(nil),      // 100: dengbei.registry.v1.ChangeBrowsers
-	(*Step)(nil),                // 101: dengbei.registry.v1.Step
-	(*Doubt)(nil),               // 102: dengbei.registry.v1.Doubt
-	(*TransferStep)(nil),        // 103: dengbei.registry.v1.TransferStep
-	(*AssignRecords)(nil),       // 104: dengbei.registry.v1.AssignRecords
-	(*ChangeDivisions)(nil),     // 105: dengbei.registry.v1.ChangeDivisions
-	(*ConsentDivisions)(nil),    // 106: dengbei.registry.v1.ConsentDivisions
-	(*ClosureStep)(nil),         // 107: dengbei.registry.v1.ClosureStep
-	(*BlockRecord)(nil),         // 108: dengbei.registry.v1.BlockRecord
-	(*DecidePurge)(nil),         // 109: dengbei.registry.v1.DecidePurge
-	(*ConfirmPurge)(nil),        // 110: dengbei.registry.v1.ConfirmPurge
-	(*Division)(nil),            // 111: dengbei.registry.v1.Division
-	(*Browser)(nil),             // 112: dengbei.registry.v1.Browser
-	(*Lack)(nil),                // 113: dengbei.registry.v1.Lack
-	(*ItemRoot)(nil),            // 114: dengbei.registry.v1.ItemRoot
-	(*ItemRange)(nil),           // 115: dengbei.registry.v1.ItemRange
-	(*RecordAssignment)(nil),    // 116: dengbei.registry.v1.RecordAssignment
-	(*ItemVerdict)(nil),         // 117: dengbei.registry.v1.ItemVerdict
-	(*Corrections)(nil),         // 118: dengbei.registry.v1.Corrections
-	(OrderReason)(0),            // 119: dengbei.registry.v1.OrderReason
-	(*ReleasedRecord)(nil),      // 120: dengbei.registry.v1.ReleasedRecord
-	(*MovedSnapshot)(nil),       // 121: dengbei.registry.v1.MovedSnapshot
-	(*OrderTerms)(nil),          // 122: dengbei.registry.v1.OrderTerms
+	(*CopyReport)(nil),          // 85: dengbei.registry.v1.CopyReport
+	(*Deletion)(nil),            // 86: dengbei.registry.v1.Deletion
+	(*GuardStep)(nil),           // 87: dengbei.registry.v1.GuardStep
+	(*GiveUp)(nil),              // 88: dengbei.registry.v1.GiveUp
+	(*ExcludeItems)(nil),        // 89: dengbei.registry.v1.ExcludeItems
+	(*Drill)(nil),               // 90: dengbei.registry.v1.Drill
+	(*Plan)(nil),                // 91: dengbei.registry.v1.Plan
+	(*LogbookHead)(nil),         // 92: dengbei.registry.v1.LogbookHead
+	(*Profile)(nil),             // 93: dengbei.registry.v1.Profile
+	(*RefundRestore)(nil),       // 94: dengbei.registry.v1.RefundRestore
+	(*Use)(nil),                 // 95: dengbei.registry.v1.Use
+	(*DecideUse)(nil),           // 96: dengbei.registry.v1.DecideUse
+	(*Restore)(nil),             // 97: dengbei.registry.v1.Restore
+	(*RotateCA)(nil),            // 98: dengbei.registry.v1.RotateCA
+	(*RotateCredential)(nil),    // 99: dengbei.registry.v1.RotateCredential
+	(*RotateGossipKey)(nil),     // 100: dengbei.registry.v1.RotateGossipKey
+	(*ChangeBrowsers)(nil),      // 101: dengbei.registry.v1.ChangeBrowsers
+	(*Step)(nil),                // 102: dengbei.registry.v1.Step
+	(*Doubt)(nil),               // 103: dengbei.registry.v1.Doubt
+	(*TransferStep)(nil),        // 104: dengbei.registry.v1.TransferStep
+	(*AssignRecords)(nil),       // 105: dengbei.registry.v1.AssignRecords
+	(*ChangeDivisions)(nil),     // 106: dengbei.registry.v1.ChangeDivisions
+	(*ConsentDivisions)(nil),    // 107: dengbei.registry.v1.ConsentDivisions
+	(*ClosureStep)(nil),         // 108: dengbei.registry.v1.ClosureStep
+	(*BlockRecord)(nil),         // 109: dengbei.registry.v1.BlockRecord
+	(*DecidePurge)(nil),         // 110: dengbei.registry.v1.DecidePurge
+	(*ConfirmPurge)(nil),        // 111: dengbei.registry.v1.ConfirmPurge
+	(*Division)(nil),            // 112: dengbei.registry.v1.Division
+	(*Browser)(nil),             // 113: dengbei.registry.v1.Browser
+	(*Lack)(nil),                // 114: dengbei.registry.v1.Lack
+	(*ItemRoot)(nil),            // 115: dengbei.registry.v1.ItemRoot
+	(*ItemRange)(nil),           // 116: dengbei.registry.v1.ItemRange
+	(*RecordAssignment)(nil),    // 117: dengbei.registry.v1.RecordAssignment
+	(*ItemVerdict)(nil),         // 118: dengbei.registry.v1.ItemVerdict
+	(*Corrections)(nil),         // 119: dengbei.registry.v1.Corrections
+	(OrderReason)(0),            // 120: dengbei.registry.v1.OrderReason
+	(*ReleasedRecord)(nil),      // 121: dengbei.registry.v1.ReleasedRecord
+	(*MovedSnapshot)(nil),       // 122: dengbei.registry.v1.MovedSnapshot
+	(*OrderTerms)(nil),          // 123: dengbei.registry.v1.OrderTerms
 }
 var file_registry_registrypb_command_proto_depIdxs = []int32{
 	1,   // 0: dengbei.registry.v1.Entry.commands:type_name -> dengbei.registry.v1.Command
@@ -8493,99 +8512,100 @@ var file_registry_registrypb_command_proto_depIdxs = []int32{
 	84,  // 43: dengbei.registry.v1.Command.lift_hold:type_name -> dengbei.registry.v1.LiftHold
 	69,  // 44: dengbei.registry.v1.Command.rewrite_backup:type_name -> dengbei.registry.v1.RewriteBackup
 	68,  // 45: dengbei.registry.v1.Command.put_text_backup:type_name -> dengbei.registry.v1.PutTextBackup
-	70,  // 46: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
-	85,  // 47: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
-	86,  // 48: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
-	53,  // 49: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
-	29,  // 50: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
-	87,  // 51: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
-	88,  // 52: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
-	89,  // 53: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
-	90,  // 54: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
-	91,  // 55: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
-	92,  // 56: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
-	93,  // 57: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
-	4,   // 58: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
-	71,  // 59: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
-	94,  // 60: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
-	95,  // 61: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
-	96,  // 62: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
-	97,  // 63: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
-	98,  // 64: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
-	99,  // 65: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
-	17,  // 66: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
-	100, // 67: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
-	101, // 68: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
-	102, // 69: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
-	31,  // 70: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
-	67,  // 71: dengbei.registry.v1.Command.correct_items:type_name -> dengbei.registry.v1.CorrectItems
-	103, // 72: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
-	104, // 73: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
-	105, // 74: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
-	106, // 75: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
-	107, // 76: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
-	108, // 77: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
-	109, // 78: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
-	110, // 79: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
-	3,   // 80: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
-	111, // 81: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
-	5,   // 82: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
-	11,  // 83: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
-	3,   // 84: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
-	112, // 85: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
-	13,  // 86: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
-	16,  // 87: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
-	39,  // 88: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
-	15,  // 89: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
-	22,  // 90: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
-	20,  // 91: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
-	20,  // 92: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
-	19,  // 93: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
-	30,  // 94: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
-	24,  // 95: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	27,  // 96: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
-	26,  // 97: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	24,  // 98: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 99: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
-	113, // 100: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
-	32,  // 101: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
-	114, // 102: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
-	24,  // 103: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
-	115, // 104: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
-	30,  // 105: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
-	33,  // 106: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
-	115, // 107: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
-	34,  // 108: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
-	116, // 109: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
-	27,  // 110: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
-	26,  // 111: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
-	83,  // 112: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
-	117, // 113: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
-	39,  // 114: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
-	44,  // 115: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
-	3,   // 116: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
-	50,  // 117: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
-	49,  // 118: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
-	62,  // 119: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
-	51,  // 120: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
-	50,  // 121: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
-	52,  // 122: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
-	63,  // 123: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
-	6,   // 124: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
-	24,  // 125: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
-	118, // 126: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
-	24,  // 127: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	24,  // 128: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
-	119, // 129: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
-	120, // 130: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
-	24,  // 131: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
-	121, // 132: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
-	122, // 133: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
-	134, // [134:134] is the sub-list for method output_type
-	134, // [134:134] is the sub-list for method input_type
-	134, // [134:134] is the sub-list for extension type_name
-	134, // [134:134] is the sub-list for extension extendee
-	0,   // [0:134] is the sub-list for field type_name
+	85,  // 46: dengbei.registry.v1.Command.report_copy:type_name -> dengbei.registry.v1.CopyReport
+	70,  // 47: dengbei.registry.v1.Command.release_records:type_name -> dengbei.registry.v1.ReleaseRecords
+	86,  // 48: dengbei.registry.v1.Command.put_deletion:type_name -> dengbei.registry.v1.Deletion
+	87,  // 49: dengbei.registry.v1.Command.put_guard_step:type_name -> dengbei.registry.v1.GuardStep
+	53,  // 50: dengbei.registry.v1.Command.confirm_decisions:type_name -> dengbei.registry.v1.ConfirmDecisions
+	29,  // 51: dengbei.registry.v1.Command.declare_loss:type_name -> dengbei.registry.v1.DeclareLoss
+	88,  // 52: dengbei.registry.v1.Command.give_up:type_name -> dengbei.registry.v1.GiveUp
+	89,  // 53: dengbei.registry.v1.Command.exclude_items:type_name -> dengbei.registry.v1.ExcludeItems
+	90,  // 54: dengbei.registry.v1.Command.put_drill:type_name -> dengbei.registry.v1.Drill
+	91,  // 55: dengbei.registry.v1.Command.put_plan:type_name -> dengbei.registry.v1.Plan
+	92,  // 56: dengbei.registry.v1.Command.put_logbook_head:type_name -> dengbei.registry.v1.LogbookHead
+	93,  // 57: dengbei.registry.v1.Command.put_profile:type_name -> dengbei.registry.v1.Profile
+	94,  // 58: dengbei.registry.v1.Command.refund_restore:type_name -> dengbei.registry.v1.RefundRestore
+	4,   // 59: dengbei.registry.v1.Command.change_address:type_name -> dengbei.registry.v1.ChangeAddress
+	71,  // 60: dengbei.registry.v1.Command.put_authority_chain:type_name -> dengbei.registry.v1.AuthorityChain
+	95,  // 61: dengbei.registry.v1.Command.request_use:type_name -> dengbei.registry.v1.Use
+	96,  // 62: dengbei.registry.v1.Command.decide_use:type_name -> dengbei.registry.v1.DecideUse
+	97,  // 63: dengbei.registry.v1.Command.put_restore:type_name -> dengbei.registry.v1.Restore
+	98,  // 64: dengbei.registry.v1.Command.rotate_ca:type_name -> dengbei.registry.v1.RotateCA
+	99,  // 65: dengbei.registry.v1.Command.rotate_credential:type_name -> dengbei.registry.v1.RotateCredential
+	100, // 66: dengbei.registry.v1.Command.rotate_gossip_key:type_name -> dengbei.registry.v1.RotateGossipKey
+	17,  // 67: dengbei.registry.v1.Command.put_arrival:type_name -> dengbei.registry.v1.PutArrival
+	101, // 68: dengbei.registry.v1.Command.change_browsers:type_name -> dengbei.registry.v1.ChangeBrowsers
+	102, // 69: dengbei.registry.v1.Command.put_step:type_name -> dengbei.registry.v1.Step
+	103, // 70: dengbei.registry.v1.Command.put_doubt:type_name -> dengbei.registry.v1.Doubt
+	31,  // 71: dengbei.registry.v1.Command.put_item_roots:type_name -> dengbei.registry.v1.PutItemRoots
+	67,  // 72: dengbei.registry.v1.Command.correct_items:type_name -> dengbei.registry.v1.CorrectItems
+	104, // 73: dengbei.registry.v1.Command.put_transfer_step:type_name -> dengbei.registry.v1.TransferStep
+	105, // 74: dengbei.registry.v1.Command.assign_records:type_name -> dengbei.registry.v1.AssignRecords
+	106, // 75: dengbei.registry.v1.Command.change_divisions:type_name -> dengbei.registry.v1.ChangeDivisions
+	107, // 76: dengbei.registry.v1.Command.consent_divisions:type_name -> dengbei.registry.v1.ConsentDivisions
+	108, // 77: dengbei.registry.v1.Command.close_centre:type_name -> dengbei.registry.v1.ClosureStep
+	109, // 78: dengbei.registry.v1.Command.block_record:type_name -> dengbei.registry.v1.BlockRecord
+	110, // 79: dengbei.registry.v1.Command.decide_purge:type_name -> dengbei.registry.v1.DecidePurge
+	111, // 80: dengbei.registry.v1.Command.confirm_purge:type_name -> dengbei.registry.v1.ConfirmPurge
+	3,   // 81: dengbei.registry.v1.FoundNetwork.founder:type_name -> dengbei.registry.v1.Member
+	112, // 82: dengbei.registry.v1.FoundNetwork.divisions:type_name -> dengbei.registry.v1.Division
+	5,   // 83: dengbei.registry.v1.Member.domain:type_name -> dengbei.registry.v1.FailureDomain
+	11,  // 84: dengbei.registry.v1.Member.removal:type_name -> dengbei.registry.v1.PrepareRemoval
+	3,   // 85: dengbei.registry.v1.EnrolMember.member:type_name -> dengbei.registry.v1.Member
+	113, // 86: dengbei.registry.v1.Registrant.browsers:type_name -> dengbei.registry.v1.Browser
+	13,  // 87: dengbei.registry.v1.PutRegistrant.registrant:type_name -> dengbei.registry.v1.Registrant
+	16,  // 88: dengbei.registry.v1.Agreement.by_media:type_name -> dengbei.registry.v1.MediaHolder
+	39,  // 89: dengbei.registry.v1.PutArrival.receipt:type_name -> dengbei.registry.v1.Receipt
+	15,  // 90: dengbei.registry.v1.PutAgreement.agreement:type_name -> dengbei.registry.v1.Agreement
+	22,  // 91: dengbei.registry.v1.Repository.files:type_name -> dengbei.registry.v1.RepositoryFile
+	20,  // 92: dengbei.registry.v1.Repository.series:type_name -> dengbei.registry.v1.SeriesID
+	20,  // 93: dengbei.registry.v1.Series.id:type_name -> dengbei.registry.v1.SeriesID
+	19,  // 94: dengbei.registry.v1.PutRepository.repository:type_name -> dengbei.registry.v1.Repository
+	30,  // 95: dengbei.registry.v1.RegisterSubmission.records:type_name -> dengbei.registry.v1.NewRecord
+	24,  // 96: dengbei.registry.v1.RegisterSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	27,  // 97: dengbei.registry.v1.RegisterSubmission.import:type_name -> dengbei.registry.v1.Import
+	26,  // 98: dengbei.registry.v1.RegisterSubmission.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	24,  // 99: dengbei.registry.v1.RelocateSubmission.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 100: dengbei.registry.v1.DeclareLoss.manifest:type_name -> dengbei.registry.v1.Manifest
+	114, // 101: dengbei.registry.v1.DeclareLoss.lacks:type_name -> dengbei.registry.v1.Lack
+	32,  // 102: dengbei.registry.v1.NewRecord.amendment:type_name -> dengbei.registry.v1.Amendment
+	115, // 103: dengbei.registry.v1.PutItemRoots.roots:type_name -> dengbei.registry.v1.ItemRoot
+	24,  // 104: dengbei.registry.v1.PutItemRoots.manifest:type_name -> dengbei.registry.v1.Manifest
+	116, // 105: dengbei.registry.v1.Amendment.left_out:type_name -> dengbei.registry.v1.ItemRange
+	30,  // 106: dengbei.registry.v1.Record.content:type_name -> dengbei.registry.v1.NewRecord
+	33,  // 107: dengbei.registry.v1.Record.ended:type_name -> dengbei.registry.v1.Notice
+	116, // 108: dengbei.registry.v1.Record.left_out:type_name -> dengbei.registry.v1.ItemRange
+	34,  // 109: dengbei.registry.v1.Record.cancellation:type_name -> dengbei.registry.v1.PrepareCancellation
+	117, // 110: dengbei.registry.v1.Record.assignments:type_name -> dengbei.registry.v1.RecordAssignment
+	27,  // 111: dengbei.registry.v1.Record.import:type_name -> dengbei.registry.v1.Import
+	26,  // 112: dengbei.registry.v1.Record.scan_of:type_name -> dengbei.registry.v1.ScanOf
+	83,  // 113: dengbei.registry.v1.Record.holds:type_name -> dengbei.registry.v1.HoldRecord
+	118, // 114: dengbei.registry.v1.Record.item_verdicts:type_name -> dengbei.registry.v1.ItemVerdict
+	39,  // 115: dengbei.registry.v1.PutReceipt.receipt:type_name -> dengbei.registry.v1.Receipt
+	44,  // 116: dengbei.registry.v1.SignStatement.signatures:type_name -> dengbei.registry.v1.StatementSignature
+	3,   // 117: dengbei.registry.v1.RecoverNetwork.member:type_name -> dengbei.registry.v1.Member
+	50,  // 118: dengbei.registry.v1.RecoverNetwork.continuation:type_name -> dengbei.registry.v1.Continuation
+	49,  // 119: dengbei.registry.v1.Continuation.notice:type_name -> dengbei.registry.v1.LossNotice
+	62,  // 120: dengbei.registry.v1.Continuation.log_key:type_name -> dengbei.registry.v1.RotateLogKey
+	51,  // 121: dengbei.registry.v1.Continuation.jump:type_name -> dengbei.registry.v1.SerialJump
+	50,  // 122: dengbei.registry.v1.NetworkRecovery.continuation:type_name -> dengbei.registry.v1.Continuation
+	52,  // 123: dengbei.registry.v1.Network.recoveries:type_name -> dengbei.registry.v1.NetworkRecovery
+	63,  // 124: dengbei.registry.v1.RotateLogKey.copies:type_name -> dengbei.registry.v1.LogKeyCopy
+	6,   // 125: dengbei.registry.v1.Invitation.invite:type_name -> dengbei.registry.v1.InviteMember
+	24,  // 126: dengbei.registry.v1.CorrectItems.manifest:type_name -> dengbei.registry.v1.Manifest
+	119, // 127: dengbei.registry.v1.CorrectItems.lists:type_name -> dengbei.registry.v1.Corrections
+	24,  // 128: dengbei.registry.v1.PutTextBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	24,  // 129: dengbei.registry.v1.RewriteBackup.manifest:type_name -> dengbei.registry.v1.Manifest
+	120, // 130: dengbei.registry.v1.RewriteBackup.reason:type_name -> dengbei.registry.v1.OrderReason
+	121, // 131: dengbei.registry.v1.ReleaseRecords.records:type_name -> dengbei.registry.v1.ReleasedRecord
+	24,  // 132: dengbei.registry.v1.ReleaseRecords.manifest:type_name -> dengbei.registry.v1.Manifest
+	122, // 133: dengbei.registry.v1.ReleaseRecords.moved:type_name -> dengbei.registry.v1.MovedSnapshot
+	123, // 134: dengbei.registry.v1.ReleaseRecords.terms:type_name -> dengbei.registry.v1.OrderTerms
+	135, // [135:135] is the sub-list for method output_type
+	135, // [135:135] is the sub-list for method input_type
+	135, // [135:135] is the sub-list for extension type_name
+	135, // [135:135] is the sub-list for extension extendee
+	0,   // [0:135] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_command_proto_init() }
@@ -8657,6 +8677,7 @@ func file_registry_registrypb_command_proto_init() {
 		(*Command_LiftHold)(nil),
 		(*Command_RewriteBackup)(nil),
 		(*Command_PutTextBackup)(nil),
+		(*Command_ReportCopy)(nil),
 		(*Command_ReleaseRecords)(nil),
 		(*Command_PutDeletion)(nil),
 		(*Command_PutGuardStep)(nil),

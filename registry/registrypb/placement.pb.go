@@ -753,6 +753,99 @@ func (x *Doubt) GetSignature() []byte {
 	return nil
 }
 
+// CopyReport says what a centre has found when it compared its copy of a repository with the registry. It adds no leaf. Level 8.
+type CopyReport struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Repository    string                 `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
+	Centre        string                 `protobuf:"bytes,2,opt,name=centre,proto3" json:"centre,omitempty"` // the owner or a holder
+	Serial        uint64                 `protobuf:"varint,3,opt,name=serial,proto3" json:"serial,omitempty"`
+	Number        uint64                 `protobuf:"varint,4,opt,name=number,proto3" json:"number,omitempty"`                  // one more than that of the centre's last report about the repository
+	AsOwner       bool                   `protobuf:"varint,5,opt,name=as_owner,json=asOwner,proto3" json:"as_owner,omitempty"` // else it has compared only what its receipt names
+	Incomplete    bool                   `protobuf:"varint,6,opt,name=incomplete,proto3" json:"incomplete,omitempty"`          // files are missing, damaged or out of reach, so the copy does not count
+	Signature     []byte                 `protobuf:"bytes,7,opt,name=signature,proto3" json:"signature,omitempty"`             // Ed25519 with the centre's receipt key over the report statement
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *CopyReport) Reset() {
+	*x = CopyReport{}
+	mi := &file_registry_registrypb_placement_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *CopyReport) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*CopyReport) ProtoMessage() {}
+
+func (x *CopyReport) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_placement_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use CopyReport.ProtoReflect.Descriptor instead.
+func (*CopyReport) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_placement_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *CopyReport) GetRepository() string {
+	if x != nil {
+		return x.Repository
+	}
+	return ""
+}
+
+func (x *CopyReport) GetCentre() string {
+	if x != nil {
+		return x.Centre
+	}
+	return ""
+}
+
+func (x *CopyReport) GetSerial() uint64 {
+	if x != nil {
+		return x.Serial
+	}
+	return 0
+}
+
+func (x *CopyReport) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *CopyReport) GetAsOwner() bool {
+	if x != nil {
+		return x.AsOwner
+	}
+	return false
+}
+
+func (x *CopyReport) GetIncomplete() bool {
+	if x != nil {
+		return x.Incomplete
+	}
+	return false
+}
+
+func (x *CopyReport) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
 var File_registry_registrypb_placement_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_placement_proto_rawDesc = "" +
@@ -835,7 +928,20 @@ const file_registry_registrypb_placement_proto_rawDesc = "" +
 	"\rholder_serial\x18\x03 \x01(\x04R\fholderSerial\x12\x16\n" +
 	"\x06lifted\x18\x04 \x01(\bR\x06lifted\x12\x1b\n" +
 	"\tat_millis\x18\x05 \x01(\x03R\batMillis\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignatureB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xcd\x01\n" +
+	"\n" +
+	"CopyReport\x12\x1e\n" +
+	"\n" +
+	"repository\x18\x01 \x01(\tR\n" +
+	"repository\x12\x16\n" +
+	"\x06centre\x18\x02 \x01(\tR\x06centre\x12\x16\n" +
+	"\x06serial\x18\x03 \x01(\x04R\x06serial\x12\x16\n" +
+	"\x06number\x18\x04 \x01(\x04R\x06number\x12\x19\n" +
+	"\bas_owner\x18\x05 \x01(\bR\aasOwner\x12\x1e\n" +
+	"\n" +
+	"incomplete\x18\x06 \x01(\bR\n" +
+	"incomplete\x12\x1c\n" +
+	"\tsignature\x18\a \x01(\fR\tsignatureB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_placement_proto_rawDescOnce sync.Once
@@ -849,7 +955,7 @@ func file_registry_registrypb_placement_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_placement_proto_rawDescData
 }
 
-var file_registry_registrypb_placement_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
+var file_registry_registrypb_placement_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
 var file_registry_registrypb_placement_proto_goTypes = []any{
 	(*Declaration)(nil),       // 0: dengbei.registry.v1.Declaration
 	(*ProtectionClass)(nil),   // 1: dengbei.registry.v1.ProtectionClass
@@ -859,6 +965,7 @@ var file_registry_registrypb_placement_proto_goTypes = []any{
 	(*NoteSilence)(nil),       // 5: dengbei.registry.v1.NoteSilence
 	(*Silence)(nil),           // 6: dengbei.registry.v1.Silence
 	(*Doubt)(nil),             // 7: dengbei.registry.v1.Doubt
+	(*CopyReport)(nil),        // 8: dengbei.registry.v1.CopyReport
 }
 var file_registry_registrypb_placement_proto_depIdxs = []int32{
 	1, // 0: dengbei.registry.v1.Protection.classes:type_name -> dengbei.registry.v1.ProtectionClass
@@ -882,7 +989,7 @@ func file_registry_registrypb_placement_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_placement_proto_rawDesc), len(file_registry_registrypb_placement_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   8,
+			NumMessages:   9,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

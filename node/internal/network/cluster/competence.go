@@ -52,6 +52,8 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.LiftHold.GetCentre()
 	case *registrypb.Command_CorrectItems:
 		code = k.CorrectItems.GetAuthority()
+	case *registrypb.Command_ReportCopy:
+		code = k.ReportCopy.GetCentre()
 	case *registrypb.Command_PutTextBackup:
 		code = k.PutTextBackup.GetAuthority()
 	case *registrypb.Command_RewriteBackup:
