@@ -1,0 +1,112 @@
+package fetch
+
+import (
+	"fmt"
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"slices"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/store/filestore"
+	"dengbei/registry/registrypb"
+	"dengbei/replication"
+	"dengbei/replication/carrier"
+	"dengbei/replication/manifest"
+)
+
+// errUnreadable marks a fault of the source, after which another one is tried.
+var errUnreadable = errors.New("the source cannot be read")
+
+// Carriers returns the mounted carriers of a repository.
+func (f *Fetcher) Carriers(repository string) []carrier.Loaded {
+	return slices.DeleteFunc(carrier.FindLoaded(f.CarrierDirs...), func(c carrier.Loaded) bool { return c.Repository != repository })
+}
+
+// takeLocal stores what needs no line, and returns the files that the store still lacks.
+func (f *Fetcher) takeLocal(ctx context.Context, r *registrypb.Repository, req Request) (left []manifest.File, _ error) {
+	carriers := f.Carriers(r.GetId())
+	for _, file := range req.Files {
+		size, here, err := req.Store.Has(ctx, file.Name)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return nil, fmt.Errorf("%s: %w", file.Name, err)
+		}
+		if here && size == file.SizeBytes {
+			continue
+		}
+
+		source, err := f.takeOne(ctx, r, carriers, req.Store, file)
+		switch {
+		case errors.Is(err, fs.ErrExist), errors.Is(err, replication.ErrBusy), err == nil && source == "":
+			left = append(left, file) // a transfer knows how to wait for another one
+		case err != nil:
+			return nil, err
+		case req.OnFile != nil:
+			req.OnFile(source, file)
+		}
+	}
+	return left, nil
+}
+
+// takeOne returns where a file has come from, or "".
+func (f *Fetcher) takeOne(ctx context.Context, r *registrypb.Repository, carriers []carrier.Loaded, to replication.Store, file manifest.File) (string, error) {
+	for _, known := range r.GetFiles() { // the config and the keys
+		if known.GetName() == file.Name {
+			return "the registry", receive(ctx, to, file, bytes.NewReader(known.GetContent()))
+		}
+	}
+
+	for _, c := range carriers {
+		from, err := c.Open(file.Name)
+		if err == nil {
+			err = receive(ctx, to, file, from)
+			from.Close()
+			if !errors.Is(err, errUnreadable) && !errors.Is(err, digest.ErrMismatch) {
+				return "carrier " + c.Number, err
+			}
+		}
+		if !errors.Is(err, fs.ErrNotExist) {
+			f.Log.Warn("a loaded carrier does not give a file", "number", c.Number, "file", file.Name, "err", err)
+		}
+	}
+	return "", ctx.Err()
+}
+
+// receive copies a file into a store, where it counts once it has the registered digest.
+func receive(ctx context.Context, to replication.Store, file manifest.File, from io.ReaderAt) error {
+	in, err := to.Receive(ctx, file)
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+
+	buf := make([]byte, min(file.SizeBytes, 512<<10))
+	for in.Offset() < file.SizeBytes {
+		piece := buf[:min(int64(len(buf)), file.SizeBytes-in.Offset())]
+		if n, err := from.ReadAt(piece, in.Offset()); n < len(piece) {
+			return errors.Join(errUnreadable, err, in.Discard())
+		}
+		if _, err := in.Write(piece); err != nil {
+			return err
+		}
+	}
+	return in.Commit(ctx)
+}
+
+func (f *Fetcher) readFromCarriers(repository string, d digest.Digest) Document {
+	for _, c := range f.Carriers(repository) {
+		from, err := c.Open(filestore.DocumentName(d))
+		if err != nil {
+			continue
+		}
+		text, err := io.ReadAll(io.LimitReader(from, manifest.MaxDocumentBytes))
+		from.Close()
+
+		if err == nil && digest.Of(text) == d {
+			return Document{text, "carrier " + c.Number}
+		}
+	}
+	return Document{}
+}
