@@ -51,6 +51,7 @@ type orderNetwork struct {
 	*testCentre
 	ahead   atomic.Int64 // of the real time
 	holders []*Node
+	cut     sync.Map // server IDs of the holders that reach nobody
 }
 
 func newOrderNetwork(t *testing.T, change ...func(*config.Config)) *orderNetwork {
@@ -148,7 +149,13 @@ func (w *orderNetwork) enrolHolder(t *testing.T, code string, wait time.Duration
 	_, serial, err := registry.ParseServerID(n.serverID)
 	do(err)
 	toOwner := linkTo(t, w.Node, code)
-	n.base.Holdings = storage.NewHoldings(cfg, w.ledger, n.keys, n.docs, func(string) (grpc.ClientConnInterface, error) { return toOwner, nil }, serial)
+	dial := func(string) (grpc.ClientConnInterface, error) {
+		if _, cut := w.cut.Load(n.serverID); cut {
+			return nil, errors.New("no route")
+		}
+		return toOwner, nil
+	}
+	n.base.Holdings = storage.NewHoldings(cfg, w.ledger, n.keys, n.docs, dial, serial)
 	n.base.Repos = storage.NewRepositories(n.base.Holdings, n.incidents, n.log)
 	n.base.Replicator, err = replication.New(replication.Config{Ledger: n.base.Holdings, Documents: n.docs, Peers: n.base.Holdings, OpenStore: n.base.Holdings.OpenStore,
 		CacheDir: cfg.Path("sets")})
@@ -166,6 +173,12 @@ func (w *orderNetwork) enrolHolder(t *testing.T, code string, wait time.Duration
 			Agreement: &registrypb.Agreement{Id: code, Owner: "330000", Holder: code}, By: by}}})
 	}
 	return n
+}
+
+// cutOff lets a holder fetch nothing, until the returned function is called.
+func (w *orderNetwork) cutOff(n *Node) (end func()) {
+	w.cut.Store(n.serverID, true)
+	return func() { w.cut.Delete(n.serverID) }
 }
 
 func (w *orderNetwork) startHolder(t *testing.T, n *Node) *Node {

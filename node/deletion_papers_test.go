@@ -233,7 +233,7 @@ func TestCentreThatIsNoHolderAnswersForWhatItHasFetched(t *testing.T) {
 		}
 		p := paper()
 		w.wantAt(t, p, spare, false)
-		w.wantAt(t, p, ended, true)
+		w.wantAt(t, p, ended, false)
 		if p.open[empty.serverID] || p.deleted[empty.serverID] {
 			t.Errorf("the paper is %v, %v; want it silent about %s, which had nothing", p.open, p.deleted, empty.serverID)
 		}

@@ -99,7 +99,7 @@ func (n *Node) centreReminders(ctx context.Context, now, horizon time.Time) []*n
 		sv.Cluster.DueMoves, sv.Recovery.DueClosures, sv.Offsite.DueProtection, sv.Preservation.DueDisposals, sv.Units.DueUnits,
 		deliveries, sv.Units.DueCases, terms, sv.Checkpoint.DueTimestamps, inspections, sv.Offsite.DueShipments,
 		sv.Units.DueUnitAgreements, sv.Matters.DueMatters, notices, transfers, dueRecords, dueItems,
-		n.base.Storage.DueDeletions, sv.Openings.Due, n.chains().Due, sv.Guard.Due, sv.Cluster.DueVoters,
+		n.base.Storage.DueDeletions, n.base.Storage.DueFormerCopies, sv.Openings.Due, n.chains().Due, sv.Guard.Due, sv.Cluster.DueVoters,
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}

@@ -372,7 +372,7 @@ func waitingStates() map[string]func(*testing.T, *office) {
 		},
 
 		// These take another node, a device, or days. The tests of their services show that they make such reminders.
-		"term delivery own_delivery quota deletion keys chain time-stamp division closure stand-in appointment": func(t *testing.T, o *office) {
+		"term delivery own_delivery quota former_copy deletion keys chain time-stamp division closure stand-in appointment": func(t *testing.T, o *office) {
 			for _, tt := range []struct {
 				item         *nodepb.DueItem
 				kind, people string
@@ -382,6 +382,7 @@ func waitingStates() map[string]func(*testing.T, *office) {
 				{&nodepb.DueItem{Kind: "delivery", Subject: unit, Text: "own"}, "own_delivery", "unit"},
 				{&nodepb.DueItem{Kind: "quota", Subject: "330100-standard-1"}, "quota", "operator"},
 				{&nodepb.DueItem{Kind: "deletion", Subject: "330100-standard-1", UntilMillis: soon}, "deletion", "operator"},
+				{&nodepb.DueItem{Kind: "former_copy", Subject: "330100-standard-1"}, "former_copy", "operator"},
 				{&nodepb.DueItem{Kind: "keys"}, "keys", "operator"},
 				{&nodepb.DueItem{Kind: "chain"}, "chain", "operator"},
 				{&nodepb.DueItem{Kind: "time-stamp"}, "time-stamp", "operator"},

@@ -18,6 +18,7 @@ type observer struct{ n *Node }
 
 // Received implements [replication.Observer]. What was moved aside as damaged is of no use any more.
 func (o observer) Received(repository, _ string, f manifest.File) {
+	o.n.base.Storage.NoteReceived(repository, f.Name)
 	if _, isDocument := filestore.DocumentDigest(f.Name); isDocument {
 		return
 	}

@@ -26,6 +26,7 @@ func (n *Node) detectRollback(head logbook.Position) (bool, error) {
 	rolledBack, err := n.rollback.Detect(head, time.Now())
 	if rolledBack {
 		n.log.Error("the data directory was rolled back to an earlier copy", "alarm", alarm.Rollback, "err", err)
+		n.base.Storage.CompareSoon() // a machine that was resumed with its memory has had no start
 	}
 	return rolledBack, err
 }

@@ -114,11 +114,9 @@ func (n *Node) wholeUpTo(r *registrypb.Repository) (uint64, error) {
 		head, err := n.ledger.State().Head(r.GetId())
 		return head.GetSequence(), err
 	}
-	receipts, err := n.ledger.State().Receipts(r.GetId())
-	for _, x := range receipts {
-		if registry.ServerID(x.GetHolder(), x.GetHolderSerial()) == n.serverID {
-			return x.GetManifestSequence(), nil
-		}
+	receipted, err := n.base.Holdings.Receipted(r.GetId())
+	if receipted == 0 {
+		return 0, cmp.Or(err, registry.ErrNotFound)
 	}
-	return 0, cmp.Or(err, registry.ErrNotFound)
+	return receipted, nil
 }

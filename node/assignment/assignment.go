@@ -9,7 +9,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 
 	"dengbei/registry"
@@ -66,24 +65,12 @@ func (f *Facts) Situation(r *registrypb.Repository) (placement.Situation, error)
 		return s, err
 	}
 	s.Sequence, s.SizeBytes = head.GetSequence(), int64(head.GetSizeBytes())
-	receipts, err := f.registry.Receipts(r.GetId())
+	standings, err := f.registry.CopyStandings(r.GetId())
 	if err != nil {
 		return s, err
 	}
-	emptied, err := f.emptied(r.GetId(), receipts)
-	if err != nil {
-		return s, err
-	}
+
 	found := map[string]*placement.Candidate{}
-	for _, x := range receipts {
-		if m := f.newest[x.GetHolder()]; registry.Active(m) && m.GetSerial() == x.GetHolderSerial() && x.GetHolder() != r.GetOwner() {
-			c := f.candidate(m)
-			if x.GetManifestSequence() >= emptied[x.GetHolder()] {
-				c.Sequence, c.SizeBytes = x.GetManifestSequence(), int64(x.GetSizeBytes())
-			}
-			found[c.Code] = &c
-		}
-	}
 	for _, a := range f.agreements {
 		m := f.newest[a.GetHolder()]
 		if a.GetOwner() != r.GetOwner() || !registry.InForce(a, f.now) || !registry.Covers(a, r.GetClass()) || !registry.Active(m) {
@@ -95,40 +82,39 @@ func (f *Facts) Situation(r *registrypb.Repository) (placement.Situation, error)
 		}
 		found[a.GetHolder()].Agreed = true
 	}
-	doubts, err := f.registry.Doubts(r.GetId())
-	if err != nil {
-		return s, err
+
+	for _, x := range standings {
+		m := f.newest[x.Centre]
+		if x.Centre == r.GetOwner() || x.Fault == registry.CopyRevoked || m == nil { // or it has joined since the facts were read
+			continue
+		}
+		if found[x.Centre] == nil {
+			c := f.candidate(m)
+			found[c.Code] = &c
+		}
+		describeCopy(found[x.Centre], x)
 	}
+
 	for _, c := range found {
-		c.Doubted = registry.Doubted(doubts, c.Code, f.newest[c.Code].GetSerial())
 		s.Candidates = append(s.Candidates, *c)
 	}
 	slices.SortFunc(s.Candidates, func(a, b placement.Candidate) int { return cmp.Compare(a.Code, b.Code) })
 	return s, nil
 }
 
-// emptied returns for each holder the newest order by which it has deleted files of a repository. One that has confirmed no later backup did so
-// because nobody counted on its copy, and has no whole one now: what stays of the others' records may lie in newer files.
-func (f *Facts) emptied(repository string, receipts []*registrypb.Receipt) (map[string]uint64, error) {
-	oldest := uint64(math.MaxUint64) // earlier orders have emptied nobody
-	for _, x := range receipts {
-		oldest = min(oldest, x.GetManifestSequence())
+// describeCopy enters the standing of a candidate's copy. The plan counts no silent or doubted copy, but must know what it should have.
+func describeCopy(c *placement.Candidate, x registry.CopyStanding) {
+	if x.Fault == registry.CopyPastOrder {
+		return
 	}
-	orders, err := f.registry.ReleasesAfter(repository, oldest)
-	if err != nil {
-		return nil, err
+	c.Sequence, c.SizeBytes = x.Receipt.GetManifestSequence(), int64(x.Receipt.GetSizeBytes())
+
+	switch {
+	case x.Fault == registry.CopyIncomplete && c.Agreed && !c.Draining:
+		c.Sequence = 0 // it keeps its place, since a repair moves less than a new copy
+	case x.Fault == registry.CopyIncomplete || x.Fault == registry.CopyDoubted:
+		c.Doubted = true
 	}
-	out := map[string]uint64{}
-	for _, x := range orders {
-		deletions, err := f.registry.Deletions(repository, x.GetManifestSequence())
-		if err != nil {
-			return nil, err
-		}
-		for _, d := range deletions {
-			out[d.GetHolder()] = max(out[d.GetHolder()], x.GetManifestSequence())
-		}
-	}
-	return out, nil
 }
 
 // Plan says who keeps a repository.
@@ -174,13 +160,11 @@ func (f *Facts) Left(centre string) ([]Kept, error) {
 	all, err := f.at(centre, func(role placement.Role) bool { return role == placement.Spare })
 	var out []Kept
 	for _, k := range all {
-		receipts, err := f.registry.Receipts(k.GetId())
+		standings, err := f.registry.CopyStandings(k.GetId())
 		if err != nil {
 			return nil, err
 		}
-		if slices.ContainsFunc(receipts, func(x *registrypb.Receipt) bool {
-			return x.GetHolder() == centre && x.GetHolderSerial() == f.newest[centre].GetSerial()
-		}) {
+		if slices.ContainsFunc(standings, func(x registry.CopyStanding) bool { return x.Centre == centre && x.Fault != registry.CopyRevoked }) {
 			out = append(out, k)
 		}
 	}

@@ -380,7 +380,7 @@ func (i Inspection) validate() error {
 // Carriers is how often a sample of the carriers (载体) that were written in one year is read, and how large it is. The defaults are the most
 // that the rules of the profession allow: optical discs after four years, all others after two, a tenth of them.
 type Carriers struct {
-	// Loaded are directories below which carriers appear when somebody loads them, such as /media. A restore takes from there what this centre's
+	// Loaded are directories below which carriers appear when somebody loads them, such as /media. A restore or repair takes from there what this centre's
 	// repositories lack, before it asks other centres. None by default. Relative paths are relative to the configuration file's directory.
 	Loaded []string `yaml:"loaded" is:"path"`
 

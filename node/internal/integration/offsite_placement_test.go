@@ -278,7 +278,7 @@ func TestEmptiedCopyCountsNoMore(t *testing.T) {
 	if err != nil || len(orders) != 1 {
 		t.Fatal(orders, err)
 	}
-	done := &registrypb.Deletion{Repository: repository, ManifestSequence: orders[0].GetManifestSequence(),
+	done := &registrypb.Deletion{Files: 1, Repository: repository, ManifestSequence: orders[0].GetManifestSequence(),
 		Holder: "330100", HolderSerial: 2, DeletedAtMillis: 1}
 	done.Signature = ed25519.Sign(fixture.ReceiptKeyOf("330100"), registry.DeletionStatement(done))
 	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutDeletion{PutDeletion: done}})

@@ -228,7 +228,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Offsite, err = offsite.New(offsite.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, Raft: c.Raft,
 		Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Holdings: l.Holdings, Replicator: l.Replicator, Links: s.Links,
-		Catalogue: s.Catalogue, Storage: l.Storage, Cluster: s.Cluster,
+		Catalogue: s.Catalogue, Storage: l.Storage, Cluster: s.Cluster, PutBack: s.Witnessing.HasOtherHistory,
 	})
 	if err != nil {
 		return err

@@ -37,7 +37,7 @@ func Remedies(x *nodepb.CopyStanding) (paths []string) {
 		paths = append(paths, "media")
 	case code == "failed":
 		paths = append(paths, "drills")
-	case code == "no_receipt" || code == "behind" || code == "unheard":
+	case code == "no_receipt" || code == "behind" || code == "unheard" || code == "incomplete":
 		paths = append(paths, "members/connections")
 	default:
 		return []string{"agreements/propose"}

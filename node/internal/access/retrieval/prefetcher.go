@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"slices"
@@ -15,11 +14,10 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
+	"dengbei/node/internal/store/fetch"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
-	"dengbei/replication"
-	"dengbei/replication/carrier"
 	"dengbei/replication/manifest"
 )
 
@@ -30,7 +28,6 @@ const suppliedAtOnce = 64
 // holders at once. It is for one restore. What it does not get is asked for once more when it is read, and named if it cannot be had.
 type prefetcher struct {
 	service *Service
-	loaded  []carrier.Loaded
 	lacking map[string]map[chunkstore.Name]manifest.File // by repository
 }
 
@@ -56,9 +53,6 @@ func (s *prefetcher) of(ctx context.Context, own *storage.Repository) (map[chunk
 		if _, err := own.Files.Stat(name); errors.Is(err, fs.ErrNotExist) {
 			out[name] = f
 		}
-	}
-	if len(out) > 0 && s.loaded == nil {
-		s.loaded = carrier.FindLoaded(s.service.cfg.Carriers.Loaded...)
 	}
 	s.lacking[own.ID] = out
 	return out, nil
@@ -129,66 +123,14 @@ func (s *prefetcher) fetch(ctx context.Context, id string, files map[string]mani
 	if err != nil {
 		return err
 	}
-	for _, c := range s.loaded {
-		for _, f := range slices.SortedFunc(maps.Values(files), func(a, b manifest.File) int { return manifest.Urgency(a.Name, b.Name) }) {
-			if c.Repository != id {
-				continue
-			}
-			switch err := take(ctx, store, c, f); {
-			case err == nil:
-				svc.repos.Healer.Note(ctx, storage.Healed{Repository: id, File: f.Name, Source: "carrier " + c.Number})
-				delete(files, f.Name)
-			case ctx.Err() != nil:
-				return ctx.Err()
-			case !errors.Is(err, fs.ErrNotExist):
-				svc.log.Warn("a loaded carrier does not give a file", "number", c.Number, "file", f.Name, "err", err)
-			}
-		}
-	}
-	if len(files) == 0 {
-		return nil
-	}
-	r, err := svc.ledger.State().Repository(id)
-	if err != nil {
-		return err
-	}
-	_, all, err := svc.holdings.Custodians(r)
-	if err != nil {
-		return err
-	}
-	sources, _ := svc.holdings.DialAll(ctx, all)
-	if len(sources) == 0 {
-		return replication.ErrNoSource
-	}
-	_, err = replication.Gather(ctx, replication.GatherConfig{
-		Repository: id, Files: slices.Collect(maps.Values(files)), Sources: sources, Store: store, Streams: 2 * len(sources), Logger: svc.log,
-		OnBytes: svc.repos.Early.Requested.Arrived,
+
+	result, err := svc.repos.Fetcher.Files(ctx, fetch.Request{
+		Repository: id, Files: slices.Collect(maps.Values(files)), Store: store, OnBytes: svc.repos.Early.Requested.Arrived,
 		OnFile: func(source string, f manifest.File) {
 			svc.repos.Healer.Note(ctx, storage.Healed{Repository: id, File: f.Name, Source: source})
 		},
 	})
-	return err
-}
-
-// take copies a file from a carrier into a repository, where it counts once it has the digest that is registered.
-func take(ctx context.Context, store replication.Store, c carrier.Loaded, f manifest.File) error {
-	from, err := c.Open(f.Name)
-	if err != nil {
-		return err
-	}
-	defer from.Close()
-	in, err := store.Receive(ctx, f)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	if _, err := from.Seek(in.Offset(), io.SeekStart); err != nil {
-		return err
-	}
-	if _, err := io.Copy(in, io.LimitReader(from, f.SizeBytes-in.Offset())); err != nil {
-		return err
-	}
-	return in.Commit(ctx)
+	return errors.Join(err, result.Cause)
 }
 
 // plan says where the content of records lies.
@@ -216,15 +158,13 @@ func (s *prefetcher) plan(ctx context.Context, records []uint64, p *nodepb.Resto
 		if err != nil {
 			return err
 		}
-		_, all, err := s.service.holdings.Custodians(r)
+		centres, err := s.service.repos.Fetcher.Centres(r)
 		if err != nil {
 			return err
 		}
-		p.Holders = append(p.Holders, all...)
-		for _, c := range s.loaded {
-			if c.Repository == id {
-				p.Carriers = append(p.Carriers, c.Number)
-			}
+		p.Holders = append(p.Holders, centres.All()...)
+		for _, c := range s.service.repos.Fetcher.Carriers(id) {
+			p.Carriers = append(p.Carriers, c.Number)
 		}
 	}
 	slices.Sort(p.GetHolders())

@@ -134,10 +134,6 @@ func (s *Service) undeleted(r *registrypb.Repository, holders orderHolders) (out
 	if err != nil {
 		return nil, err
 	}
-	current, err := s.offsite.CopiesOf(r)
-	if err != nil {
-		return nil, err
-	}
 	for _, c := range receipts {
 		history, err := state.ReceiptHistory(r.GetId(), c.GetHolder())
 		if err != nil {
@@ -148,10 +144,12 @@ func (s *Service) undeleted(r *registrypb.Repository, holders orderHolders) (out
 		if serial == 0 || slices.ContainsFunc(deletions, confirmed) {
 			continue
 		}
-		holds := slices.ContainsFunc(current, func(h *registrypb.Receipt) bool {
-			return h.GetHolder() == c.GetHolder() && h.GetHolderSerial() == serial
-		})
-		out = append(out, &nodepb.DisposalCopy{Centre: registry.ServerID(c.GetHolder(), serial), Away: !holds})
+		id := registry.ServerID(c.GetHolder(), serial)
+		obeys, err := s.obeysOrders(r, id)
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, &nodepb.DisposalCopy{Centre: id, Away: !obeys})
 	}
 	for _, m := range fetchers {
 		id := registry.MemberID(m)
@@ -161,14 +159,11 @@ func (s *Service) undeleted(r *registrypb.Repository, holders orderHolders) (out
 		if slices.ContainsFunc(deletions, signed) || slices.ContainsFunc(out, func(c *nodepb.DisposalCopy) bool { return c.GetCentre() == id }) {
 			continue
 		}
-		agreements, err := state.Agreements(r.GetOwner(), m.GetCode())
+		obeys, err := s.obeysOrders(r, id)
 		if err != nil {
 			return nil, err
 		}
-		agreed := slices.ContainsFunc(agreements, func(a *registrypb.Agreement) bool {
-			return registry.InForce(a, state.NowMillis()) && registry.Covers(a, r.GetClass())
-		})
-		out = append(out, &nodepb.DisposalCopy{Centre: id, Away: !agreed || !registry.Active(m)})
+		out = append(out, &nodepb.DisposalCopy{Centre: id, Away: !obeys})
 	}
 	former, err := s.formerMachines(holders)
 	for _, id := range former {
@@ -177,6 +172,24 @@ func (s *Service) undeleted(r *registrypb.Repository, holders orderHolders) (out
 		}
 	}
 	return out, err
+}
+
+// formerHolderLevel is that of the first build that obeys orders after its agreement has ended.
+const formerHolderLevel = 8
+
+// obeysOrders reports whether the orders about a repository reach a machine. If not, people must destroy its copy.
+func (s *Service) obeysOrders(r *registrypb.Repository, serverID string) (bool, error) {
+	state := s.ledger.State()
+	m, err := state.MemberByServerID(serverID)
+	if err != nil || !registry.Active(m) {
+		return false, err
+	}
+
+	agreements, err := state.Agreements(r.GetOwner(), m.GetCode())
+	agreed := slices.ContainsFunc(agreements, func(a *registrypb.Agreement) bool {
+		return registry.InForce(a, state.NowMillis()) && registry.Covers(a, r.GetClass())
+	})
+	return agreed || registry.LevelOf(m) >= formerHolderLevel, err
 }
 
 // formerMachines returns the members that had what an order released, and were closed, removed or replaced without signing for it. No order

@@ -14,8 +14,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/fetch"
 	"dengbei/node/internal/store/filestore"
-	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -210,13 +210,14 @@ func (r *Session) manifests(ctx context.Context, repo *registrypb.Repository, ch
 		}
 		text, err := r.service.docs.Get(repo.GetId(), d)
 		if err != nil {
-			err = r.ask(ctx, repo, func(sources []replication.Source) (err error) {
-				text, r.quick, err = replication.FetchDocument(ctx, repo.GetId(), d, sources, r.service.docs)
-				return err
+			var fetched fetch.Document
+			err = r.ask(ctx, repo, func() (result fetch.Result, err error) {
+				fetched, result, err = r.service.repos.Fetcher.Document(ctx, repo.GetId(), d)
+				return result, err
 			})
-		}
-		if errors.Is(err, storage.ErrAllAnswered) {
-			return docs, nil
+			if text = fetched.Text; err == nil && fetched.Source == "" {
+				return docs, nil
+			}
 		}
 		if err != nil {
 			return nil, fmt.Errorf("manifest %d of %s: %w", m.GetSequence(), repo.GetId(), err)
@@ -257,31 +258,26 @@ func (r *Session) gather(ctx context.Context, store replication.Store, repo *reg
 		}
 		told <- err
 	}()
-	err = r.ask(ctx, repo, func(sources []replication.Source) error {
-		report, err := replication.Gather(ctx, replication.GatherConfig{
-			Repository: repo.GetId(), Files: files, Priority: priority, Sources: sources, Store: store, Streams: 2 * len(sources), Logger: r.service.log,
+	err = r.ask(ctx, repo, func() (fetch.Result, error) {
+		result, err := r.service.repos.Fetcher.Files(ctx, fetch.Request{
+			Repository: repo.GetId(), Files: files, Priority: priority, Store: store,
 			OnFile: func(string, manifest.File) { progress <- struct{}{} },
 			Flow: func(ctx context.Context, _ string, _ int) error {
 				return r.service.repos.Early.Requested.WaitQuiet(ctx, readerGap)
 			},
 		})
-		r.count(report)
-		if errors.Is(err, replication.ErrIncomplete) { // what has come is not asked for again
-			files = slices.DeleteFunc(files, func(f manifest.File) bool { return !slices.Contains(report.Missing, f.Name) })
-		}
-		return err
+		r.count(result)
+		files = slices.DeleteFunc(files, func(f manifest.File) bool { return result.Came(f.Name) })
+		return result, err
 	})
 	close(progress)
 	if tellErr := <-told; err == nil && tellErr != nil {
 		return nil, tellErr
 	}
-	if errors.Is(err, storage.ErrAllAnswered) {
-		return files, nil
-	}
 	if err != nil {
 		return nil, fmt.Errorf("fetch repository %s: %w", repo.GetId(), err)
 	}
-	return nil, nil
+	return files, nil
 }
 
 // absent returns the files that a store lacks: those that carriers have brought are asked of nobody.
@@ -300,8 +296,8 @@ func absent(ctx context.Context, store replication.Store, files []manifest.File)
 }
 
 // count enters what one gathering did into the report.
-func (r *Session) count(report replication.GatherReport) {
-	for server, t := range report.PerSource {
+func (r *Session) count(report fetch.Result) {
+	for server, t := range report.Sources {
 		s := r.sources[server]
 		if s == nil {
 			s = &nodepb.RecoverySource{ServerId: server}
@@ -318,24 +314,19 @@ func (r *Session) count(report replication.GatherReport) {
 	}
 }
 
-// ask calls try with the centres that gave a receipt, then with all that may have files of the repository, until it
-// succeeds or fails for another reason than that something is missing. It gives ErrAllAnswered if every centre but those
-// given up has answered, and [rpc.ErrAway] if some have not within the recovery's patience.
-func (r *Session) ask(ctx context.Context, repo *registrypb.Repository, try func([]replication.Source) error) error {
-	receipted, all, err := r.service.holdings.Custodians(repo)
-	if err != nil {
-		return err
-	}
-	if 0 < len(receipted) && len(receipted) < len(all) {
-		if silent, err := r.askOnce(ctx, receipted, try); len(silent) == 0 && !errors.Is(err, storage.ErrAllAnswered) {
-			return err
-		}
-	}
+// ask repeats a fetch until every centre but those given up has answered. It gives [rpc.ErrAway] if some have not within the
+// recovery's patience.
+func (r *Session) ask(ctx context.Context, repo *registrypb.Repository, try func() (fetch.Result, error)) error {
 	for pause := minRecoveryPause; ; pause = min(2*pause, maxRecoveryPause) {
-		silent, err := r.askOnce(ctx, all, try)
-		if len(silent) == 0 || ctx.Err() != nil {
+		result, err := try()
+		silent := slices.DeleteFunc(result.Silent, func(id string) bool {
+			code, _, err := registry.ParseServerID(id)
+			return err == nil && slices.Contains(r.without, code)
+		})
+		if err != nil || len(silent) == 0 {
 			return err
 		}
+
 		if r.until.IsZero() {
 			r.until = time.Now().Add(r.Patience)
 		}
@@ -343,38 +334,11 @@ func (r *Session) ask(ctx context.Context, repo *registrypb.Repository, try func
 		if time.Now().Add(pause).After(r.until) {
 			return fmt.Errorf("%s may have what is missing of repository %s and did not answer: see that it runs and can be reached, and "+
 				"run `dengbei recover` again, which goes on where it stopped; or give up its copies with --without and its code: %w: %v",
-				who, repo.GetId(), rpc.ErrAway, err) // what the other centre's error is to its caller is nothing to ours
+				who, repo.GetId(), rpc.ErrAway, result.Cause) // what the other centre's error is to its caller is nothing to ours
 		}
 		if err := r.tell("files, waiting for "+who, 0, 0); err != nil {
 			return err
 		}
 		job.Sleep(ctx, pause)
 	}
-}
-
-// askOnce calls try with these centres. If something is missing after that it returns those whose answer is still wanted, or
-// ErrAllAnswered.
-func (r *Session) askOnce(ctx context.Context, servers []string, try func([]replication.Source) error) (silent []string, err error) {
-	sources, silent := r.service.holdings.DialAll(ctx, servers)
-	// Who delivered last goes first, so that those who do not answer hold nothing up.
-	if i := slices.IndexFunc(sources, func(s replication.Source) bool { return s.ServerID == r.quick }); i > 0 {
-		sources[0], sources[i] = sources[i], sources[0]
-	}
-	err = replication.ErrNoSource
-	if len(sources) > 0 {
-		err = try(sources)
-		var gap *replication.IncompleteError
-		if !errors.As(err, &gap) {
-			return nil, err
-		}
-		silent = append(silent, gap.Unanswered...)
-	}
-	silent = slices.DeleteFunc(silent, func(id string) bool {
-		code, _, err := registry.ParseServerID(id)
-		return err == nil && slices.Contains(r.without, code)
-	})
-	if len(silent) == 0 {
-		return nil, storage.ErrAllAnswered
-	}
-	return silent, err
 }

@@ -177,7 +177,6 @@ type Session struct {
 	without  []string      // codes of the centres given up if they do not answer
 	Patience time.Duration // with centres that do not answer, in all
 	until    time.Time     // when it is over; zero while all have answered
-	quick    string        // who delivered last
 
 	// LostFrom is the first manifest of a repository whose document no centre has: what was registered from there on had
 	// no off-site copy.

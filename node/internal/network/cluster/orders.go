@@ -45,6 +45,12 @@ func (s *Service) order(ctx context.Context, code string) (m *registrypb.Member,
 
 // proposeOrder proposes an order and returns the member after it.
 func (s *Service) proposeOrder(ctx context.Context, serverID string, c *registrypb.Command) (*nodepb.MemberStatus, error) {
+	// A leader of an earlier release counts copies that do not count.
+	dated := &registrypb.Command{Kind: c.GetKind(), AtMillis: s.ledger.Now().UnixMilli()}
+	if err := s.ledger.State().Admit(dated); errors.Is(err, registry.ErrLastCopy) {
+		return nil, err
+	}
+
 	if _, err := s.ledger.ProposeOne(ctx, c); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package offsite
 
 import (
+	"cmp"
 	"context"
 	"crypto/ed25519"
 	"crypto/rand"
@@ -254,8 +255,16 @@ func latest(all ...time.Time) time.Time {
 	return slices.MaxFunc(all, time.Time.Compare)
 }
 
-// CopiesOf returns the receipts for a repository from centres that keep it now, and have not lost their disk since.
-func (s *Service) CopiesOf(r *registrypb.Repository) ([]*registrypb.Receipt, error) {
+// CopiesOf returns the receipts of the copies that are audited and drilled: those that the plan keeps, whether they count now or not.
+func (s *Service) CopiesOf(r *registrypb.Repository) (receipts []*registrypb.Receipt, _ error) {
+	kept, err := s.keptCopies(r)
+	for _, c := range kept {
+		receipts = append(receipts, c.Receipt)
+	}
+	return receipts, err
+}
+
+func (s *Service) keptCopies(r *registrypb.Repository) ([]registry.CopyStanding, error) {
 	state := s.ledger.State()
 	facts, err := assignment.Read(&state.Reader)
 	if err != nil {
@@ -265,8 +274,11 @@ func (s *Service) CopiesOf(r *registrypb.Repository) ([]*registrypb.Receipt, err
 	if err != nil {
 		return nil, err
 	}
-	copies, err := state.OffsiteCopies(&registrypb.Record{Repository: r.GetId()})
-	return slices.DeleteFunc(copies, func(x *registrypb.Receipt) bool { return plan.Of(x.GetHolder()) == placement.Spare }), err
+
+	all, err := state.CopyStandings(r.GetId())
+	return slices.DeleteFunc(all, func(c registry.CopyStanding) bool {
+		return c.Receipt == nil || c.Fault == registry.CopyRevoked || c.Fault == registry.CopyPastOrder || plan.Of(c.Centre) == placement.Spare
+	}), err
 }
 
 // auditCopy returns what a holder could not show and which file that was, nothing if it had everything; an error if it did not answer.
@@ -315,7 +327,7 @@ func (s *Service) holdersOfCopies() (all []*nodepb.Holder, _ error) {
 }
 
 func (s *Service) holdersOf(r *registrypb.Repository) (all []*nodepb.Holder, _ error) {
-	copies, err := s.CopiesOf(r)
+	copies, err := s.keptCopies(r)
 	if err != nil {
 		return nil, err
 	}
@@ -327,10 +339,11 @@ func (s *Service) holdersOf(r *registrypb.Repository) (all []*nodepb.Holder, _ e
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}
-	for _, x := range copies {
+	for _, c := range copies {
+		x := c.Receipt
 		a, d := audits[x.GetHolder()], drills[x.GetHolder()]
 		h := &nodepb.Holder{Repository: r.GetId(), Centre: x.GetHolder(), Sequence: x.GetManifestSequence(), Newest: head.GetSequence(),
-			ConfirmedAtMillis: x.GetVerifiedAtMillis(), Fault: a.Fault, DrillSeconds: d.Took.Seconds(), DrillProblem: d.Problem}
+			ConfirmedAtMillis: x.GetVerifiedAtMillis(), Fault: cmp.Or(a.Fault, s.faultOf(c)), DrillSeconds: d.Took.Seconds(), DrillProblem: d.Problem}
 		if !a.Proven.IsZero() {
 			h.ProvenAtMillis = a.Proven.UnixMilli()
 		}
@@ -340,6 +353,22 @@ func (s *Service) holdersOf(r *registrypb.Repository) (all []*nodepb.Holder, _ e
 		all = append(all, h)
 	}
 	return all, nil
+}
+
+// faultIncomplete is the fault of a holder whose own comparison has found files missing.
+const faultIncomplete = "it reports that it lacks files"
+
+// faultOf words why a copy does not count, also where no audit of this machine has failed.
+func (s *Service) faultOf(c registry.CopyStanding) string {
+	switch {
+	case c.Fault == registry.CopyIncomplete:
+		return faultIncomplete
+	case c.Fault != "":
+		return "its copy is " + string(c.Fault)
+	case s.putBack(registry.ServerID(c.Centre, c.Receipt.GetHolderSerial())): // it can register nothing
+		return "its server was put back to an earlier state"
+	}
+	return ""
 }
 
 // Drilled is how the last drill (演练) with a copy went.

@@ -138,6 +138,7 @@ func (s BackupsServer) Check(req *nodepb.CheckRequest, replies nodepb.Backups_Ch
 	if err != nil {
 		return err
 	}
+	defer s.storage.CompareSoon() // which reports what is missing, and deletes what has come back
 	for _, r := range own {
 		stream.n = 0
 		if lost, err := s.repos.KeyLost(r.GetId()); err != nil {
@@ -169,7 +170,7 @@ func (s BackupsServer) Check(req *nodepb.CheckRequest, replies nodepb.Backups_Ch
 			if f.Harmless && errors.Is(f.Err, check.ErrRepeated) { // a lost index has turned up, or was rebuilt by two attempts
 				continue
 			}
-			if s.repos.LacksOnlyDestroyed(r.GetId(), f) {
+			if s.repos.LacksOnlyDestroyed(r.GetId(), f) || s.repos.LacksOnlyLost(r.GetId(), f) {
 				continue
 			}
 			found[f.Name.String()] = true
@@ -183,15 +184,11 @@ func (s BackupsServer) Check(req *nodepb.CheckRequest, replies nodepb.Backups_Ch
 				return err
 			}
 		}
-		store, err := s.holdings.Store(r.GetId(), false)
-		if err != nil {
-			return err
-		}
 		head, err := s.ledger.State().Head(r.GetId())
 		if err != nil && !errors.Is(err, registry.ErrNotFound) {
 			return err
 		}
-		if err := s.compareFiles(ctx, r.GetId(), head.GetSequence(), store, found, stream); err != nil {
+		if err := s.compareFiles(ctx, r.GetId(), found, stream); err != nil {
 			return err
 		}
 		if req.GetReadData() && head != nil {
@@ -263,41 +260,35 @@ func (s *Service) checkHeld(ctx context.Context, id string, readData bool, strea
 			}
 		}
 	}
-	if err := s.compareFiles(ctx, id, receipted, store, found, stream); err != nil {
+	if err := s.compareFiles(ctx, id, found, stream); err != nil {
 		return damaged, err
 	}
 	return damaged, stream.Send(&nodepb.CheckReply{Repository: id, Done: done, Total: done})
 }
 
-// compareFiles names the files of a registered set that are missing here or have another length: what is gone is in no
-// listing of the disk. Files that were found damaged already are passed over.
-func (s *Service) compareFiles(ctx context.Context, id string, sequence uint64, store *filestore.Store, found map[string]bool, stream nodepb.Backups_CheckServer) error {
-	set, gap, err := s.repos.ExpectedAt(ctx, id, sequence)
+// compareFiles names the registered files that are missing here or have another length. Those that were found damaged already are
+// passed over.
+func (s *Service) compareFiles(ctx context.Context, id string, found map[string]bool, stream nodepb.Backups_CheckServer) error {
+	d, err := s.storage.Compare(ctx, id)
 	if err != nil {
 		return fmt.Errorf("check %s: %w", id, err)
 	}
-	if gap != nil {
-		if err := stream.Send(&nodepb.CheckReply{Repository: id, Finding: fmt.Sprintf("what was registered from here on was not looked for: %v", gap)}); err != nil {
-			return err
+
+	var findings []string
+	if d.Gap != nil {
+		findings = append(findings, fmt.Sprintf("what was registered from here on was not looked for: %v", d.Gap))
+	}
+	for _, f := range d.Missing {
+		switch {
+		case found[f.Name]:
+		case f.FoundBytes < 0:
+			findings = append(findings, f.Name+": missing or damaged, and registered in the manifest")
+		default:
+			findings = append(findings, fmt.Sprintf("%s: %d bytes, registered are %d", f.Name, f.FoundBytes, f.SizeBytes))
 		}
 	}
-	for f := range set.Files() {
-		if found[f.Name] {
-			continue
-		}
-		size, ok, err := store.Has(ctx, f.Name)
-		if err != nil {
-			return fmt.Errorf("check %s: %w", id, err)
-		}
-		finding := ""
-		switch {
-		case !ok:
-			finding = f.Name + ": missing or damaged, and registered in the manifest"
-		case size != f.SizeBytes:
-			finding = fmt.Sprintf("%s: %d bytes, registered are %d", f.Name, size, f.SizeBytes)
-		default:
-			continue
-		}
+
+	for _, finding := range findings {
 		if err := stream.Send(&nodepb.CheckReply{Repository: id, Finding: finding}); err != nil {
 			return err
 		}

@@ -14,7 +14,7 @@ type Confirmed struct {
 	BelowClass     bool   // too few, or the centres with an agreement cannot meet the class
 }
 
-// Confirmed counts the copies of a repository of any centre: holders with its newest backup that are not in doubt, and holders by media that have
+// Confirmed counts the copies of a repository of any centre: those with its newest records, and holders by media that have
 // confirmed a shipment. An empty repository has none.
 func (s *Service) Confirmed(facts *assignment.Facts, r *registrypb.Repository) (Confirmed, error) {
 	situation, err := facts.Situation(r)
@@ -25,9 +25,14 @@ func (s *Service) Confirmed(facts *assignment.Facts, r *registrypb.Repository) (
 	if err != nil {
 		return Confirmed{}, err
 	}
-	c := Confirmed{Copies: 1, Wanted: max(facts.Class(r).GetCopies(), 1)}
-	for _, holder := range situation.Candidates {
-		if !holder.Doubted && holder.Sequence >= needed {
+	standings, err := s.ledger.State().CopyStandings(r.GetId())
+	if err != nil {
+		return Confirmed{}, err
+	}
+
+	c := Confirmed{Wanted: max(facts.Class(r).GetCopies(), 1)}
+	for _, x := range standings {
+		if x.Has(needed) {
 			c.Copies++
 		}
 	}

@@ -123,7 +123,7 @@ func (s *Service) unconfirmed(ctx context.Context, repository string) (uint64, e
 	if err != nil {
 		return 0, err
 	}
-	var stored, confirmed uint64
+	var stored uint64
 	for _, kind := range chunkstore.Kinds() {
 		for e, err := range store.Files.List(ctx, kind) {
 			if err != nil {
@@ -132,13 +132,8 @@ func (s *Service) unconfirmed(ctx context.Context, repository string) (uint64, e
 			stored += uint64(e.SizeBytes)
 		}
 	}
-	receipts, err := s.ledger.State().Receipts(repository)
-	for _, x := range receipts {
-		if registry.ServerID(x.GetHolder(), x.GetHolderSerial()) == s.serverID {
-			confirmed = x.GetSizeBytes()
-		}
-	}
-	return stored - min(confirmed, stored), err
+	receipt, err := s.holdings.Receipt(repository)
+	return stored - min(receipt.GetSizeBytes(), stored), err
 }
 
 // silenceJob notes, while this node leads, which centres are not heard of. The registry gives them up as holders once the network's patience

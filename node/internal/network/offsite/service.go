@@ -41,6 +41,7 @@ type Config struct {
 	Catalogue    *catalogue.Catalogue
 	Storage      *storage.Service
 	Cluster      *cluster.Service
+	PutBack      func(serverID string) bool // a member has another history than this centre
 }
 
 // Service plans, audits and reports the off-site copies of a centre's repositories. It is safe for concurrent use.
@@ -61,6 +62,7 @@ type Service struct {
 	catalogue  *catalogue.Catalogue
 	storage    *storage.Service
 	cluster    *cluster.Service
+	putBack    func(serverID string) bool
 
 	audits           *throughput.Meter // in repositories
 	history          history
@@ -79,7 +81,7 @@ func New(c Config) (*Service, error) {
 	s := &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, network: c.Network, keys: c.Keys, raft: c.Raft,
 		ledger: c.Ledger, outbox: c.Outbox, repos: c.Repositories, holdings: c.Holdings, replicator: c.Replicator, links: c.Links,
-		catalogue: c.Catalogue, storage: c.Storage, cluster: c.Cluster,
+		catalogue: c.Catalogue, storage: c.Storage, cluster: c.Cluster, putBack: c.PutBack,
 		audits: throughput.Open(c.Node, c.Log, "audit", c.Node.AuditEvery),
 	}
 	if err := datadir.LoadProgress(c.Node, c.Log, datadir.History, "days", &s.history.days); err != nil {

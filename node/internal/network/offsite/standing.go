@@ -62,7 +62,7 @@ func (s *Service) ownFault(repository string) (string, error) {
 	if s.repos.Unreachable(repository) {
 		return "unreachable", nil
 	}
-	if damaged, err := s.repos.Damaged(repository); err != nil || damaged {
+	if damaged, err := s.repos.Damaged(repository); err != nil || damaged || s.storage.Incomplete(repository) {
 		return "damaged", err
 	}
 	return "", nil
@@ -79,13 +79,24 @@ func (s *Service) heardSince() int64 {
 // drill, and were heard of lately.
 func (s *Service) SoundHolders(r *registrypb.Repository) ([]*nodepb.Holder, error) {
 	all, err := s.holdersOf(r)
-	return slices.DeleteFunc(all, func(h *nodepb.Holder) bool {
-		return h.GetFault() != "" || h.GetDrillProblem() != "" || max(h.GetProvenAtMillis(), h.GetConfirmedAtMillis()) < s.heardSince()
-	}), err
+	return slices.DeleteFunc(all, func(h *nodepb.Holder) bool { return against(h, s.heardSince()) != "" }), err
 }
 
-// assess decides which copies count for the backup of a sequence, and why the others do not. Every figure of copies comes from here. The
-// plan's order puts its own choice first, so the count agrees with its shortfalls.
+// against returns what speaks against a holder, which may be nil. The owner's pages warn of it before the registry gives the copy up.
+func against(h *nodepb.Holder, heardSince int64) string {
+	switch {
+	case h.GetFault() == faultIncomplete:
+		return "incomplete"
+	case h.GetFault() != "" || h.GetDrillProblem() != "":
+		return "failed"
+	case h != nil && max(h.GetProvenAtMillis(), h.GetConfirmedAtMillis()) < heardSince:
+		return "unheard"
+	}
+	return ""
+}
+
+// assess decides which copies count for the class at the backup of a sequence, and why the others do not. The plan's order puts its own
+// choice first, so the count agrees with its shortfalls.
 func (p planned) assess(f findings, sequence uint64) *nodepb.RepositorySafety {
 	s, class := &p.situation, p.GetClass()
 	own := &nodepb.CopyStanding{Kind: "own", Centre: s.Owner.Code, Site: s.Owner.Domains[placement.Site], Class: class.GetName(),
@@ -158,19 +169,17 @@ func (f findings) flaw(x *nodepb.CopyStanding, c *nodepb.PlannedCopy, repository
 		h = f.holders[i]
 		x.CheckedAtMillis = max(h.GetProvenAtMillis(), h.GetConfirmedAtMillis())
 	}
+	objection := against(h, f.heardSince)
 	switch {
-	case h.GetFault() != "" || h.GetDrillProblem() != "":
-		return "failed"
+	case objection != "" && objection != "unheard":
 	case c.GetSequence() < sequence && x.GetKind() == "centre" && travelsByDrive(f.seedings[x.GetCentre()], repository, c.GetSequence()):
 		return "seeding"
 	case c.GetSequence() == 0 && sequence > 0:
 		return "no_receipt"
 	case c.GetSequence() < sequence:
 		return "behind"
-	case h != nil && x.GetCheckedAtMillis() < f.heardSince:
-		return "unheard"
 	}
-	return ""
+	return objection
 }
 
 // Standings says how each copy of a record of this centre counts.

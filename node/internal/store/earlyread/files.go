@@ -5,20 +5,15 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
-	"log/slog"
 	"slices"
 	"sync"
-	"sync/atomic"
-	"time"
 
 	"dengbei/chunkstore"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/fetch"
 	"dengbei/node/internal/store/volumes"
-	"dengbei/replication"
 	"dengbei/replication/manifest"
-	"dengbei/replication/replicationpb"
 )
 
 const (
@@ -27,17 +22,13 @@ const (
 
 	// maxCachedRangeBytes bounds the cache. An item's list and files are read several times for one page.
 	maxCachedRangeBytes = 32 << 20
-
-	// stall is how long a holder may be silent before the next one is asked.
-	stall = 30 * time.Second
 )
 
 // Line is what the readers of a centre share. Its zero value is ready.
 type Line struct {
 	Requested job.Precedence // bytes are being fetched for a reader
 
-	ranges     rangeCache
-	lastSource atomic.Pointer[string] // server ID of the holder that gave the last range
+	ranges rangeCache
 }
 
 // Forget empties the cache of ranges.
@@ -49,9 +40,8 @@ type Files struct {
 	volumes.Files
 	Repository string
 	Set        manifest.Set
-	Holders    func(context.Context) ([]replication.Source, error)
+	Fetcher    *fetch.Fetcher
 	Line       *Line
-	Log        *slog.Logger
 }
 
 // ReadRange implements [repository.Files]. If no holder gives the range it returns the local error, and the healer finds out why.
@@ -72,64 +62,12 @@ func (f *Files) ReadRange(ctx context.Context, name chunkstore.Name, offset int6
 	from := offset - offset%blockBytes
 	to := min(end+blockBytes-1-(end-1)%blockBytes, pack.SizeBytes)
 	r := packRange{pack: name, offset: from, data: make([]byte, to-from)}
-	if !f.fetch(ctx, r) {
+	defer f.Line.Requested.Begin()()
+	if !f.Fetcher.Range(ctx, f.Repository, pack.Name, r.offset, r.data) {
 		return cmp.Or(ctx.Err(), absent)
 	}
 	f.Line.ranges.add(r)
 	copy(buf, r.data[offset-from:])
-	return nil
-}
-
-// fetch fills r from the first holder that has it.
-func (f *Files) fetch(ctx context.Context, r packRange) bool {
-	sources, err := f.Holders(ctx)
-	if err != nil {
-		return false
-	}
-
-	// A silent holder must not delay every read.
-	if last := f.Line.lastSource.Load(); last != nil {
-		if i := slices.IndexFunc(sources, func(s replication.Source) bool { return s.ServerID == *last }); i > 0 {
-			sources[0], sources[i] = sources[i], sources[0]
-		}
-	}
-
-	defer f.Line.Requested.Begin()()
-	for _, source := range sources {
-		err := fetchRange(ctx, source.Client, f.Repository, r)
-		if err == nil {
-			f.Line.lastSource.Store(&source.ServerID)
-			return true
-		}
-		f.Log.Debug("a holder does not give a range", "peer", source.ServerID, "file", r.pack.String(), "err", err)
-	}
-	return false
-}
-
-// fetchRange fills r from one holder. One of release 0.4 ignores the length and sends the rest of the pack, which is cancelled.
-func fetchRange(ctx context.Context, holder replicationpb.TransferClient, repository string, r packRange) error {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	watchdog := time.AfterFunc(stall, cancel)
-	defer watchdog.Stop()
-
-	stream, err := holder.Fetch(ctx, &replicationpb.FetchRequest{Repository: repository, Files: []*replicationpb.FileRange{
-		{Name: r.pack.String(), Offset: uint64(r.offset), Length: uint64(len(r.data))},
-	}})
-	if err != nil {
-		return err
-	}
-
-	for filled := 0; filled < len(r.data); watchdog.Reset(stall) {
-		reply, err := stream.Recv()
-		if err != nil {
-			return err
-		}
-		if len(reply.GetData()) == 0 || reply.GetOffset() != uint64(r.offset)+uint64(filled) {
-			return fmt.Errorf("%d bytes at %d, %s", len(reply.GetData()), reply.GetOffset(), reply.GetError())
-		}
-		filled += copy(r.data[filled:], reply.GetData())
-	}
 	return nil
 }
 

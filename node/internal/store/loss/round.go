@@ -59,7 +59,11 @@ func (r *round) run(ctx context.Context) (more bool, err error) {
 	if r.store, err = r.Holdings.Store(r.id, false); err != nil {
 		return false, err
 	}
-	if err := r.survey(ctx); err != nil {
+	err = r.survey(ctx)
+	if r.fetched { // it may have been opened without an index that is back now
+		r.Repositories.Forget(r.id)
+	}
+	if err != nil {
 		return false, err
 	}
 

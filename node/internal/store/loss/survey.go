@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/store/fetch"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/registry"
@@ -86,40 +88,29 @@ func (r *round) readManifests(ctx context.Context) error {
 
 // document returns a manifest from this disk or from a holder. ok is false if none gave it.
 func (r *round) document(ctx context.Context, m *registrypb.Manifest) (doc manifest.Document, ok bool, err error) {
-	text, err := r.Documents.Get(r.id, digestOf(m))
-	if errors.Is(err, fs.ErrNotExist) || filestore.IsDamaged(err) {
-		text, _, err = replication.FetchDocument(ctx, r.id, digestOf(m), r.sources(ctx), r.Documents)
-		if r.nobodyGave(err) {
-			return doc, false, nil
-		}
-		r.fetched = r.fetched || err == nil
-	}
+	text, ok, err := r.text(ctx, digestOf(m))
 	if err != nil {
 		return doc, false, fmt.Errorf("manifest %d: %w", m.GetSequence(), err)
+	}
+	if !ok {
+		return doc, false, nil
 	}
 
 	doc, err = manifest.Parse(text)
 	return doc, err == nil, err
 }
 
-func (r *round) sources(ctx context.Context) []replication.Source {
-	var ids []string
-	for _, m := range r.holders {
-		ids = append(ids, registry.MemberID(m))
+// text returns any document from this disk or from elsewhere.
+func (r *round) text(ctx context.Context, d digest.Digest) (text []byte, ok bool, err error) {
+	text, err = r.Documents.Get(r.id, d)
+	if !errors.Is(err, fs.ErrNotExist) && !filestore.IsDamaged(err) {
+		return text, err == nil, err
 	}
-	sources, away := r.Holdings.DialAll(ctx, ids)
-	r.unasked = r.unasked || len(away) > 0
-	return sources
-}
 
-// nobodyGave reports whether a fetch has only found no source for something.
-func (r *round) nobodyGave(err error) bool {
-	var incomplete *replication.IncompleteError
-	if errors.As(err, &incomplete) {
-		r.unasked = r.unasked || len(incomplete.Unanswered) > 0
-		return true
-	}
-	return errors.Is(err, replication.ErrNoSource)
+	doc, result, err := r.Repositories.Fetcher.Document(ctx, r.id, d)
+	ok = doc.Source != ""
+	r.fetched, r.unasked = r.fetched || ok, r.unasked || len(result.Silent) > 0
+	return doc.Text, ok, err
 }
 
 // addUnlisted adds the files that lost manifests may have brought: what this centre or a holder has beyond all documents.
@@ -190,12 +181,10 @@ func (r *round) addReports(ctx context.Context, records []*registrypb.Record) er
 		}
 		asked[name] = true
 
-		if _, err := r.Documents.Get(r.id, digestOf(report)); err != nil {
-			if _, _, err = replication.FetchDocument(ctx, r.id, digestOf(report), r.sources(ctx), r.Documents); r.nobodyGave(err) {
-				continue
-			} else if err != nil {
-				return err
-			}
+		if _, ok, err := r.text(ctx, digestOf(report)); err != nil {
+			return err
+		} else if !ok {
+			continue
 		}
 		f, err := describe(ctx, r.store, name)
 		if err != nil {
@@ -335,36 +324,15 @@ func (r *round) fetchAbsent(ctx context.Context, search bool) (err error) {
 
 // gather fetches files, and returns the names of those that did not come, ascending.
 func (r *round) gather(ctx context.Context, files []manifest.File) (missing []string, _ error) {
-	if len(files) == 0 {
-		return nil, nil
-	}
+	result, err := r.Repositories.Fetcher.Files(ctx, fetch.Request{
+		Repository: r.id, Files: files, Store: filestore.RepairingStore{Store: r.store},
+		OnFile: func(source string, f manifest.File) {
+			if _, ok := r.base.File(f.Name); ok { // a recovery has not asked for what lies beyond a lost manifest
+				r.Repositories.Healer.Note(ctx, storage.Healed{Repository: r.id, File: f.Name, Source: source})
+			}
+		},
+	})
 
-	store := filestore.RepairingStore{Store: r.store}
-	if sources := r.sources(ctx); len(sources) > 0 {
-		_, err := replication.Gather(ctx, replication.GatherConfig{
-			Repository: r.id, Files: files, Sources: sources, Store: store, Logger: r.Log,
-			OnFile: func(source string, f manifest.File) {
-				if _, ok := r.base.File(f.Name); ok { // a recovery has not asked for what lies beyond a lost manifest
-					r.Repositories.Healer.Note(ctx, storage.Healed{Repository: r.id, File: f.Name, Source: source})
-				}
-			},
-		})
-		if err != nil && !r.nobodyGave(err) {
-			return nil, err
-		}
-	}
-
-	for _, f := range files {
-		size, ok, err := store.Has(ctx, f.Name)
-		if err = errors.Join(err, ctx.Err()); err != nil {
-			return nil, fmt.Errorf("%s: %w", f.Name, err)
-		}
-		if ok && size == f.SizeBytes {
-			r.fetched = true
-		} else {
-			missing = append(missing, f.Name)
-		}
-	}
-	slices.Sort(missing)
-	return missing, nil
+	r.fetched, r.unasked = r.fetched || len(result.Missing) < len(files), r.unasked || len(result.Silent) > 0
+	return result.Missing, err
 }

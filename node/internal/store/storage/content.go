@@ -15,8 +15,5 @@ func IsNotExist(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, intake.ErrNotFound)
 }
 
-// ErrAllAnswered is returned when no centre that could have it has what is missing.
-var ErrAllAnswered = errors.New("no centre has it")
-
 // RestorePiece is how much content one message carries.
 const RestorePiece = 512 << 10

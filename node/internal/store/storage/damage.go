@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"dengbei/node/config"
 	"dengbei/node/internal/host/datadir"
@@ -21,6 +22,7 @@ type damage struct {
 	cfg       config.Config
 	log       *slog.Logger
 	incidents *incident.Reporter
+	changes   atomic.Uint64 // of any list
 
 	mu    sync.Mutex          // guards files, and is held while a list is read or written
 	files map[string][]string // by repository, once it is read
@@ -60,6 +62,7 @@ func (d *damage) change(id string, edit func([]string) []string) {
 	after := edit(slices.Clone(before))
 	if !slices.Equal(before, after) {
 		d.files[id] = after
+		d.changes.Add(1)
 		err = d.file(id).Save(damageFile{after})
 	}
 	if err != nil {
@@ -67,20 +70,21 @@ func (d *damage) change(id string, edit func([]string) []string) {
 	}
 }
 
-// NoteDamaged remembers that a file of one of this centre's repositories is damaged or missing.
-func (k *Repositories) NoteDamaged(id, name string) {
+// NoteDamaged remembers that files of one of this centre's repositories are damaged or missing.
+func (k *Repositories) NoteDamaged(id string, found ...string) {
 	if k.awaitsRecovery(id) {
 		return // it has not come back yet
 	}
-	if k.DeclaredLost(id, name) {
-		return
-	}
+	lost := k.lostFiles(id)
+
 	k.damage.change(id, func(names []string) []string {
-		if len(names) >= maxDamaged || slices.Contains(names, name) {
-			return names
+		for _, name := range found {
+			if len(names) < maxDamaged && !lost[name] && !slices.Contains(names, name) {
+				names = append(names, name)
+				k.damageVersion.Add(1)
+			}
 		}
-		k.damageVersion.Add(1)
-		return append(names, name)
+		return names
 	})
 }
 

@@ -245,53 +245,24 @@ func (s *Service) deletionJob() job.Job {
 // FollowAll obeys every deletion order whose time has come here.
 func (s *Service) FollowAll(ctx context.Context) error {
 	state := s.ledger.State()
-	own, err := state.Repositories(s.cfg.Centre)
+	all, err := s.localCopies()
 	if err != nil {
 		return err
 	}
 	if recovering, err := s.repos.Recovering(); err != nil {
 		return err
 	} else if recovering {
-		own = nil
-	}
-	facts, err := s.holdings.plans.Read(state)
-	if err != nil {
-		return err
-	}
-	held, err := facts.At(s.cfg.Centre)
-	if err != nil {
-		return err
-	}
-	left, err := facts.Left(s.cfg.Centre)
-	if err != nil {
-		return err
-	}
-	agreed, err := s.everAgreed()
-	if err != nil {
-		return err
-	}
-
-	roles := map[string]copyRole{}
-	for _, r := range held {
-		own, roles[r.GetId()] = append(own, r.Repository), copyCounts
-	}
-	for _, r := range left {
-		own, roles[r.GetId()] = append(own, r.Repository), copyLeft
-	}
-	for _, r := range agreed {
-		if _, kept := roles[r.GetId()]; !kept {
-			own, roles[r.GetId()] = append(own, r), copyUnassigned
-		}
+		all = slices.DeleteFunc(all, func(c localCopy) bool { return c.role == copyOwn })
 	}
 
 	failed := []error{s.followCopyOrders(ctx)}
-	for _, r := range own {
+	for _, r := range all {
 		settled, err := s.settled.Get(state, r.GetId(), r.GetId(), func() (bool, error) {
 			open, err := s.repos.openOrders(r.GetId())
 			return len(open) == 0, err
 		})
 		if err != nil || !settled {
-			failed = append(failed, s.followOrders(ctx, r, roles[r.GetId()]))
+			failed = append(failed, s.followOrders(ctx, r.Repository, r.role))
 		}
 	}
 	err = errors.Join(failed...)
@@ -300,15 +271,6 @@ func (s *Service) FollowAll(ctx context.Context) error {
 	}
 	return err
 }
-
-// copyRole says how a centre stands to the repository of another.
-type copyRole int
-
-const (
-	copyCounts     copyRole = iota // it keeps the repository
-	copyLeft                       // it has a receipt, and nobody counts on that
-	copyUnassigned                 // it has or had only an agreement
-)
 
 // followOrders obeys the orders about one repository.
 func (s *Service) followOrders(ctx context.Context, r *registrypb.Repository, role copyRole) error {
@@ -330,7 +292,7 @@ func (s *Service) followOrders(ctx context.Context, r *registrypb.Repository, ro
 			if role == copyUnassigned {
 				done, err = s.followUnassigned(ctx, r, x, open[i+1:], lingers)
 			} else {
-				done, err = s.followHeld(ctx, r, x, open[i+1:], role == copyCounts, lingers)
+				done, err = s.followHeld(ctx, r, x, open[i+1:], role, lingers)
 			}
 			if !done && !lingers && (err != nil || !IsDestruction(x)) {
 				var unknown error
@@ -377,17 +339,19 @@ func (s *Service) mayDelete(g *registrypb.Guard, x *registrypb.Release, later []
 		return false, err
 	}
 
-	endsWait := func(y *registrypb.Release) bool { // what a later order destroys may lie in these files too
-		if !IsDestruction(y) || s.ledger.State().VerifyOrder(y) != nil {
-			return false
-		}
-		confirmed, err := s.ownerHasDeleted(y)
-		return confirmed && err == nil
-	}
-	if s.isStopped(g, x) || !IsDestruction(x) && !s.hasWaited(x) && (isGuarded(g, x) || !slices.ContainsFunc(later, endsWait)) {
+	if s.isStopped(g, x) || !IsDestruction(x) && !s.hasWaited(x) && (isGuarded(g, x) || !slices.ContainsFunc(later, s.endsWait)) {
 		return false, nil
 	}
 	return s.ownerHasDeleted(x)
+}
+
+// endsWait reports whether an order is a destruction that its owner has carried out. Its content may lie in the files of earlier orders too.
+func (s *Service) endsWait(x *registrypb.Release) bool {
+	if !IsDestruction(x) || s.ledger.State().VerifyOrder(x) != nil {
+		return false
+	}
+	confirmed, err := s.ownerHasDeleted(x)
+	return confirmed && err == nil
 }
 
 // ownerHasDeleted reports whether the owner has signed that it has obeyed an order: only it can see what is in the files. An order
@@ -440,7 +404,7 @@ func IsDestruction(x *registrypb.Release) bool { return isDisposal(x) || isPurge
 // followHeld obeys an order about another centre's repository, if its time has come here. A copy that counts first needs the set
 // without the files. While those of an earlier order linger, they may have the same content, so a destruction is not confirmed yet.
 // Nor is it during a first copy, which counts for nothing and is deleted from at once: a transfer may still bring the files.
-func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *registrypb.Release, later []*registrypb.Release, counts, lingers bool) (
+func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *registrypb.Release, later []*registrypb.Release, role copyRole, lingers bool) (
 	done bool, err error) {
 	if done, err := deletedBy(s.ledger.State(), x, s.cfg.Centre); err != nil || done {
 		return done, err
@@ -453,7 +417,9 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 	if err != nil {
 		return false, err
 	}
-	firstCopy := counts && receipt.GetHolderSerial() != s.holdings.serial
+	behind := receipt.GetManifestSequence() < x.GetManifestSequence()
+	counts := role == copyCounts || role == copyFormer && !behind
+	firstCopy := counts && receipt == nil
 	withhold := (lingers || firstCopy) && IsDestruction(x)
 	if why, _ := s.unsigned.Load(keyOf(x)); why == awaitsFiles && withhold || why == awaitsLevel && !s.canNameRemains() {
 		return false, nil
@@ -461,9 +427,12 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 	if may, err := s.mayDelete(g, x, later); err != nil || !may {
 		return false, err
 	}
+	if role == copyFormer && behind && !IsDestruction(x) && !slices.ContainsFunc(later, s.endsWait) {
+		return false, nil // saving space is no reason to break a copy that is still needed
+	}
 	sequence := x.GetManifestSequence()
 	if counts && !(firstCopy && IsDestruction(x)) {
-		if firstCopy || receipt.GetManifestSequence() < sequence {
+		if behind {
 			return false, nil
 		}
 		sequence = receipt.GetManifestSequence()
@@ -479,10 +448,9 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 	if err = errors.Join(err, gap); err != nil {
 		return false, err
 	}
-	if isGuarded(g, x) {
-		if err := s.checkAmounts(ctx, x); err != nil {
-			return false, err
-		}
+	touched, err := s.checkHeldOrder(ctx, store, g, x, set, receipt)
+	if err != nil {
+		return false, err
 	}
 	doc, err := s.repos.obey(ctx, store.Files, x, set, nil)
 	if err != nil {
@@ -493,7 +461,24 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 		return false, nil
 	}
 	s.unsigned.Delete(keyOf(x))
+	if !touched {
+		doc = manifest.Document{} // a deletion of no files leaves its receipt in force
+	}
 	return s.signDeletion(ctx, x, doc)
+}
+
+// checkHeldOrder makes a holder's last checks before it deletes. touched is false if its copy has never had a file of the order.
+func (s *Service) checkHeldOrder(ctx context.Context, store *filestore.Store, g *registrypb.Guard, x *registrypb.Release, set manifest.Set,
+	receipt *registrypb.Receipt) (touched bool, _ error) {
+	if isGuarded(g, x) {
+		if err := s.checkAmounts(ctx, x); err != nil {
+			return false, err
+		}
+	}
+	if receipt == nil || receipt.GetManifestSequence() >= x.GetManifestSequence() {
+		return true, nil
+	}
+	return s.checkBreaking(ctx, store, x, set, receipt)
 }
 
 // Delete removes what an order has released from the repository, and registers that it did.

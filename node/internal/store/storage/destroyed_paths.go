@@ -23,6 +23,29 @@ func (k *Repositories) LacksOnlyDestroyed(id string, f check.Finding) bool {
 	return errors.Is(f.Err, repository.ErrNoBlob) && allListed && !slices.ContainsFunc(f.Affects, kept)
 }
 
+// LacksOnlyLost reports whether a finding is of a snapshot that lacks only what a registered loss explains. An index that was rebuilt
+// cannot name the blobs of a lost pack, so a check blames their snapshots and not that pack.
+func (k *Repositories) LacksOnlyLost(id string, f check.Finding) bool {
+	var lostPack, lostIndex bool
+	for name := range k.lostFiles(id) {
+		lostPack = lostPack || strings.HasPrefix(name, "data/")
+		lostIndex = lostIndex || strings.HasPrefix(name, "index/")
+	}
+
+	inSoundRecord := func(a check.Affected) bool {
+		names := strings.Split(strings.Trim(a.Path, "/"), "/")
+		if len(names) < 3 || names[0] != "records" {
+			return false
+		}
+		rec, err := k.recordAt(names[0], names[1:3])
+		if err != nil {
+			return !errors.Is(err, registry.ErrNotFound)
+		}
+		return rec.GetRepository() == id && !registry.Lost(rec) && NotDestroyed(rec) == nil
+	}
+	return lostPack && lostIndex && errors.Is(f.Err, repository.ErrNoBlob) && !slices.ContainsFunc(f.Affects, inSoundRecord)
+}
+
 // wasDestroyed reports whether a path in a snapshot of a repository leads to content that an order has destroyed. A snapshot that was lost
 // at the time still has such paths when it turns up.
 func (k *Repositories) wasDestroyed(id, path string) (bool, error) {

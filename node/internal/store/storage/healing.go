@@ -6,20 +6,17 @@ import (
 	"fmt"
 	"io/fs"
 	"log/slog"
-	"os"
-	"strings"
 	"sync"
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/alarm"
 	"dengbei/node/internal/host/incident"
+	"dengbei/node/internal/store/fetch"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/rpc"
-	"dengbei/replication"
 	"dengbei/replication/manifest"
 )
 
@@ -108,38 +105,24 @@ func (h *healer) Heal(ctx context.Context, repository string, name chunkstore.Na
 	} else if err != nil {
 		return unhealed(err)
 	}
-	from, err := h.fetch(ctx, repository, f, mending)
-	if errors.Is(err, ErrAllAnswered) { // all that this replica knows of, and it may be behind
-		if err = h.repos.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err == nil {
-			from, err = h.fetch(ctx, repository, f, mending)
-		} else {
-			err = fmt.Errorf("others may have it, and the registry cannot be asked: %w: %w", rpc.ErrAway, err)
-		}
-	}
-	if h.repos.DeclaredLost(repository, f.Name) {
-		if errors.Is(err, ErrAllAnswered) || errors.Is(err, rpc.ErrAway) { // whoever is away was given up
-			return fmt.Errorf("%s was declared lost: %w: %w", name, rpc.ErrLost, cause)
-		}
-		defer h.repos.NoteReturned()
-	}
-	_, coming := os.Stat(h.repos.RecoveringMark(repository))
-	if coming == nil && errors.Is(err, ErrAllAnswered) {
-		return fmt.Errorf("%s has not come back yet, and no centre has it; a carrier may: %w: %w", name, rpc.ErrRecovering, cause)
-	}
-	if err != nil && coming != nil { // what is not back yet is not damaged
+
+	var from string
+	result, err := h.search(ctx, repository, f.Name, func() (fetch.Result, error) {
+		return h.repos.Fetcher.Files(ctx, fetch.Request{
+			Repository: repository, Files: []manifest.File{f}, Store: mending,
+			OnFile: func(source string, _ manifest.File) { from = source }, OnBytes: h.repos.Early.Requested.Arrived,
+		})
+	})
+	if err != nil {
 		h.repos.NoteDamaged(repository, f.Name)
-	}
-	switch {
-	case errors.Is(err, ErrAllAnswered):
-		why := fmt.Sprintf("%s is damaged or missing here, and no centre has a sound copy", name)
-		if err := h.close(repository, why); err != nil {
-			return errors.Join(cause, err)
-		}
-		return fmt.Errorf("%s: %w: %w", why, rpc.ErrLost, cause)
-	case errors.Is(err, rpc.ErrAway):
-		return fmt.Errorf("%s is damaged or missing here and could not be fetched: %w: %w", name, err, cause)
-	case err != nil:
 		return unhealed(err)
+	}
+	if !result.Came(f.Name) {
+		return fmt.Errorf("%w: %w", h.repos.noteMissing(ctx, repository, f.Name, result), cause)
+	}
+
+	if h.repos.DeclaredLost(repository, f.Name) {
+		defer h.repos.NoteReturned()
 	}
 	h.repos.noteSound(repository, f.Name)
 	if err := store.Files.DropDamaged(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -154,89 +137,38 @@ func (h *healer) Heal(ctx context.Context, repository string, name chunkstore.Na
 // Document gets a document that is missing or damaged here, as a repository of this centre or one that it holds needs it. It
 // gives [rpc.ErrLost] if nobody has it, [rpc.ErrAway] if somebody who may have it does not answer.
 func (h *healer) Document(ctx context.Context, repository string, d digest.Digest, cause error) ([]byte, error) {
-	r, err := h.repos.ledger.State().Repository(repository)
+	name := filestore.DocumentName(d)
+	var doc fetch.Document
+	result, err := h.search(ctx, repository, name, func() (result fetch.Result, err error) {
+		doc, result, err = h.repos.Fetcher.Document(ctx, repository, d)
+		return result, err
+	})
 	if err != nil {
 		return nil, errors.Join(cause, err)
 	}
-	_, all, err := h.holdings.Custodians(r)
-	if err != nil {
-		return nil, errors.Join(cause, err)
+	if !result.Came(name) {
+		return nil, fmt.Errorf("%w: %w", h.repos.noteMissing(ctx, repository, name, result), cause)
 	}
-	sources, away := h.holdings.DialAll(ctx, all)
-	if len(sources) > 0 {
-		text, from, err := replication.FetchDocument(ctx, repository, d, sources, h.holdings.docs)
-		if err == nil {
-			// A holder that is behind has yet to fetch it. Its scrub reports what it has confirmed and lacks.
-			if !errors.Is(cause, fs.ErrNotExist) || r.GetOwner() == h.repos.cfg.Centre && h.repos.isListed(ctx, repository, d) {
-				h.Note(ctx, Healed{repository, filestore.DocumentName(d), from})
-			}
-			return text, nil
-		}
-		var gap *replication.IncompleteError
-		if !errors.As(err, &gap) {
-			return nil, errors.Join(cause, err)
-		}
-		away = append(away, gap.Unanswered...)
+
+	// A holder that is behind has yet to fetch it, which is no damage.
+	if !errors.Is(cause, fs.ErrNotExist) || h.repos.owns(repository) && h.repos.isListed(ctx, repository, d) {
+		h.Note(ctx, Healed{repository, name, doc.Source})
 	}
-	if h.repos.DeclaredLost(repository, filestore.DocumentName(d)) {
-		return nil, fmt.Errorf("it was declared lost: %w: %w", rpc.ErrLost, cause)
-	}
-	if len(away) > 0 {
-		if r.GetOwner() == h.repos.cfg.Centre {
-			h.repos.NoteDamaged(repository, filestore.DocumentName(d))
-		}
-		return nil, fmt.Errorf("%s may have it: %w: %w", strings.Join(away, ", "), rpc.ErrAway, cause)
-	}
-	if _, coming := os.Stat(h.repos.RecoveringMark(repository)); coming == nil {
-		return nil, fmt.Errorf("no centre has it, a carrier may: %w: %w", rpc.ErrRecovering, cause)
-	}
-	if r.GetOwner() == h.repos.cfg.Centre {
-		h.repos.NoteDamaged(repository, filestore.DocumentName(d))
-	}
-	return nil, fmt.Errorf("no centre has it: %w: %w", rpc.ErrLost, cause)
+	return doc.Text, nil
 }
 
-// fetch gets a file from the registry or a holder, and returns from where. It gives ErrAllAnswered if no centre that could
-// have it has it.
-func (h *healer) fetch(ctx context.Context, repository string, f manifest.File, store filestore.RepairingStore) (from string, err error) {
-	r, err := h.repos.ledger.State().Repository(repository)
-	if err != nil {
-		return "", err
+// search repeats a fetch with a current replica before a file is newly taken for lost: an outdated one may not know every holder.
+func (h *healer) search(ctx context.Context, repository, name string, try func() (fetch.Result, error)) (fetch.Result, error) {
+	result, err := try()
+	if err != nil || !result.NobodyHas() || h.repos.DeclaredLost(repository, name) || h.repos.isComingBack(repository) {
+		return result, err
 	}
-	for _, known := range r.GetFiles() { // config and keys
-		if known.GetName() == f.Name {
-			return "the registry", store.Take(ctx, known)
-		}
-	}
-	_, all, err := h.holdings.Custodians(r)
-	if err != nil {
-		return "", err
-	}
-	sources, away := h.holdings.DialAll(ctx, all)
-	err = ErrAllAnswered
-	if len(sources) > 0 {
-		_, err = replication.Gather(ctx, replication.GatherConfig{
-			Repository: repository, Files: []manifest.File{f}, Sources: sources, Store: store, Logger: h.log,
-			OnFile: func(source string, _ manifest.File) { from = source }, OnBytes: h.repos.Early.Requested.Arrived,
-		})
-		var gap *replication.IncompleteError
-		if errors.As(err, &gap) {
-			away, err = append(away, gap.Unanswered...), ErrAllAnswered
-		}
-	}
-	if errors.Is(err, ErrAllAnswered) && len(away) > 0 {
-		return "", fmt.Errorf("%s may have it: %w", strings.Join(away, ", "), rpc.ErrAway)
-	}
-	return from, err
-}
 
-// close ends the writing into a repository unless that was done before, for a reason that people know.
-func (h *healer) close(repository, why string) error {
-	if known, err := h.repos.Closed(repository); err != nil || known != "" {
-		return err
+	if err := h.repos.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		result.Silent = []string{"the registry cannot be asked, and others"}
+		return result, ctx.Err()
 	}
-	h.incidents.Raise(alarm.Damaged, message.New("repository.closed"), fmt.Errorf("%s: %s", repository, why))
-	return h.repos.Close(repository, why)
+	return try()
 }
 
 // healing lets the repository ask for a sound copy of a file that cannot be read.

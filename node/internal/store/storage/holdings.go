@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"cmp"
 	"context"
 	"crypto/ed25519"
 	"errors"
@@ -23,12 +22,10 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
-	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
 	"dengbei/replication/manifest"
-	"dengbei/replication/placement"
 	"dengbei/replication/replicationpb"
 )
 
@@ -113,11 +110,16 @@ func (h *Holdings) Holdings(context.Context) ([]replication.Holding, error) {
 		if s.newest == 0 {
 			continue
 		}
-		holding := replication.Holding{Repository: r.GetId(), Owner: r.GetOwner(), Receipted: s.receipted.Sequence, Copies: s.copies, Manifests: []replication.ManifestRef{s.receipted}, Lost: s.lost}
+		holding := replication.Holding{Repository: r.GetId(), Owner: r.GetOwner(), Receipted: s.receipted.Sequence, Manifests: []replication.ManifestRef{s.receipted}, Lost: s.lost}
 		if r.Agreed && holding.Receipted != s.newest {
 			if holding.Manifests, err = h.chain(state, r.GetId()); err != nil {
 				return nil, fmt.Errorf("manifests of %s: %w", r.GetId(), err)
 			}
+			others, err := state.OffsiteCopies(&registrypb.Record{Repository: r.GetId(), ManifestSequence: s.newest})
+			if err != nil {
+				return nil, err
+			}
+			holding.Copies = len(others)
 		}
 		out, owners = append(out, holding), append(owners, r.GetOwner())
 	}
@@ -126,16 +128,15 @@ func (h *Holdings) Holdings(context.Context) ([]replication.Holding, error) {
 	return out, nil
 }
 
-// standing is how far the copies of a repository are.
+// standing is how far this centre's copy of a repository is.
 type standing struct {
 	newest    uint64                  // sequence of the newest manifest, 0 for none
 	receipted replication.ManifestRef // the newest that this centre has a receipt for, or zero
-	copies    int                     // other holders with a receipt for the newest
 	lost      map[string]replication.LostFile
 }
 
 func (h *Holdings) readStanding(state *registry.State, id string) (s standing, err error) {
-	receipts, err := state.Receipts(id) // before the head, so that none is newer than that
+	receipt, err := h.Receipt(id) // before the head, so that it is not newer than that
 	if err != nil {
 		return s, err
 	}
@@ -157,21 +158,14 @@ func (h *Holdings) readStanding(state *registry.State, id string) (s standing, e
 		s.lost[f.GetName()] = replication.LostFile{From: f.GetSequence(), Until: f.GetFoundSequence()}
 	}
 
-	for _, x := range receipts {
-		switch {
-		case x.GetHolder() == h.cfg.Centre && x.GetHolderSerial() == h.serial:
-			m, err := state.Manifest(id, x.GetManifestSequence())
-			if err != nil {
-				return s, err
-			}
-			if s.receipted, err = manifestRef(m); err != nil {
-				return s, err
-			}
-		case x.GetHolder() != h.cfg.Centre && x.GetManifestSequence() == s.newest:
-			s.copies++
-		}
+	if receipt == nil {
+		return s, nil
 	}
-	return s, nil
+	m, err := state.Manifest(id, receipt.GetManifestSequence())
+	if err == nil {
+		s.receipted, err = manifestRef(m)
+	}
+	return s, err
 }
 
 // Manifests implements [replication.Ledger].
@@ -191,13 +185,8 @@ func (h *Holdings) Manifests(_ context.Context, repository string) ([]replicatio
 	if ok, err := agreed(state, r, h.cfg.Centre); ok || err != nil {
 		return all, err
 	}
-	receipts, err := state.Receipts(repository) // an ended agreement leaves it what it has
-	for _, x := range receipts {
-		if x.GetHolder() == h.cfg.Centre {
-			all = slices.Clip(all[:min(x.GetManifestSequence(), uint64(len(all)))])
-		}
-	}
-	return all, err
+	receipted, err := h.Receipted(repository) // an ended agreement leaves it what it has
+	return slices.Clip(all[:min(receipted, uint64(len(all)))]), err
 }
 
 // agreed reports whether an agreement in force lets a centre keep a repository.
@@ -310,59 +299,6 @@ func (h *Holdings) Sources(_ context.Context, repository string, sequence uint64
 	return out, nil
 }
 
-// Custodians lists the other members that may have files of a repository. receipted gave a receipt that still counts, the
-// newest first. all are these, then the owner and whoever has an agreement or gave a receipt before it was enrolled again: the
-// receipt for a whole copy may not have been registered.
-func (h *Holdings) Custodians(r *registrypb.Repository) (receipted, all []string, err error) {
-	state := h.ledger.State()
-	receipts, err := state.Receipts(r.GetId())
-	if err != nil {
-		return nil, nil, err
-	}
-	slices.SortStableFunc(receipts, func(a, b *registrypb.Receipt) int {
-		return cmp.Compare(b.GetManifestSequence(), a.GetManifestSequence())
-	})
-	agreements, err := state.Agreements(r.GetOwner(), "")
-	if err != nil {
-		return nil, nil, err
-	}
-	var others []string
-	add := func(code string, serial uint64) error {
-		m, err := state.Member(code)
-		if errors.Is(err, registry.ErrNotFound) || code == h.cfg.Centre {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		switch id := registry.MemberID(m); {
-		case slices.Contains(receipted, id) || slices.Contains(others, id):
-		case m.GetSerial() == serial:
-			receipted = append(receipted, id)
-		default:
-			others = append(others, id)
-		}
-		return nil
-	}
-	for _, x := range receipts {
-		if err := add(x.GetHolder(), x.GetHolderSerial()); err != nil {
-			return nil, nil, err
-		}
-	}
-	if err := add(r.GetOwner(), 0); err != nil {
-		return nil, nil, err
-	}
-	for _, a := range agreements {
-		if a.GetClass() != "" && a.GetClass() != r.GetClass() {
-			continue
-		}
-		if err := add(a.GetHolder(), 0); err != nil {
-			return nil, nil, err
-		}
-	}
-	return receipted, slices.Concat(receipted, others), nil
-}
-
 // Confirm implements [replication.Ledger].
 func (h *Holdings) Confirm(ctx context.Context, r replication.Receipt) error {
 	receipt := &registrypb.Receipt{
@@ -426,81 +362,11 @@ func (h *Holdings) Store(id string, create bool) (*filestore.Store, error) {
 	return s, nil
 }
 
-// Allow decides who may read a repository here: its owner, centres with an agreement, and those whose agreement has ended and whose copy still
-// counts, for they have to mend it.
-func (h *Holdings) Allow(ctx context.Context, repository string) error {
-	caller := rpc.CallerOf(ctx)
-	code := caller.Subject.Code
-	state := h.ledger.State()
-	r, err := state.Repository(repository)
-	if errors.Is(err, registry.ErrNotFound) {
-		return fmt.Errorf("repository %q: %w", repository, replication.ErrRefused)
-	}
-	if err != nil {
-		return err
-	}
-	if r.GetOwner() == code {
-		return nil
-	}
-	if ok, err := agreed(state, r, code); ok || err != nil {
-		return err
-	}
-	facts, err := assignment.Read(&state.Reader)
-	if err != nil {
-		return err
-	}
-	plan, err := facts.Plan(r)
-	if err != nil || plan.Of(code) == placement.Stays {
-		return err
-	}
-	return fmt.Errorf("centre %s has no agreement for repository %s: %w", code, repository, replication.ErrRefused)
-}
-
-// OpenContent opens a file for a peer.
-func (h *Holdings) OpenContent(ctx context.Context, repository, name string) (replication.Content, int64, error) {
-	s, err := h.Store(repository, false)
-	if err != nil {
-		return nil, 0, filestore.ServeError(err)
-	}
-	content, size, err := s.Content(ctx, name)
-	return content, size, filestore.ServeError(err)
-}
-
-// OpenDocument opens a document of a repository for a peer that may read the repository.
-func (h *Holdings) OpenDocument(_ context.Context, repository string, d digest.Digest) (replication.Content, int64, error) {
-	content, size, err := h.docs.Content(repository, d)
-	return content, size, filestore.ServeError(err)
-}
-
-// DialAll dials servers; away are those that there is no way to.
-func (h *Holdings) DialAll(ctx context.Context, servers []string) (sources []replication.Source, away []string) {
-	for _, id := range servers {
-		client, err := h.Dial(ctx, id)
-		if err != nil {
-			away = append(away, id)
-			continue
-		}
-		sources = append(sources, replication.Source{ServerID: id, Client: client})
-	}
-	return sources, away
-}
-
-// dialCustodians returns the centres that may have files of a repository and can be reached.
-func (h *Holdings) dialCustodians(ctx context.Context, id string) ([]replication.Source, error) {
-	r, err := h.ledger.State().Repository(id)
-	if err != nil {
-		return nil, err
-	}
-	_, all, err := h.Custodians(r)
-	sources, _ := h.DialAll(ctx, all)
-	return sources, err
-}
-
-// Receipt returns this centre's newest one for a repository, nil if it has given none.
+// Receipt returns this machine's newest one for a repository, nil if it has given none.
 func (h *Holdings) Receipt(id string) (*registrypb.Receipt, error) {
 	receipts, err := h.ledger.State().Receipts(id)
 	for _, r := range receipts {
-		if r.GetHolder() == h.cfg.Centre {
+		if r.GetHolder() == h.cfg.Centre && r.GetHolderSerial() == h.serial {
 			return r, err
 		}
 	}

@@ -1,16 +1,22 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
+	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/store/fetch"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/message"
+	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
@@ -49,6 +55,46 @@ func (k *Repositories) lostFiles(id string) map[string]bool {
 func (k *Repositories) isOrderLost(x *registrypb.Release) bool {
 	m, err := k.ledger.State().Manifest(x.GetRepository(), x.GetManifestSequence())
 	return err == nil && k.DeclaredLost(x.GetRepository(), fmt.Sprintf("documents/%x", m.GetDigest()))
+}
+
+// noteMissing decides what it means that a fetch has not brought a file, and returns that as an error. Damage that it notes is then
+// registered by package loss.
+func (k *Repositories) noteMissing(ctx context.Context, id, name string, result fetch.Result) error {
+	if k.DeclaredLost(id, name) { // whoever is silent was given up
+		return fmt.Errorf("%s was declared lost: %w", name, rpc.ErrLost)
+	}
+
+	// The report of a record that was lost with its manifest is in no set, so nothing would ever end that damage.
+	d, isDocument := filestore.DocumentDigest(name)
+	if k.owns(id) && (!isDocument || k.isListed(ctx, id, d)) {
+		k.NoteDamaged(id, name)
+	}
+
+	switch {
+	case !result.NobodyHas():
+		return fmt.Errorf("%s is damaged or missing here and could not be fetched: %s may have it: %w", name, strings.Join(result.Silent, ", "), rpc.ErrAway)
+	case k.isComingBack(id):
+		return fmt.Errorf("%s has not come back yet, and no centre has it; a carrier may: %w", name, rpc.ErrRecovering)
+	case isDocument: // no backup builds on its content
+		return fmt.Errorf("no centre has it: %w", rpc.ErrLost)
+	}
+
+	why := name + " is damaged or missing here, and no centre has a sound copy"
+	known, err := k.Closed(id)
+	if err == nil && known == "" {
+		k.incidents.Raise(alarm.Damaged, message.New("repository.closed"), fmt.Errorf("%s: %s", id, why))
+		err = k.Close(id, why)
+	}
+	return cmp.Or(err, fmt.Errorf("%s: %w", why, rpc.ErrLost))
+}
+
+func (k *Repositories) owns(id string) bool {
+	return k.ledger.State().CentreOf(registry.FirstOwner(id)) == k.cfg.Centre
+}
+
+func (k *Repositories) isComingBack(id string) bool {
+	_, err := os.Stat(k.RecoveringMark(id))
+	return err == nil
 }
 
 // DamageVersion changes when a file was found missing or damaged, or a lost one has turned up.

@@ -127,15 +127,29 @@ func (k *Repositories) isForeign(x *registrypb.Release) (bool, error) {
 	if err != nil || slices.ContainsFunc(note.Issued, func(d []byte) bool { return bytes.Equal(d, m.GetDigest()) }) {
 		return false, err
 	}
-	if !IsDestruction(x) {
-		return true, nil
-	}
 	// A data directory that was put back has lost the note, and must not bring destroyed content back.
-	if done, err := deletedBy(k.ledger.State(), x, k.cfg.Centre); err != nil || done {
+	if done, err := k.confirmedBeforeDestruction(x); err != nil || done || !IsDestruction(x) {
 		return !done, err
 	}
 	inherited, err := k.holdings.Handoff.IssuedByPredecessor(x, m)
 	return !inherited, err
+}
+
+// confirmedBeforeDestruction reports whether this centre has confirmed an order, and that or a later one as a destruction. The files of an
+// earlier order may have the destroyed content too.
+func (k *Repositories) confirmedBeforeDestruction(x *registrypb.Release) (bool, error) {
+	state := k.ledger.State()
+	if done, err := deletedBy(state, x, k.cfg.Centre); err != nil || !done {
+		return false, err
+	}
+
+	orders, err := state.ReleasesAfter(x.GetRepository(), x.GetManifestSequence()-1)
+	for _, y := range slices.DeleteFunc(orders, func(y *registrypb.Release) bool { return !IsDestruction(y) }) {
+		if done, err := deletedBy(state, y, k.cfg.Centre); err != nil || done {
+			return done, err
+		}
+	}
+	return false, err
 }
 
 // undeleted returns the files that an order has released and that are still here, outside set.

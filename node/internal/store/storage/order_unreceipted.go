@@ -2,8 +2,10 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"slices"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
@@ -76,10 +78,7 @@ func (s *Service) followUnassigned(ctx context.Context, r *registrypb.Repository
 		return false, err
 	}
 	if len(packs) > 0 {
-		if ok, err := agreed(state, r, s.cfg.Centre); err != nil || !ok { // nobody would give it the order's list of files
-			return false, err
-		}
-		return s.followHeld(ctx, r, x, later, false, lingers)
+		return s.followHeld(ctx, r, x, later, copyUnassigned, lingers)
 	}
 
 	if asked, err := s.isAsked(r, x); err != nil || !asked {
@@ -88,7 +87,27 @@ func (s *Service) followUnassigned(ctx context.Context, r *registrypb.Repository
 	if obeyed, err := s.ownerHasDeleted(x); err != nil || !obeyed { // else the owner may still undo the order
 		return false, err
 	}
+	if err := s.eraseReport(x); err != nil {
+		return false, err
+	}
 	return s.confirmDeletion(ctx, x, &registrypb.Deletion{})
+}
+
+// eraseReport deletes the inspection report of a purged record. Documents outlast a surplus copy, and may come before the first pack.
+func (s *Service) eraseReport(x *registrypb.Release) error {
+	if !isPurge(x) {
+		return nil
+	}
+	rec, err := s.ledger.State().RecordBySeq(x.GetTerms().GetPurge().GetSeq())
+	if err != nil || len(rec.GetContent().GetSealedReport()) == 0 {
+		return err
+	}
+
+	report, err := digest.FromBytes(digest.SHA256, rec.GetContent().GetSealedReport())
+	if err := errors.Join(err, s.ledger.State().VerifyOrder(x)); err != nil {
+		return err
+	}
+	return s.docs.Erase(x.GetRepository(), report)
 }
 
 // isAsked reports whether the papers of an order wait for this centre's word even if it has no file.

@@ -79,13 +79,13 @@ func (s *Service) handOff(ctx context.Context, c *registrypb.ReleaseRecords) err
 	if err != nil {
 		return err
 	}
-	holders, _, errHolders := s.holdings.Custodians(r)
+	centres, errHolders := s.repos.Fetcher.Centres(r)
 	document, err := s.repos.Document(ctx, r.GetId(), c.GetManifest().GetDigest())
 	if err := errors.Join(errHolders, err); err != nil {
 		return err
 	}
 
-	if err := orderhandoff.Send(ctx, s.holdings.Conn, holders, document); err != nil {
+	if err := orderhandoff.Send(ctx, s.holdings.Conn, centres.Likely, document); err != nil {
 		s.log.Warn("no holder has taken the document of an order in advance", "repository", r.GetId(), "err", err)
 	}
 	return s.holdings.Handoff.Sign(c)

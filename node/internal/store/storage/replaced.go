@@ -79,7 +79,7 @@ func (k *Repositories) checkReplaced(ctx context.Context, files volumes.Files, x
 		return err
 	}
 	own := r.GetOwner() == k.cfg.Centre
-	if receipted, err := k.hasReceiptFor(x); err != nil || !own && !receipted {
+	if receipted, err := k.holdings.Receipted(id); err != nil || !own && receipted < x.GetManifestSequence() {
 		return err
 	}
 	if left, err := k.undeleted(ctx, files, x, set); err != nil || len(left) == 0 {
@@ -126,13 +126,6 @@ func (k *Repositories) checkReplaced(ctx context.Context, files volumes.Files, x
 		return k.stalled(ctx, id, fmt.Errorf("order %d: %w: %w", x.GetManifestSequence(), err, errUnreplaced))
 	}
 	return nil
-}
-
-func (k *Repositories) hasReceiptFor(x *registrypb.Release) (bool, error) {
-	receipts, err := k.ledger.State().Receipts(x.GetRepository())
-	return slices.ContainsFunc(receipts, func(r *registrypb.Receipt) bool {
-		return r.GetHolder() == k.cfg.Centre && r.GetManifestSequence() >= x.GetManifestSequence()
-	}), err
 }
 
 // rewritesBefore returns the rewrites since the order before x, and the one that x names. Earlier ones were read for earlier orders.

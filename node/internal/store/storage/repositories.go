@@ -27,6 +27,7 @@ import (
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/earlyread"
+	"dengbei/node/internal/store/fetch"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/keyring"
@@ -36,7 +37,6 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
-	"dengbei/replication"
 	"dengbei/replication/manifest"
 )
 
@@ -50,6 +50,7 @@ type Repositories struct {
 	volumes *volumes.Set
 	// Healer repairs what cannot be read here.
 	Healer    Healer
+	Fetcher   *fetch.Fetcher
 	log       *slog.Logger
 	incidents *incident.Reporter
 	Urgent    job.Precedence // backups and restores are under way
@@ -98,6 +99,7 @@ func NewRepositories(h *Holdings, incidents *incident.Reporter, log *slog.Logger
 		epochs: map[string]uint32{}, passwords: map[string][]byte{}, incidents: incidents, holdings: h,
 	}
 	k.damage = damage{cfg: h.cfg, log: log, incidents: incidents, files: map[string][]string{}}
+	k.Fetcher = &fetch.Fetcher{Centre: h.cfg.Centre, CarrierDirs: h.cfg.Carriers.Loaded, State: h.ledger.State, Documents: h.docs, Peers: h, Log: log}
 	k.Healer = &healer{repos: k, holdings: h, incidents: incidents, log: log}
 	return k
 }
@@ -455,8 +457,7 @@ func (k *Repositories) openRegistered(ctx context.Context, id, class string, ear
 	lost := k.refill(ctx, id, files, set.Without(slices.Collect(maps.Keys(k.lostFiles(id)))))
 	read := files
 	if early {
-		holders := func(ctx context.Context) ([]replication.Source, error) { return k.holdings.dialCustodians(ctx, id) }
-		read = &earlyread.Files{Files: files, Repository: id, Set: set, Holders: holders, Line: &k.Early, Log: k.log}
+		read = &earlyread.Files{Files: files, Repository: id, Set: set, Fetcher: k.Fetcher, Line: &k.Early}
 	}
 	tracked := track(k.healing(id, read))
 	repo, err := repository.Open(ctx, tracked, strings.TrimSpace(string(b)), repository.Options{ReadHeaders: lost, CacheDir: datadir.TablesDir(k.cfg)})

@@ -154,6 +154,9 @@ func (w *Rewriter) Prepare(ctx context.Context, r Removal) (_ *Rewritten, err er
 			return nil, w.service.repos.stalled(ctx, w.own.ID, err)
 		}
 	}
+	if err := w.service.repos.dropReturned(ctx, w.own); err != nil {
+		return nil, err
+	}
 	return w.current(ctx, s, r)
 }
 

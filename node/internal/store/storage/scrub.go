@@ -48,41 +48,29 @@ type KeptFiles struct {
 }
 
 func (s *Service) keptFiles() (all []KeptFiles, err error) {
-	state := s.ledger.State()
-	own, err := state.Repositories(s.cfg.Centre)
-	if err != nil {
+	copies, errCopies := s.localCopies()
+	recovering, err := s.repos.Recovering()
+	if err := errors.Join(errCopies, err); err != nil {
 		return nil, err
 	}
-	if recovering, err := s.repos.Recovering(); err != nil {
-		return nil, err
-	} else if recovering {
-		own = nil // they come back just now
-	}
-	for _, r := range own {
-		switch head, err := state.Head(r.GetId()); {
-		case err == nil:
-			all = append(all, KeptFiles{head, true})
-		case !errors.Is(err, registry.ErrNotFound):
-			return nil, err
+
+	for _, c := range copies {
+		if c.role == copyLeft || c.role == copyUnassigned || c.role == copyOwn && recovering {
+			continue
 		}
-	}
-	held, err := s.holdings.Assigned()
-	if err != nil {
-		return nil, err
-	}
-	for _, r := range held {
-		receipted, err := s.holdings.Receipted(r.GetId())
+		sequence, err := s.promised(c)
 		if err != nil {
 			return nil, err
 		}
-		if receipted == 0 {
-			continue // nothing was promised yet
+		if sequence == 0 {
+			continue
 		}
-		m, err := state.Manifest(r.GetId(), receipted)
+
+		m, err := s.ledger.State().Manifest(c.GetId(), sequence)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, KeptFiles{m, false})
+		all = append(all, KeptFiles{m, c.role == copyOwn})
 	}
 	return all, nil
 }
@@ -276,8 +264,14 @@ func (s *Service) KeepScrubbed(repository string, progress ScrubProgress) error 
 	return datadir.SaveProgress(s.cfg, datadir.Scrubbed, repository, progress)
 }
 
-// RepairHeld moves damaged files of a held copy aside, and has them fetched again with those that are missing.
+// RepairHeld moves damaged files of a held copy aside, and has them fetched again with those that are missing. The copy does not count
+// until then.
 func (s *Service) RepairHeld(ctx context.Context, id string, damaged []chunkstore.Name) error {
+	defer s.disks.request(id)
+	return s.mendHeld(ctx, id, damaged)
+}
+
+func (s *Service) mendHeld(ctx context.Context, id string, damaged []chunkstore.Name) error {
 	var errs []error
 	if len(damaged) > 0 {
 		store, err := s.holdings.Store(id, false)

@@ -58,6 +58,9 @@ type Service struct {
 	unsigned   sync.Map                             // by deferralKey: destructions that were obeyed, and whose confirmation waits for earlier orders
 	requesting sync.Mutex                           // held while the file of requests is changed
 
+	disks     disks
+	comparing sync.Mutex // held while the copies are compared
+
 	metering    sync.Mutex                   // guards scrubMeters
 	scrubMeters map[string]*throughput.Meter // by volume
 }
@@ -68,10 +71,11 @@ func New(c Config) *Service {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, docs: c.Documents,
 		repos: c.Repositories, holdings: c.Holdings, replicator: c.Replicator, pauser: c.Pauser,
 		suspects: make(chan suspect, 100),
+		disks:    disks{requested: map[string]uint64{}, last: map[string]comparison{}},
 	}
 }
 
 // Jobs returns the background jobs of the service.
 func (s *Service) Jobs() []job.Job {
-	return []job.Job{s.holdings.job(), s.scrubJob(), job.Loop("suspect-files", s.watchSuspects), s.deletionJob(), s.sweepJob()}
+	return []job.Job{s.holdings.job(), s.scrubJob(), job.Loop("suspect-files", s.watchSuspects), s.deletionJob(), s.sweepJob(), s.comparisonJob()}
 }

@@ -187,6 +187,9 @@ func (k *Repositories) next(own *Repository, snapshot string, added []manifest.F
 // store backs up a batch and hashes what the repository gained as it lies on disk. clean says that it has only registered files.
 func (k *Repositories) store(ctx context.Context, own *Repository, b Batch, at time.Time, clean bool) (snapshot digest.Digest, added []manifest.File, err error) {
 	if !clean {
+		if err := k.dropReturned(ctx, own); err != nil {
+			return snapshot, nil, message.New("about.repository", "repository", own.ID).Wrap(err)
+		}
 		if err := dropOrphans(ctx, own.Files, own.set); err != nil {
 			return snapshot, nil, message.New("about.repository", "repository", own.ID).Wrap(err)
 		}

@@ -41,21 +41,17 @@ func isSurplus(state *registry.State, r *registrypb.Repository, own *registrypb.
 	if i < 0 || situation.Candidates[i].Silent || plan.Of(own.GetHolder()) != placement.Spare { // a silent one counts again when it is back
 		return false, nil
 	}
-	if m, err := state.Member(own.GetHolder()); errors.Is(err, registry.ErrNotFound) || err == nil && m.GetSerial() != own.GetHolderSerial() {
-		return false, nil // no order reaches the machine that signed
-	} else if err != nil {
-		return false, err
-	}
-	receipts, err := state.Receipts(r.GetId())
+	standings, err := state.CopyStandings(r.GetId())
 	if err != nil {
 		return false, err
 	}
 	verified := 0
-	for _, x := range receipts {
-		whole := func(c placement.Candidate) bool {
-			return c.Code == x.GetHolder() && c.Sequence >= own.GetManifestSequence()
+	for _, c := range standings {
+		x := c.Receipt
+		if x == nil && c.Fault == registry.CopyIncomplete { // the owner may need this very copy
+			return false, nil
 		}
-		if plan.Of(x.GetHolder()) != placement.Holds || !slices.ContainsFunc(situation.Candidates, whole) {
+		if x == nil || plan.Of(c.Centre) != placement.Holds || !c.Replaces(own.GetManifestSequence()) {
 			continue
 		}
 		holder, err := state.Member(x.GetHolder())
@@ -76,11 +72,15 @@ func isSurplus(state *registry.State, r *registrypb.Repository, own *registrypb.
 // ReleaseSurplusCopies orders the copies of a repository of this centre deleted that others have made up for.
 func (s *Service) ReleaseSurplusCopies(ctx context.Context, r *registrypb.Repository) error {
 	state := s.ledger.State()
-	receipts, err := state.Receipts(r.GetId())
+	standings, err := state.CopyStandings(r.GetId())
 	if err != nil {
 		return err
 	}
-	for _, x := range receipts {
+	for _, c := range standings {
+		x := c.Receipt
+		if x == nil || c.Fault == registry.CopyRevoked { // no order reaches the machine that signed
+			continue
+		}
 		orders, err := state.CopyOrders(x.GetHolder())
 		if err != nil {
 			return err

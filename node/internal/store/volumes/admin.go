@@ -162,7 +162,7 @@ func (s *Service) Move(ctx context.Context, id, name string) error {
 }
 
 // GiveUp declares an unreachable volume lost: its repositories are made anew on the others, and fetched from other centres. Unless
-// acceptLoss is set, it refuses while this centre has records that lie nowhere else.
+// acceptLoss is set, it refuses while the volume has records that lie nowhere else.
 func (s *Service) GiveUp(name string, acceptLoss bool) error {
 	s.admin.Lock()
 	defer s.admin.Unlock()
@@ -177,14 +177,19 @@ func (s *Service) GiveUp(name string, acceptLoss bool) error {
 	if !set.othersAccept(name) {
 		return errNoOtherVolume
 	}
+
+	for id, e := range set.state.Load().Repositories { // nothing comes to an unreachable volume meanwhile
+		if e.Volume != name || acceptLoss {
+			continue
+		}
+		if err := s.contents.Replaceable(v.ctx, id); err != nil {
+			return fmt.Errorf("%w: get the volume back, or use --accept-loss: %w", err, rpc.ErrState)
+		}
+	}
+
 	err = set.change(func(st *state) error {
 		st.abandon(name, v.id, time.Now())
 		for id, e := range st.Repositories {
-			if e.Volume == name && !acceptLoss {
-				if err := s.contents.Replaceable(id); err != nil {
-					return fmt.Errorf("%v: get the volume back, or use --accept-loss: %w", err, rpc.ErrState)
-				}
-			}
 			if e.Volume == name {
 				e.Volume, e.Refill = "", true
 			}

@@ -111,3 +111,28 @@ func (v *volume) tryWrite(log *slog.Logger) {
 		log.Info("volume takes writes again", "volume", v.Name)
 	}
 }
+
+// Presence says where a repository lies. It differs after its volume has gone or returned, and its disk may then have other files.
+type Presence struct {
+	Volume    string
+	Changes   uint64
+	Refilling bool
+}
+
+// Presence returns that of a repository, without asking its volume.
+func (s *Set) Presence(id string) Presence {
+	e, _ := s.state.Load().entry(id, false)
+	p := Presence{Volume: e.Volume, Refilling: e.Refill}
+	if v, err := s.volume(e.Volume); err == nil {
+		p.Changes = v.changes.Load()
+	}
+	return p
+}
+
+// Changes returns a number that changes when any volume goes or returns.
+func (s *Set) Changes() (sum uint64) {
+	for _, v := range s.all() {
+		sum += v.changes.Load()
+	}
+	return sum
+}

@@ -24,8 +24,8 @@ const (
 type Contents interface {
 	// ReportSuspect has a damaged file repaired, and does not wait for that.
 	ReportSuspect(repository, name string, err error)
-	// Replaceable returns an error unless other centres have all of a repository of this centre.
-	Replaceable(repository string) error
+	// Replaceable returns an error unless other centres have all that this one has of a repository.
+	Replaceable(ctx context.Context, repository string) error
 	// Refill fetches the files of a repository from other centres.
 	Refill(ctx context.Context, repository string) error
 }

@@ -35,6 +35,7 @@ type volume struct {
 	broken  error           // why not
 
 	lockDays atomic.Uint32 // as last seen
+	changes  atomic.Uint64 // how often it has gone or returned
 
 	reads, writes stall.Guard // apart, so that a volume whose writes hang still serves reads
 	sizing        stall.Guard
@@ -96,6 +97,9 @@ func (v *volume) verify() error {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
+	if (v.fault == nil) != (err == nil) {
+		v.changes.Add(1)
+	}
 	v.fault = err
 	return err
 }

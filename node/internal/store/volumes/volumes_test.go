@@ -40,7 +40,7 @@ type centre struct {
 
 func (c *centre) ReportSuspect(_, name string, _ error) { c.suspects = append(c.suspects, name) }
 
-func (c *centre) Replaceable(string) error {
+func (c *centre) Replaceable(context.Context, string) error {
 	if c.alone {
 		return errors.New("no holder")
 	}

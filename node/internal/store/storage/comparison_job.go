@@ -1,0 +1,223 @@
+package storage
+
+import (
+	"context"
+	"crypto/ed25519"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/volumes"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// errRepairing keeps the job looking at copies that lack files.
+var errRepairing = errors.New("a copy lacks files")
+
+// comparison is the outcome of the last one of a copy. It is kept in memory only, so each start compares every copy.
+type comparison struct {
+	basis      comparisonBasis
+	incomplete bool
+	awaited    *MissingFile // while this one is missing, another listing would tell nothing new
+	promised   uint64       // the backup that named it
+	cleared    bool         // no file of a confirmed order is here
+}
+
+// comparisonBasis is what a comparison holds for.
+type comparisonBasis struct {
+	presence volumes.Presence
+	role     copyRole
+	requests uint64
+}
+
+// disks knows which copies have to be compared.
+type disks struct {
+	version atomic.Uint64 // rises with each request
+
+	mu        sync.Mutex        // guards the rest, for an instant
+	requested map[string]uint64 // by repository; "" counts for all
+	last      map[string]comparison
+}
+
+func (d *disks) request(id string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.requested[id]++
+	d.version.Add(1)
+}
+
+// requests is never 0: the start counts as one.
+func (d *disks) requests(id string) uint64 {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return 1 + d.requested[""] + d.requested[id]
+}
+
+func (d *disks) get(id string) comparison {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.last[id]
+}
+
+func (d *disks) set(id string, c comparison) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.last[id] = c
+}
+
+// CompareSoon has every copy compared with the registry again, in the background.
+func (s *Service) CompareSoon() { s.disks.request("") }
+
+// NoteReceived lets a repaired copy count again without delay.
+func (s *Service) NoteReceived(id, name string) {
+	if awaited := s.disks.get(id).awaited; awaited != nil && awaited.Name == name {
+		s.disks.version.Add(1)
+	}
+}
+
+// Incomplete reports whether the last comparison of a copy has failed, or has found files missing.
+func (s *Service) Incomplete(id string) bool { return s.disks.get(id).incomplete }
+
+func (s *Service) comparisonJob() job.Job {
+	return job.Job{
+		Name: "compare-disks", Retry: job.Backoff{First: time.Second, Max: 30 * time.Second},
+		Every: 10 * time.Minute, // for changed roles, and reports that have waited for an upgrade; it lists nothing by itself
+		Version: func() uint64 {
+			return s.disks.version.Load() + s.holdings.Volumes.Changes() + s.repos.damage.changes.Load() + s.ledger.State().Revision("")
+		},
+		Failure: job.Warn("a disk is not compared with the registry yet"),
+		Run: job.Plain(func(ctx context.Context) error {
+			// A replica that was put back with its disk agrees with it.
+			if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+				return job.Handled(err)
+			}
+			waits, err := s.CompareDue(ctx)
+			if waits && err == nil {
+				return job.Handled(errRepairing)
+			}
+			return err
+		}),
+	}
+}
+
+// CompareDue compares the copies that may have changed, reports whether they count, and deletes what has come back. waits says that
+// some are not in order yet.
+func (s *Service) CompareDue(ctx context.Context) (waits bool, failed error) {
+	s.comparing.Lock()
+	defer s.comparing.Unlock()
+
+	all, err := s.localCopies()
+	if err != nil {
+		return false, err
+	}
+	for _, c := range all {
+		done, err := s.reconcile(ctx, c)
+		waits = waits || !done
+
+		// These pass, or have an alarm of their own.
+		expected := errors.Is(err, errOutdated) || errors.Is(err, rpc.ErrVolume) || errors.Is(err, rpc.ErrUndeleted) || errors.Is(err, rpc.ErrAway)
+		if err != nil && !expected {
+			failed = errors.Join(failed, message.New("about.repository", "repository", c.GetId()).Wrap(err))
+		}
+	}
+	return waits, failed
+}
+
+// reconcile brings one copy in line with the registry, as far as that goes without waiting.
+func (s *Service) reconcile(ctx context.Context, c localCopy) (done bool, _ error) {
+	id := c.GetId()
+	basis := comparisonBasis{s.holdings.Volumes.Presence(id), c.role, s.disks.requests(id)}
+	if c.role == copyOwn && (basis.presence.Refilling || s.repos.awaitsRecovery(id)) {
+		s.disks.set(id, comparison{incomplete: basis.presence.Refilling})
+		keyLost, err := s.repos.KeyLost(id)
+		return keyLost, errors.Join(err, s.report(ctx, c, true))
+	}
+
+	last, err := s.currentComparison(ctx, c, basis)
+	if err != nil {
+		if !errors.Is(err, errOutdated) && !errors.Is(err, registry.ErrClosed) && ctx.Err() == nil {
+			s.disks.set(id, comparison{incomplete: true}) // what cannot be listed cannot be restored either
+			err = errors.Join(err, s.report(ctx, c, true))
+		}
+		return false, err
+	}
+	damaged, err := s.repos.Damaged(id)
+	if err != nil {
+		return false, err
+	}
+	incomplete := last.incomplete || damaged
+	errReport := s.report(ctx, c, incomplete)
+
+	// What has come back may be all that is left of the missing files' content.
+	if !last.cleared && (!incomplete || c.role != copyOwn && c.role != copyCounts) {
+		last.cleared, err = s.deleteAgain(ctx, c)
+	}
+	s.disks.set(id, last)
+	return last.cleared && !incomplete && errReport == nil, errors.Join(errReport, err)
+}
+
+// currentComparison returns the last comparison of a copy if that still holds, or else makes one.
+func (s *Service) currentComparison(ctx context.Context, c localCopy, basis comparisonBasis) (comparison, error) {
+	last := s.disks.get(c.GetId())
+	if last.basis == basis && !last.incomplete {
+		return last, nil
+	}
+	promised, err := s.promised(c)
+	if err != nil || last.basis == basis && last.promised == promised && s.stillLacks(ctx, c.GetId(), last.awaited) {
+		return last, err
+	}
+
+	d, err := s.compare(ctx, c, false)
+	next := comparison{basis: basis, incomplete: d.incomplete(), promised: promised}
+	if len(d.Missing) > 0 {
+		next.awaited = new(d.Missing[len(d.Missing)/2]) // files come in order, so each listing finds half as many missing
+	}
+	return next, err
+}
+
+func (s *Service) stillLacks(ctx context.Context, id string, f *MissingFile) bool {
+	store, err := s.holdings.Store(id, false)
+	if err != nil || f == nil || s.repos.DeclaredLost(id, f.Name) {
+		return false
+	}
+	size, here, err := store.Size(ctx, f.Name)
+	return err == nil && (!here || size != f.SizeBytes)
+}
+
+// report registers whether a copy lacks files, unless the registry takes that view already, or a member's build could not read it.
+func (s *Service) report(ctx context.Context, c localCopy, incomplete bool) error {
+	state := s.ledger.State()
+	standing, errStanding := s.standingHere(c.GetId())
+	last, err := state.CopyReport(c.GetId(), s.cfg.Centre)
+	if err := errors.Join(errStanding, err); err != nil {
+		return err
+	}
+	registered := last.GetSerial() == s.holdings.serial && last.GetIncomplete() || standing.Fault == registry.CopyUnconfirmed
+	if incomplete == registered || incomplete && standing.Centre == "" {
+		return nil
+	}
+
+	report := &registrypb.CopyReport{
+		Repository: c.GetId(), Centre: s.cfg.Centre, Serial: s.holdings.serial, Number: last.GetNumber() + 1,
+		AsOwner: c.role == copyOwn, Incomplete: incomplete,
+	}
+	command := &registrypb.Command{Kind: &registrypb.Command_ReportCopy{ReportCopy: report}}
+	if err := state.AdmitLevel(command); errors.Is(err, registry.ErrLevel) || errors.Is(err, registry.ErrUnknownKind) {
+		return nil
+	}
+
+	network, errNetwork := state.Network()
+	keys, err := s.keys.Signing()
+	if err := errors.Join(errNetwork, err); err != nil {
+		return err
+	}
+	report.Signature = ed25519.Sign(keys.Receipt, registry.CopyReportStatement(network.GetOrigin(), report))
+	_, err = s.ledger.ProposeOne(ctx, command)
+	return err
+}
