@@ -439,6 +439,10 @@ func localStores() []Declaration {
 		Damage:   Damage{Effect: "the node does not start"},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {
+		Store: RecoveryTask, Name: "[recovery that has begun](../design/recovery.md#the-job); no share", Kind: Local,
+		Damage:   Damage{Effect: "an alarm; the recovery needs the shares again", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
 		Store: DeclaredLost, Name: "notice that this server was replaced", Kind: Local,
 		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",

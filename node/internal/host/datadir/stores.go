@@ -98,6 +98,7 @@ const (
 	PutBack             Store = "put-back.json"
 	Positions           Store = "positions.json"
 	Replacement         Store = "replacement.json"
+	RecoveryTask        Store = "recovery-task.json"
 	DeclaredLost        Store = "declared-lost"
 	PeerAddresses       Store = "peer-addresses.json"
 	Setup               Store = "setup.json"
