@@ -80,6 +80,9 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	addAt(alarm.CatchUp, s.CatchUp.Alarms)
 	try(alarm.Recovering, func() ([]error, error) {
 		recovering, err := n.base.Repos.Recovering()
+		if s.Recovery.UnderWay() {
+			return condition(recovering, message.New("recovery.under_way")), err
+		}
 		return condition(recovering, message.New("recovery.pending")), err
 	})
 	add(alarm.Reduced, s.Reinstate.Alarms)

@@ -21,9 +21,8 @@ func (n *consoleNetwork) recoverWithKills(c *consoleCentre, old *started, l loss
 	n.await(c, "../setup/", `document.querySelector("[href$=officers]")`)
 	n.confirmOfficers(c, "[name=account0]", "staff1", "[name=account1]", "staff2") // only the shares open the old accounts
 
-	// While the files come back. Shares are never stored, so each start needs them again.
+	// While the files come back. The recovery then goes on without the shares.
 	n.killAt(c, "repositories/"+c.code+"-standard-*/data/*/*", func() { n.presentShares(c, old) })
-	n.presentShares(c, old)
 	n.awaitRecords(c)
 
 	// Before the new shares are collected.

@@ -350,6 +350,9 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		OnSetUntil:  func(ctx context.Context) int64 { return s.Offline.EscrowedUntil(ctx) },
 		Peers:       p.Peers,
 	})
+	if err := s.Recovery.LoadTask(); err != nil {
+		return err
+	}
 	if err := s.Recovery.LoadShares(); err != nil {
 		return err
 	}

@@ -30,9 +30,12 @@ files from the holders. Officers have brought their shares before, each with "es
 exit status is 0 only if every file equals its certificate and nothing is known to be lost; otherwise the report names what is
 missing and it is 1. Running it again is safe and goes on where it stopped.
 
+The node does the work, and goes on after a closed terminal or a restart. Run the command again to follow it and to get its report,
+which needs no shares.
+
 Nothing counts as lost while a centre that may have it does not answer: the command waits two minutes for such centres, names them
-and ends with 3. Run it again when they can be reached. For one that will never come back, --without gives up its copies; what is
-lost then is looked for again whenever the command runs.
+and ends with 3. The node goes on when they can be reached. For one that will never come back, --without gives up its copies; what is
+lost then is looked for again whenever the command runs with shares.
 
 The shares of any split will do, the newest are best: the report names what was made after an older one. If nobody has shares,
 because the keys were never split or too many shares are gone, --without-keys gives up every record that this centre had: each

@@ -195,7 +195,7 @@ func (s *Service) Job() job.Job {
 const (
 	soon          = 500 * time.Millisecond
 	afterFailure  = 2 * time.Second
-	afterRecovery = 20 * time.Second // that failed: each attempt is in the audit log
+	afterRecovery = 20 * time.Second // that failed: each beginning is in the audit log
 )
 
 // advance takes the steps that are left. It returns how long to wait before the next call, or 0 when all are done.
@@ -260,35 +260,39 @@ func (s *Service) examine(ctx context.Context) error {
 // mostDetails bounds the problems of a recovery that the page lists.
 const mostDetails = 50
 
-// recoverCentre runs the recovery once enough officers have presented their shares.
+// recoverCentre begins the recovery once enough officers have presented their shares, and follows it.
 func (s *Service) recoverCentre(ctx context.Context) error {
-	if last := s.c.Offsite.RecoveryProgress(); last.GetPhase() == "done" { // the operator has run it, perhaps giving up a holder
-		return s.change(func(p *progress) { p.Recovered = &recovered{Problems: last.GetLost()} })
-	}
-	if m := s.current().Media; m.Used() {
-		return s.recoverFromSet(ctx, m)
-	}
+	secret, errShares := s.c.Recovery.PresentedSecret()
+	begun, last, media := s.c.Recovery.Begun(), s.c.Offsite.RecoveryProgress(), s.current().Media
 
-	secret, err := s.c.Recovery.PresentedSecret()
-	if errors.Is(err, identity.ErrTooFewShares) {
+	switch {
+	case begun && errShares != nil:
+		return s.c.Recovery.Follow(ctx, recovery.Unobserved, s.noteRecovered)
+	case !begun && last.GetPhase() == "done": // the operator has taken the report, perhaps after giving up a holder
+		return s.change(func(p *progress) { p.Recovered = &recovered{Problems: last.GetLost()} })
+	case !begun && media.Used():
+		return s.recoverFromSet(ctx, media)
+	case errors.Is(errShares, identity.ErrTooFewShares):
 		return nil
-	}
-	if err != nil {
-		return err
+	case errShares != nil:
+		return errShares
 	}
 	return s.recoverWith(ctx, &secret)
 }
 
-// recoverWith runs the recovery. secret is nil if the keys are back already.
+// recoverWith begins the recovery and follows it. secret is nil if the keys are back already.
 func (s *Service) recoverWith(ctx context.Context, secret *identity.Secret) error {
 	if err := s.note("RECOVER", s.c.Node.Centre); err != nil {
 		return err
 	}
-	report, err := s.c.Recovery.Recover(ctx, secret, nil, func(string, uint64, uint64) error { return nil })
-	if err != nil {
+	if err := s.c.Recovery.Begin(ctx, secret, nil, recovery.Unobserved); err != nil {
 		return err
 	}
-	s.c.Recovery.ForgetShares()
+	return s.c.Recovery.Follow(ctx, recovery.Unobserved, s.noteRecovered)
+}
+
+func (s *Service) noteRecovered(report *nodepb.RecoveryReport) error {
+	s.c.Recovery.ForgetShares() // any that were presented meanwhile
 	problems := slices.Concat(report.GetLost(), report.GetMismatches())
 	return s.change(func(p *progress) {
 		p.Recovered = &recovered{report.GetRecords(), report.GetFiles(), uint64(len(problems)), problems[:min(len(problems), mostDetails)]}

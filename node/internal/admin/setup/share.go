@@ -39,7 +39,7 @@ func (s *Service) shareState(p *progress, name string) string {
 	case p == nil || p.officer(name) == nil:
 	case p.recovering() && slices.Contains(s.c.Recovery.Presenters(), name):
 		return "presented"
-	case p.recovering() && (s.hasFormShares() || p.Media.KeysBack):
+	case p.recovering() && (s.hasFormShares() || p.Media.KeysBack || s.c.Recovery.Begun()):
 		return "preparing"
 	case p.recovering():
 		return "wanted"

@@ -17,11 +17,11 @@ import (
 	"dengbei/replication/manifest"
 )
 
-// RestoreKeys takes the first step of a recovery. [Service.Recover] needs no secret after it, and so no shares after a restart.
+// RestoreKeys takes the first step of a recovery. [Service.Begin] needs no secret after it, and so no shares after a restart.
 func (s *Service) RestoreKeys(secret identity.Secret) error {
 	s.recoverMu.Lock()
 	defer s.recoverMu.Unlock()
-	return NewSession(s, nil, func(string, uint64, uint64) error { return nil }).Keys(&secret)
+	return NewSession(s, nil, Unobserved).Keys(&secret)
 }
 
 // BringCarrier is [RecoveryServer.Bring] for a carrier on this machine. It passes over files that are damaged there, and over a repository

@@ -20,7 +20,7 @@ const smallPackBytes = 256 << 10
 
 // fetchAll brings repositories back. The indexes of all come first. While the packs follow, the item index reads the item lists from the
 // holders, and so does whoever asks for an item.
-func (r *Session) fetchAll(ctx context.Context, repos []*registrypb.Repository) error {
+func (r *Session) fetchAll(ctx context.Context, repos []*registrypb.Repository) (err error) {
 	s := r.service
 	if err := byUrgency(s.ledger.State(), repos); err != nil {
 		return err
@@ -32,7 +32,7 @@ func (r *Session) fetchAll(ctx context.Context, repos []*registrypb.Repository) 
 		}
 	}
 	s.repos.IndexesBack.Store(true)
-	defer s.repos.IndexesBack.Store(false)
+	defer func() { s.repos.IndexesBack.Store(errors.Is(err, rpc.ErrAway)) }() // items are indexed while the job waits for a holder
 
 	var away []error
 	for _, repo := range repos {

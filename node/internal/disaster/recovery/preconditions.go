@@ -48,7 +48,10 @@ func (s *Service) CheckCASplit(ctx context.Context, req *nodepb.SplitCARequest) 
 }
 
 // CheckRecovery checks a request for [EscrowServer.Recover]. The shares may still be presented after the approval.
-func (s *Service) CheckRecovery(context.Context, *nodepb.RecoverRequest) error {
+func (s *Service) CheckRecovery(_ context.Context, req *nodepb.RecoverRequest) error {
+	if !req.GetWithoutKeys() { // a running job takes further holders to give up
+		return nil
+	}
 	if !s.recoverMu.TryLock() {
 		return fmt.Errorf("a recovery is running: %w", rpc.ErrState)
 	}

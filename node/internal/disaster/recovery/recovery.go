@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -172,7 +173,10 @@ type Session struct {
 	Report  *nodepb.RecoveryReport
 	sources map[string]*nodepb.RecoverySource // by server ID
 	blamed  map[replication.Blame]bool        // what Report.Damaged has
-	tell    func(phase string, done, total uint64) error
+	tell    Progress
+	by      string // who has begun it; empty for the caller
+
+	compared bool // all records were compared with their certificates
 
 	without  []string      // codes of the centres given up if they do not answer
 	Patience time.Duration // with centres that do not answer, in all
@@ -192,53 +196,119 @@ type Session struct {
 	oldestLost int64 // when the first of the lost records was registered, in milliseconds since 1970
 }
 
-// Recover runs a recovery. It may be repeated at any time: what is back is not fetched again. It gives [rpc.ErrAway]
-// if something is missing and a centre that may have it does not answer, except those whose codes are in without; nothing
+// Progress is told how far a recovery is. Its error ends the call that it was given to.
+type Progress func(phase string, done, total uint64) error
+
+// Unobserved is the [Progress] of a caller that shows none.
+func Unobserved(string, uint64, uint64) error { return nil }
+
+// Recover runs a recovery within the call, without the job. It may be repeated at any time: what is back is not fetched again. It gives
+// [rpc.ErrAway] if something is missing and a centre that may have it does not answer, except those whose codes are in without; nothing
 // counts as lost before that. secret is that of any split; nil gives up the repositories whose passwords are not here.
-func (s *Service) Recover(ctx context.Context, secret *identity.Secret, without []string, tell func(phase string, done, total uint64) error) (*nodepb.RecoveryReport, error) {
+func (s *Service) Recover(ctx context.Context, secret *identity.Secret, without []string, tell Progress) (report *nodepb.RecoveryReport, err error) {
 	if !s.recoverMu.TryLock() {
 		return nil, fmt.Errorf("a recovery is running, or carriers are being read: %w", rpc.ErrState)
 	}
 	defer s.recoverMu.Unlock()
+	defer func() { s.noteEnd(report, err) }()
+
+	tell = s.noting(tell)
+	t, err := s.prepare(ctx, secret, without, tell)
+	if err != nil {
+		return nil, err
+	}
+	return s.sessionOf(t, tell).run(ctx)
+}
+
+// noting returns a [Progress] that also informs the pages and the followers.
+func (s *Service) noting(tell Progress) Progress {
 	var telling sync.Mutex // a count of files and a wait for a holder are told from two goroutines
-	report, err := s.bringBack(ctx, secret, without, func(phase string, done, total uint64) error {
+	return func(phase string, done, total uint64) error {
 		telling.Lock()
 		defer telling.Unlock()
 		s.offsite.NoteRecovery(&nodepb.RecoveryProgress{Phase: phase, Done: done, Total: total})
 		return tell(phase, done, total)
-	})
+	}
+}
+
+func (s *Service) noteEnd(report *nodepb.RecoveryReport, err error) {
 	end := &nodepb.RecoveryProgress{Phase: "done", Lost: uint64(len(report.GetLost()) + len(report.GetMismatches()))}
 	if err != nil {
 		end.Phase, end.Failure = "failed", strings.ToValidUTF8(err.Error(), "?")
 	}
 	s.offsite.NoteRecovery(end)
-	return report, err
 }
 
-func (s *Service) bringBack(ctx context.Context, secret *identity.Secret, without []string, tell func(string, uint64, uint64) error) (*nodepb.RecoveryReport, error) {
-	start := time.Now()
-	r := NewSession(s, without, tell)
+// prepare takes the steps that need shares or a second officer's approval.
+func (s *Service) prepare(ctx context.Context, secret *identity.Secret, without []string, tell Progress) (task, error) {
 	if err := tell("state", 0, 0); err != nil {
-		return nil, err
+		return task{}, err
 	}
+	if err := s.giveUpHolders(ctx, without); err != nil {
+		return task{}, err
+	}
+
+	r := NewSession(s, without, tell)
+	if err := r.Keys(secret); err != nil {
+		return task{}, err
+	}
+	s.catalogue.Refill() // it was filled without the old sealing keys
+
+	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
+	return task{By: by, Without: without, NoKey: r.NoKey, Split: r.Report.GetSplit(), Splits: r.Report.GetSplits()}, nil
+}
+
+// giveUpHolders brings the registry up to date, and registers the decision if every member's release can read it.
+func (s *Service) giveUpHolders(ctx context.Context, codes []string) error {
+	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return fmt.Errorf("bring the registry up to date: %w", err)
+	}
+	if err := s.loss.GiveUpHolders(ctx, codes); !errors.Is(err, registry.ErrLevel) {
+		return err
+	}
+	return nil
+}
+
+func (s *Service) sessionOf(t task, tell Progress) *Session {
+	r := NewSession(s, slices.Clone(t.Without), tell)
+	r.by, r.Report.Split, r.Report.Splits = t.By, t.Split, t.Splits
+	maps.Copy(r.NoKey, t.NoKey)
+	return r
+}
+
+// checkPasswords refuses to go on without a password that has vanished since the recovery began: only officers give one up.
+func (r *Session) checkPasswords(repos []*registrypb.Repository) error {
+	for _, repo := range repos {
+		id := repo.GetId()
+		switch _, err := os.Stat(datadir.RepositoryPasswordPath(r.service.cfg, id)); {
+		case err == nil:
+			delete(r.NoKey, id)
+		case !errors.Is(err, fs.ErrNotExist):
+			return fmt.Errorf("password of repository %s: %w", id, err)
+		case r.NoKey[id] == "":
+			return message.New("key.password_missing", "path", datadir.RepositoryPasswordPath(r.service.cfg, id)).Wrap(rpc.ErrInvalid)
+		}
+	}
+	return nil
+}
+
+// run takes the steps that follow [Service.prepare]. It gives up no key and no holder.
+func (r *Session) run(ctx context.Context) (*nodepb.RecoveryReport, error) {
+	s, start := r.service, time.Now()
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, fmt.Errorf("bring the registry up to date: %w", err)
 	}
-	if err := s.loss.GiveUpHolders(ctx, without); err != nil && !errors.Is(err, registry.ErrLevel) {
-		return nil, err
-	}
-	var err error
-	if r.without, err = s.withGivenUp(without); err != nil {
-		return nil, err
-	}
-	if err := r.Keys(secret); err != nil {
-		return nil, err
-	}
-	s.catalogue.Refill() // it was filled without the old sealing keys
 	repos, err := s.ledger.State().Repositories(s.cfg.Centre)
 	if err != nil {
 		return nil, err
 	}
+	if err := r.checkPasswords(repos); err != nil {
+		return nil, err
+	}
+	if r.without, err = s.withGivenUp(r.without); err != nil {
+		return nil, err
+	}
+
 	if err := r.fetchAll(ctx, repos); err != nil {
 		return nil, err
 	}
@@ -249,6 +319,7 @@ func (s *Service) bringBack(ctx context.Context, secret *identity.Secret, withou
 	if err := r.registerLosses(ctx, repos); err != nil {
 		return nil, err
 	}
+
 	ctx, healed := storage.CollectHealed(ctx)
 	if err := r.Verify(ctx); err != nil {
 		return nil, err
@@ -259,6 +330,8 @@ func (s *Service) bringBack(ctx context.Context, secret *identity.Secret, withou
 	for _, h := range healed.All() {
 		r.Report.Damaged = append(r.Report.Damaged, &nodepb.Healed{File: h.File, Source: h.Source})
 	}
+	r.compared = true
+
 	if s.reinstate != nil {
 		if err := s.reinstate(ctx); err != nil {
 			return nil, fmt.Errorf("the records are back, but not the centre's history: run `dengbei recover` again: %w", err)
@@ -270,7 +343,7 @@ func (s *Service) bringBack(ctx context.Context, secret *identity.Secret, withou
 }
 
 // NewSession returns one run of a recovery. tell is told of its progress.
-func NewSession(s *Service, without []string, tell func(phase string, done, total uint64) error) *Session {
+func NewSession(s *Service, without []string, tell Progress) *Session {
 	return &Session{service: s, Report: &nodepb.RecoveryReport{}, sources: map[string]*nodepb.RecoverySource{}, tell: tell,
 		without: without, Patience: recoveryPatience, LostFrom: map[string]uint64{}, NoKey: map[string]string{}, reverted: map[string]bool{},
 		lacksPacks: map[string]bool{}, blamed: map[replication.Blame]bool{}}
@@ -315,6 +388,9 @@ func OpenEscrow(state *registry.State, centre string, secret identity.Secret) (b
 // are neither there nor here are closed.
 func (r *Session) Keys(secret *identity.Secret) error {
 	s := r.service
+	s.storingKeys.Lock()
+	defer s.storingKeys.Unlock()
+
 	var b escrow.Bundle
 	if secret != nil {
 		var err error
@@ -373,7 +449,7 @@ func (r *Session) Keys(secret *identity.Secret) error {
 func (r *Session) Verify(ctx context.Context) error {
 	s := r.service
 	state := s.ledger.State()
-	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
+	by := cmp.Or(r.by, call.AccountOf(rpc.CallerOf(ctx).Subject))
 	whole := map[string]bool{} // by repository: every record is as certified
 	units, err := s.units.Units("")
 	if err != nil {
@@ -510,25 +586,34 @@ func (s *Service) compareBag(ctx context.Context, rec *registrypb.Record, digest
 	return storedbag.BagCheck{Repo: own.Repo, SM3: true}.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), want)
 }
 
-// Recover rebuilds this centre.
+// Recover begins the recovery of this centre, and follows it. One that has begun needs no shares.
 func (s EscrowServer) Recover(req *nodepb.RecoverRequest, stream nodepb.Backups_RecoverServer) error {
-	if err := call.RequireOwnCentre(stream.Context(), s.cfg.Centre); err != nil {
+	ctx := stream.Context()
+	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return err
 	}
-	var secret *identity.Secret
-	if !req.GetWithoutKeys() {
-		given, err := s.presented()
-		if err != nil {
-			return err
-		}
-		secret = &given
-	}
-	report, err := s.Service.Recover(stream.Context(), secret, req.GetWithout(), func(phase string, done, total uint64) error {
+
+	tell := func(phase string, done, total uint64) error {
 		return stream.Send(&nodepb.RecoverReply{Phase: phase, Done: done, Total: total})
-	})
-	if err != nil {
+	}
+	if err := s.beginOrContinue(ctx, req, tell); err != nil {
 		return err
 	}
-	s.ceremony.End()
-	return stream.Send(&nodepb.RecoverReply{Phase: "done", Report: report})
+	return s.Follow(ctx, tell, func(report *nodepb.RecoveryReport) error {
+		return stream.Send(&nodepb.RecoverReply{Phase: "done", Report: report})
+	})
+}
+
+func (s *Service) beginOrContinue(ctx context.Context, req *nodepb.RecoverRequest, tell Progress) error {
+	switch secret, err := s.presented(); {
+	case req.GetWithoutKeys():
+		return s.Begin(ctx, nil, req.GetWithout(), tell)
+	case err == nil: // those of a later split may open more
+		return s.Begin(ctx, &secret, req.GetWithout(), tell)
+	case !s.Begun():
+		return err
+	case len(req.GetWithout()) > 0:
+		return s.continueWithout(ctx, req.GetWithout())
+	}
+	return nil
 }

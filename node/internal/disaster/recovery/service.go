@@ -107,6 +107,9 @@ type Service struct {
 	finishing  sync.RWMutex // held while a repository's recovery ends, and for reading while a carrier's file is committed
 	drilling   sync.Mutex   // held by a drill
 
+	job         jobState
+	storingKeys sync.Mutex // held while keys come back, which may happen beside a running job
+
 	takeoverErr   atomic.Pointer[error] // of the last attempt
 	bundleChanges atomic.Uint64         // wakes the job that looks for copies of the bundles
 }
@@ -118,13 +121,13 @@ func New(c Config) *Service {
 		outbox: c.Outbox, losses: c.Losses, docs: c.Documents, repos: c.Repositories, holdings: c.Holdings, catalogue: c.Catalogue,
 		pipeline: c.Pipeline, cluster: c.Cluster, integrity: c.Integrity, offsite: c.Offsite, units: c.Units, preservation: c.Preservation,
 		reinstate: c.Reinstate, audit: c.Audit, superior: c.Superior, recoverable: c.Recoverable, loss: c.Loss, storage: c.Storage,
-		peers: c.Peers, onSetUntil: c.OnSetUntil,
+		peers: c.Peers, onSetUntil: c.OnSetUntil, job: jobState{wake: make(chan struct{}, 1)},
 	}
 }
 
 // Jobs returns the background jobs of the service.
 func (s *Service) Jobs() []job.Job {
-	return []job.Job{s.drillJob(), s.takeoverJob(), s.sharesJob(), s.BundleCopiesJob(s.positionsOf)}
+	return []job.Job{s.RecoveryJob(), s.drillJob(), s.takeoverJob(), s.sharesJob(), s.BundleCopiesJob(s.positionsOf)}
 }
 
 // EscrowServer answers the calls of the Backups service that split keys and recover with them.
