@@ -87,6 +87,7 @@ type Repository struct {
 
 	tracked   *trackedFiles // below Repo
 	lostIndex bool          // an index file was missing when it was opened
+	gap       bool          // a manifest was missing then, and set is that of the one before it
 
 	mu  sync.Mutex
 	set manifest.Set // registered, or about to be
@@ -310,7 +311,7 @@ func (k *Repositories) openEarly(ctx context.Context, id string) (*Repository, e
 	own := k.early.get(id)
 	k.mu.Unlock()
 	if own != nil {
-		if newest, err := k.isNewest(own); newest || err != nil {
+		if current, err := k.isCurrent(own); current || err != nil {
 			return own, err
 		}
 	}
@@ -333,6 +334,29 @@ func (k *Repositories) openEarly(ctx context.Context, id string) (*Repository, e
 	defer k.mu.Unlock()
 	k.early.put(own)
 	return own, nil
+}
+
+// isCurrent reports whether opening a repository again would follow no further manifest. It asks no holder: the recovery does that.
+func (k *Repositories) isCurrent(own *Repository) (bool, error) {
+	if !own.gap {
+		return k.isNewest(own)
+	}
+	chain, err := k.ledger.State().ManifestChain(own.ID, math.MaxUint64)
+	if err != nil {
+		return false, err
+	}
+
+	tip := string(tipBytes(own.set))
+	next := slices.IndexFunc(chain, func(m *registrypb.Manifest) bool { return string(m.GetParent()) == tip })
+	if next < 0 {
+		return false, nil
+	}
+	d, err := digest.FromBytes(digest.SHA256, chain[next].GetDigest())
+	if err != nil {
+		return false, err
+	}
+	_, missing := k.docs.Get(own.ID, d)
+	return missing != nil, nil
 }
 
 // create makes a repository, or takes up one whose registration a crash prevented, and registers its config and keys,
@@ -435,9 +459,12 @@ func (k *Repositories) openRegistered(ctx context.Context, id, class string, ear
 	if err != nil {
 		return nil, err
 	}
+
+	// The newest backup often burns with its centre. Nothing is written during a recovery, so the earlier ones can be read.
+	readAround := early && set.Len() > 0 && (errors.Is(gap, rpc.ErrRecovering) || errors.Is(gap, rpc.ErrAway))
 	if why, err := k.Closed(id); err != nil {
 		return nil, err
-	} else if gap != nil && why == "" { // what the next manifest adds would be unknown
+	} else if gap != nil && why == "" && !readAround { // what the next manifest adds would be unknown
 		if errors.Is(gap, rpc.ErrLost) { // and stay so: the next repository takes what comes
 			k.log.Error(message.New("logged.manifest_lost").Text, "repository", id, "err", gap)
 			err = k.Close(id, gap.Error())
@@ -467,7 +494,7 @@ func (k *Repositories) openRegistered(ctx context.Context, id, class string, ear
 	if err := repo.TableErr(); err != nil {
 		k.log.Warn("the index of a repository is kept in memory", "repository", id, "err", err)
 	}
-	return &Repository{ID: id, Class: class, Files: files, Repo: repo, tracked: tracked, lostIndex: lost, set: set}, nil
+	return &Repository{ID: id, Class: class, Files: files, Repo: repo, tracked: tracked, lostIndex: lost, gap: gap != nil, set: set}, nil
 }
 
 // refill heals registered files that opening a repository needs and that a listing of the disk does not show to be
