@@ -414,6 +414,40 @@ func TestAnImportOfALostNodeWaitsForItsSource(t *testing.T) {
 	h.want("planned 0/2/0/0")
 }
 
+func TestAFinishedImportStaysFinishedAfterARecovery(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := imported(t, 2, nil)
+	comeBack := func(profile []json.RawMessage, err error) {
+		t.Helper()
+		h.forget("")
+		must(t, err, h.imports.Reinstate(profile))
+		h.planAll()
+		h.want("done 2/0/0/0")
+	}
+	report := func() error { return errorOf(h.imports.Report(h.ctx, &nodepb.ImportRequest{Id: h.id})) }
+
+	must(t, os.Rename(h.folder, h.folder+".away"))
+	comeBack(h.imports.Export())
+	comeBack(h.imports.Export())
+	if err := report(); !errors.Is(err, rpc.ErrState) || !strings.Contains(err.Error(), "need the source") {
+		t.Errorf("Report without the source = %v; want a refusal that asks for it", err)
+	}
+
+	asRelease05, err := h.imports.Export()
+	asRelease05[0] = json.RawMessage(strings.Replace(string(asRelease05[0]), `"final"`, `"unknown"`, 1))
+	comeBack(asRelease05, err)
+
+	must(t, os.Rename(h.folder+".away", h.folder))
+	h.planAll()
+	must(t, report())
+
+	h.add(3, "正文3")
+	comeBack(h.imports.Export())
+	h.plan(h.id)
+	h.want("planned 2/1/0/0")
+}
+
 func TestAnImportMakesLostRecordsWholeAndAsksAfterAPurge(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()

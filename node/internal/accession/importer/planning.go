@@ -36,7 +36,7 @@ func (s *Service) PlanAll(ctx context.Context) error {
 	if !s.c.Restricted() {
 		err = s.excludeAll(ctx)
 	}
-	return errors.Join(err, s.each(ctx, progress.unplanned, s.plan))
+	return errors.Join(err, s.each(ctx, progress.unplanned, s.planDue))
 }
 
 // planDamaged reports and logs that a plan has met damage since it was opened.
@@ -66,6 +66,8 @@ func (s *Service) plan(ctx context.Context, t *task) error {
 	began := time.Now()
 	result, err := s.build(ctx, t)
 	switch {
+	case err == nil && t.current().wouldReopen(result):
+		return t.stayFinished(ctx)
 	case err == nil:
 		defer s.wake()
 		return t.updateFor(ctx, func(st *state) {
@@ -75,6 +77,9 @@ func (s *Service) plan(ctx context.Context, t *task) error {
 			}
 			st.PlannedAt, st.Outcome = began, result
 		})
+	case t.current().Outcome.Final != nil && !ledger.Unavailable(err): // as when only the catalogue is gone
+		s.c.Log.Debug("a finished import stays without a plan", "import", t.id, "err", err)
+		return nil
 	case t.current().unattended(), errors.Is(err, errOutdated):
 		return err
 	case ledger.Unavailable(err): // staff have nothing to correct

@@ -31,9 +31,10 @@ const (
 func (s *Service) Export() (all []json.RawMessage, _ error) {
 	left := maxExportedBytes
 	for _, t := range slices.Backward(s.all()) {
-		st := t.current().state
+		p := t.current()
+		st := p.state
 		st.TakeOver = takeOver{} // a new plan lists what is left of it
-		st.PlannedAt, st.Outcome, st.Answers = time.Time{}, outcome{ending: st.Outcome.ending}, confirmedOnly(st.Answers)
+		st.PlannedAt, st.Outcome, st.Answers = time.Time{}, outcome{ending: st.Outcome.ending, Final: p.finalFigures()}, confirmedOnly(st.Answers)
 		text, err := json.Marshal(st)
 		if err != nil {
 			return nil, err
@@ -58,6 +59,7 @@ func confirmedOnly(answers map[string]answer) map[string]answer {
 }
 
 // Reinstate takes over the imports of a lost node. Their plans are made again, and each that has its approved digest runs on.
+// One that had ended stays so, unless some of its records are lost.
 func (s *Service) Reinstate(exported []json.RawMessage) error {
 	defer s.wake()
 	for _, text := range exported {
@@ -68,6 +70,9 @@ func (s *Service) Reinstate(exported []json.RawMessage) error {
 		}
 
 		st.Outcome.Reinstated, st.Answers = true, confirmedOnly(st.Answers)
+		if st.Outcome.Final == nil && !st.Outcome.EndedAt.IsZero() {
+			st.Outcome.Final = finalOfTotals(st.Outcome.Totals)
+		}
 		if st.Approval.Plan != "" && st.Approval.OCR == nil { // the lost machine may have had it
 			st.Approval.OCR = new(true)
 		}

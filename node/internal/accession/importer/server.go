@@ -61,7 +61,7 @@ func (s *Service) planned(ctx context.Context, id string) (*task, *importplan.Pl
 	if p := t.current(); p.planned() {
 		return t, p.plan, nil
 	}
-	return nil, nil, errNoPlan
+	return nil, nil, t.current().errNoPlan()
 }
 
 // Browse implements [nodepb.ImportsServer].
@@ -157,11 +157,19 @@ func (s Server) Show(ctx context.Context, req *nodepb.ImportRequest) (*nodepb.Im
 
 // Problems implements [nodepb.ImportsServer].
 func (s Server) Problems(ctx context.Context, req *nodepb.ListImportProblemsRequest) (*nodepb.ListImportProblemsReply, error) {
-	t, plan, err := s.planned(ctx, req.GetId())
+	t, err := s.find(ctx, req.GetId())
 	if err != nil {
 		return nil, err
 	}
-	reply, err := plan.Problems(req)
+	p := t.current()
+	if kept := p.Outcome.Final; kept != nil && len(kept.Problems) == 0 {
+		return &nodepb.ListImportProblemsReply{}, nil
+	}
+	if !p.planned() {
+		return nil, p.errNoPlan()
+	}
+
+	reply, err := p.plan.Problems(req)
 	if err != nil {
 		return nil, err
 	}
@@ -291,7 +299,7 @@ func (s Server) Report(ctx context.Context, req *nodepb.ImportRequest) (*nodepb.
 func (s *Service) report(ctx context.Context, t *task) ([]byte, error) {
 	p := t.current()
 	if !p.planned() {
-		return nil, errNoPlan
+		return nil, p.errNoPlan()
 	}
 	if err := s.newRun(t).reconcile(ctx); err != nil {
 		return nil, err

@@ -22,7 +22,10 @@ func (s *Service) status(t *task) *nodepb.ImportStatus {
 		v.SecondsLeft, v.Measured = s.secondsLeft(p, v.GetSums().GetWaiting())
 		v.WorkingBytes = min(v.GetWorkingBytes()*int64(min(v.GetWaitingRecords(), maxInFlight)), max(v.GetWorkingBytes(), maxInFlightBytes))
 	}
-	if p.approved() {
+	if kept := p.Outcome.Final; kept != nil {
+		v.Plan, v.Sums, v.Records, v.Problems = p.Approval.Plan, kept.Sums, kept.Records, kept.Problems
+	}
+	if p.approved() || p.Outcome.Final != nil {
 		v.ApprovedBy, v.StartedAtMillis = p.Approval.Names, call.MillisOf(p.Approval.At)
 	}
 	v.Id, v.Settings, v.Limits, v.FreeBytes = t.id, p.Settings, p.Limits, -1
@@ -48,6 +51,8 @@ func (s *Service) stateOf(t *task, p progress, v *nodepb.ImportStatus) (state st
 	switch running := s.running.Load(); {
 	case p.Outcome.Failure != nil:
 		return "failed", p.Outcome.Failure
+	case p.Outcome.Final != nil:
+		return "done", errEndedEarlier
 	case !p.planned() && why != nil && p.Outcome.Reinstated:
 		return "waiting", message.New("imports.reinstated").Wrap(why)
 	case !p.planned() && why != nil && p.Approval.Plan != "":
@@ -98,7 +103,7 @@ func (s *Service) Due() (items []*nodepb.DueItem) {
 			remind("import", p.PlannedAt, message.New("due.import_old", "text", name))
 		case v.GetState() == "planned" && waiting(v) > 0:
 			remind("import", p.PlannedAt, message.New("due.import_planned", "text", name))
-		case v.GetState() == "done" && aside > 0 && !p.Outcome.Reported:
+		case v.GetState() == "done" && p.planned() && aside > 0 && !p.Outcome.Reported:
 			remind("import", p.Outcome.EndedAt, message.New("due.import_set_aside", "text", name, "n", fmt.Sprint(aside)))
 		}
 		for _, number := range s.toPurge(p) {
@@ -106,7 +111,7 @@ func (s *Service) Due() (items []*nodepb.DueItem) {
 			items = append(items, call.Remind(due, message.New("due.import_classified", "text", name, "record", number)))
 		}
 		for _, c := range v.GetProblems() {
-			if c.GetKind() == importplan.KindQuestion && c.GetCount() > 0 {
+			if c.GetKind() == importplan.KindQuestion && c.GetCount() > 0 && p.planned() {
 				remind("import_question", time.Time{}, message.New("due.import_questions", "text", name, "n", fmt.Sprint(c.GetCount())))
 			}
 		}

@@ -57,6 +57,8 @@ type outcome struct {
 	Classified []string         `json:"classified,omitempty"` // numbers of the records that have an item or a file of a classified row
 
 	Reinstated bool `json:"reinstated,omitempty"` // from a lost node, and not planned here yet
+
+	Final *final `json:"final,omitempty"` // of one that had ended on a lost node, until it has a plan again
 }
 
 // ending is the end of an import's last run.
@@ -274,7 +276,13 @@ func errUnknown(id string) error {
 	return message.New("imports.unknown", "id", fmt.Sprintf("%.40s", id)).Wrap(rpc.ErrNotFound)
 }
 
-var errNoPlan = message.New("imports.no_plan").Wrap(rpc.ErrState)
+// errNoPlan is the refusal of what needs a plan.
+func (p progress) errNoPlan() error {
+	if p.Outcome.Final != nil {
+		return errEndedEarlier.Wrap(rpc.ErrState)
+	}
+	return message.New("imports.no_plan").Wrap(rpc.ErrState)
+}
 
 // each has work done for the imports, the oldest first. One that fails holds up no other.
 func (s *Service) each(ctx context.Context, due func(progress) bool, work func(context.Context, *task) error) (failed error) {
