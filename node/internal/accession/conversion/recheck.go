@@ -154,7 +154,9 @@ func (s *Service) recheckRecord(ctx context.Context, r *recheck, seq uint64) err
 	case ctx.Err() != nil:
 		return ctx.Err()
 	case err != nil:
-		s.c.Log.Warn("a conversion is not compared with its original yet", "record", rec.GetNumber(), "err", blame(err))
+		if source, _ := s.c.Ledger.State().RecordByNumber(original.Record); !registry.Lost(rec) && !registry.Lost(source) {
+			s.c.Log.Warn("a conversion is not compared with its original yet", "record", rec.GetNumber(), "err", blame(err))
+		}
 		r.Uncompared = append(r.Uncompared, seq)
 	case found == exempt:
 		return nil

@@ -149,7 +149,9 @@ func (s *Service) dueRecord(ctx context.Context, seq uint64, horizon time.Time, 
 		return nil, ctx.Err()
 	}
 	if err != nil {
-		s.log.Warn("nobody knows here when the retention term of a record ends", "number", rec.GetNumber(), "err", err)
+		if !storage.KnownAbsent(rec, err) {
+			s.log.Warn("nobody knows here when the retention term of a record ends", "number", rec.GetNumber(), "err", err)
+		}
 		return nil, nil
 	}
 	if known == withoutTerm || known && (until.IsZero() || !until.Before(horizon)) {

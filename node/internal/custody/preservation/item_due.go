@@ -112,7 +112,7 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 		return false, err
 	}
 	items, err := s.itemsIfDue(ctx, rec, p.horizon)
-	if err != nil && ctx.Err() == nil {
+	if err != nil && ctx.Err() == nil && !registry.Lost(rec) {
 		s.log.Warn("nobody knows here when the retention terms of a record's items end", "number", rec.GetNumber(), "err", err)
 	}
 	if len(items) == 0 {

@@ -63,7 +63,7 @@ func (s *Service) ReadTerms(ctx context.Context, now time.Time) (int, error) {
 		}
 		if unread := s.noteAllTerms(ctx, rec); unread == nil {
 			err = s.catalogue.TermsWereRead(ctx, seq, now)
-		} else if err = s.catalogue.ScheduleTerms(ctx, now.Add(termsRetry), seq); err == nil && !expected(unread) {
+		} else if err = s.catalogue.ScheduleTerms(ctx, now.Add(termsRetry), seq); err == nil && !expected(unread) && !storage.KnownAbsent(rec, unread) {
 			s.log.Warn("the retention terms of a record are read later", "number", rec.GetNumber(), "err", unread)
 		}
 		if err != nil {

@@ -85,7 +85,7 @@ func (f *Lists) Some(ctx context.Context, now time.Time) (int, error) {
 		formats, unknown := reports.formats(ctx, rec)
 		if unknown != nil && !errors.Is(filestore.Unreadable(unknown), rpc.ErrLost) { // it may come back
 			err = cmp.Or(err, unknown)
-		} else if unknown != nil && ctx.Err() == nil {
+		} else if unknown != nil && ctx.Err() == nil && !storage.KnownAbsent(rec, unknown) {
 			f.log.Warn("nobody knows the formats of a record's files", "number", rec.GetNumber(), "err", unknown)
 		}
 		if ctx.Err() != nil {
@@ -95,7 +95,10 @@ func (f *Lists) Some(ctx context.Context, now time.Time) (int, error) {
 			never = append(never, seq)
 		}
 		if err != nil {
-			unread, first = append(unread, seq), cmp.Or(first, err)
+			unread = append(unread, seq)
+			if !storage.KnownAbsent(rec, err) {
+				first = cmp.Or(first, err)
+			}
 			continue
 		}
 		lists = append(lists, catalogue.FileList{Seq: seq, Digests: list, Formats: formats})
@@ -106,8 +109,10 @@ func (f *Lists) Some(ctx context.Context, now time.Time) (int, error) {
 			return 0, err
 		}
 	}
-	if len(unread) > 0 {
+	if first != nil {
 		f.log.Warn("files of registered records cannot be read", "records", len(unread), "err", first)
+	}
+	if len(unread) > 0 {
 		if err := f.catalogue.Postpone(ctx, now.Add(ListPause), unread...); err != nil {
 			return 0, err
 		}

@@ -51,7 +51,9 @@ func (l *Lister) MakeSome(ctx context.Context) (int, error) {
 		case ctx.Err() != nil:
 			return 0, ctx.Err()
 		case err != nil:
-			l.log.Warn("the items of a record are listed later", "seq", seq, "err", err)
+			if rec, _ := l.ledger.State().RecordBySeq(seq); !storage.KnownAbsent(rec, err) {
+				l.log.Warn("the items of a record are listed later", "seq", seq, "err", err)
+			}
 			l.queue.postpone(seq, time.Now().Add(unreadPause))
 		case m == nil:
 			l.queue.made(seq)

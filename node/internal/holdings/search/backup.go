@@ -95,6 +95,10 @@ func (s *Service) BackUpScans(ctx context.Context) (more bool, _ error) {
 			break
 		}
 		x, err := s.unsavedOf(ctx, &items[i], eligible)
+		if err != nil && s.knownAbsent(items[i].Record, err) {
+			items[i].RetryAt = time.Now().Add(backupLatest)
+			continue
+		}
 		if err != nil {
 			items[i].RetryAt, failed = time.Now(), err // behind the others
 			continue

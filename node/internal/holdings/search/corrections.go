@@ -31,7 +31,9 @@ func (s *Service) indexCorrections(ctx context.Context) (bool, error) {
 	}
 	if err != nil {
 		s.listFailures[list.Record]++
-		s.cfg.Log.Warn("the corrections of a record are indexed later", "seq", list.Record, "err", err)
+		if !s.knownAbsent(list.Record, err) {
+			s.cfg.Log.Warn("the corrections of a record are indexed later", "seq", list.Record, "err", err)
+		}
 		return true, s.cfg.Index.Postpone(ctx, list.Record, retryAt(s.listFailures[list.Record]))
 	}
 	return true, s.cfg.Index.Correct(ctx, list, items)

@@ -88,7 +88,9 @@ func (s *Service) addLists(ctx context.Context) (done int, err error) {
 			return done, ctx.Err()
 		}
 		s.listFailures[seq]++
-		s.cfg.Log.Warn("the items of a record are indexed later", "seq", seq, "err", err)
+		if !s.knownAbsent(seq, err) {
+			s.cfg.Log.Warn("the items of a record are indexed later", "seq", seq, "err", err)
+		}
 		if err := s.cfg.Index.Postpone(ctx, seq, retryAt(s.listFailures[seq])); err != nil {
 			return done, err
 		}

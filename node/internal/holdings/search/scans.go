@@ -56,6 +56,9 @@ func (s *Service) ReadScans(ctx context.Context) (int, error) {
 	if e.Waiting == 0 {
 		e.RetryAt = time.Time{}
 	}
+	if s.knownAbsent(e.Record, err) {
+		err = nil
+	}
 	return 1, errors.Join(err, files.putText(ctx, next))
 }
 

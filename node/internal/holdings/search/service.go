@@ -127,6 +127,12 @@ func retryAt(failures int) time.Time {
 	return time.Now().Add(min(time.Second<<min(failures, 10), 10*time.Minute))
 }
 
+// knownAbsent is [storage.KnownAbsent] for the record at a position.
+func (s *Service) knownAbsent(seq uint64, err error) bool {
+	rec, _ := s.cfg.Ledger.State().RecordBySeq(seq) // then err is reported
+	return storage.KnownAbsent(rec, err)
+}
+
 // Server answers the calls of the ItemSearch service.
 type Server struct {
 	*Service

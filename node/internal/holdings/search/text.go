@@ -123,6 +123,9 @@ func (r *recordFiles) open(ctx context.Context, seq uint64) error {
 
 // warn logs the first failure of a batch.
 func (r *recordFiles) warn(e *itemindex.Extraction, err error) {
+	if r.knownAbsent(e.Record, err) {
+		return
+	}
 	if !r.warned {
 		r.cfg.Log.Warn("the text of an item is indexed later", "seq", e.Record, "item", e.Ordinal, "err", err)
 	}
