@@ -71,7 +71,9 @@ func (s *Service) Jobs() []job.Job {
 		Version: func() uint64 { return s.c.Repositories.DamageVersion() + s.c.Losses.Version() },
 		Failure: job.Warn("a loss is not registered yet"),
 		Run: func(ctx context.Context) (time.Duration, error) {
-			if err := s.RegisterAll(ctx); err != nil {
+			if err := s.RegisterAll(ctx); ledger.Unavailable(err) { // as after a crash: it does not say that anything is lost
+				return 0, job.Handled(err)
+			} else if err != nil {
 				return 0, err
 			}
 
