@@ -333,7 +333,7 @@ func (r *Session) ask(ctx context.Context, repo *registrypb.Repository, try func
 		who := strings.Join(silent, ", ")
 		if time.Now().Add(pause).After(r.until) {
 			return fmt.Errorf("%s may have what is missing of repository %s and did not answer: see that it runs and can be reached, and "+
-				"run `dengbei recover` again, which goes on where it stopped; or give up its copies with --without and its code: %w: %v",
+				"the recovery goes on by itself: run `dengbei recover` again to follow it, or give up its copies with --without and its code: %w: %v",
 				who, repo.GetId(), rpc.ErrAway, result.Cause) // what the other centre's error is to its caller is nothing to ours
 		}
 		if err := r.tell("files, waiting for "+who, 0, 0); err != nil {
