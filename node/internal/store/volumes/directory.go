@@ -104,6 +104,13 @@ func (d directory) Open(_ context.Context, o chunkstore.Owner, create bool) (Fil
 	}
 	if !create || errors.Is(err, chunkstore.ErrExists) {
 		files, err = chunkstore.OpenOn(d.disk, dir)
+
+		// Its config is left, and the folder of its packs is gone.
+		if create && errors.Is(err, chunkstore.ErrNotRepository) && d.disk.Mkdir(filepath.Join(dir, "data"), 0o700) == nil {
+			if err = d.disk.SyncDir(dir); err == nil {
+				files, err = chunkstore.OpenOn(d.disk, dir)
+			}
+		}
 	}
 	if err != nil {
 		return nil, err
