@@ -208,10 +208,16 @@ func TestVolumeIsNotGivenUpForACopyThatIsNotProven(t *testing.T) {
 	w := newPair(t)
 	fixture.Must(t, w.holder.base.Storage.Replaceable(t.Context(), fixture.Owned))
 
-	w.silence(w.holder)
-	wantRefusal(t, "the owner's volume", w.base.Storage.Replaceable(t.Context(), fixture.Owned), "copy.unanswered")
+	answer := w.silence(w.holder)
+	wantRefusal(t, "the owner's volume", w.base.Storage.Replaceable(t.Context(), fixture.Owned), "copy.not_shown")
 	w.cutOff(w.holder)
-	wantRefusal(t, "the holder's volume", w.holder.base.Storage.Replaceable(t.Context(), fixture.Owned), "copy.unanswered")
+	wantRefusal(t, "the holder's volume", w.holder.base.Storage.Replaceable(t.Context(), fixture.Owned), "copy.not_shown")
+
+	answer()
+	fixture.Must(t, os.Remove(w.holder.pathOf(t, fixture.Owned, "config")))
+	for range 5 { // an audit would miss it
+		wantRefusal(t, "beside an unnoticed loss", w.base.Storage.Replaceable(t.Context(), fixture.Owned), "copy.not_shown")
+	}
 }
 
 func TestFormerHolderObeys(t *testing.T) {

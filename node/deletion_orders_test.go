@@ -30,6 +30,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/loss"
 	"dengbei/node/internal/store/orderhandoff"
@@ -100,6 +101,7 @@ func linkTo(t *testing.T, n *Node, from string) *grpc.ClientConn {
 	replicationpb.RegisterTransferServer(server, transfer)
 	nodepb.RegisterOrdersServer(server, storage.OrdersServer{Service: n.base.Storage})
 	nodepb.RegisterOrderDocumentsServer(server, orderhandoff.Server{Service: n.base.Holdings.Handoff})
+	nodepb.RegisterTransportServer(server, offsite.TransportServer{Service: n.services.Offsite})
 	nodepb.RegisterLossesServer(server, loss.Server{Service: n.services.Loss})
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {

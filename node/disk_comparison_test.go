@@ -204,3 +204,37 @@ func TestCheckPassesAfterAPackAndItsIndexAreLost(t *testing.T) {
 	w.wantCopies(t, rec, -1)
 	w.wantCleanCheck(t)
 }
+
+func TestCopyWithoutItsFoldersIsRefilled(t *testing.T) {
+	t.Parallel()
+	w := newPair(t)
+	want, _ := w.onDisk(t, fixture.Owned)
+
+	for _, folder := range []string{"data", "index", "."} {
+		for _, n := range []*Node{w.holder, w.Node} {
+			fixture.Must(t, os.RemoveAll(filepath.Join(n.repositoryDir(), folder)))
+			w.repair(t, n)
+			if got, _ := n.onDisk(t, fixture.Owned); !slices.Equal(got, want) {
+				t.Errorf("without %q, %s gets %q; want %q", folder, n.serverID, got, want)
+			}
+		}
+	}
+}
+
+// Every disk is from before the order, as when the owner is recovered from a holder that was put back.
+func TestPaperOpensAgainWhenItsOrderIsLost(t *testing.T) {
+	forEachDeletion(t, func(t *testing.T, destroy deletionKind) {
+		w := newPair(t)
+		disks := []func(){w.saveDisk(t), w.holder.saveDisk(t)}
+		paper := destroy(t, w.orderNetwork, w.another)
+		for _, putBack := range disks {
+			putBack()
+		}
+		w.compare(t)
+		fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
+
+		w.wantAt(t, paper(), w.Node, true)
+		w.wantAt(t, paper(), w.holder, true)
+		paper().names(t, "untraced "+fixture.Owned)
+	})
+}

@@ -516,6 +516,7 @@ func (x *CopyProgress) GetMeasuredSeconds() uint32 {
 
 type ProgressRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Compare       string                 `protobuf:"bytes,1,opt,name=compare,proto3" json:"compare,omitempty"` // a repository of which the caller wants to give its copy up: the reply is only about that
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -550,11 +551,19 @@ func (*ProgressRequest) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_transport_proto_rawDescGZIP(), []int{8}
 }
 
+func (x *ProgressRequest) GetCompare() string {
+	if x != nil {
+		return x.Compare
+	}
+	return ""
+}
+
 type ProgressReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Copies        []*CopyProgress        `protobuf:"bytes,1,rep,name=copies,proto3" json:"copies,omitempty"`
-	Seeding       *Seeding               `protobuf:"bytes,2,opt,name=seeding,proto3" json:"seeding,omitempty"`         // absent unless it waits for the caller's drives
-	Limits        []int64                `protobuf:"zigzag64,3,rep,packed,name=limits,proto3" json:"limits,omitempty"` // its bytes per second from the caller, for each hour of the week from Monday in UTC+8; 0 = closed, -1 = no limit
+	Seeding       *Seeding               `protobuf:"bytes,2,opt,name=seeding,proto3" json:"seeding,omitempty"`          // absent unless it waits for the caller's drives
+	Limits        []int64                `protobuf:"zigzag64,3,rep,packed,name=limits,proto3" json:"limits,omitempty"`  // its bytes per second from the caller, for each hour of the week from Monday in UTC+8; 0 = closed, -1 = no limit
+	Complete      *bool                  `protobuf:"varint,4,opt,name=complete,proto3,oneof" json:"complete,omitempty"` // a listing of that repository has just found every file; absent from releases up to 0.5
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -610,6 +619,13 @@ func (x *ProgressReply) GetLimits() []int64 {
 	return nil
 }
 
+func (x *ProgressReply) GetComplete() bool {
+	if x != nil && x.Complete != nil {
+		return *x.Complete
+	}
+	return false
+}
+
 var File_node_nodepb_transport_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_transport_proto_rawDesc = "" +
@@ -653,12 +669,15 @@ const file_node_nodepb_transport_proto_rawDesc = "" +
 	"left_bytes\x18\x03 \x01(\x04R\tleftBytes\x12(\n" +
 	"\x10bytes_per_second\x18\x04 \x01(\x04R\x0ebytesPerSecond\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12)\n" +
-	"\x10measured_seconds\x18\x06 \x01(\rR\x0fmeasuredSeconds\"\x11\n" +
-	"\x0fProgressRequest\"\x92\x01\n" +
+	"\x10measured_seconds\x18\x06 \x01(\rR\x0fmeasuredSeconds\"+\n" +
+	"\x0fProgressRequest\x12\x18\n" +
+	"\acompare\x18\x01 \x01(\tR\acompare\"\xc0\x01\n" +
 	"\rProgressReply\x125\n" +
 	"\x06copies\x18\x01 \x03(\v2\x1d.dengbei.node.v1.CopyProgressR\x06copies\x122\n" +
 	"\aseeding\x18\x02 \x01(\v2\x18.dengbei.node.v1.SeedingR\aseeding\x12\x16\n" +
-	"\x06limits\x18\x03 \x03(\x12R\x06limits2\xfa\x02\n" +
+	"\x06limits\x18\x03 \x03(\x12R\x06limits\x12\x1f\n" +
+	"\bcomplete\x18\x04 \x01(\bH\x00R\bcomplete\x88\x01\x01B\v\n" +
+	"\t_complete2\xfa\x02\n" +
 	"\tTransport\x12Z\n" +
 	"\x05Pause\x12\x1d.dengbei.node.v1.PauseRequest\x1a\x1c.dengbei.node.v1.PausesReply\"\x14\u0083\x1c\x10\n" +
 	"\x01\x03\x12\x01\x02\x18\x03\"\x06centre\x12\\\n" +
@@ -723,6 +742,7 @@ func file_node_nodepb_transport_proto_init() {
 	}
 	file_node_nodepb_rule_proto_init()
 	file_node_nodepb_seeding_proto_init()
+	file_node_nodepb_transport_proto_msgTypes[9].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

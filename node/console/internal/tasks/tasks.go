@@ -70,7 +70,7 @@ func Kinds() map[string]Kind {
 		"disposal":       {"Disposals/Release", "disposals/show?id={}", "", "", 0},
 		"countersign":    {"Guards/Decide", "copies/guard", "copies/countersign?id={}", "", 0},
 		"guard":          {"Guards/TurnOff", "copies/guard", "", "", 0},
-		"former_copy":    {"Network/PutAgreement", "copies/guard", "", "", Explained | Merged | MereNotice},
+		"former_copy":    {"Network/PutAgreement", "agreements", "", "", Explained | Merged | MereNotice},
 		"offline_copies": {"OfflineSets/Destroy", "media", "", "", Explained | Merged},
 
 		"application":    {"Registrants/Decide", "units/decide?id={}", "", "", 0},

@@ -242,6 +242,9 @@ func (s *Service) checkHeld(ctx context.Context, id string, readData bool, strea
 	found := map[string]bool{}
 	for _, kind := range chunkstore.Kinds() {
 		for e, err := range store.Files.List(ctx, kind) {
+			if errors.Is(err, fs.ErrNotExist) && !chunkstore.Unreached(err) { // the comparison names the files of that folder
+				break
+			}
 			if err != nil {
 				return damaged, fmt.Errorf("check %s: %w", id, err)
 			}

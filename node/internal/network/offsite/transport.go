@@ -124,8 +124,13 @@ func (s *Service) DuePauses(_, _ time.Time) ([]*nodepb.DueItem, error) {
 	return items, nil
 }
 
-// Progress implements the service. A centre learns of its own repositories only.
-func (s TransportServer) Progress(ctx context.Context, _ *nodepb.ProgressRequest) (*nodepb.ProgressReply, error) {
+// Progress implements the service. A centre learns only of repositories that it owns or holds.
+func (s TransportServer) Progress(ctx context.Context, req *nodepb.ProgressRequest) (*nodepb.ProgressReply, error) {
+	if id := req.GetCompare(); id != "" {
+		complete, err := s.storage.CompareForPeer(ctx, id)
+		return &nodepb.ProgressReply{Complete: &complete}, err
+	}
+
 	caller, reply := rpc.CallerOf(ctx).Subject.Code, &nodepb.ProgressReply{}
 	for _, x := range s.replicator.Status() {
 		r, err := s.ledger.State().Repository(x.Repository)

@@ -11,6 +11,8 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
 )
@@ -36,15 +38,34 @@ func (d Difference) incomplete() bool { return len(d.Missing) > 0 || d.Gap != ni
 
 // Compare is the comparison for a check: it also reads the documents, and has damaged ones repaired.
 func (s *Service) Compare(ctx context.Context, id string) (Difference, error) {
-	all, err := s.localCopies()
-	i := slices.IndexFunc(all, func(c localCopy) bool { return c.GetId() == id })
-	if err != nil || i < 0 {
+	return s.compareNow(ctx, id, true)
+}
+
+// CompareForPeer reports whether a copy is complete, to a centre that wants to give up its own.
+func (s *Service) CompareForPeer(ctx context.Context, id string) (complete bool, _ error) {
+	if err := s.holdings.allowContent(ctx, id); err != nil {
+		return false, fmt.Errorf("%w: %w", err, rpc.ErrDenied)
+	}
+	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return false, err
+	}
+
+	d, err := s.compareNow(ctx, id, false)
+	if complete = err == nil && !d.incomplete(); !complete {
+		s.disks.request(id)
+	}
+	return complete, err
+}
+
+func (s *Service) compareNow(ctx context.Context, id string, readDocuments bool) (Difference, error) {
+	c, err := s.localCopy(id)
+	if err != nil {
 		return Difference{}, err
 	}
 
-	d, err := s.compare(ctx, all[i], true)
+	d, err := s.compare(ctx, c, readDocuments)
 	if errors.Is(err, errOutdated) {
-		d, err = s.compare(ctx, all[i], true)
+		d, err = s.compare(ctx, c, readDocuments)
 	}
 	return d, err
 }
@@ -87,7 +108,7 @@ func (s *Service) openForComparison(c localCopy, sequence uint64) (*filestore.St
 	if errors.Is(err, chunkstore.ErrNotRepository) {
 		// The data directory has no mark that tells an unmounted folder from an empty one, so the only copy is left for people to find.
 		others, unknown := s.replacements(id, sequence)
-		if unknown != nil || len(others) == 0 && s.holdings.Volumes.VolumeOf(id) == config.DataVolume {
+		if unknown != nil || c.role == copyOwn && len(others) == 0 && s.holdings.Volumes.VolumeOf(id) == config.DataVolume {
 			return nil, errors.Join(err, unknown)
 		}
 		_, err = s.repos.createFiles(id)

@@ -17,8 +17,7 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// errRepairing keeps the job looking at copies that lack files.
-var errRepairing = errors.New("a copy lacks files")
+var errIncomplete = errors.New("a copy lacks files")
 
 // comparison is the outcome of the last one of a copy. It is kept in memory only, so each start compares every copy.
 type comparison struct {
@@ -34,6 +33,7 @@ type comparisonBasis struct {
 	presence volumes.Presence
 	role     copyRole
 	requests uint64
+	empty    bool // nothing is promised yet
 }
 
 // disks knows which copies have to be compared.
@@ -87,10 +87,8 @@ func (s *Service) Incomplete(id string) bool { return s.disks.get(id).incomplete
 func (s *Service) comparisonJob() job.Job {
 	return job.Job{
 		Name: "compare-disks", Retry: job.Backoff{First: time.Second, Max: 30 * time.Second},
-		Every: 10 * time.Minute, // for changed roles, and reports that have waited for an upgrade; it lists nothing by itself
-		Version: func() uint64 {
-			return s.disks.version.Load() + s.holdings.Volumes.Changes() + s.repos.damage.changes.Load() + s.ledger.State().Revision("")
-		},
+		Every:   10 * time.Minute, // for changed roles, and reports that have waited for an upgrade; it lists nothing by itself
+		Version: s.comparisonVersion,
 		Failure: job.Warn("a disk is not compared with the registry yet"),
 		Run: job.Plain(func(ctx context.Context) error {
 			// A replica that was put back with its disk agrees with it.
@@ -99,11 +97,26 @@ func (s *Service) comparisonJob() job.Job {
 			}
 			waits, err := s.CompareDue(ctx)
 			if waits && err == nil {
-				return job.Handled(errRepairing)
+				return job.Handled(errIncomplete)
 			}
 			return err
 		}),
 	}
+}
+
+// comparisonVersion changes when a copy may need a comparison or a report.
+func (s *Service) comparisonVersion() uint64 {
+	state := s.ledger.State()
+	version := s.disks.version.Load() + s.holdings.Volumes.Changes() + s.repos.damage.changes.Load() + state.Revision("")
+
+	s.disks.mu.Lock()
+	defer s.disks.mu.Unlock()
+	for id, c := range s.disks.last {
+		if c.basis.role == copyOwn && c.basis.empty { // a recovered owner reports it with its first backup
+			version += state.Revision(id)
+		}
+	}
+	return version
 }
 
 // CompareDue compares the copies that may have changed, reports whether they count, and deletes what has come back. waits says that
@@ -132,14 +145,19 @@ func (s *Service) CompareDue(ctx context.Context) (waits bool, failed error) {
 // reconcile brings one copy in line with the registry, as far as that goes without waiting.
 func (s *Service) reconcile(ctx context.Context, c localCopy) (done bool, _ error) {
 	id := c.GetId()
-	basis := comparisonBasis{s.holdings.Volumes.Presence(id), c.role, s.disks.requests(id)}
+	promised, err := s.promised(c)
+	if err != nil {
+		return false, err
+	}
+
+	basis := comparisonBasis{s.holdings.Volumes.Presence(id), c.role, s.disks.requests(id), promised == 0}
 	if c.role == copyOwn && (basis.presence.Refilling || s.repos.awaitsRecovery(id)) {
 		s.disks.set(id, comparison{incomplete: basis.presence.Refilling})
 		keyLost, err := s.repos.KeyLost(id)
 		return keyLost, errors.Join(err, s.report(ctx, c, true))
 	}
 
-	last, err := s.currentComparison(ctx, c, basis)
+	last, err := s.currentComparison(ctx, c, basis, promised)
 	if err != nil {
 		if !errors.Is(err, errOutdated) && !errors.Is(err, registry.ErrClosed) && ctx.Err() == nil {
 			s.disks.set(id, comparison{incomplete: true}) // what cannot be listed cannot be restored either
@@ -163,14 +181,10 @@ func (s *Service) reconcile(ctx context.Context, c localCopy) (done bool, _ erro
 }
 
 // currentComparison returns the last comparison of a copy if that still holds, or else makes one.
-func (s *Service) currentComparison(ctx context.Context, c localCopy, basis comparisonBasis) (comparison, error) {
+func (s *Service) currentComparison(ctx context.Context, c localCopy, basis comparisonBasis, promised uint64) (comparison, error) {
 	last := s.disks.get(c.GetId())
-	if last.basis == basis && !last.incomplete {
+	if last.basis == basis && (!last.incomplete || last.promised == promised && s.stillLacks(ctx, c.GetId(), last.awaited)) {
 		return last, nil
-	}
-	promised, err := s.promised(c)
-	if err != nil || last.basis == basis && last.promised == promised && s.stillLacks(ctx, c.GetId(), last.awaited) {
-		return last, err
 	}
 
 	d, err := s.compare(ctx, c, false)

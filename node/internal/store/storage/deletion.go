@@ -196,7 +196,7 @@ func (k *Repositories) ReleasedNames(ctx context.Context, id string, set manifes
 		return nil, err
 	}
 	out := map[string]bool{}
-	for _, r := range slices.DeleteFunc(releases, k.isOrderLost) {
+	for _, r := range slices.DeleteFunc(releases, k.IsOrderLost) {
 		doc, err := k.Order(ctx, r)
 		if err != nil {
 			return nil, err

@@ -65,6 +65,15 @@ func (s *Service) localCopies() (all []localCopy, _ error) {
 	return all, nil
 }
 
+// localCopy takes a repository that this centre has nothing to do with for an unassigned one.
+func (s *Service) localCopy(id string) (localCopy, error) {
+	all, err := s.localCopies()
+	if i := slices.IndexFunc(all, func(c localCopy) bool { return c.GetId() == id }); i >= 0 {
+		return all[i], nil
+	}
+	return localCopy{&registrypb.Repository{Id: id}, copyUnassigned}, err
+}
+
 // promised returns the backup up to which the registry says that this machine has a repository, 0 for none.
 func (s *Service) promised(c localCopy) (uint64, error) {
 	if c.role == copyOwn {

@@ -51,8 +51,8 @@ func (k *Repositories) lostFiles(id string) map[string]bool {
 	return names
 }
 
-// isOrderLost reports whether no centre has the list of the files that an order has released. Nobody can obey it.
-func (k *Repositories) isOrderLost(x *registrypb.Release) bool {
+// IsOrderLost reports whether no centre has the list of the files that an order has released. Nobody can obey it.
+func (k *Repositories) IsOrderLost(x *registrypb.Release) bool {
 	m, err := k.ledger.State().Manifest(x.GetRepository(), x.GetManifestSequence())
 	return err == nil && k.DeclaredLost(x.GetRepository(), fmt.Sprintf("documents/%x", m.GetDigest()))
 }

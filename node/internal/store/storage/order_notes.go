@@ -106,7 +106,7 @@ func (k *Repositories) openOrders(id string) ([]*registrypb.Release, error) {
 		}
 	}
 	open, err := state.ReleasesAfter(id, note.Settled)
-	return slices.DeleteFunc(open, k.isOrderLost), err
+	return slices.DeleteFunc(open, k.IsOrderLost), err
 }
 
 // isForeign reports whether the owner must not obey an order, but undo it.

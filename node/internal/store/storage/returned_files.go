@@ -22,7 +22,7 @@ func (k *Repositories) confirmedOrders(id string) (confirmed []*registrypb.Relea
 		return nil, err
 	}
 
-	for _, x := range slices.DeleteFunc(all, k.isOrderLost) {
+	for _, x := range slices.DeleteFunc(all, k.IsOrderLost) {
 		done, err := deletedBy(k.ledger.State(), x, k.cfg.Centre)
 		if done && k.owns(id) && len(open) > 0 && x.GetManifestSequence() >= open[0].GetManifestSequence() {
 			var foreign bool // a thief can also sign the confirmation; a settled order was obeyed or undone here
