@@ -100,18 +100,28 @@ func safetyOf(safety *nodepb.SafetyReply, id string) *nodepb.RepositorySafety {
 	return nil
 }
 
-// checkCountedCopies reads each record from the disk of each copy that counts, without that centre's node, which would repair it.
+// checkCountedCopies wants each copy that counts to be sound, and enough copies to count.
 func (w *world) checkCountedCopies() {
 	for _, c := range filter(w.owners(), w.touched.hasLists) {
-		safety, disks := c.safety(), w.newDiskReader()
-		for _, r := range filter(w.recordsOf(c), func(r *record) bool { return w.touched.hasContent(r) && w.stable(r) }) {
-			shown := r.show()
-			disks.expectCopies(r, shown, w.countedAt(shown, safety))
-
-			counted := safetyOf(safety, shown.Repository)
-			expect(int(counted.GetCopies()) >= c.wantedCopies(), "a sound copy counts", "%s: %v", r.number, counted)
+		for _, counted := range w.readCountedCopies(c) {
+			expect(int(counted.GetCopies()) >= c.wantedCopies(), "a sound copy counts", "%v", counted)
 		}
 	}
+}
+
+// readCountedCopies reads a centre's records from the disk of each copy that counts, without that centre's node, which would repair it.
+// It returns what the safety page says of each record's repository.
+func (w *world) readCountedCopies(c *centre) (counted []*nodepb.RepositorySafety) {
+	safety, disks := c.safety(), w.newDiskReader()
+
+	// A deletion repacks the other records of its repository.
+	all := slices.ContainsFunc(w.touched.records, func(r *record) bool { return r.centre == c && (!r.kept() || r.appraised) })
+	for _, r := range filter(w.recordsOf(c), func(r *record) bool { return (all || w.touched.hasContent(r)) && w.stable(r) }) {
+		shown := r.show()
+		disks.expectCopies(r, shown, w.countedAt(shown, safety))
+		counted = append(counted, safetyOf(safety, shown.Repository))
+	}
+	return counted
 }
 
 // diskReader reads records from repositories as they were when it first opened each.
@@ -123,9 +133,19 @@ type diskReader struct {
 func (w *world) newDiskReader() diskReader { return diskReader{w, map[string]*repository.Repository{}} }
 
 func (d diskReader) expectCopies(r *record, shown shownRecord, at []*centre) {
-	for _, c := range filter(at, (*centre).up) {
+	const rule = "a copy that counts can restore its records"
+	for _, c := range at {
+		expect(!c.closed, rule, "%s at %s, which has closed", r.number, c.Code)
+
+		if c.silent { // it may have the record under a snapshot that an order has replaced since
+			for _, f := range r.files {
+				expect(f.destroyed || slices.ContainsFunc(c.remains[f.mark], isPack), rule, "the silent %s lacks %s of %s", c.Code, f.mark, r.number)
+			}
+			continue
+		}
+
 		err := d.read(d.w.repositoryAt(c, shown.Repository), shown)
-		expect(err == nil, "a copy that counts can restore its records", "%s at %s: %v", r.number, c.Code, err)
+		expect(err == nil, rule, "%s at %s: %v", r.number, c.Code, err)
 	}
 }
 

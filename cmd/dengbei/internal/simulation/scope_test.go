@@ -77,13 +77,15 @@ func (w *world) checkTouched() {
 		w.touch(r)
 	}
 
-	for _, check := range []func(){
-		w.checkLost, w.checkCopies, w.checkConfirmed, w.checkDeleted, w.checkRemains, w.checkRestores,
-		w.checkHoldings, w.checkRights, w.checkPapers, w.checkCatalogues,
-	} {
+	for _, check := range []func(){w.checkLost, w.checkCopies, w.checkConfirmed, w.checkDeleted, w.checkRemains} {
 		w.eventually(check)
 	}
-	w.hourly(w.checkCountedCopies)        // a recovered centre counts a copy after its first audit
+	w.hourly(w.checkCountedCopies) // a recovered centre counts a copy after its first audit
+
+	// These read through the nodes, which repair what they miss, so they come after the disks.
+	for _, check := range []func(){w.checkRestores, w.checkHoldings, w.checkRights, w.checkPapers, w.checkCatalogues} {
+		w.eventually(check)
+	}
 	w.inTime(time.Minute, w.checkAnswers) // for the rate limit
 	w.inTime(lagPeriod, w.checkAlarms)
 
