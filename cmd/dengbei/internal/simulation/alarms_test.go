@@ -81,7 +81,7 @@ func (w *world) checkAlarms() {
 			// A move of the clock skips the daily audits, so one broken connection looks like months without proof. See checkAudits.
 			skipped := a.Kind == alarm.Holder && strings.Contains(a.Text, "has not proved for a long time")
 			// Under the guard, a holder is told of orders that wait, which the owner's jobs give by themselves.
-			guarded := a.Kind == alarm.Deletion && w.layout.guard && len(w.ownersAt(c)) > 0 && strings.Contains(a.Text, "unusual amount")
+			guarded := a.Kind == alarm.Deletion && w.layout.guard && len(w.ownersEverAt(c)) > 0 && strings.Contains(a.Text, "unusual amount")
 			caused := c.cause != "" && a.Times > 0 && strings.Contains(a.Text, c.cause)
 			// A new key of the log, as after a retirement, waits for every voter.
 			awaited := a.Kind == alarm.Keys && slices.ContainsFunc(w.voters(), func(v *centre) bool { return v.silent && strings.Contains(a.Text, "until "+v.lastID) })

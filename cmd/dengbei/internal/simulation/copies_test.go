@@ -45,7 +45,7 @@ func (w *world) checkCopies() {
 
 	for _, c := range w.owners() {
 		for _, x := range c.copies() {
-			expect(x.Sequence == x.Newest, "holders catch up", "%+v", x)
+			expect(x.Sequence == x.Newest || slices.Contains(c.formerPartners, w.centre(x.Centre)), "holders catch up", "%+v", x)
 		}
 	}
 }

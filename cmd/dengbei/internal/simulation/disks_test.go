@@ -3,7 +3,6 @@
 package simulation
 
 import (
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -74,10 +73,7 @@ func (w *world) failVolume(fault diskFault) {
 	need(w.whole())
 	c := pick(w, w.centres, w.stores)
 	w.needFUSE()
-	if len(c.volumes) == 0 || c.usesBucket() {
-		w.addDisk(c)
-	}
-	w.onFaultyDisk(c, filepath.Join(w.volumesOf(c), c.volumes[len(c.volumes)-1]), func(d *faultyDisk) {
+	w.onFaultyDisk(c, w.diskInUse(c), func(d *faultyDisk) {
 		d.set(fault)
 		await := func() {}
 		if own := filter(w.units, func(u *unit) bool { return u.active() && u.centre == c }); len(own) > 0 {

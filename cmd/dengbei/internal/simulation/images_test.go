@@ -31,12 +31,18 @@ func (w *world) takeImage(c *centre) image {
 	}
 	must(os.MkdirAll(w.volumesOf(c), 0o700))
 
+	c.whileFrozen(func() {
+		w.copyDir(c.Config.DataDir, m.data)
+		w.copyDir(w.volumesOf(c), m.volumes)
+	})
+	return m
+}
+
+func (c *centre) whileFrozen(f func()) {
 	must(unix.Kill(c.PID(), unix.SIGSTOP))
 	must(unix.Waitid(unix.P_PID, c.PID(), &unix.Siginfo{}, unix.WSTOPPED, nil))
-	w.copyDir(c.Config.DataDir, m.data)
-	w.copyDir(w.volumesOf(c), m.volumes)
+	f()
 	must(unix.Kill(c.PID(), unix.SIGCONT))
-	return m
 }
 
 // putBack starts a machine from its image, which is used up.

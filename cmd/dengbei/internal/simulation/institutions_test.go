@@ -31,7 +31,7 @@ func withCA(run func(*world)) func(*world) {
 }
 
 func (w *world) addCentre(node *network.Centre) *centre {
-	c := &centre{Centre: node}
+	c := &centre{Centre: node, agreements: map[*centre]string{}}
 	w.centres = append(w.centres, c)
 	w.firstOfficers(c)
 	w.split(c)

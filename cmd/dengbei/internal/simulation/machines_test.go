@@ -63,14 +63,6 @@ func (w *world) addHolder() {
 	}
 }
 
-// agree lets a centre hold copies for another.
-func (w *world) agree(owner, holder *centre) {
-	id := w.name("copies-")
-	w.eventually(func() { owner.operator.do("agreement propose", id, "--owner", owner.Code, "--holder", holder.Code) })
-	w.eventually(func() { holder.operator.do("agreement approve", id) })
-	owner.partners = append(owner.partners, holder)
-}
-
 func (w *world) drainHolder() {
 	need(w.whole())
 	c := pick(w, w.centres, func(c *centre) bool { return w.stores(c) && !c.hasUnits() && w.canSpare(c) })
@@ -88,6 +80,14 @@ func (w *world) addDisk(c *centre) {
 	path := filepath.Join(w.volumesOf(c), name)
 	must(os.MkdirAll(path, 0o700))
 	w.moveTo(c, name, fmt.Sprintf("path: %q", path))
+}
+
+// diskInUse returns the mount point of the disk with a centre's repositories. If they are elsewhere, it moves them to a new one.
+func (w *world) diskInUse(c *centre) string {
+	if len(c.volumes) == 0 || c.usesBucket() {
+		w.addDisk(c)
+	}
+	return filepath.Join(w.volumesOf(c), c.volumes[len(c.volumes)-1])
 }
 
 func (w *world) addBucket() {

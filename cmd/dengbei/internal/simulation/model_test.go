@@ -43,13 +43,16 @@ type centre struct {
 
 	deputy        *person // a second registrar, where there are units
 	deputyAccount string
-	enrolled      int       // orders the machines by age
-	small         bool      // operator and registrar are its whole staff
-	partners      []*centre // that have agreed to hold its copies
+	enrolled      int  // orders the machines by age
+	small         bool // operator and registrar are its whole staff
 	shares        []share
 	volumes       []string
 	carriers      []*carrier
 	numbered      []string // the numbers of all carriers that it has written
+
+	partners       []*centre          // that have agreed to hold its copies
+	formerPartners []*centre          // whose agreements have ended; they may still have a copy
+	agreements     map[*centre]string // the ID of the newest one with each of them
 
 	silent     bool
 	silentAt   time.Duration // world.passed
@@ -101,6 +104,11 @@ func (m *model) voters() []*centre  { return filter(m.centres, (*centre).votes) 
 // ownersAt returns the running centres for which one has agreed to hold copies.
 func (m *model) ownersAt(holder *centre) []*centre {
 	return filter(m.owners(), func(o *centre) bool { return slices.Contains(o.partners, holder) })
+}
+
+// ownersEverAt also returns those whose agreement with the holder has ended.
+func (m *model) ownersEverAt(holder *centre) []*centre {
+	return filter(m.owners(), func(o *centre) bool { return o.agreements[holder] != "" })
 }
 
 // stores reports whether a centre has repositories, its own or held ones.

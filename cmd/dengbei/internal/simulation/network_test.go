@@ -148,7 +148,7 @@ func (w *world) resume(c *centre) {
 	if c.silent {
 		w.restart(c)
 		c.silent, c.remains = false, nil
-		for _, owner := range w.ownersAt(c) {
+		for _, owner := range w.ownersEverAt(c) {
 			owner.tolerated = append(owner.tolerated, alarm.Holder)
 		}
 	}

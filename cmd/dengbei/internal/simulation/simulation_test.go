@@ -38,10 +38,11 @@ type event struct {
 	run    func(*world)
 }
 
+// events returns all kinds. New ones go last, so that a seed draws its old history when -without names them.
 func events() []event {
 	return slices.Concat(recordEvents(), deletionEvents(), institutionEvents(), machineEvents(), timeEvents(),
 		carrierEvents(), publicEvents(), networkEvents(), lossEvents(), diskEvents(), fileEvents(), importEvents(), itemEvents(), guardEvents(),
-		witnessEvents())
+		witnessEvents(), agreementEvents(), volumeEvents())
 }
 
 func eventNamed(name string) (event, bool) {

@@ -95,6 +95,10 @@ func filter[T any](all []T, fits func(T) bool) []T {
 	return slices.DeleteFunc(slices.Clone(all), func(x T) bool { return !fits(x) })
 }
 
+func except[T comparable](all []T, unwanted ...T) []T {
+	return filter(all, func(x T) bool { return !slices.Contains(unwanted, x) })
+}
+
 // pick chooses one of those that fit, at a running centre, and has it checked afterwards. Without one the event is impossible.
 func pick[T located](w *world, all []T, fits func(T) bool) T {
 	chosen := oneOf(w, filter(all, func(x T) bool { return x.place().up() && fits(x) })...)
