@@ -219,12 +219,6 @@ func (w *world) closeCounty() {
 	need(c.merged && !c.closed && w.whole() && c != w.ca && w.canSpare(c))
 	w.endTransfers(func(t *transfer) bool { return t.unit.centre == c })
 
-	// The registry does not count a recovered owner's own copy, so its only holder may leave only once there is another.
-	recovered := slices.ContainsFunc(w.retired, func(id string) bool { return strings.HasPrefix(id, successor.Code) })
-	if recovered && slices.Equal(successor.partners, []*centre{c}) {
-		w.addHolder()
-	}
-
 	w.check()
 	if c.Voter {
 		w.eventually(func() { w.ca.operator.do("network demote", c.Code) })

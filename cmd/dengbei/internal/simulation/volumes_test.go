@@ -119,7 +119,7 @@ func (w *world) awaitRepair(v olderVolume) {
 	}
 }
 
-// awaitDisks returns when missing files are back and purged ones are gone. It skips too little time for a scrub to come due.
+// awaitDisks returns when missing files are back and purged ones are gone. It skips hours at most, so it does not wait for a scrub.
 func (w *world) awaitDisks() {
 	w.touched.all = true
 	w.eventually(w.checkCopies)

@@ -178,19 +178,14 @@ func (w *world) putBackMember(c *centre) {
 	w.awaitAlarm(c, alarm.Rollback)
 	w.expectOthersWork(c)
 
-	if lost.blocked.purged { // the content is on its disk again, so the manual asks for a clean one
-		w.loseNow(recoveryPlan{}, c)
-	} else {
-		w.releaseNode(c)
-	}
+	w.releaseNode(c)
 	w.expectWithheld(lost.blocked, c)
-	w.goOn(lost) // a holder fetches what it has lost with the owner's next backup
-
-	if len(w.ownersAt(c)) > 0 {
-		for _, other := range w.running() {
-			other.cause = "requests files that it confirmed it has: " + c.Code
-		}
+	if lost.blocked.purged {
+		w.awaitEarlierOrders()
 	}
+
+	w.awaitDisks() // before the next backups, with which a holder would fetch anyway
+	w.registerEverywhere()
 }
 
 // awaitAuditHead returns when the registry and the holders know a centre's audit log up to now. Only that shows a member its rollback.
@@ -231,8 +226,6 @@ func (w *world) releaseNode(c *centre) {
 	w.eventually(func() { expect(c.rollback().Complete, "a member finds out what a rollback has lost", "%s", c.Code) })
 	c.operator.do("node release", c.rollback().ID)
 	w.released = append(w.released, c.status().GetServerId())
-
-	w.eventually(func() { c.operator.do("backup check") })
 	c.tolerated = append(c.tolerated, alarm.Healed) // for the files that come back after the release
 }
 
