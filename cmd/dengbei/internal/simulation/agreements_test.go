@@ -13,10 +13,26 @@ func (w *world) agree(owner, holder *centre) {
 	id := w.name("copies-")
 	w.eventually(func() { owner.operator.do("agreement propose", id, "--owner", owner.Code, "--holder", holder.Code) })
 	w.eventually(func() { holder.operator.do("agreement approve", id) })
+	owner.addPartner(holder, id)
+}
 
-	owner.agreements[holder] = id
-	owner.partners = append(owner.partners, holder)
-	owner.formerPartners = except(owner.formerPartners, holder)
+func (c *centre) addPartner(holder *centre, agreements ...string) {
+	if !slices.Contains(c.partners, holder) {
+		c.partners = append(c.partners, holder)
+	}
+	c.formerPartners = except(c.formerPartners, holder)
+	c.agreements[holder] = append(c.agreements[holder], agreements...)
+}
+
+// inheritPartners makes a successor the owner in a closed centre's agreements. Those between the two end.
+func (c *centre) inheritPartners(closed *centre) {
+	c.partners = except(c.partners, closed)
+	for _, holder := range except(closed.partners, c) {
+		c.addPartner(holder, closed.agreements[holder]...)
+	}
+
+	former := except(slices.Concat(c.formerPartners, closed.formerPartners), c, closed)
+	c.formerPartners = except(former, c.partners...)
 }
 
 // endAgreement leaves a centre with one partner less.
@@ -47,7 +63,10 @@ func (w *world) leavePartner(u *unit, replace func()) {
 	w.settle()
 	held := w.hasPackOf(former, earlier) // a spare partner has nothing
 
-	oneOf(w, owner, former).operator.do("agreement end", owner.agreements[former])
+	for _, id := range owner.agreements[former] {
+		oneOf(w, owner, former).operator.do("agreement end", id)
+	}
+	delete(owner.agreements, former)
 	owner.partners, owner.formerPartners = except(owner.partners, former), append(owner.formerPartners, former)
 	w.awaitReplica(owner)
 	w.awaitReplica(former)

@@ -31,7 +31,7 @@ func withCA(run func(*world)) func(*world) {
 }
 
 func (w *world) addCentre(node *network.Centre) *centre {
-	c := &centre{Centre: node, agreements: map[*centre]string{}}
+	c := &centre{Centre: node, agreements: map[*centre][]string{}}
 	w.centres = append(w.centres, c)
 	w.firstOfficers(c)
 	w.split(c)
@@ -235,7 +235,7 @@ func (w *world) closeCounty() {
 	c.closed = true
 	w.inheritCarriers(successor, c)
 	successor.hasLostFiles = successor.hasLostFiles || c.hasLostFiles
-	successor.partners = filter(successor.partners, (*centre).up)
+	successor.inheritPartners(c)
 	for _, s := range filter(w.sources, func(s *importSource) bool { return s.centre == c }) {
 		s.centre, s.id = successor, "" // imports are not taken over
 	}

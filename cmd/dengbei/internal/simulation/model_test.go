@@ -50,9 +50,9 @@ type centre struct {
 	carriers      []*carrier
 	numbered      []string // the numbers of all carriers that it has written
 
-	partners       []*centre          // that have agreed to hold its copies
-	formerPartners []*centre          // whose agreements have ended; they may still have a copy
-	agreements     map[*centre]string // the ID of the newest one with each of them
+	partners       []*centre            // that have agreed to hold its copies
+	formerPartners []*centre            // whose agreements have ended; they may still have a copy
+	agreements     map[*centre][]string // IDs of those in force, by partner; a merger can leave two
 
 	silent     bool
 	silentAt   time.Duration // world.passed
@@ -108,7 +108,7 @@ func (m *model) ownersAt(holder *centre) []*centre {
 
 // ownersEverAt also returns those whose agreement with the holder has ended.
 func (m *model) ownersEverAt(holder *centre) []*centre {
-	return filter(m.owners(), func(o *centre) bool { return o.agreements[holder] != "" })
+	return filter(m.owners(), func(o *centre) bool { return slices.Contains(slices.Concat(o.partners, o.formerPartners), holder) })
 }
 
 // stores reports whether a centre has repositories, its own or held ones.
