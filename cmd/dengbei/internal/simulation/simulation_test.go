@@ -142,6 +142,14 @@ func TestKnownHistories(t *testing.T) {
 		"purged record on a carrier":     "@330282v submit submit:1 carrier lose-file-everywhere:23 submit-again purge:1 lose-centre submit:2 lose-file-everywhere:6",
 
 		"one history of two counties": "@330205v,330282,small crash clone put-back-non-voter put-back-only-voter:1 put-back-cut-off",
+
+		"former holders":          "@330282v,330000,330100 end-agreement:1 change-partner:2",
+		"older volumes":           "@330282v,330000 put-back-volume:1 put-back-volume:12 replug-volume replug-volume:1",
+		"recovered successor":     "@330205v,330282 submit submit:1 lose-ca merge-county close-county",
+		"report of a lost backup": "@330282v,330000 import lose-uncopied:518 correct:84",
+
+		// It takes 16 index files until they are merged.
+		"index of a lost pack": "@330282v " + strings.Repeat("submit ", 16) + "days:434 lose-file-everywhere:216 lose-file-everywhere:720",
 	})
 }
 
