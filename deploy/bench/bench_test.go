@@ -102,6 +102,10 @@ func runs(dengbei string) []run {
 			rows: []string{"offline set, less the registry", "page of offline sets", "whole drill: times as long", "recovery, dengbei recover"},
 		},
 		{
+			name: "start", program: "start", args: []string{"--files", "50", "--rounds", "1", "--seconds", "1", "--dengbei", dengbei},
+			rows: []string{"until a local read answers", "until the disk is compared", "peak memory"},
+		},
+		{
 			name: "holdings", program: "holdings", args: []string{"--rows", "100", "--items", "30", "--dengbei", dengbei},
 			rows: []string{"30 items: registered, for each", "30 items: peak memory of the node", "100 rows: plan"},
 		},
