@@ -116,6 +116,14 @@ func (w *world) awaitRepair(v olderVolume) {
 	w.awaitDisks()
 	if v.lacks {
 		c.incidents = append(c.incidents, alarm.Healed)
+		w.noteRefetch(c)
+	}
+}
+
+// noteRefetch explains the alarm of a repairing holder's sources. They cannot tell it from one that borrows files for an audit.
+func (w *world) noteRefetch(holder *centre) {
+	for _, source := range except(w.running(), holder) {
+		source.cause = "requests files that it confirmed it has: " + holder.Code
 	}
 }
 

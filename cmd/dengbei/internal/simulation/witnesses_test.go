@@ -185,6 +185,7 @@ func (w *world) putBackMember(c *centre) {
 	}
 
 	w.awaitDisks() // before the next backups, with which a holder would fetch anyway
+	w.noteRefetch(c)
 	w.registerEverywhere()
 }
 
