@@ -7,6 +7,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
 )
@@ -65,6 +66,9 @@ func (k *Repositories) withReturnedFiles(ctx context.Context, store *filestore.S
 			continue
 		}
 		doc, errDoc := k.Order(ctx, x)
+		if errors.Is(errDoc, rpc.ErrLost) { // a loss has skipped it, so no copy had to keep it
+			continue
+		}
 		spared, err := k.sparedBy(x)
 		if err := errors.Join(errDoc, err); err != nil {
 			return nil, err
