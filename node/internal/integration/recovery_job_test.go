@@ -210,3 +210,18 @@ func TestJobsDoNotWarnOfARegisteredLoss(t *testing.T) {
 		t.Errorf("the jobs have logged: %s", &logged)
 	}
 }
+
+func TestItemIsReadAlthoughOnlyTheNewestManifestWasCopied(t *testing.T) {
+	t.Parallel()
+	c, old, newest, documents := burnWithNewestBackup(t)
+	must(t, os.RemoveAll(c.Config.Path("documents")))
+	servicetest.CopyInto(t, documents, c.Config.Path("documents"))
+
+	must(t, errorOf(c.Lists.Find(t.Context(), old, 1)))
+	if _, err := c.Lists.Find(t.Context(), newest, 1); !errors.Is(err, rpc.ErrRecovering) || errors.Is(err, rpc.ErrLost) {
+		t.Errorf("Find without its index = %v; want ErrRecovering", err)
+	}
+	if alarms := c.IncidentTexts(); len(alarms) > 0 {
+		t.Errorf("what is not back yet raises %q", alarms)
+	}
+}

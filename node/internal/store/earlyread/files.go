@@ -5,6 +5,8 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"io"
 	"io/fs"
 	"slices"
 	"sync"
@@ -13,6 +15,7 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/fetch"
 	"dengbei/node/internal/store/volumes"
+	"dengbei/node/rpc"
 	"dengbei/replication/manifest"
 )
 
@@ -40,8 +43,17 @@ type Files struct {
 	volumes.Files
 	Repository string
 	Set        manifest.Set
+	Withheld   map[string]bool // snapshots whose index is not back
 	Fetcher    *fetch.Fetcher
 	Line       *Line
+}
+
+// Open implements [repository.Files].
+func (f *Files) Open(ctx context.Context, name chunkstore.Name) (io.ReadCloser, error) {
+	if f.Withheld[name.String()] {
+		return nil, fmt.Errorf("the index of %s is not back yet: %w", name, rpc.ErrRecovering)
+	}
+	return f.Files.Open(ctx, name)
 }
 
 // ReadRange implements [repository.Files]. If no holder gives the range it returns the local error, and the healer finds out why.

@@ -85,9 +85,9 @@ type Repository struct {
 	Files volumes.Files
 	Repo  *repository.Repository
 
-	tracked   *trackedFiles // below Repo
-	lostIndex bool          // an index file was missing when it was opened
-	gap       bool          // a manifest was missing then, and set is that of the one before it
+	tracked     *trackedFiles     // below Repo
+	lostIndexes []chunkstore.Name // were missing when it was opened
+	gap         bool              // a manifest was missing then, and set is that of the one before it
 
 	mu  sync.Mutex
 	set manifest.Set // registered, or about to be
@@ -292,73 +292,6 @@ func (k *Repositories) Registered(ctx context.Context, id string) (*Repository, 
 	return k.load(ctx, id, r.GetClass())
 }
 
-// Readable is [Repositories.Registered] for reading records, and also opens a repository whose files are still coming back: what is missing of it is
-// fetched when it is read, before its turn. The password has to be here.
-func (k *Repositories) Readable(ctx context.Context, id string) (*Repository, error) {
-	own, err := k.Registered(ctx, id)
-	if !errors.Is(err, rpc.ErrRecovering) {
-		return own, err
-	}
-	if _, err := os.Stat(k.RecoveringMark(id)); err != nil {
-		return nil, fmt.Errorf("%w: its password comes back with `dengbei recover`: %w", message.New("about.repository", "repository", id), rpc.ErrRecovering)
-	}
-	return k.openEarly(ctx, id)
-}
-
-// openEarly opens a repository that is being recovered. Unlike [Repositories.load] it holds no lock while it waits for holders.
-func (k *Repositories) openEarly(ctx context.Context, id string) (*Repository, error) {
-	k.mu.Lock()
-	own := k.early.get(id)
-	k.mu.Unlock()
-	if own != nil {
-		if current, err := k.isCurrent(own); current || err != nil {
-			return own, err
-		}
-	}
-
-	if _, err := k.createFiles(id); err != nil {
-		return nil, message.New("about.repository", "repository", id).Wrap(err)
-	}
-	own, err := k.openRegistered(ctx, id, "", true)
-	if errors.Is(err, rpc.ErrLost) { // a carrier may bring it
-		return nil, fmt.Errorf("%w: %w: %v", message.New("about.repository", "repository", id), rpc.ErrRecovering, err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	if own.lostIndex { // its blobs would be taken for lost
-		return nil, fmt.Errorf("%w: an index is not back yet: %w", message.New("about.repository", "repository", id), rpc.ErrRecovering)
-	}
-
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.early.put(own)
-	return own, nil
-}
-
-// isCurrent reports whether opening a repository again would follow no further manifest. It asks no holder: the recovery does that.
-func (k *Repositories) isCurrent(own *Repository) (bool, error) {
-	if !own.gap {
-		return k.isNewest(own)
-	}
-	chain, err := k.ledger.State().ManifestChain(own.ID, math.MaxUint64)
-	if err != nil {
-		return false, err
-	}
-
-	tip := string(tipBytes(own.set))
-	next := slices.IndexFunc(chain, func(m *registrypb.Manifest) bool { return string(m.GetParent()) == tip })
-	if next < 0 {
-		return false, nil
-	}
-	d, err := digest.FromBytes(digest.SHA256, chain[next].GetDigest())
-	if err != nil {
-		return false, err
-	}
-	_, missing := k.docs.Get(own.ID, d)
-	return missing != nil, nil
-}
-
 // create makes a repository, or takes up one whose registration a crash prevented, and registers its config and keys,
 // which cannot be rebuilt. k.mu is held.
 func (k *Repositories) create(ctx context.Context, r *registrypb.Repository) (*Repository, error) {
@@ -484,22 +417,26 @@ func (k *Repositories) openRegistered(ctx context.Context, id, class string, ear
 	lost := k.refill(ctx, id, files, set.Without(slices.Collect(maps.Keys(k.lostFiles(id)))))
 	read := files
 	if early {
-		read = &earlyread.Files{Files: files, Repository: id, Set: set, Fetcher: k.Fetcher, Line: &k.Early}
+		withheld, err := k.snapshotsNeeding(ctx, id, lost)
+		if err != nil {
+			return nil, message.New("about.repository", "repository", id).Wrap(err)
+		}
+		read = &earlyread.Files{Files: files, Repository: id, Set: set, Withheld: withheld, Fetcher: k.Fetcher, Line: &k.Early}
 	}
 	tracked := track(k.healing(id, read))
-	repo, err := repository.Open(ctx, tracked, strings.TrimSpace(string(b)), repository.Options{ReadHeaders: lost, CacheDir: datadir.TablesDir(k.cfg)})
+	repo, err := repository.Open(ctx, tracked, strings.TrimSpace(string(b)), repository.Options{ReadHeaders: len(lost) > 0 && !early, CacheDir: datadir.TablesDir(k.cfg)})
 	if err != nil {
 		return nil, message.New("about.repository", "repository", id).Wrap(err)
 	}
 	if err := repo.TableErr(); err != nil {
 		k.log.Warn("the index of a repository is kept in memory", "repository", id, "err", err)
 	}
-	return &Repository{ID: id, Class: class, Files: files, Repo: repo, tracked: tracked, lostIndex: lost, gap: gap != nil, set: set}, nil
+	return &Repository{ID: id, Class: class, Files: files, Repo: repo, tracked: tracked, lostIndexes: lost, gap: gap != nil, set: set}, nil
 }
 
 // refill heals registered files that opening a repository needs and that a listing of the disk does not show to be
-// missing: config, keys and index. It reports whether an index file could not be brought back.
-func (k *Repositories) refill(ctx context.Context, id string, files volumes.Files, set manifest.Set) (lostIndex bool) {
+// missing: config, keys and index. It returns the index files that could not be brought back.
+func (k *Repositories) refill(ctx context.Context, id string, files volumes.Files, set manifest.Set) (lostIndexes []chunkstore.Name) {
 	for f := range set.Files() {
 		name, err := chunkstore.ParseName(f.Name)
 		if err != nil || name.Kind == chunkstore.Pack || name.Kind == chunkstore.Snapshot {
@@ -514,12 +451,16 @@ func (k *Repositories) refill(ctx context.Context, id string, files volumes.File
 		if err == nil || errors.Is(err, rpc.ErrVolume) { // then the opening fails
 			continue
 		}
-		if err := k.healing(id, files).Heal(ctx, name, err); err != nil {
+
+		err = k.healing(id, files).Heal(ctx, name, err)
+		if err != nil && name.Kind == chunkstore.Index {
+			lostIndexes = append(lostIndexes, name)
+		}
+		if err != nil && !k.isComingBack(id) { // a recovery reports what it lacks
 			k.log.Error(message.New("logged.file_missing").Text, "repository", id, "file", f.Name, "err", err)
-			lostIndex = lostIndex || name.Kind == chunkstore.Index
 		}
 	}
-	return lostIndex
+	return lostIndexes
 }
 
 // RegisteredSet rebuilds the set of files from the registered chain of manifests. gap says why it is not the one after the
