@@ -111,7 +111,7 @@ func TestRegisteredSetMendsItsDocuments(t *testing.T) {
 		{"nobody has the rotten one", 0, 1, rpc.ErrLost},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			o := storagetest.NewOwner(t)
+			o := storagetest.NewLeader(t)
 			h := o.Holder(t, "330100")
 			for _, content := range []string{"config", "one", "two"} {
 				o.Backup(t, []byte(content))
