@@ -61,8 +61,8 @@ func (c *liveCentre) addPage(rec *registrypb.Record, text string, n int) *regist
 // awaitScans waits until a record's first item has n scans that can be read, and returns the record of the last.
 func (c *liveCentre) awaitScans(rec *registrypb.Record, n int) (last *registrypb.Record) {
 	await(c.t, "the scans", func() bool {
-		if scans, _ := c.node().services.Lists.Scans(c.t.Context(), c.node().current(c.t, rec)); len(scans[1]) == n {
-			last = scans[1][n-1].Record
+		if found, err := c.node().services.Lists.FindCurrent(c.t.Context(), c.node().current(c.t, rec), 1); err == nil && len(found[0].Renditions.Scans()) == n {
+			last = found[0].Renditions[n].Record
 		}
 		return last != nil
 	})

@@ -170,19 +170,21 @@ func TestACopyHasANewScanOnceThatIsOpened(t *testing.T) {
 	t.Parallel()
 	c := newScanning(t)
 	c.open(c.id(1))
-	scan := c.scan("新")
 	u, err := retrieval.ReadersServer{Service: c.Retrieval}.Serve(c.staff, &nodepb.ServeReaderRequest{
 		Id: use.NewID(time.Now()), Items: []string{c.id(1)}, Recipient: "读者", Purpose: "查考",
 	})
 	must(t, err)
+	scan := c.scan("新")
 	page := func(request string) string {
 		r, err := c.Viewer.RecordPage(c.staff, &nodepb.RecordPageRequest{Number: c.rec.GetNumber(), Item: c.id(1), Use: request, Copy: request != ""})
-		must(t, err)
+		if err != nil {
+			return rpc.ReasonOf(err)
+		}
 		return fmt.Sprint(filepath.Base(r.GetPath()), " ", r.GetPages(), slices.Contains(r.GetNotes(), "scan-omitted"))
 	}
 
 	wantEqual(t, "for staff", page(""), "新.txt 1 false")
-	wantEqual(t, "for the reader", page(u.GetId()), "A.txt 1 true")
+	wantEqual(t, "for the reader", page(u.GetId()), "DENIED")
 	c.open(servicetest.ItemID(scan, 1))
 	wantEqual(t, "after its review", page(u.GetId()), "新.txt 1 false")
 }

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
@@ -33,17 +34,22 @@ type scanning struct {
 	t          *testing.T
 	staff      context.Context
 	rec, units *registrypb.Record
+	transfer   string // of rec
 }
 
 func newScanning(t *testing.T) *scanning {
-	c := &scanning{ItemDisposal: servicetest.NewItemDisposal(t, servicetest.NewCentre(t, servicetest.Waiting(0))), t: t}
+	return scanningAt(t, servicetest.NewCentre(t, servicetest.Waiting(0)))
+}
+
+func scanningAt(t *testing.T, centre *servicetest.Centre) *scanning {
+	c := &scanning{ItemDisposal: servicetest.NewItemDisposal(t, centre), t: t}
 	c.staff = c.Caller(t, "registrar", identity.Registrar)
 	c.units = c.Listed("", map[string]string{"a.txt": "未移交"})
 	c.rec = c.Listed("table", map[string]string{
 		"目录.csv": "档号,题名,日期,保管期限,密级\nA,章程,19900305,永久,\nB,通知,19900305,10年,\nC,报价,19900305,永久,商业秘密\n",
 		"A.txt":  "一", "B.txt": "二", "C.txt": "三",
 	})
-	c.Transferred(t, c.rec.GetNumber())
+	c.transfer = c.Transferred(t, c.rec.GetNumber())
 	jobs := slices.Concat(c.Ingest.Jobs(), c.Lister.Jobs())
 	fixture.RunUntilEnd(t, func(ctx context.Context) { c.Scheduler.Run(ctx, jobs...) })
 	return c
@@ -71,7 +77,9 @@ func (c *scanning) scan(texts ...string) *registrypb.Record {
 	if err != nil || !slices.Equal(slices.Compact(outcomes), []rescan.Outcome{rescan.Registered}) {
 		c.t.Fatalf("Register(%q) = %v, %v", texts, outcomes, err)
 	}
-	fixture.Until(c.t, "the scans are listed", func() bool { return errorOf(c.Lists.Scans(c.staff, c.Current(c.rec))) == nil })
+	fixture.Until(c.t, "the scans are listed", func() bool {
+		return c.Lists.EachCurrent(c.staff, c.Current(c.rec), (*itemlist.Current).Unlisted) == nil
+	})
 	rec, err := c.Ledger.State().RecordBySeq(slices.Max(c.Current(c.rec).GetScans()))
 	must(c.t, err)
 	return rec
@@ -166,15 +174,20 @@ func TestANewScanTakesTwoOfficersAndIsAsClosedAsItsItem(t *testing.T) {
 	if x := c.show(servicetest.ItemID(scans, 2)); x.GetClosed() != "trade-secret" || x.GetScanOf() != c.id(3) {
 		t.Errorf("the scan of a trade secret is %v", x)
 	}
-	c.wantServed("A.txt=一")
+	checked, err := retrieval.ReadersServer{Service: c.Retrieval}.Check(c.staff, &nodepb.CheckReaderRequest{Items: []string{c.id(1)}})
+	if err != nil || checked.GetItems()[0].GetOpened() {
+		t.Errorf("before the scan's review the counter has %v, %v; want a second officer", checked, err)
+	}
 	c.open(scan)
-	c.wantServed("A.txt=一 清晰.txt=清晰")
+	c.wantServed("清晰.txt=清晰")
 	must(t, errorOf(opening.Server{Service: c.Openings}.Withdraw(c.staff, &nodepb.WithdrawOpeningRequest{Ids: []string{c.id(1)}, Reason: "有误"})))
 	if c.show(scan).GetOpened() {
 		t.Error("the scan of a withdrawn item is opened")
 	}
-	c.wantGiven(early, "A.txt=一")
-	c.wantGiven(approved(), "A.txt=一 清晰.txt=清晰")
+	if err := c.Items().Get(&nodepb.GetItemsRequest{Use: early, WithScans: true}, &itemStream{ctx: c.staff}); !errors.Is(err, rpc.ErrDenied) {
+		t.Errorf("an approval from before the scan gives %v; want neither it nor the replaced file", err)
+	}
+	c.wantGiven(approved(), "清晰.txt=清晰")
 
 	c.Indexed(t, c.Search)
 	correctByHand(t, c.Centre, item.ID{Record: c.rec.GetNumber(), Ordinal: 1}, "密级", "商业秘密")

@@ -80,8 +80,8 @@ func presentHoldings(t *testing.T, c *servicetest.Centre, elements bool) (lines 
 	must(t, err)
 
 	for _, rec := range records {
-		scans, err := c.Lists.Scans(t.Context(), rec)
-		must(t, err, c.Lists.Each(t.Context(), rec, func(id item.ID, it *item.Item) error {
+		must(t, c.Lists.EachCurrent(t.Context(), rec, func(now *itemlist.Current) error {
+			id, it := now.ID, now.Item
 			if it.Accompanying || rec.GetScanOf() != nil || !registry.ItemInForce(rec, id.Ordinal) {
 				return nil
 			}
@@ -89,7 +89,7 @@ func presentHoldings(t *testing.T, c *servicetest.Centre, elements bool) (lines 
 			if elements {
 				line += fmt.Sprintf("%q", slices.SortedStableFunc(slices.Values(it.Metadata), func(a, b item.Element) int { return strings.Compare(a.Name, b.Name) }))
 			}
-			for _, part := range scans[id.Ordinal].Current(&itemlist.Entry{Item: it}) {
+			for _, part := range now.Renditions.Present() {
 				for _, f := range part.Item.Files {
 					line += fmt.Sprint(" ", path.Base(f.Path), " ", f.SHA256)
 				}

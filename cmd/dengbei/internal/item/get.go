@@ -40,6 +40,7 @@ func getCommand(a *cli.App) *cobra.Command {
 		Short: "get the files of one item",
 		Long: `Write the files of an item, and nothing else, to a new directory DIR. Exit status 0 says that each was read back from DIR and has its
 registered digests. "dengbei item proof" writes the proof that goes with them. Each new scan of the item gets a folder in DIR, with its proof.
+Files that a new scan has replaced are left out; a restore of their record has them.
 
 It takes an approved access request (利用申请) for the item or its record: "dengbei use request ID --purpose TEXT". Your own is found by itself;
 --use names another. A custodian can do without, once a second officer has approved ("dengbei review"): say why with --reason.`,

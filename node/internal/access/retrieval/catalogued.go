@@ -58,16 +58,10 @@ func (s *Service) keepInForce(records map[uint64]payload, before uint64) error {
 	return nil
 }
 
-// leavingItem is an item that has a row in the catalogue.
-type leavingItem struct {
-	*itemlist.Entry
-	parts []*itemlist.Entry // that have its present files: itself, its new scans, or both
-}
-
 // leaving is what such a restore takes of a record and its scans.
 type leaving struct {
-	items  []leavingItem
-	closed map[fileOf]error // files that are not given out, because of any item that has them
+	items  []*itemlist.Current // that have a row in the catalogue
+	closed map[fileOf]error    // files that are not given out, because of any item that has them
 }
 
 // fileOf names a file of an item by the position of its record and its path in the restore.
@@ -100,18 +94,13 @@ func (s *Service) leavingOf(ctx context.Context, rec *registrypb.Record, g *gran
 	if g.unit != "" && g.unit != registry.CurrentUnit(rec) { // it was assigned during the restore
 		return nil, rpc.ErrDenied
 	}
-	scans, err := s.lists.Scans(ctx, rec)
-	if err != nil {
-		return nil, err
-	}
-
 	fonds := s.fondsIn(g, rec)
 	decide, l := s.restoreDecider(ctx), &leaving{closed: map[fileOf]error{}}
-	return l, s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+	return l, s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+		e, it := c.Entry, c.Item
 		if it.Accompanying {
 			return nil
 		}
-		e := &itemlist.Entry{ID: id, Item: it, Record: rec}
 		own, err := decide(e, it.Fonds)
 		if err != nil {
 			return err
@@ -121,13 +110,15 @@ func (s *Service) leavingOf(ctx context.Context, rec *registrypb.Record, g *gran
 			why = message.New("fonds.shared").Wrap(ErrShared)
 		}
 		l.close(e, why)
-		if !wanted || !own.Allows(visibility.Description) || !registry.ItemInForce(rec, id.Ordinal) {
+		if !wanted || !own.Allows(visibility.Description) || !c.InForce() {
 			return nil
 		}
 
-		later := func(scan itemlist.Scan) bool { return scan.Record.GetSeq() >= g.before }
-		parts := slices.DeleteFunc(scans[id.Ordinal], later).Current(e)
-		for _, part := range parts {
+		if err := c.Unlisted(); err != nil {
+			return err
+		}
+		c = c.Before(g.before)
+		for _, part := range c.Renditions.Present() {
 			d, err := decide(part, it.Fonds)
 			if err != nil {
 				return err
@@ -135,7 +126,7 @@ func (s *Service) leavingOf(ctx context.Context, rec *registrypb.Record, g *gran
 			l.close(part, d.Require(visibility.Content))
 			l.close(part, why)
 		}
-		l.items = append(l.items, leavingItem{e, parts})
+		l.items = append(l.items, c)
 		return nil
 	})
 }
@@ -186,16 +177,16 @@ func (s *Service) sendRows(ctx context.Context, records []uint64, g *grant, out 
 	return nil
 }
 
-func (o *outlet) row(it leavingItem) error {
+func (o *outlet) row(it *itemlist.Current) error {
 	var files []*nodepb.RestorePlace
-	for _, part := range it.parts {
+	for _, part := range it.Renditions.Present() {
 		for _, f := range part.Item.Files {
 			files = append(files, &nodepb.RestorePlace{Number: part.ID.Record, Path: leavingPath(f)})
 		}
 	}
 
 	o.rows++
-	for elements := it.elements(); elements != nil || len(files) > 0; elements = nil {
+	for elements := rowElements(it); elements != nil || len(files) > 0; elements = nil {
 		n := min(len(files), filesPerRow)
 		row := &nodepb.RestoredRow{Item: it.ID.String(), Elements: elements, Files: files[:n]}
 		if err := o.stream.Send(&nodepb.RestoreReply{Part: &nodepb.RestoreReply_Row{Row: row}}); err != nil {
@@ -209,18 +200,11 @@ func (o *outlet) row(it leavingItem) error {
 // appraisedElement tells the next archive of a term that an appraisal has given.
 const appraisedElement = "鉴定后保管至"
 
-// elements returns an item's present description, without what new scans have made untrue.
-func (it leavingItem) elements() []*nodepb.ItemElement {
-	replaced := it.parts[0] != it.Entry
-	scanned := replaced || len(it.parts) > 1
-
+// rowElements returns an item's present description.
+func rowElements(it *itemlist.Current) []*nodepb.ItemElement {
 	elements := []*nodepb.ItemElement{}
-	for _, e := range itemlist.Elements(it.Item) {
-		outdated := replaced && (e.Name == item.SharedPagesElement || e.Name == "计算机文件大小" || e.Name == "格式信息") ||
-			scanned && e == item.Element{Name: item.DigitisationElement, Value: item.NotDigitised}
-		if !outdated {
-			elements = append(elements, &nodepb.ItemElement{Name: e.Name, Value: e.Value})
-		}
+	for _, e := range itemlist.Elements(it.Description) {
+		elements = append(elements, &nodepb.ItemElement{Name: e.Name, Value: e.Value})
 	}
 
 	given := []int64{it.Record.GetKeepUntilMillis(), registry.ItemsKeptUntil(it.Record, uint32(it.ID.Ordinal))}

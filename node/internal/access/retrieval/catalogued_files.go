@@ -57,7 +57,7 @@ func (s *Service) leavingFiles(ctx context.Context, members *memberReader, g *gr
 func (l *leaving) storedIn(rec *registrypb.Record) map[string][]item.File {
 	files, seen := map[string][]item.File{}, map[string]bool{}
 	for _, it := range l.items {
-		for _, part := range it.parts {
+		for _, part := range it.Renditions.Present() {
 			for _, f := range part.Item.Files {
 				if part.Record.GetSeq() == rec.GetSeq() && !seen[leavingPath(f)] {
 					files[pathInBag(f)], seen[leavingPath(f)] = append(files[pathInBag(f)], f), true

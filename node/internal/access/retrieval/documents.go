@@ -3,7 +3,6 @@ package retrieval
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"time"
 
@@ -45,20 +44,36 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 		d.opened = request.isOpened()
 	}
 
-	all, err := s.lists.Scans(ctx, e.Record, e.ID.Ordinal)
-	if errors.Is(err, rpc.ErrLost) || errors.Is(err, rpc.ErrNotPublished) {
-		d.Parts, d.ScanOmitted = found, true
-		return d, nil
+	c, err := s.lists.Current(ctx, e)
+	if err != nil {
+		return nil, err
 	}
-	shown, errCovered := s.scansUnder(ctx, request, e)
-	shown = slices.DeleteFunc(shown, func(scan itemlist.Scan) bool {
-		_, closed := s.Viewing(ctx, scan.Record, req.GetUse(), nodepb.ReadLevel_LOCAL).File(scan.Item.Files[0].FullPath(), scan.ID.Ordinal)
+	if request != nil && c.Unread != nil {
+		return nil, c.Unread
+	}
+	if d.Parts, err = s.partsUnder(ctx, request, c); err != nil {
+		return nil, err
+	}
+
+	var closed error
+	d.Parts = slices.DeleteFunc(d.Parts, func(part *itemlist.Entry) bool {
+		if part == e { // the viewer decides page by page
+			return false
+		}
+		_, closed = s.Viewing(ctx, part.Record, req.GetUse(), nodepb.ReadLevel_LOCAL).File(part.Item.Files[0].FullPath(), part.ID.Ordinal)
 		return closed != nil
 	})
-
-	d.Parts = shown.Current(e)
-	d.ScanOmitted = !slices.EqualFunc(d.Parts, all[e.ID.Ordinal].Current(e), func(a, b *itemlist.Entry) bool { return a.ID == b.ID })
-	return d, errors.Join(err, errCovered)
+	if len(d.Parts) == 0 {
+		if closed != nil {
+			return nil, closed
+		}
+		if err := s.mayHave(ctx, e); err != nil {
+			return nil, err
+		}
+		return nil, errReplaced(e.ID)
+	}
+	d.ScanOmitted = c.Unread != nil || len(d.Parts) < len(c.Renditions.Present())
+	return d, nil
 }
 
 // readerCopy returns what a copy of an item's pages says, if the caller may make one under a usable request, which may be nil.

@@ -26,8 +26,8 @@ import (
 func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetServer) error {
 	ctx := stream.Context()
 	g, items, err := s.itemGrant(ctx, req)
-	if err == nil && req.GetWithScans() {
-		items, err = s.withScans(ctx, g, items)
+	if err == nil {
+		items, err = s.presentParts(ctx, g, items, req.GetWithScans())
 	}
 	if err != nil {
 		return err

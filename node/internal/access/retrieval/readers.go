@@ -110,6 +110,13 @@ func (s *Service) areOpened(ctx context.Context, items []*itemlist.Entry) ([]boo
 		}
 		all[i] = ordinals[e.ID.Ordinal] && !slices.ContainsFunc(e.Item.Files, func(f item.File) bool { return l.check(f.FullPath()) != nil }) &&
 			sharers.mayLeave(ctx, e, func(item.ID) bool { return false }) == nil
+
+		if all[i] {
+			var err error
+			if all[i], err = s.hasOpenedFiles(ctx, e); err != nil {
+				return nil, err
+			}
+		}
 	}
 	return all, nil
 }

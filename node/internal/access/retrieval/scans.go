@@ -9,6 +9,7 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/visibility"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/item"
@@ -16,14 +17,16 @@ import (
 
 // addScans lists the new scans of an item in its view.
 func (s *Service) addScans(ctx context.Context, e *itemlist.Entry, v *nodepb.Item) error {
-	scans, err := s.lists.Scans(ctx, e.Record, e.ID.Ordinal)
-	if errors.Is(err, rpc.ErrLost) || errors.Is(err, rpc.ErrNotPublished) {
-		return s.addUnreadScans(e, v)
-	} else if err != nil {
+	c, err := s.lists.Current(ctx, e)
+	if err != nil {
 		return err
 	}
+	v.NotDigitised = c.Description.IsNotDigitised()
+	if c.Unlisted() != nil {
+		return s.addUnreadScans(e, v)
+	}
 
-	for _, scan := range scans[e.ID.Ordinal] {
+	for _, scan := range c.Renditions.Scans() {
 		if s.mayDescribe(ctx, visibility.Of(scan.Record, scan.ID.Ordinal, scan.Item)) != nil {
 			continue
 		}
@@ -55,13 +58,13 @@ func (s *Service) addUnreadScans(e *itemlist.Entry, v *nodepb.Item) error {
 	return err
 }
 
-// scansUnder returns the new scans that go out with an item, under a request or with a nil one. A scan that is not opened needs an
-// officer's approval that was given when it was registered already: nobody could look at a later one.
-func (s *Service) scansUnder(ctx context.Context, a *asked, e *itemlist.Entry) (covered itemlist.Scans, _ error) {
-	scans, err := s.lists.Scans(ctx, e.Record, e.ID.Ordinal)
-	if err != nil || len(scans) == 0 {
-		return nil, err
+// partsUnder returns those of an item's present renditions that go out under a request, or with a nil one. A scan that is not opened needs
+// an officer's approval that was given when it was registered already: nobody could look at a later one.
+func (s *Service) partsUnder(ctx context.Context, a *asked, c *itemlist.Current) (covered []*itemlist.Entry, _ error) {
+	if len(c.Renditions.Scans()) == 0 {
+		return c.Renditions.Present(), nil
 	}
+
 	approvedAt := int64(math.MaxInt64)
 	if a != nil {
 		hidden, err := s.keys.OpenHidden(a.GetDecision().GetSealed())
@@ -73,7 +76,12 @@ func (s *Service) scansUnder(ctx context.Context, a *asked, e *itemlist.Entry) (
 		}
 	}
 
-	for _, scan := range scans[e.ID.Ordinal] {
+	for _, scan := range c.Renditions.Present() {
+		if scan == c.Entry {
+			covered = append(covered, scan)
+			continue
+		}
+
 		opened, err := s.opened(scan.Record)
 		if err != nil {
 			return nil, err
@@ -81,7 +89,7 @@ func (s *Service) scansUnder(ctx context.Context, a *asked, e *itemlist.Entry) (
 		if !opened[scan.ID.Ordinal] && scan.Record.GetRegisteredAtMillis() > approvedAt {
 			continue
 		}
-		if err := s.mayHave(ctx, scan.Entry); err == nil {
+		if err := s.mayHave(ctx, scan); err == nil {
 			covered = append(covered, scan)
 		} else if !errors.Is(err, rpc.ErrDenied) {
 			return nil, err
@@ -90,25 +98,80 @@ func (s *Service) scansUnder(ctx context.Context, a *asked, e *itemlist.Entry) (
 	return covered, nil
 }
 
-// withScans returns items, and after them their new scans as far as a grant covers these.
-func (s *Service) withScans(ctx context.Context, g *grant, items []*itemlist.Entry) ([]*itemlist.Entry, error) {
-	all := slices.Clone(items)
+func errReplaced(id item.ID) error {
+	return message.New("scan.replaced", "item", id.String()).Wrap(rpc.ErrDenied)
+}
+
+// presentParts returns what goes out for some items under a grant. A replaced file never stands in for a scan that the grant does not
+// cover. A client that asks for no scans gets the registered files, where an officer has approved that.
+func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.Entry, withScans bool) ([]*itemlist.Entry, error) {
+	var own, scans []*itemlist.Entry
 	for _, e := range items {
-		scans, err := s.scansUnder(ctx, g.use, e)
+		if !withScans || e.Record.GetScanOf() != nil {
+			if err := s.checkNotReplaced(ctx, g.use, e); err != nil {
+				return nil, err
+			}
+			own = append(own, e)
+			continue
+		}
+
+		c, err := s.lists.Current(ctx, e)
 		if err != nil {
 			return nil, err
 		}
-		for _, scan := range scans {
-			if !slices.ContainsFunc(items, func(named *itemlist.Entry) bool { return named.ID == scan.ID }) {
-				all = append(all, scan.Entry)
+		parts, err := s.partsUnder(ctx, g.use, c)
+		if err := errors.Join(err, c.Unread); err != nil {
+			return nil, err
+		}
+		if len(parts) == 0 {
+			return nil, errReplaced(e.ID)
+		}
+
+		for _, part := range parts {
+			if part == e {
+				own = append(own, e)
+			} else if !slices.ContainsFunc(items, func(named *itemlist.Entry) bool { return named.ID == part.ID }) {
+				scans = append(scans, part)
 			}
 		}
 	}
-	return all, nil
+	return append(own, scans...), nil
+}
+
+// checkNotReplaced refuses replaced files under a request that no officer has approved. a may be nil.
+func (s *Service) checkNotReplaced(ctx context.Context, a *asked, e *itemlist.Entry) error {
+	if a == nil || !a.isOpened() {
+		return nil
+	}
+	replaced, err := s.lists.IsReplaced(ctx, e)
+	if replaced {
+		return errReplaced(e.ID)
+	}
+	return err
+}
+
+// hasOpenedFiles reports whether the first of an opened item's present files have passed a review too.
+func (s *Service) hasOpenedFiles(ctx context.Context, e *itemlist.Entry) (bool, error) {
+	if e.Record.GetScanOf() != nil {
+		replaced, err := s.lists.IsReplaced(ctx, e)
+		return !replaced, err
+	}
+	c, err := s.lists.Current(ctx, e)
+	if err != nil || c.Unread != nil {
+		return false, err
+	}
+
+	parts := c.Renditions.Present()
+	first := slices.IndexFunc(parts, func(part *itemlist.Entry) bool { return len(part.Item.Files) > 0 })
+	if first < 0 || parts[first] == e {
+		return true, nil
+	}
+	opened, err := s.opened(parts[first].Record)
+	return opened[parts[first].ID.Ordinal], err
 }
 
 // hasScans reports whether an item has new scans that can be read.
 func (s *Service) hasScans(ctx context.Context, e *itemlist.Entry) bool {
-	scans, _ := s.lists.Scans(ctx, e.Record, e.ID.Ordinal)
-	return len(scans) > 0
+	c, err := s.lists.Current(ctx, e)
+	return err == nil && len(c.Renditions.Scans()) > 0
 }

@@ -29,6 +29,7 @@ type document struct {
 
 	parts    []*part
 	sections []section
+	repeated []section // the same pages in other formats, where a search may find words too
 	pages    int
 }
 
@@ -103,8 +104,10 @@ func (d *document) add(ctx context.Context, e *itemlist.Entry) error {
 	p := &part{Entry: e, hidden: hidden, files: files, check: d.c.Retrieval.Viewing(ctx, rec, d.req.GetUse(), nodepb.ReadLevel_LINEARIZABLE)}
 	d.parts = append(d.parts, p)
 
+	var sections []section
+	pages := map[itemlist.PageFormat]int{}
 	for _, f := range inReadingOrder(e.Item.Files) {
-		sec := section{part: p, file: f, before: d.pages, first: 1}
+		sec := section{part: p, file: f, first: 1}
 		sight, err := d.sight(ctx, sec, 0)
 		if err != nil {
 			return err
@@ -120,10 +123,37 @@ func (d *document) add(ctx context.Context, e *itemlist.Entry) error {
 				return err
 			}
 		}
+		pages[itemlist.PageFormatOf(f)] += sec.pages
 		sec.pages = max(1, sec.pages)
+		sections = append(sections, sec)
+	}
+
+	d.number(sections, e.SamePages(pages))
+	return nil
+}
+
+// number appends the sections of a part. Of the formats that have the same pages, only the first is shown.
+func (d *document) number(sections []section, same []itemlist.PageFormat) {
+	var shown []int // the document's index of each page in that format
+	for _, sec := range sections {
+		rank := slices.Index(same, itemlist.PageFormatOf(sec.file))
+		if rank > 0 {
+			continue
+		}
+		for i := 0; rank == 0 && i < sec.pages; i++ {
+			shown = append(shown, d.pages+i)
+		}
+		sec.before = d.pages
 		d.sections, d.pages = append(d.sections, sec), d.pages+sec.pages
 	}
-	return nil
+
+	passed := map[itemlist.PageFormat]int{}
+	for _, sec := range sections {
+		if format := itemlist.PageFormatOf(sec.file); slices.Index(same, format) > 0 {
+			sec.before = shown[min(passed[format], len(shown)-1)]
+			d.repeated, passed[format] = append(d.repeated, sec), passed[format]+sec.pages
+		}
+	}
 }
 
 func (d *document) sight(ctx context.Context, sec section, page int) (retrieval.Sight, error) {
@@ -153,7 +183,7 @@ func (s *Server) countPages(ctx context.Context, files *payload.Files, path stri
 
 // find returns the page with some words, and the API's word for how exact that is.
 func (d *document) find(ctx context.Context, words string) (page int, found string, _ error) {
-	open := slices.DeleteFunc(slices.Clone(d.sections), func(sec section) bool { return sec.closed })
+	open := slices.DeleteFunc(slices.Concat(d.sections, d.repeated), func(sec section) bool { return sec.closed })
 	files := make([]search.ItemFile, len(open))
 	for i, sec := range open {
 		files[i] = search.ItemFile{Record: sec.Record.GetSeq(), Ordinal: sec.ID.Ordinal, File: sec.file}

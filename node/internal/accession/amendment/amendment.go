@@ -189,22 +189,18 @@ func (s *Service) compareWith(ctx context.Context, old *registrypb.Record, after
 }
 
 func (s *Service) list(ctx context.Context, rec *registrypb.Record) (l listing, err error) {
-	scans, err := s.c.Lists.Scans(ctx, rec)
-	if err != nil {
-		return l, err
-	}
-
-	err = s.c.Lists.EachArrived(ctx, rec, func(id item.ID, it *item.Item) error {
-		for _, scan := range scans[id.Ordinal] { // they would leave the holdings with their item
+	err = s.c.Lists.EachArrived(ctx, rec, func(c *itemlist.Current) error {
+		it := c.Item
+		for _, scan := range c.Renditions.Scans() { // they would leave the holdings with their item
 			for _, f := range scan.Item.Files {
 				f.Path = scan.ID.Record + "/" + f.Path
 				it.Files = append(it.Files, f)
 			}
 		}
-		if !it.Accompanying && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 {
-			l.items, l.ordinals = append(l.items, it), append(l.ordinals, id.Ordinal)
+		if !it.Accompanying && !c.Destroyed() {
+			l.items, l.ordinals = append(l.items, it), append(l.ordinals, c.ID.Ordinal)
 		}
-		return nil
+		return c.Unlisted()
 	})
 	return l, err
 }

@@ -116,11 +116,7 @@ func (s *Service) itemsOf(ctx context.Context, b Batch) (items []scannedItem, _ 
 		return nil, err
 	}
 
-	found, err := s.c.Lists.Find(ctx, rec, ordinals...)
-	if err != nil {
-		return nil, err
-	}
-	scans, err := s.c.Lists.Scans(ctx, rec, ordinals...)
+	found, err := s.c.Lists.FindCurrent(ctx, rec, ordinals...)
 	if err != nil {
 		return nil, err
 	}
@@ -132,16 +128,18 @@ func (s *Service) itemsOf(ctx context.Context, b Batch) (items []scannedItem, _ 
 	ofClosedUnit := rec.GetAuthority() != s.c.Node.Centre && rec.GetImport() == nil
 	for i, e := range found {
 		switch id, n := e.ID.String(), e.ID.Ordinal; {
-		case e.Item.Accompanying || registry.ItemDestroyedAt(rec, n) != 0:
+		case e.Unlisted() != nil:
+			return nil, e.Unread
+		case !e.InForce():
 			return nil, refuse(message.New("scan.not_held", "item", id))
 		case inQuestion.Has(n):
 			return nil, refuse(message.New("scan.in_question", "item", id))
 		case e.Item.TradeSecret && ofClosedUnit: // the archive's own unit could read the scan
 			return nil, refuse(message.New("scan.inherited_secret", "item", id))
-		case changesNothing(b.Scans[i], scans[n].Current(e)):
+		case changesNothing(b.Scans[i], e.Renditions.Present()):
 			return nil, refuse(message.New("scan.same", "item", id))
 		}
-		items = append(items, scannedItem{e, earlier[e.ID.Ordinal]})
+		items = append(items, scannedItem{e.Entry, earlier[e.ID.Ordinal]})
 	}
 	return items, nil
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/store/storage"
 	"dengbei/registry/item"
 )
@@ -44,7 +45,13 @@ func (s *Service) narrowedSources(ctx context.Context, d *draft) (map[item.ID]na
 	if err != nil {
 		return nil, err
 	}
-	scans, err := s.c.Lists.Scans(ctx, d.record)
+	scans := map[int]itemlist.Renditions{}
+	err = s.c.Lists.EachCurrent(ctx, d.record, func(c *itemlist.Current) error {
+		if len(c.Renditions.Scans()) > 0 {
+			scans[c.ID.Ordinal] = c.Renditions.Scans()
+		}
+		return c.Unlisted()
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"time"
@@ -64,6 +65,8 @@ type export struct {
 	*Service
 	x       *registrypb.Transfer
 	records []exported
+	scans   map[uint64]*registrypb.Record // with new scans of their items, by position
+	before  uint64                        // size of the log when it began
 	omitted []string
 	tree    *tree
 }
@@ -88,6 +91,7 @@ func (s Server) Export(req *nodepb.ExportTransferRequest, stream nodepb.Custody_
 	sum := sha256.New()
 	out := bufio.NewWriterSize(io.MultiWriter(sum, sender{stream}), storage.RestorePiece)
 	e := &export{Service: s.Service, x: x, tree: newTree(out, fmt.Sprintf("transfer-%x", x.GetId()), req.GetLayout() == layoutBag, time.Now())}
+	e.scans, e.before = map[uint64]*registrypb.Record{}, s.c.Ledger.State().Size()
 	e.tree.unit, e.tree.fonds = s.summary(x).GetUnitName(), u.GetFonds()
 	_, e.tree.declared = s.Stated(x)
 	positions, err := e.plan(ctx)
@@ -146,10 +150,16 @@ func (e *export) plan(ctx context.Context) (positions []uint64, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		err = e.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
-			if !omitted(rec, sharing, id, it) && isEntry(it) {
-				e.tree.announce(id, it)
+		err = e.c.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+			if omitted(sharing, c) {
+				return nil
+			}
+			if isEntry(c.Description) {
+				e.tree.announce(c.ID, c.Description)
 				items++
+			}
+			for _, scan := range c.Renditions.Scans() {
+				e.scans[scan.Record.GetSeq()] = scan.Record
 			}
 			return nil
 		})
@@ -161,18 +171,21 @@ func (e *export) plan(ctx context.Context) (positions []uint64, _ error) {
 	if items == 0 {
 		return nil, message.New("transfer.no_files").Wrap(registry.ErrTransferState)
 	}
-	return positions, nil
+	return slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(positions, maps.Keys(e.scans))))), nil
 }
 
-// omitted reports an item that is destroyed, is a trade secret, or shares a file with one.
-func omitted(rec *registrypb.Record, sharing itemlist.Sharing, id item.ID, it *item.Item) bool {
-	shared := sharing.MayLeave(id, it.Files, func(_ item.ID, other itemlist.Holder) error {
+// omitted reports an item that is destroyed, is a trade secret, shares a file with one, or has a new scan that cannot be read.
+func omitted(sharing itemlist.Sharing, c *itemlist.Current) bool {
+	shared := sharing.MayLeave(c.ID, c.Item.Files, func(_ item.ID, other itemlist.Holder) error {
 		if !visibility.Exportable(visibility.Item{Restricted: other.Restricted, TradeSecret: other.TradeSecret}) {
 			return rpc.ErrDenied
 		}
 		return nil
 	})
-	return !visibility.Exportable(visibility.Of(rec, id.Ordinal, it)) || shared != nil || registry.ItemDestroyedAt(rec, id.Ordinal) != 0
+	secret := slices.ContainsFunc(c.Renditions, func(r itemlist.Rendition) bool {
+		return !visibility.Exportable(visibility.Of(r.Record, r.ID.Ordinal, r.Item))
+	})
+	return secret || shared != nil || c.Destroyed() || c.Unread != nil
 }
 
 func (e *export) write(ctx context.Context) error {
@@ -180,6 +193,9 @@ func (e *export) write(ctx context.Context) error {
 		if err := e.writeRecord(ctx, rec); err != nil {
 			return message.New("about.record", "record", rec.GetNumber()).Wrap(err)
 		}
+	}
+	if err := e.writeScanCertificates(); err != nil {
+		return err
 	}
 	page, err := e.renderForm(ctx, e.x, form.Languages()[0], "all")
 	if err != nil {
@@ -230,11 +246,13 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 		return err
 	}
 	listed := map[string]bool{}
-	err = e.c.Lists.Each(ctx, rec.Record, func(id item.ID, it *item.Item) error {
-		for _, f := range it.Files {
+	err = e.c.Lists.EachCurrent(ctx, rec.Record, func(c *itemlist.Current) error {
+		c = c.Before(e.before) // the restore is registered without later scans
+		id, it := c.ID, c.Description
+		for _, f := range c.Item.Files {
 			listed[cmp.Or(f.Container, f.Path)] = true
 		}
-		if omitted(rec.Record, sharing, id, it) {
+		if omitted(sharing, c) {
 			e.omitted = append(e.omitted, id.String())
 			return nil
 		}
@@ -242,7 +260,7 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 		if differs {
 			it.Metadata = append(it.Metadata, item.Element{Name: "转换比对", Value: rpc.ConversionDiffersMark})
 		}
-		return e.tree.item(id, it, OpeningOf(it, rec.opening), open)
+		return e.writeItem(ctx, c, OpeningOf(it, rec.opening), payload)
 	})
 	if err != nil {
 		return err

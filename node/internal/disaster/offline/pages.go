@@ -15,6 +15,7 @@ import (
 	"sync"
 	"time"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
@@ -23,10 +24,8 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
-	"dengbei/registry/item"
 	"dengbei/registry/page"
 	"dengbei/registry/tlog"
 	"dengbei/replication/carrier"
@@ -60,6 +59,10 @@ type itemView struct {
 	Destroyed         bool
 	NotDigitised      bool
 	Files             []link
+
+	Replaced bool   // its files are
+	Scans    []link // the pages of its present scans, which may be on another medium
+	ScanOf   string // ID of its item, if it is a new scan
 }
 
 type link struct{ Text, Href string }
@@ -81,9 +84,12 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 			v.Changes = append(v.Changes, t.Changes(changes))
 		}
 	}
-	return v, m.c.Lists.Each(ctx, r.rec, func(id item.ID, it *item.Item) error {
-		row := itemView{Code: it.Code, Title: it.Title, Date: it.Date, Destroyed: registry.ItemDestroyedAt(r.rec, id.Ordinal) != 0}
-		row.NotDigitised = it.IsNotDigitised()
+	return v, m.c.Lists.EachCurrent(ctx, r.rec, func(c *itemlist.Current) error {
+		id, it := c.ID, c.Item
+		row := itemView{Code: it.Code, Title: it.Title, Date: it.Date, Destroyed: c.Destroyed(), NotDigitised: c.Description.IsNotDigitised()}
+		if err := m.describeScans(ctx, c, &row); err != nil {
+			return err
+		}
 		for _, f := range it.Files {
 			target := url.URL{Path: "bag/" + r.names.of(storedbag.PayloadDir+intake.StoredPath(cmp.Or(f.Container, f.Path)))}
 			row.Files = append(row.Files, link{f.FullPath(), target.EscapedPath()})
@@ -93,6 +99,21 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 		}
 		return nil
 	})
+}
+
+func (m *medium) describeScans(ctx context.Context, c *itemlist.Current, row *itemView) (err error) {
+	row.Replaced = c.Renditions[0].Replaced && len(c.Item.Files) > 0
+	for _, scan := range c.Renditions.Scans() {
+		if !scan.Replaced {
+			up := strings.Repeat("../", 1+strings.Count(folderOf(c.Record, 0), "/"))
+			row.Scans = append(row.Scans, link{scan.ID.String(), up + folderOf(scan.Record, itemOrders(scan.Record)) + "/index.html"})
+		}
+	}
+
+	if row.ScanOf, err = itemlist.ScannedItem(m.c.Ledger.State(), c.Record, c.ID.Ordinal); row.ScanOf != "" {
+		row.Replaced, _ = m.c.Lists.IsReplaced(ctx, c.Entry) // another scan's loss must not keep this one off the set
+	}
+	return err
 }
 
 // indexRows is how many records one page of a medium lists.

@@ -2,10 +2,9 @@ package itemlist
 
 import (
 	"context"
-	"errors"
 	"io"
 
-	"dengbei/node/rpc"
+	"dengbei/node/internal/store/storage"
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -21,17 +20,17 @@ func Preview(ctx context.Context, rec *intake.Record, origin Origin, open func(p
 	})
 }
 
-// EachArrived is [Lists.Each], also for a new record whose list lies in its snapshot and is not registered yet.
-func (l *Lists) EachArrived(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error {
-	if err := l.Each(ctx, rec, visit); !errors.Is(err, rpc.ErrNotPublished) {
-		return err
+// EachArrived is [Lists.EachCurrent], also for a new record whose list lies in its snapshot and is not registered yet.
+func (l *Lists) EachArrived(ctx context.Context, rec *registrypb.Record, visit func(*Current) error) error {
+	if _, err := l.ledger.State().ItemRootOf(rec.GetSeq()); err == nil || storage.NotDestroyed(rec) != nil {
+		return l.EachCurrent(ctx, rec, visit)
 	}
 	_, err := l.readStored(ctx, rec.GetRepository(), rec.GetSnapshot(), rec, func(ordinal int, line []byte) error {
 		it, err := parse(rec, line)
 		if err != nil {
 			return err
 		}
-		return visit(item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, it)
+		return visit(newCurrent(&Entry{ID: item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, Item: it, Record: rec}, itemScans{}))
 	})
 	return err
 }

@@ -24,32 +24,15 @@ const (
 	ScanAdds          = "补充扫描"
 )
 
-// Scan is a new scan of an item. Its files are in the payload of its own record.
-type Scan struct {
-	*Entry
-	Replaces bool // it takes the place of all earlier files, and else follows them
-	Reason   string
+// itemScans are those of one item, oldest first.
+type itemScans struct {
+	read   Renditions
+	unread error
 }
 
-// Scans are those of one item, oldest first.
-type Scans []Scan
-
-// Current returns what an item consists of with these scans, in order: itself or the newest scan that replaces it, and those added since.
-func (scans Scans) Current(original *Entry) []*Entry {
-	parts := []*Entry{original}
-	for _, scan := range scans {
-		if scan.Replaces {
-			parts = nil
-		}
-		parts = append(parts, scan.Entry)
-	}
-	return parts
-}
-
-// Scans returns by ordinal the scans in force of some items of a record, or of all. It reads nothing for items that have none, and it
-// checks no rights: a scan may be withheld, or not opened, although its item is neither.
-func (l *Lists) Scans(ctx context.Context, rec *registrypb.Record, ordinals ...int) (map[int]Scans, error) {
-	all := map[int]Scans{}
+// scans returns by ordinal the scans in force of some items of a record, or of all. It reads nothing for items that have none.
+func (l *Lists) scans(ctx context.Context, rec *registrypb.Record, ordinals ...int) (map[int]itemScans, error) {
+	all := map[int]itemScans{}
 	for _, seq := range rec.GetScans() {
 		holder, err := l.ledger.State().RecordBySeq(seq)
 		if err != nil {
@@ -63,24 +46,35 @@ func (l *Lists) Scans(ctx context.Context, rec *registrypb.Record, ordinals ...i
 				places = append(places, i+1)
 			}
 		}
-		if len(places) == 0 || holder.GetEnded() != nil || storage.NotDestroyed(holder) != nil {
+		if len(places) == 0 || holder.GetEnded() != nil || holder.GetDestroyedAtMillis() != 0 {
 			continue
 		}
 
 		found, err := l.Find(ctx, holder, places...)
 		if err != nil {
-			return nil, fmt.Errorf("new scans of record %s: %w", rec.GetNumber(), err)
+			err = fmt.Errorf("new scans of record %s: %w", rec.GetNumber(), err)
+			if !errors.Is(err, rpc.ErrLost) && !errors.Is(err, rpc.ErrNotPublished) && !errors.Is(err, registry.ErrBlocked) {
+				return nil, err
+			}
 		}
-		for _, e := range found {
-			ordinal := int(scanned[e.ID.Ordinal-1])
-			all[ordinal] = append(all[ordinal], scanOf(e))
+
+		for i, place := range places {
+			ordinal := int(scanned[place-1])
+			scans := all[ordinal]
+			if err == nil {
+				scans.read = append(scans.read, scanOf(found[i]))
+			}
+			if err != nil || scanOf(found[i]).Replaces { // which also replaces an unread one
+				scans.unread = err
+			}
+			all[ordinal] = scans
 		}
 	}
 	return all, nil
 }
 
-func scanOf(e *Entry) Scan {
-	scan := Scan{Entry: e}
+func scanOf(e *Entry) Rendition {
+	scan := Rendition{Entry: e}
 	for _, x := range e.Item.Metadata {
 		switch x.Name {
 		case ScanModeElement:
@@ -100,6 +94,21 @@ func ScannedItem(state *registry.State, rec *registrypb.Record, ordinal int) (st
 	}
 	original, err := state.RecordBySeq(rec.GetScanOf().GetSeq())
 	return item.ID{Record: original.GetNumber(), Ordinal: int(scanned[ordinal-1])}.String(), err
+}
+
+// IsReplaced reports whether a new scan has taken the place of an entry's files, which may be those of an earlier scan.
+func (l *Lists) IsReplaced(ctx context.Context, e *Entry) (_ bool, err error) {
+	rec, ordinal := e.Record, e.ID.Ordinal
+	if x := rec.GetScanOf(); ordinal <= len(x.GetOrdinals()) {
+		ordinal = int(x.GetOrdinals()[ordinal-1])
+		if rec, err = l.ledger.State().RecordBySeq(x.GetSeq()); err != nil {
+			return false, err
+		}
+	}
+
+	all, err := l.scans(ctx, rec, ordinal)
+	replaces := func(r Rendition) bool { return r.Replaces && r.Record.GetSeq() > e.Record.GetSeq() }
+	return slices.ContainsFunc(all[ordinal].read, replaces), errors.Join(err, all[ordinal].unread)
 }
 
 // scannedItems are the present descriptions of the items of a record of scans, in its order. One that cannot be read any more is nil.

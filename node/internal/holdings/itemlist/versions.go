@@ -16,14 +16,18 @@ type Versions struct {
 
 // Versions returns those of each item of a record, in order.
 func (l *Lists) Versions(ctx context.Context, rec *registrypb.Record) (all []*Versions, _ error) {
-	scans, err := l.Scans(ctx, rec)
+	scans, err := l.scans(ctx, rec)
 	if err != nil {
 		return nil, err
 	}
 
 	err = l.EachLine(ctx, rec, func(id item.ID, it *item.Item, line []byte) (err error) {
+		if err := unlessBlocked(scans[id.Ordinal].unread); err != nil {
+			return err
+		}
+
 		v := &Versions{First: it, Now: it, Files: [][]item.File{it.Files}}
-		for _, scan := range scans[id.Ordinal] {
+		for _, scan := range scans[id.Ordinal].read {
 			if v.Scanned = true; scan.Replaces {
 				v.Files = append(v.Files, scan.Item.Files)
 			}
