@@ -55,6 +55,49 @@ func TestReplacedFilesDoNotGoToAReader(t *testing.T) {
 	}
 }
 
+func TestAnApprovalEndsWithTheFilesThatItWasFor(t *testing.T) {
+	t.Parallel()
+	c := newScanning(t)
+	approve := func(id string) string {
+		return c.Approved(t, c.staff, &nodepb.UseRequest{
+			Id: use.NewID(time.Now()), Selection: &nodepb.Selection{Items: []string{id}}, Recipient: "读者", Purpose: "查考", Basis: "介绍信",
+		})
+	}
+
+	wrong := c.scan("又错")
+	scan := servicetest.ItemID(wrong, 1)
+	early := approve(scan)
+	approve(c.id(1))
+	c.scan("正确")
+
+	wantErrors(t, []refusal{
+		{"a download of the replaced scan", c.Items().Get(&nodepb.GetItemsRequest{Use: early, WithScans: true}, &itemStream{ctx: c.staff}), rpc.ErrDenied},
+		{"its copy", errorOf(c.Viewer.RecordPage(c.staff, &nodepb.RecordPageRequest{Number: wrong.GetNumber(), Item: scan, Use: early, Copy: true})), rpc.ErrDenied},
+		{"a new reader of it", c.checkAtCounter(scan), rpc.ErrDenied},
+	})
+
+	later := approve(c.id(1))
+	wantEqual(t, "the request that is offered for the item", c.show(c.id(1)).GetUse(), later)
+}
+
+func (c *scanning) checkAtCounter(id string) error {
+	return errorOf(retrieval.ReadersServer{Service: c.Retrieval}.Check(c.staff, &nodepb.CheckReaderRequest{Items: []string{id}}))
+}
+
+func TestReplacedPagesDoNotLeaveWithANeighbour(t *testing.T) {
+	t.Parallel()
+	c := scanningAt(t, servicetest.NewCentre(t, servicetest.Waiting(0)), map[string]string{
+		"目录.csv": "档号,题名,日期,保管期限,文件名\nA,章程,19900305,永久,卷.txt\nB,通知,19900305,永久,卷.txt\n", "卷.txt": "两件合订",
+	})
+	c.open(c.id(1))
+	c.open(c.id(2))
+	must(t, c.checkAtCounter(c.id(2)))
+
+	c.open(servicetest.ItemID(c.scan("正确"), 1))
+	wantSaid(t, c.checkAtCounter(c.id(2)), "replaced pages")
+	c.wantServed("正确.txt=正确")
+}
+
 func TestTransferExportSetsReplacedFilesApart(t *testing.T) {
 	t.Parallel()
 	c := newScanning(t)
@@ -89,9 +132,7 @@ func TestReadableSetLinksAnItemToItsNewScan(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	v := newVault(t)
-	c := scanningAt(t, v.Centre)
-	c.rec = c.units // a record with a trade secret stays off the set
-	c.Transferred(t, c.rec.GetNumber())
+	c := scanningAt(t, v.Centre, map[string]string{"目录.csv": "档号,题名,文件名\nA,章程,a.txt\n", "a.txt": "一"})
 	scan := servicetest.ItemID(c.scan("正确"), 1)
 	c.Certify(t)
 	media, _ := v.fill("r", 0)

@@ -38,17 +38,17 @@ type scanning struct {
 }
 
 func newScanning(t *testing.T) *scanning {
-	return scanningAt(t, servicetest.NewCentre(t, servicetest.Waiting(0)))
-}
-
-func scanningAt(t *testing.T, centre *servicetest.Centre) *scanning {
-	c := &scanning{ItemDisposal: servicetest.NewItemDisposal(t, centre), t: t}
-	c.staff = c.Caller(t, "registrar", identity.Registrar)
-	c.units = c.Listed("", map[string]string{"a.txt": "未移交"})
-	c.rec = c.Listed("table", map[string]string{
+	return scanningAt(t, servicetest.NewCentre(t, servicetest.Waiting(0)), map[string]string{
 		"目录.csv": "档号,题名,日期,保管期限,密级\nA,章程,19900305,永久,\nB,通知,19900305,10年,\nC,报价,19900305,永久,商业秘密\n",
 		"A.txt":  "一", "B.txt": "二", "C.txt": "三",
 	})
+}
+
+func scanningAt(t *testing.T, centre *servicetest.Centre, files map[string]string) *scanning {
+	c := &scanning{ItemDisposal: servicetest.NewItemDisposal(t, centre), t: t}
+	c.staff = c.Caller(t, "registrar", identity.Registrar)
+	c.units = c.Listed("", map[string]string{"a.txt": "未移交"})
+	c.rec = c.Listed("table", files)
 	c.transfer = c.Transferred(t, c.rec.GetNumber())
 	jobs := slices.Concat(c.Ingest.Jobs(), c.Lister.Jobs())
 	fixture.RunUntilEnd(t, func(ctx context.Context) { c.Scheduler.Run(ctx, jobs...) })

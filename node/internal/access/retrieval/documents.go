@@ -84,6 +84,11 @@ func (s *Service) readerCopy(ctx context.Context, a *asked, e *itemlist.Entry) (
 	if err := s.stillOpened(ctx, a, []*itemlist.Entry{e}); err != nil {
 		return nil, err
 	}
+	if e.Record.GetScanOf() != nil {
+		if err := s.checkNotReplaced(ctx, e); err != nil {
+			return nil, err
+		}
+	}
 	return &nodepb.ReaderCopy{Archive: s.records.ArchiveName(), Recipient: a.request.GetRecipient(), MadeAtMillis: time.Now().UnixMilli()}, nil
 }
 

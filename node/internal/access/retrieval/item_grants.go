@@ -146,7 +146,10 @@ func (s *Service) approvalFor(ctx context.Context, e *itemlist.Entry) (string, e
 	for _, a := range own {
 		g := a.grant()
 		g.by = by
-		if s.covers(ctx, &g, []*itemlist.Entry{e}) == nil {
+		if s.covers(ctx, &g, []*itemlist.Entry{e}) != nil {
+			continue
+		}
+		if _, err := s.presentParts(ctx, &g, []*itemlist.Entry{e}, true); err == nil {
 			return fmt.Sprintf("%x", a.GetId()), nil
 		}
 	}

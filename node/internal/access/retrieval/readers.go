@@ -80,6 +80,10 @@ func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.En
 			return nil, closed
 		case registry.ItemDestroyedAt(e.Record, e.ID.Ordinal) != 0:
 			return nil, fmt.Errorf("item %s: %w", e.ID, registry.ErrItemDestroyed)
+		case e.Record.GetScanOf() != nil:
+			if err := s.checkNotReplaced(ctx, e); err != nil {
+				return nil, err
+			}
 		case len(e.Item.Files) == 0 && s.hasScans(ctx, e):
 		case e.Item.IsNotDigitised():
 			return nil, errNotDigitised(e.ID)

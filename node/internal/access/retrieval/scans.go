@@ -108,8 +108,10 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 	var own, scans []*itemlist.Entry
 	for _, e := range items {
 		if !withScans || e.Record.GetScanOf() != nil {
-			if err := s.checkNotReplaced(ctx, g.use, e); err != nil {
-				return nil, err
+			if g.use != nil && (g.use.isOpened() || e.Record.GetScanOf() != nil) {
+				if err := s.checkNotReplaced(ctx, e); err != nil {
+					return nil, err
+				}
 			}
 			own = append(own, e)
 			continue
@@ -138,12 +140,9 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 	return append(own, scans...), nil
 }
 
-// checkNotReplaced refuses replaced files under a request that no officer has approved. a may be nil.
-func (s *Service) checkNotReplaced(ctx context.Context, a *asked, e *itemlist.Entry) error {
-	if a == nil || !a.isOpened() {
-		return nil
-	}
-	replaced, err := s.lists.IsReplaced(ctx, e)
+// checkNotReplaced refuses an entry whose files a new scan has replaced.
+func (s *Service) checkNotReplaced(ctx context.Context, e *itemlist.Entry) error {
+	replaced, err := s.lists.IsReplaced(ctx, e.Record, e.ID.Ordinal)
 	if replaced {
 		return errReplaced(e.ID)
 	}
@@ -153,7 +152,7 @@ func (s *Service) checkNotReplaced(ctx context.Context, a *asked, e *itemlist.En
 // hasOpenedFiles reports whether the first of an opened item's present files have passed a review too.
 func (s *Service) hasOpenedFiles(ctx context.Context, e *itemlist.Entry) (bool, error) {
 	if e.Record.GetScanOf() != nil {
-		replaced, err := s.lists.IsReplaced(ctx, e)
+		replaced, err := s.lists.IsReplaced(ctx, e.Record, e.ID.Ordinal)
 		return !replaced, err
 	}
 	c, err := s.lists.Current(ctx, e)

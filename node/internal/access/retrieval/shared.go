@@ -47,10 +47,21 @@ func (s *sharers) mayLeave(ctx context.Context, e *itemlist.Entry, named func(it
 		if err := s.labels().checkItem(other.Ordinal); err != nil || named(other) || isDestroyed(rec, other.Ordinal) {
 			return err
 		}
-		if opened, err := s.opened(); err != nil || opened[other.Ordinal] {
+
+		opened, err := s.opened()
+		if err != nil {
 			return err
 		}
-		return errNotNamed(other)
+		if !opened[other.Ordinal] {
+			return errNotNamed(other)
+		}
+
+		// The other item's opening says nothing about its replaced pages, which are still in the file.
+		replaced, err := s.service.lists.IsReplaced(ctx, rec, other.Ordinal)
+		if replaced {
+			return message.New("shared.replaced", "item", other.String()).Wrap(ErrShared)
+		}
+		return err
 	})
 }
 

@@ -111,7 +111,7 @@ func (m *medium) describeScans(ctx context.Context, c *itemlist.Current, row *it
 	}
 
 	if row.ScanOf, err = itemlist.ScannedItem(m.c.Ledger.State(), c.Record, c.ID.Ordinal); row.ScanOf != "" {
-		row.Replaced, _ = m.c.Lists.IsReplaced(ctx, c.Entry) // another scan's loss must not keep this one off the set
+		row.Replaced, _ = m.c.Lists.IsReplaced(ctx, c.Record, c.ID.Ordinal) // another scan's loss must not keep this one off the set
 	}
 	return err
 }

@@ -96,9 +96,9 @@ func ScannedItem(state *registry.State, rec *registrypb.Record, ordinal int) (st
 	return item.ID{Record: original.GetNumber(), Ordinal: int(scanned[ordinal-1])}.String(), err
 }
 
-// IsReplaced reports whether a new scan has taken the place of an entry's files, which may be those of an earlier scan.
-func (l *Lists) IsReplaced(ctx context.Context, e *Entry) (_ bool, err error) {
-	rec, ordinal := e.Record, e.ID.Ordinal
+// IsReplaced reports whether a new scan has taken the place of an item's registered files, which may be those of an earlier scan.
+func (l *Lists) IsReplaced(ctx context.Context, rec *registrypb.Record, ordinal int) (_ bool, err error) {
+	own := rec.GetSeq()
 	if x := rec.GetScanOf(); ordinal <= len(x.GetOrdinals()) {
 		ordinal = int(x.GetOrdinals()[ordinal-1])
 		if rec, err = l.ledger.State().RecordBySeq(x.GetSeq()); err != nil {
@@ -107,7 +107,7 @@ func (l *Lists) IsReplaced(ctx context.Context, e *Entry) (_ bool, err error) {
 	}
 
 	all, err := l.scans(ctx, rec, ordinal)
-	replaces := func(r Rendition) bool { return r.Replaces && r.Record.GetSeq() > e.Record.GetSeq() }
+	replaces := func(r Rendition) bool { return r.Replaces && r.Record.GetSeq() > own }
 	return slices.ContainsFunc(all[ordinal].read, replaces), errors.Join(err, all[ordinal].unread)
 }
 
