@@ -1,6 +1,7 @@
 package node
 
 import (
+	"bytes"
 	"slices"
 	"time"
 
@@ -31,12 +32,26 @@ func (n *Node) detectRollback(head logbook.Position) (bool, error) {
 	return rolledBack, err
 }
 
-// checkAuditHead restricts the node as soon as its replica has a head that this directory never announced.
+// checkAuditHead restricts the node as soon as its replica has a head that this directory never had.
 func (n *Node) checkAuditHead() {
 	h, err := n.ledger.State().LogbookHead(n.serverID)
-	if err == nil && !n.rollback.Restricted() && n.rollback.IsOlderThan(positionOf(h)) {
+	if err != nil || n.rollback.Restricted() || !n.rollback.IsOlderThan(positionOf(h)) {
+		return
+	}
+
+	// On a full disk a head is registered unannounced, and only the audit log has it.
+	if !n.auditLogHas(positionOf(h)) {
 		_, _ = n.detectRollback(positionOf(h)) // the voucher repeats it until it is stored
 	}
+}
+
+func (n *Node) auditLogHas(head logbook.Position) (found bool) {
+	err := logbook.Read(n.logbook.Dir(), head.Entries-1, head.Entries, func(line []byte) error {
+		end, err := logbook.End(bytes.TrimSuffix(line, []byte("\n")))
+		found = end == head
+		return err
+	})
+	return found && err == nil
 }
 
 // publishChange has the head of the audit log registered soon after a person's change: only what peers know can be missed after a rollback.

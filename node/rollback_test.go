@@ -10,6 +10,7 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/rollback"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
@@ -115,5 +116,22 @@ func TestReleaseDropsOnlyAlarmsAboutRefetchedFiles(t *testing.T) {
 	}
 	if left := c.alarms.Incidents(); len(left) != 1 || left[0].Cause != "" {
 		t.Errorf("alarms after the release: %v; want only the one without a cause", left)
+	}
+}
+
+// A full disk fails the announcement of a head, and the head is registered all the same.
+func TestUnannouncedHeadOfTheOwnLogIsNoRollback(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	older, errOlder := c.logbook.Announce()
+	own, err := c.logbook.Announce()
+	fixture.Must(t, errors.Join(errOlder, err))
+
+	for _, head := range []logbook.Position{own, {Entries: own.Entries + 1, Chain: own.Chain}} {
+		fixture.Must(t, errors.Join(c.registerLogbook(t.Context(), head), c.rollback.Announce(older)))
+		c.checkAuditHead()
+		if got, want := c.rollback.Restricted(), head != own; got != want {
+			t.Errorf("with head %d of %d entries the node is restricted: %t; want %t", head.Entries, own.Entries, got, want)
+		}
 	}
 }

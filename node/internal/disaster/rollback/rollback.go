@@ -61,7 +61,7 @@ func idOf(head logbook.Position) string { return hex.EncodeToString(head.Chain[:
 // that was rolled back.
 func (s *Store) Announce(head logbook.Position) error { return s.announced.Save(head) }
 
-// IsOlderThan reports whether this directory is known to be older than a registered head, without a look at the audit log.
+// IsOlderThan reports whether the last head that this directory could announce is older than a registered one.
 func (s *Store) IsOlderThan(head logbook.Position) bool {
 	var announced logbook.Position
 	found, err := s.announced.Load(&announced)
