@@ -10,7 +10,9 @@ import (
 	"slices"
 
 	"dengbei/chunkstore"
+	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
+	"dengbei/registry/intake"
 )
 
 // view is the repository as its next manifest will list it.
@@ -87,6 +89,9 @@ func (r *round) salvage(ctx context.Context, v view) error {
 	if err := session.Flush(ctx); err != nil {
 		return err
 	}
+	if err := r.restoreDeclaration(ctx, v, session); err != nil {
+		return err
+	}
 
 	for _, e := range session.Added() {
 		if _, ok := r.files[e.Name.String()]; ok { // an adopted pack
@@ -99,6 +104,21 @@ func (r *round) salvage(ctx context.Context, v view) error {
 		r.files[f.Name] = f
 	}
 	return nil
+}
+
+// restoreDeclaration stores bagit.txt again if its pack is lost. All records share that one blob, and would be lost with it.
+func (r *round) restoreDeclaration(ctx context.Context, v view, session *repository.Session) error {
+	tags := intake.TagFiles(nil, nil)
+	text := tags[slices.IndexFunc(tags, func(f intake.TagFile) bool { return f.Name == "bagit.txt" })].Content
+
+	places := v.repo.Locate(repository.DataBlob, repository.IDOf(digest.Of(text)))
+	if slices.ContainsFunc(places, func(l repository.Location) bool { return !v.lost[l.Pack.String()] }) {
+		return nil
+	}
+	if err := session.SaveBlobAgain(ctx, repository.DataBlob, text); err != nil {
+		return err
+	}
+	return session.Flush(ctx)
 }
 
 // copyBlob stores a blob of a lost pack again, if what is left of that pack has it intact.
