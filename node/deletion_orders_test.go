@@ -94,7 +94,7 @@ func linkTo(t *testing.T, n *Node, from string) *grpc.ClientConn {
 		grpc.StreamInterceptor(func(srv any, s grpc.ServerStream, _ *grpc.StreamServerInfo, next grpc.StreamHandler) error {
 			return next(srv, callerStream{s, rpc.WithCaller(s.Context(), caller)})
 		}))
-	transfer, err := replication.NewServer(replication.ServerConfig{Allow: n.base.Holdings.Allow, Open: n.base.Holdings.OpenContent, Document: n.base.Holdings.OpenDocument})
+	transfer, err := replication.NewServer(replication.ServerConfig{Allow: n.base.Holdings.Allow, Open: n.base.Storage.Lend, Document: n.base.Holdings.OpenDocument})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -25,8 +25,7 @@ func (w *world) quiet() {
 			"%s has quorum %t, and %d of %d entries, %d published", c.Code, s.GetQuorum(), s.GetLogSize(), size, s.GetPublishedSize())
 		for _, j := range s.GetJobs() {
 			failing := j.GetLastErrorMillis() > j.GetLastSuccessMillis() && !j.GetSkipped()
-			waitsForOwner := w.beforeScrub && j.GetLastError() == "a copy lacks files"
-			expect(!failing || waitsForOwner || !w.whole() || c.recovering, "no job keeps failing", "%s at %s: %s", j.GetName(), c.Code, j.GetLastError())
+			expect(!failing || !w.whole() || c.recovering, "no job keeps failing", "%s at %s: %s", j.GetName(), c.Code, j.GetLastError())
 		}
 	}
 }

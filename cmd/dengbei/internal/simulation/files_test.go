@@ -113,10 +113,8 @@ func (w *world) proveCopies(c *centre) {
 
 // awaitScrub lets a whole period pass. The first one begins when the scrub first sees a repository.
 func (w *world) awaitScrub() {
-	w.beforeScrub = true
 	w.pass(day)
 	w.pass(31 * day)
-	w.beforeScrub = false
 }
 
 // mayBeLost reports whether the model can follow a record through a loss: no procedure has begun on it.

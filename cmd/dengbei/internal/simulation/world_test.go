@@ -45,8 +45,6 @@ type world struct {
 	serial int
 
 	skipped map[string]string // the events for which this machine lacks the means, and why
-
-	beforeScrub bool // a holder may miss a file whose loss its owner has yet to find
 }
 
 func newWorld(ctx context.Context, l layout, log io.Writer) *world {

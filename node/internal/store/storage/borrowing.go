@@ -37,6 +37,9 @@ type fetching struct {
 // mended matters more, and must not wait for a quorum.
 func (s *Service) Lend(ctx context.Context, repository, name string) (replication.Content, int64, error) {
 	content, size, err := s.holdings.OpenContent(ctx, repository, name)
+	if errors.Is(err, fs.ErrNotExist) && s.repos.owns(repository) && !s.Incomplete(repository) && !s.repos.DeclaredLost(repository, name) {
+		s.disks.request(repository) // only the owner can register a loss
+	}
 	if err != nil || ctx.Err() != nil { // a stream that was given up may outlive the receipt
 		return content, size, err
 	}
