@@ -516,7 +516,7 @@ func (x *CopyProgress) GetMeasuredSeconds() uint32 {
 
 type ProgressRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Compare       string                 `protobuf:"bytes,1,opt,name=compare,proto3" json:"compare,omitempty"` // a repository of which the caller wants to give its copy up: the reply is only about that
+	Compare       string                 `protobuf:"bytes,1,opt,name=compare,proto3" json:"compare,omitempty"` // a repository to compare with the registry now: the reply is only about that
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -44,6 +44,8 @@ type audited struct {
 
 	Faults int    `json:"faults,omitempty"` // rounds in a row that it has failed
 	Owed   string `json:"owed,omitempty"`   // the file that it could not show, and is asked for until it does
+
+	Incomplete bool `json:"incomplete,omitempty"` // by its own word, which it could not register
 }
 
 // auditJob asks every holder of this centre's repositories once in each AuditEvery for a few pieces of its copy. Half of them follow from the
@@ -56,7 +58,7 @@ func (s *Service) auditJob() job.Job {
 	return job.Job{
 		Name: "audit-copies", Every: min(time.Hour, s.cfg.AuditEvery/10), // who was away is asked again
 		Failure: job.Alarm(alarm.Failure, message.New("copy.not_audited")),
-		Run:     job.Plain(func(ctx context.Context) error { return s.auditAll(ctx, time.Now()) }),
+		Run:     job.Plain(func(ctx context.Context) error { return errors.Join(s.AskUnreported(ctx), s.auditAll(ctx, time.Now())) }),
 	}
 }
 
@@ -222,7 +224,7 @@ func (s *Service) doubtCopy(ctx context.Context, x *registrypb.Receipt, a audite
 	// Who is there and answers no audit has as long as who is away.
 	patience := max(time.Duration(rules.GetPatienceSeconds())*time.Second, auditSilent*s.cfg.AuditEvery)
 	evades := silences[x.GetHolder()] == nil && time.Since(latest(a.Proven, a.Since)) > patience
-	fails := a.Faults >= auditFaults || evades
+	fails := a.Faults >= auditFaults || evades || a.Incomplete
 	passes := !fails && a.Faults == 0 && !a.Proven.IsZero()
 	was := registry.Doubted(doubts, x.GetHolder(), x.GetHolderSerial())
 	if was && !passes || !was && !fails {
@@ -343,7 +345,7 @@ func (s *Service) holdersOf(r *registrypb.Repository) (all []*nodepb.Holder, _ e
 		x := c.Receipt
 		a, d := audits[x.GetHolder()], drills[x.GetHolder()]
 		h := &nodepb.Holder{Repository: r.GetId(), Centre: x.GetHolder(), Sequence: x.GetManifestSequence(), Newest: head.GetSequence(),
-			ConfirmedAtMillis: x.GetVerifiedAtMillis(), Fault: cmp.Or(a.Fault, s.faultOf(c)), DrillSeconds: d.Took.Seconds(), DrillProblem: d.Problem}
+			ConfirmedAtMillis: x.GetVerifiedAtMillis(), Fault: cmp.Or(a.Fault, s.faultOf(c, a)), DrillSeconds: d.Took.Seconds(), DrillProblem: d.Problem}
 		if !a.Proven.IsZero() {
 			h.ProvenAtMillis = a.Proven.UnixMilli()
 		}
@@ -359,9 +361,9 @@ func (s *Service) holdersOf(r *registrypb.Repository) (all []*nodepb.Holder, _ e
 const faultIncomplete = "it reports that it lacks files"
 
 // faultOf words why a copy does not count, also where no audit of this machine has failed.
-func (s *Service) faultOf(c registry.CopyStanding) string {
+func (s *Service) faultOf(c registry.CopyStanding, a audited) string {
 	switch {
-	case c.Fault == registry.CopyIncomplete:
+	case c.Fault == registry.CopyIncomplete, a.Incomplete:
 		return faultIncomplete
 	case c.Fault != "":
 		return "its copy is " + string(c.Fault)

@@ -302,7 +302,7 @@ func (s *Service) askProgress(ctx context.Context, copies []*nodepb.OffsiteCopy)
 	var asked sync.WaitGroup
 	for centre, theirs := range behind {
 		asked.Go(func() {
-			reply, err := s.progressAt(ctx, centre)
+			reply, err := s.progressAt(ctx, centre, &nodepb.ProgressRequest{})
 			s.heard.mu.Lock()
 			s.heard.progress[centre] = reply
 			s.heard.mu.Unlock()
@@ -325,7 +325,7 @@ func (s *Service) askProgress(ctx context.Context, copies []*nodepb.OffsiteCopy)
 	asked.Wait()
 }
 
-func (s *Service) progressAt(ctx context.Context, centre string) (*nodepb.ProgressReply, error) {
+func (s *Service) progressAt(ctx context.Context, centre string, req *nodepb.ProgressRequest) (*nodepb.ProgressReply, error) {
 	m, err := s.ledger.State().Member(centre)
 	if err != nil {
 		return nil, err
@@ -334,5 +334,5 @@ func (s *Service) progressAt(ctx context.Context, centre string) (*nodepb.Progre
 	if err != nil {
 		return nil, err
 	}
-	return nodepb.NewTransportClient(conn).Progress(ctx, &nodepb.ProgressRequest{})
+	return nodepb.NewTransportClient(conn).Progress(ctx, req)
 }

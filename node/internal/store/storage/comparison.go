@@ -41,20 +41,23 @@ func (s *Service) Compare(ctx context.Context, id string) (Difference, error) {
 	return s.compareNow(ctx, id, true)
 }
 
-// CompareForPeer reports whether a copy is complete, to a centre that wants to give up its own.
+// CompareForPeer reports whether a copy is complete, to its owner or to a centre that wants to give up its own.
 func (s *Service) CompareForPeer(ctx context.Context, id string) (complete bool, _ error) {
 	if err := s.holdings.allowContent(ctx, id); err != nil {
 		return false, fmt.Errorf("%w: %w", err, rpc.ErrDenied)
 	}
-	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
-		return false, err
-	}
+	outdated := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE)
 
 	d, err := s.compareNow(ctx, id, false)
-	if complete = err == nil && !d.incomplete(); !complete {
-		s.disks.request(id)
+	if err == nil && !d.incomplete() {
+		return outdated == nil, outdated // a replica that was put back agrees with its disk
 	}
-	return complete, err
+
+	s.disks.request(id)
+	if errors.Is(err, rpc.ErrVolume) {
+		return false, nil
+	}
+	return false, err
 }
 
 func (s *Service) compareNow(ctx context.Context, id string, readDocuments bool) (Difference, error) {

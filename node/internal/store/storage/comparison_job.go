@@ -213,7 +213,7 @@ func (s *Service) report(ctx context.Context, c localCopy, incomplete bool) erro
 		return err
 	}
 	registered := last.GetSerial() == s.holdings.serial && last.GetIncomplete() || standing.Fault == registry.CopyUnconfirmed
-	if incomplete == registered || incomplete && standing.Centre == "" {
+	if incomplete == registered || incomplete && standing.Centre == "" || !s.CanReport() {
 		return nil
 	}
 
@@ -221,17 +221,22 @@ func (s *Service) report(ctx context.Context, c localCopy, incomplete bool) erro
 		Repository: c.GetId(), Centre: s.cfg.Centre, Serial: s.holdings.serial, Number: last.GetNumber() + 1,
 		AsOwner: c.role == copyOwn, Incomplete: incomplete,
 	}
-	command := &registrypb.Command{Kind: &registrypb.Command_ReportCopy{ReportCopy: report}}
-	if err := state.AdmitLevel(command); errors.Is(err, registry.ErrLevel) || errors.Is(err, registry.ErrUnknownKind) {
-		return nil
-	}
-
 	network, errNetwork := state.Network()
 	keys, err := s.keys.Signing()
 	if err := errors.Join(errNetwork, err); err != nil {
 		return err
 	}
 	report.Signature = ed25519.Sign(keys.Receipt, registry.CopyReportStatement(network.GetOrigin(), report))
-	_, err = s.ledger.ProposeOne(ctx, command)
+	_, err = s.ledger.ProposeOne(ctx, reportCommand(report))
 	return err
+}
+
+// CanReport is false while a member's build knows no reports about copies.
+func (s *Service) CanReport() bool {
+	err := s.ledger.State().AdmitLevel(reportCommand(&registrypb.CopyReport{}))
+	return !errors.Is(err, registry.ErrLevel) && !errors.Is(err, registry.ErrUnknownKind)
+}
+
+func reportCommand(report *registrypb.CopyReport) *registrypb.Command {
+	return &registrypb.Command{Kind: &registrypb.Command_ReportCopy{ReportCopy: report}}
 }

@@ -1,0 +1,62 @@
+package offsite
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/nodepb"
+	"dengbei/registry/registrypb"
+)
+
+// AskUnreported has the holders compare their copies while they cannot register the result themselves: beside a member of release 0.5,
+// and without a quorum. A copy that lacks files is put in doubt, which every release understands.
+func (s *Service) AskUnreported(ctx context.Context) error {
+	repositories, err := s.ledger.State().Repositories(s.cfg.Centre)
+	if err != nil || len(repositories) == 0 {
+		return err
+	}
+	canReport := s.storage.CanReport() && s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE) == nil
+
+	for _, r := range repositories {
+		err = errors.Join(err, s.askHolders(ctx, r, canReport))
+	}
+	return err
+}
+
+func (s *Service) askHolders(ctx context.Context, r *registrypb.Repository, canReport bool) error {
+	known := map[string]audited{}
+	copies, err := s.CopiesOf(r)
+	if err := errors.Join(err, datadir.LoadProgress(s.cfg, s.log, datadir.Audited, r.GetId(), &known)); err != nil {
+		return err
+	}
+
+	for _, x := range copies {
+		a := known[x.GetHolder()]
+		if canReport && !a.Incomplete {
+			continue
+		}
+
+		if complete, answered := s.isComplete(ctx, x); answered && complete == a.Incomplete {
+			a.Incomplete, a.Round = !complete, time.Time{} // only a new audit lifts a doubt
+			known[x.GetHolder()] = a
+			if err := datadir.SaveProgress(s.cfg, datadir.Audited, r.GetId(), known); err != nil {
+				return err
+			}
+		}
+		if a.Incomplete {
+			s.doubt(ctx, r, []*registrypb.Receipt{x}, known)
+		}
+	}
+	return nil
+}
+
+// isComplete gets no answer from a holder that is away, or runs release 0.5.
+func (s *Service) isComplete(ctx context.Context, x *registrypb.Receipt) (complete, answered bool) {
+	ctx, cancel := context.WithTimeout(ctx, auditAnswer)
+	defer cancel()
+
+	reply, err := s.progressAt(ctx, x.GetHolder(), &nodepb.ProgressRequest{Compare: x.GetRepository()})
+	return reply.GetComplete(), err == nil && reply.Complete != nil
+}
