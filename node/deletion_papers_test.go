@@ -102,16 +102,17 @@ func byDisposal(t *testing.T, w *orderNetwork, rec *registrypb.Record) func() de
 
 	return func() deletionPaper {
 		d, err := server.Show(deputy, &nodepb.ShowDisposalRequest{Id: id})
-		if err != nil || len(d.GetReleases()) != 1 {
-			t.Fatalf("the disposal is %v, %v; want one order", d, err)
+		if err != nil || len(d.GetReleases()) == 0 {
+			t.Fatalf("the disposal is %v, %v; want an order", d, err)
 		}
 		papers, err := handover.DisposalPapers(w.ledger.State().Divisions(), d)
 		fixture.Must(t, err)
 		var page strings.Builder
 		fixture.Must(t, appraisal.Render(&page, papers, "zh-CN", appraisal.PaperCertificate))
 
-		p := newDeletionPaper(d.GetReleases()[0].GetOtherCopies(), page.String())
-		for _, c := range d.GetReleases()[0].GetCopies() {
+		order := d.GetReleases()[len(d.GetReleases())-1]
+		p := newDeletionPaper(order.GetOtherCopies(), page.String())
+		for _, c := range order.GetCopies() {
 			p.deleted[c.GetCentre()], p.open[c.GetCentre()] = c.GetDeletedAtMillis() != 0, c.GetDeletedAtMillis() == 0
 		}
 		return p

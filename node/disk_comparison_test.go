@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
@@ -222,7 +223,7 @@ func TestCopyWithoutItsFoldersIsRefilled(t *testing.T) {
 }
 
 // Every disk is from before the order, as when the owner is recovered from a holder that was put back.
-func TestPaperOpensAgainWhenItsOrderIsLost(t *testing.T) {
+func TestLostOrderIsRepeated(t *testing.T) {
 	forEachDeletion(t, func(t *testing.T, destroy deletionKind) {
 		w := newPair(t)
 		disks := []func(){w.saveDisk(t), w.holder.saveDisk(t)}
@@ -236,5 +237,61 @@ func TestPaperOpensAgainWhenItsOrderIsLost(t *testing.T) {
 		w.wantAt(t, paper(), w.Node, true)
 		w.wantAt(t, paper(), w.holder, true)
 		paper().names(t, "untraced "+fixture.Owned)
+
+		for range 3 { // the first attempt waits for the holder, and the last has nothing to do
+			w.repair(t, w.holder)
+			w.settle(t)
+			_, err := w.services.Preservation.Reclaim(t.Context())
+			fixture.Must(t, err)
+		}
+		for _, n := range []*Node{w.Node, w.holder} {
+			w.wantAt(t, paper(), n, false)
+		}
+		w.wantCopies(t, w.rec, 1)
+		w.wantCleanCheck(t)
 	})
+}
+
+func TestOwnerLooksForWhatAHolderCannotGet(t *testing.T) {
+	t.Parallel()
+	w := newPair(t)
+	w.compare(t)
+	spoil(t, w.rec, lossKind{name: "snapshot"}, w.Node, w.holder)
+	w.holder.compare(t)
+
+	await(t, "the owner's comparison", func() bool {
+		_, err := w.base.Storage.CompareDue(t.Context())
+		fixture.Must(t, err)
+		return w.base.Storage.Incomplete(fixture.Owned)
+	})
+}
+
+// The first record's pack has the bagit.txt of all.
+func TestLostPackCostsOnlyItsOwnRecords(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	first, second := w.Expired(t, largeText(1, "first"))[0], w.Expired(t, largeText(2, "second"))[0]
+	spoil(t, first, lossKind{name: "data pack"}, w.Node)
+	w.notice(t, first)
+
+	w.wantCopies(t, first, -1)
+	w.wantCopies(t, second, 0)
+}
+
+func TestIncompleteCopyStopsCountingBesideAnOlderMember(t *testing.T) {
+	t.Parallel()
+	w := newPair(t, func(c *config.Config) { c.Level = 7 })
+	audit := func() {
+		fixture.Must(t, errors.Join(w.Offsite.AskUnreported(t.Context()), w.Offsite.AuditRound(t.Context(), time.Now(), []byte("seed"))))
+	}
+	reconnect := w.cutOff(w.holder)
+	spoil(t, w.rec, lossKind{name: "snapshot"}, w.holder)
+
+	audit()
+	w.wantCopies(t, w.rec, 0)
+
+	reconnect()
+	w.repair(t, w.holder)
+	audit()
+	w.wantCopies(t, w.rec, 1)
 }

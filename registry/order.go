@@ -114,12 +114,14 @@ func (t *tx) checkOrder(c *registrypb.ReleaseRecords) (o checkedOrder, refused R
 	if refused := t.checkTerms(c); refused.Reject != RejectNone {
 		return o, refused
 	}
-	switch reason {
-	case registrypb.OrderReason_ORDER_REASON_DISPOSAL:
+	switch {
+	case c.GetTerms().GetRepeats() != 0:
+		refused = t.checkRepeat(c)
+	case reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL:
 		o.records, refused = t.checkDisposal(o.disposal, c)
-	case registrypb.OrderReason_ORDER_REASON_EXPIRY:
+	case reason == registrypb.OrderReason_ORDER_REASON_EXPIRY:
 		o.records, refused = t.checkExpiry(repository, c)
-	case purgeReason:
+	case reason == purgeReason:
 		o.records, refused = t.checkPurge(c)
 	default:
 		if refused = namesNoRecord(c); refused.Reject == RejectNone {

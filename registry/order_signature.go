@@ -40,6 +40,9 @@ func orderStatementV2(origin string, c *registrypb.ReleaseRecords) []byte {
 	for _, x := range c.GetMoved() {
 		b = appendLine(b, "moved", x.GetFrom()+" "+x.GetTo())
 	}
+	if lost := terms.GetRepeats(); lost != 0 {
+		b = appendLine(b, "repeats", strconv.FormatUint(lost, 10))
+	}
 	if purge := terms.GetPurge(); purge != nil {
 		b = appendLine(b, "purge", strconv.FormatUint(purge.GetSeq(), 10))
 		for _, x := range purge.GetTexts() {

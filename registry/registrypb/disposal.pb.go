@@ -962,6 +962,7 @@ type OrderTerms struct {
 	AgreedBy         string                 `protobuf:"bytes,6,opt,name=agreed_by,json=agreedBy,proto3" json:"agreed_by,omitempty"`                      // account of the person at the countersigner who has agreed; level 6
 	IssuerSerial     uint64                 `protobuf:"varint,7,opt,name=issuer_serial,json=issuerSerial,proto3" json:"issuer_serial,omitempty"`         // of the node that has issued a disposal or purge; level 7
 	IssuerSignature  []byte                 `protobuf:"bytes,8,opt,name=issuer_signature,json=issuerSignature,proto3" json:"issuer_signature,omitempty"` // by that node's receipt key; only the node that replaces it checks this
+	Repeats          uint64                 `protobuf:"varint,9,opt,name=repeats,proto3" json:"repeats,omitempty"`                                       // manifest of the disposal or purge whose list of files is lost; level 8
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1057,6 +1058,13 @@ func (x *OrderTerms) GetIssuerSignature() []byte {
 		return x.IssuerSignature
 	}
 	return nil
+}
+
+func (x *OrderTerms) GetRepeats() uint64 {
+	if x != nil {
+		return x.Repeats
+	}
+	return 0
 }
 
 // Disposal is an appraisal as the state keeps it, with what came of it.
@@ -1362,7 +1370,7 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"repository\x18\x01 \x01(\tR\n" +
 	"repository\x12%\n" +
 	"\x0eunlisted_packs\x18\x02 \x01(\x04R\runlistedPacks\x12\x16\n" +
-	"\x06volume\x18\x03 \x01(\tR\x06volume\"\xfe\x02\n" +
+	"\x06volume\x18\x03 \x01(\tR\x06volume\"\x98\x03\n" +
 	"\n" +
 	"OrderTerms\x128\n" +
 	"\x06reason\x18\x01 \x01(\x0e2 .dengbei.registry.v1.OrderReasonR\x06reason\x12(\n" +
@@ -1373,7 +1381,8 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\x10countersignature\x18\x05 \x01(\tR\x10countersignature\x12\x1b\n" +
 	"\tagreed_by\x18\x06 \x01(\tR\bagreedBy\x12#\n" +
 	"\rissuer_serial\x18\a \x01(\x04R\fissuerSerial\x12)\n" +
-	"\x10issuer_signature\x18\b \x01(\fR\x0fissuerSignature\"\xde\x02\n" +
+	"\x10issuer_signature\x18\b \x01(\fR\x0fissuerSignature\x12\x18\n" +
+	"\arepeats\x18\t \x01(\x04R\arepeats\"\xde\x02\n" +
 	"\bDisposal\x12<\n" +
 	"\tappraisal\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AppraisalR\tappraisal\x12@\n" +
 	"\bapproval\x18\x02 \x01(\v2$.dengbei.registry.v1.DecideAppraisalR\bapproval\x12,\n" +

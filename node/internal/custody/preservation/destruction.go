@@ -120,12 +120,8 @@ func (d *Destruction) OrderFor(ctx context.Context, r *registrypb.Repository, w 
 			r.GetId(), strings.Join(behind, ", "), registry.ErrDisposalWaits)
 	}
 	c.Rewritten = x.Sequence
-	for _, m := range x.Moves {
-		if m[1] != "" {
-			c.Moved = append(c.Moved, &registrypb.MovedSnapshot{From: m[0], To: m[1]})
-		}
-	}
-	return c, x.Surplus, nil
+	c.Moved, err = w.Moved(x)
+	return c, x.Surplus, err
 }
 
 // Register issues an order together with the manifest that carries it out.

@@ -210,7 +210,7 @@ func (s *Service) openPlaces(x *registrypb.Release, deletions []*registrypb.Dele
 	if err != nil && len(x.GetSealed()) > 0 && storage.IsDestruction(x) { // what cannot be read may have named some
 		open.AddUntraced(x.GetRepository())
 	}
-	if storage.IsDestruction(x) && s.repos.IsOrderLost(x) { // its files may be back from an old disk, and nobody can tell which they are
+	if s.repos.AwaitsRepeat(x) { // its files may be back from an old disk, and nobody can tell which they are
 		open.AddUntraced(x.GetRepository())
 	}
 	for line := range strings.Lines(hidden.Fields[hiddenOpen]) {

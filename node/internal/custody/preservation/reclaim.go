@@ -57,9 +57,10 @@ func (s *Service) Reclaim(ctx context.Context) (waits bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	steps := []func(context.Context, *registrypb.Repository) error{s.repeatLostOrders, s.expire, s.releaseUnused, s.storage.ReleaseSurplusCopies}
 	var failed []error
 	for _, r := range all {
-		for _, step := range []func(context.Context, *registrypb.Repository) error{s.expire, s.releaseUnused, s.storage.ReleaseSurplusCopies} {
+		for _, step := range steps {
 			switch err := step(ctx, r); {
 			case errors.Is(err, registry.ErrDisposalWaits), errors.Is(err, rpc.ErrState):
 				waits = true
@@ -170,11 +171,8 @@ func (s *Service) remove(ctx context.Context, r *registrypb.Repository, reason r
 	if err == nil && len(waits) == 0 {
 		waits, err = d.Prepare(ctx, r)
 	}
-	if err != nil {
+	if err := awaitHolders(waits, err); err != nil {
 		return err
-	}
-	if len(waits) > 0 {
-		return fmt.Errorf("centres %v first have to fetch something: %w", waits, registry.ErrDisposalWaits)
 	}
 	if d.empty && len(records) == 0 {
 		return nil
@@ -185,4 +183,12 @@ func (s *Service) remove(ctx context.Context, r *registrypb.Repository, reason r
 		}
 	}
 	return d.release(ctx, r)
+}
+
+// awaitHolders turns the holders that lack the files of a plan into an error.
+func awaitHolders(behind []string, err error) error {
+	if err == nil && len(behind) > 0 {
+		return fmt.Errorf("centres %v first have to fetch something: %w", behind, registry.ErrDisposalWaits)
+	}
+	return err
 }

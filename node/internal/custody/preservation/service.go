@@ -71,7 +71,8 @@ type Service struct {
 
 	registeredEnds sync.Map // by position of the record, so that reminders unseal each one once
 
-	disposing sync.Mutex // held while the content of records is taken out of this centre's repositories
+	disposing   sync.Mutex // held while the content of records is taken out of this centre's repositories
+	untraceable []orderKey // lost orders that were searched in vain since the start; guarded by disposing
 }
 
 // New returns the service. Nothing runs before its jobs are started.

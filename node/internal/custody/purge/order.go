@@ -11,11 +11,9 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/scantext"
-	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -215,10 +213,7 @@ func (s *Service) release(ctx context.Context, w *storage.Rewriter, r *registryp
 	if err != nil {
 		return err
 	}
-	released := slices.Clone(plan.Surplus)
-	if report, err := digest.FromBytes(digest.SHA256, rec.GetContent().GetSealedReport()); err == nil && w.Has(filestore.DocumentName(report)) {
-		released = append(released, filestore.DocumentName(report))
-	}
+	released := slices.Concat(plan.Surplus, w.ReportOf(rec))
 	if len(released)+len(c.GetRecords()) == 0 {
 		return nil
 	}
@@ -226,10 +221,8 @@ func (s *Service) release(ctx context.Context, w *storage.Rewriter, r *registryp
 		return err
 	}
 	c.Rewritten = plan.Sequence
-	for _, m := range plan.Moves {
-		if m[1] != "" {
-			c.Moved = append(c.Moved, &registrypb.MovedSnapshot{From: m[0], To: m[1]})
-		}
+	if c.Moved, err = w.Moved(plan); err != nil {
+		return err
 	}
 	slices.Sort(released)
 	return w.ReleaseAndDelete(ctx, released, func(m *registrypb.Manifest) error {

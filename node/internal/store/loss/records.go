@@ -57,7 +57,8 @@ func (r *round) recordsToTrace(ctx context.Context) ([]*registrypb.Record, error
 		return r.keptRecords(ctx)
 	}
 	lost, err := r.lostRecords()
-	if r.fetched {
+	orders, errOrders := r.Repositories.Destructions(r.id)
+	if err = errors.Join(err, errOrders); r.fetched || slices.ContainsFunc(orders, r.Repositories.IsOrderLost) { // a later order may have made their snapshot anew
 		return lost, err
 	}
 	return slices.DeleteFunc(lost, func(rec *registrypb.Record) bool { return registry.Lost(rec) == r.Losses.Noted(rec.GetNumber()) }), err

@@ -35,6 +35,7 @@ type round struct {
 	skipped      []*registrypb.Manifest   // those after it
 	files        map[string]manifest.File // what the set is to have
 	released     map[string]bool          // by the documents that were read, and not added again
+	replaced     []string                 // snapshots that a skipped order has released
 
 	missing []string // files and manifests that no centre gave, and that are not declared yet; manifests first
 	found   []string // declared files that are here again

@@ -151,8 +151,8 @@ func (r *round) isKnown(name string) bool {
 	return ok || r.released[name]
 }
 
-// namedSnapshots returns the snapshots that the skipped manifests have brought, by the registry. It drops those that an order among
-// them has replaced, since its document may be the lost one.
+// namedSnapshots returns the snapshots that the skipped manifests have brought, by the registry. An order among them may be the
+// lost one. The snapshots that it has replaced stay only if they exist and it can be repeated: they lead to what it has destroyed.
 func (r *round) namedSnapshots() (map[string]bool, error) {
 	names := map[string]bool{}
 	for _, m := range r.skipped {
@@ -160,14 +160,20 @@ func (r *round) namedSnapshots() (map[string]bool, error) {
 	}
 
 	orders, err := r.Ledger.State().ReleasesAfter(r.id, r.skipped[0].GetSequence()-1)
+	repeatable, errRepeat := r.Repositories.Repeatable(r.id, r.skipped[0].GetSequence())
 	for _, x := range orders {
 		for _, moved := range x.GetMoved() {
 			names["snapshots/"+moved.GetTo()] = true
-			delete(r.files, "snapshots/"+moved.GetFrom())
-			r.released["snapshots/"+moved.GetFrom()] = true
+
+			if from := "snapshots/" + moved.GetFrom(); len(repeatable) > 0 && storage.IsDestruction(x) {
+				r.replaced = append(r.replaced, from)
+			} else {
+				delete(r.files, from)
+				r.released[from] = true
+			}
 		}
 	}
-	return names, err
+	return names, errors.Join(err, errRepeat)
 }
 
 // addReports adds the inspection reports that the registry names for records, where a lost manifest has brought them.
@@ -313,6 +319,8 @@ func (r *round) fetchAbsent(ctx context.Context, search bool) (err error) {
 	}
 	for _, f := range absent {
 		switch _, isMissing := slices.BinarySearch(missing, f.Name); {
+		case isMissing && slices.Contains(r.replaced, f.Name):
+			delete(r.files, f.Name)
 		case isMissing && !r.declared[f.Name]:
 			r.missing = append(r.missing, f.Name)
 		case !isMissing && r.declared[f.Name]:

@@ -51,12 +51,6 @@ func (k *Repositories) lostFiles(id string) map[string]bool {
 	return names
 }
 
-// IsOrderLost reports whether no centre has the list of the files that an order has released. Nobody can obey it.
-func (k *Repositories) IsOrderLost(x *registrypb.Release) bool {
-	m, err := k.ledger.State().Manifest(x.GetRepository(), x.GetManifestSequence())
-	return err == nil && k.DeclaredLost(x.GetRepository(), fmt.Sprintf("documents/%x", m.GetDigest()))
-}
-
 // noteMissing decides what it means that a fetch has not brought a file, and returns that as an error. Damage that it notes is then
 // registered by package loss.
 func (k *Repositories) noteMissing(ctx context.Context, id, name string, result fetch.Result) error {

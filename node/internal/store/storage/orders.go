@@ -11,6 +11,8 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/orderhandoff"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -137,6 +139,15 @@ func (s *Service) askCountersignature(ctx context.Context, serverID string, req 
 func (w *Rewriter) Has(name string) bool {
 	_, ok := w.own.set.File(name)
 	return ok
+}
+
+// ReportOf returns the name of a record's inspection report, which goes with a purge, if the set has it.
+func (w *Rewriter) ReportOf(rec *registrypb.Record) []string {
+	report, err := digest.FromBytes(digest.SHA256, rec.GetContent().GetSealedReport())
+	if err != nil || !w.Has(filestore.DocumentName(report)) {
+		return nil
+	}
+	return []string{filestore.DocumentName(report)}
 }
 
 // OrdersServer countersigns other centres' deletion orders.
