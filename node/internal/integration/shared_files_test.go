@@ -20,6 +20,7 @@ import (
 	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/render"
@@ -28,7 +29,6 @@ import (
 	"dengbei/node/use"
 	"dengbei/registry/appraisal"
 	"dengbei/registry/intake"
-	"dengbei/registry/item"
 	"dengbei/registry/reconciliation"
 	"dengbei/registry/structure/structuretest"
 )
@@ -60,10 +60,10 @@ func (c *testCentre) pagesSeen(ctx context.Context, req *nodepb.RecordPageReques
 	return strings.Join(seen, " ")
 }
 
-func wantEqual(t *testing.T, what, got, want string) {
+func wantEqual[T comparable](t *testing.T, what string, got, want T) {
 	t.Helper()
 	if got != want {
-		t.Errorf("%s: %q; want %q", what, got, want)
+		t.Errorf("%s: %#v; want %#v", what, got, want)
 	}
 }
 
@@ -117,9 +117,10 @@ func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
 	ids, numbers := map[string]string{}, map[string]string{}
 	for _, rec := range h.records() {
 		fixture.Until(t, "the record has its item list", func() bool {
-			return h.Lists.EachLine(h.ctx, rec, func(id item.ID, it *item.Item, line []byte) error {
-				if ids[it.Title], numbers[it.Title] = id.String(), id.Record; !strings.Contains(string(line), `"fonds":"J012"`) {
-					t.Errorf("the line %s lacks the fonds of its code", line)
+			return h.Lists.EachCurrent(h.ctx, rec, func(c *itemlist.Current) error {
+				ids[c.Item.Title], numbers[c.Item.Title] = c.ID.String(), c.ID.Record
+				if proved, err := c.Proved(); err != nil || proved.Fonds != "J012" {
+					t.Errorf("the line %v lacks the fonds of its code: %v", proved, err)
 				}
 				return nil
 			}) == nil

@@ -155,7 +155,7 @@ func (s *Services) BuildParts(p *Parts) error {
 // BuildPipeline builds those of the shared parts that lie above the repositories.
 func (s *Services) BuildPipeline(p *Parts) {
 	c, l := p.Core, s.Base
-	s.Lists = itemlist.New(c.Config, c.Ledger, l.Repos)
+	s.Lists = itemlist.New(c.Config, c.Ledger, c.Keys, l.Repos)
 	s.FileLists = filelist.New(c.Config.Centre, s.Catalogue, c.Ledger, l.Repos, s.Lists, c.Log)
 	s.Exclusions = exclusion.New(exclusion.Config{
 		Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Repositories: l.Repos, Catalogue: s.Catalogue, Files: s.FileLists,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/holdings/filelist"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/render"
 	"dengbei/registry"
@@ -112,26 +113,21 @@ func (s *Service) candidates(ctx context.Context, rec *registrypb.Record) ([]*ca
 	}
 	var all []*candidate
 	sharers := map[string][]*item.Item{} // by the path of a file
-	err = s.c.Lists.EachLine(ctx, rec, func(id item.ID, it *item.Item, line []byte) error {
-		c := &candidate{id: id, item: it}
+	err = s.c.Lists.EachCurrent(ctx, rec, func(now *itemlist.Current) (err error) {
+		it := now.Item
+		c := &candidate{id: now.ID, item: itemlist.Described(now.Description)}
 		hasPart := slices.ContainsFunc(it.Metadata, func(e item.Element) bool { return e.Name == item.SharedPagesElement })
 		for _, f := range it.Files {
 			if format, ok := formats[f.FullPath()]; ok {
-				c.files, sharers[f.FullPath()] = append(c.files, source{f, format, hasPart}), append(sharers[f.FullPath()], it)
+				c.files, sharers[f.FullPath()] = append(c.files, source{f, format, hasPart}), append(sharers[f.FullPath()], c.item)
 			}
 		}
-		if len(c.files) > 0 && !it.Accompanying && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 {
-			shown, err := item.Parse(item.Proved(line)) // its title does not name the container
-			if err != nil {
-				return err
-			}
-			if revisions := it.Revisions(); len(revisions) == 0 || revisions[0].Before.Title == it.Title {
-				it.Title = shown.Title
-			}
-			it.Metadata, it.Files = nil, nil
+
+		if replaced, _ := now.Replaced(); len(c.files) > 0 && now.InForce() && !replaced {
+			c.item.Title, err = now.ProvedTitle()
 			all = append(all, c)
 		}
-		return nil
+		return err
 	})
 	if err != nil {
 		return nil, err

@@ -87,9 +87,7 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 	return v, m.c.Lists.EachCurrent(ctx, r.rec, func(c *itemlist.Current) error {
 		id, it := c.ID, c.Item
 		row := itemView{Code: it.Code, Title: it.Title, Date: it.Date, Destroyed: c.Destroyed(), NotDigitised: c.Description.IsNotDigitised()}
-		if err := m.describeScans(ctx, c, &row); err != nil {
-			return err
-		}
+		describeScans(c, &row)
 		for _, f := range it.Files {
 			target := url.URL{Path: "bag/" + r.names.of(storedbag.PayloadDir+intake.StoredPath(cmp.Or(f.Container, f.Path)))}
 			row.Files = append(row.Files, link{f.FullPath(), target.EscapedPath()})
@@ -101,8 +99,9 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 	})
 }
 
-func (m *medium) describeScans(ctx context.Context, c *itemlist.Current, row *itemView) (err error) {
-	row.Replaced = c.Renditions[0].Replaced && len(c.Item.Files) > 0
+func describeScans(c *itemlist.Current, row *itemView) {
+	replaced, _ := c.Replaced() // another scan's loss must not keep this one off the set
+	row.Replaced = replaced && len(c.Item.Files) > 0
 	for _, scan := range c.Renditions.Scans() {
 		if !scan.Replaced {
 			up := strings.Repeat("../", 1+strings.Count(folderOf(c.Record, 0), "/"))
@@ -110,10 +109,9 @@ func (m *medium) describeScans(ctx context.Context, c *itemlist.Current, row *it
 		}
 	}
 
-	if row.ScanOf, err = itemlist.ScannedItem(m.c.Ledger.State(), c.Record, c.ID.Ordinal); row.ScanOf != "" {
-		row.Replaced, _ = m.c.Lists.IsReplaced(ctx, c.Record, c.ID.Ordinal) // another scan's loss must not keep this one off the set
+	if c.Of != nil && c.Of.Scan {
+		row.ScanOf = c.Of.ID().String()
 	}
-	return err
 }
 
 // indexRows is how many records one page of a medium lists.

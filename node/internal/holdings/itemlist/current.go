@@ -14,13 +14,22 @@ import (
 type Current struct {
 	*Entry // with its corrections, and the files that it was registered with
 
-	// Description is for whoever gets the item without its history. It has the present files, and nothing that they have made untrue.
+	// Description is for whoever gets the item without its history. It has the appraised term and the present files, and nothing
+	// that these have made untrue.
 	Description *item.Item
 
 	Renditions Renditions
 
 	// Unread says why a new scan is not among the renditions. It may replace the others, so no reader gets those meanwhile.
 	Unread error
+
+	siblings itemScans // of the item that this is a rendition of
+}
+
+// Replaced reports whether a new scan has taken the place of the files that this was registered with, or converted from. The error
+// says why that is not known.
+func (c *Current) Replaced() (bool, error) {
+	return c.Renditions[0].Replaced || c.Of != nil && c.siblings.replace(c.Of.files), errors.Join(c.Unread, c.siblings.unread)
 }
 
 // InForce reports whether the item belongs to the holdings.
@@ -49,11 +58,11 @@ func (c *Current) Before(seq uint64) *Current {
 
 // Current returns the item of an entry.
 func (l *Lists) Current(ctx context.Context, e *Entry) (*Current, error) {
-	scans, err := l.scans(ctx, e.Record, e.ID.Ordinal)
+	currentOf, err := l.withScans(ctx, e.Record, e.ID.Ordinal)
 	if err != nil {
 		return nil, err
 	}
-	return newCurrent(e, scans[e.ID.Ordinal]), nil
+	return currentOf(e), nil
 }
 
 // FindCurrent is [Lists.Find] for the items as they are now.
@@ -62,23 +71,39 @@ func (l *Lists) FindCurrent(ctx context.Context, rec *registrypb.Record, ordinal
 	if err != nil {
 		return nil, err
 	}
-
-	scans, err := l.scans(ctx, rec, ordinals...)
-	for _, e := range found {
-		all = append(all, newCurrent(e, scans[e.ID.Ordinal]))
+	currentOf, err := l.withScans(ctx, rec, ordinals...)
+	if err != nil {
+		return nil, err
 	}
-	return all, err
+
+	for _, e := range found {
+		all = append(all, currentOf(e))
+	}
+	return all, nil
 }
 
 // EachCurrent is [Lists.Each] for the items as they are now. Their entries give no proofs.
 func (l *Lists) EachCurrent(ctx context.Context, rec *registrypb.Record, visit func(*Current) error) error {
-	scans, err := l.scans(ctx, rec)
+	currentOf, err := l.withScans(ctx, rec)
 	if err != nil {
 		return err
 	}
-	return l.Each(ctx, rec, func(id item.ID, it *item.Item) error {
-		return visit(newCurrent(&Entry{ID: id, Item: it, Record: rec}, scans[id.Ordinal]))
-	})
+	return l.each(ctx, rec, func(e *Entry) error { return visit(currentOf(e)) })
+}
+
+// withScans reads the scans that concern some entries of a record, or all.
+func (l *Lists) withScans(ctx context.Context, rec *registrypb.Record, ordinals ...int) (func(*Entry) *Current, error) {
+	o, errOriginal := l.Original(rec)
+	own, errOwn := l.scans(ctx, rec, ordinals...)
+	siblings, err := l.scans(ctx, o.Record, o.Ordinals()...)
+
+	return func(e *Entry) *Current {
+		c := newCurrent(e, own[e.ID.Ordinal])
+		if e.Of != nil {
+			c.siblings = siblings[e.Of.Ordinal]
+		}
+		return c
+	}, errors.Join(errOriginal, errOwn, err)
 }
 
 func newCurrent(e *Entry, scans itemScans) *Current {
@@ -94,6 +119,7 @@ func newCurrent(e *Entry, scans itemScans) *Current {
 
 func (c *Current) describe() *item.Item {
 	it := *c.Item
+	c.describeTerm(&it)
 	if len(c.Renditions.Scans()) == 0 {
 		return &it
 	}
@@ -109,4 +135,11 @@ func (c *Current) describe() *item.Item {
 			c.Renditions[0].Replaced && slices.Contains(aboutFiles, e.Name)
 	})
 	return &it
+}
+
+// IsAsCertified reports, without reading its list, that nothing has changed the description or the files of any item of a record.
+func (l *Lists) IsAsCertified(rec *registrypb.Record) (bool, error) {
+	o, err := l.Original(rec)
+	changed := rec.GetCorrections() != 0 || rec.GetKeepUntilMillis() != 0 || len(rec.GetScans())+len(rec.GetItemVerdicts()) > 0
+	return !changed && o.Record == nil, err
 }

@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -30,6 +31,7 @@ import (
 type Lists struct {
 	cfg    config.Config
 	ledger *ledger.Ledger
+	keys   *keyring.Keys
 	repos  *storage.Repositories
 	queue  *queue
 
@@ -37,8 +39,8 @@ type Lists struct {
 }
 
 // New returns the lists. A [Lister] registers them.
-func New(cfg config.Config, l *ledger.Ledger, repos *storage.Repositories) *Lists {
-	return &Lists{cfg: cfg, ledger: l, repos: repos, queue: newQueue(cfg, l)}
+func New(cfg config.Config, l *ledger.Ledger, keys *keyring.Keys, repos *storage.Repositories) *Lists {
+	return &Lists{cfg: cfg, ledger: l, keys: keys, repos: repos, queue: newQueue(cfg, l)}
 }
 
 // Path returns where the item list of a submission's record lies in a snapshot.
@@ -51,42 +53,60 @@ func PathOf(rec *registrypb.Record) string { return Path(rec.GetSubmission(), in
 
 // Each gives visit every item of a record, corrected and in order. They count only if the error is nil: the list is then the registered one.
 func (l *Lists) Each(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error {
-	return l.EachLine(ctx, rec, func(id item.ID, it *item.Item, _ []byte) error { return visit(id, it) })
+	return l.each(ctx, rec, func(e *Entry) error { return visit(e.ID, e.Item) })
 }
 
 // EachRegistered is [Lists.Each] for the descriptions that were certified. A stricter label counts for them too.
 func (l *Lists) EachRegistered(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error {
-	return l.EachLine(ctx, rec, func(id item.ID, it *item.Item, line []byte) error {
-		if it.Correction == nil {
-			return visit(id, it)
+	return l.each(ctx, rec, func(e *Entry) error {
+		if e.Item.Correction == nil && (e.Of == nil || e.Of.Scan) {
+			return visit(e.ID, e.Item)
 		}
-		registered, err := parse(rec, line)
-		if err != nil {
-			return err
-		}
-		registered.TradeSecret, registered.Restricted = registered.TradeSecret || it.TradeSecret, registered.Restricted || it.Restricted
-		return visit(id, registered)
+		registered := e.WithoutCorrection().Item
+		addLabel(registered, e.Item)
+		return visit(e.ID, registered)
 	})
 }
 
-// EachLine is [Lists.Each] with each item's registered line, which visit must not keep.
-func (l *Lists) EachLine(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item, []byte) error) error {
-	corrected, err := l.readCorrections(ctx, rec)
+// each gives visit entries that have no proofs.
+func (l *Lists) each(ctx context.Context, rec *registrypb.Record, visit func(*Entry) error) error {
+	entryOf, err := l.describer(ctx, rec)
 	if err != nil {
 		return err
 	}
-	scanned, err := l.scannedItems(ctx, rec)
-	if err != nil {
-		return err
-	}
+
 	_, _, err = l.read(ctx, rec, func(ordinal int, line []byte) error {
-		it, err := parse(rec, line)
+		e, err := entryOf(ordinal, bytes.Clone(line))
 		if err != nil {
 			return err
 		}
-		return visit(item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, scanned.describe(corrected.applyTo(it, ordinal), ordinal), line)
+		return visit(e)
 	})
 	return err
+}
+
+// describer returns a function that adds to a registered line its corrections, and what a rendition has from its item.
+func (l *Lists) describer(ctx context.Context, rec *registrypb.Record) (func(ordinal int, line []byte) (*Entry, error), error) {
+	corrected, err := l.readCorrections(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	originals, err := l.readOriginals(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+
+	return func(ordinal int, line []byte) (*Entry, error) {
+		e := &Entry{ID: item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, Record: rec, line: line, corrected: corrected}
+		it, err := parse(rec, line)
+		if err != nil {
+			return nil, fmt.Errorf("item %s: %w", e.ID, err)
+		}
+
+		e.Item = corrected.applyTo(it, ordinal)
+		originals.link(e)
+		return e, nil
+	}, nil
 }
 
 // Entry is an item that was found in the registered list of its record.
@@ -94,6 +114,7 @@ type Entry struct {
 	ID     item.ID
 	Item   *item.Item
 	Record *registrypb.Record
+	Of     *Link // nil unless its record has new scans or conversions
 
 	line      []byte
 	root      *registrypb.ItemRoot
@@ -116,27 +137,39 @@ func (l *Lists) Find(ctx context.Context, rec *registrypb.Record, ordinals ...in
 	if err != nil {
 		return nil, err
 	}
-	corrected, err := l.readCorrections(ctx, rec)
+	entryOf, err := l.describer(ctx, rec)
 	if err != nil {
 		return nil, err
 	}
-	scanned, err := l.scannedItems(ctx, rec)
-	if err != nil {
-		return nil, err
-	}
+
 	var found []*Entry
 	for _, ordinal := range ordinals {
-		e := &Entry{ID: item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, Record: rec, line: lines[ordinal], root: root, tree: tree, corrected: corrected}
-		if e.line == nil {
-			return nil, fmt.Errorf("item %s: %w", e.ID, rpc.ErrNotFound)
+		if lines[ordinal] == nil {
+			return nil, fmt.Errorf("item %s: %w", item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, rpc.ErrNotFound)
 		}
-		if e.Item, err = parse(rec, e.line); err != nil {
-			return nil, fmt.Errorf("item %s: %w", e.ID, err)
+		e, err := entryOf(ordinal, lines[ordinal])
+		if err != nil {
+			return nil, err
 		}
-		e.Item = scanned.describe(corrected.applyTo(e.Item, ordinal), ordinal)
+		e.root, e.tree = root, tree
 		found = append(found, e)
 	}
 	return found, nil
+}
+
+// Proved returns the item as its proof shows it.
+func (e *Entry) Proved() (*item.Item, error) { return item.Parse(item.Proved(e.line)) }
+
+// ProvedTitle returns the title without the name of the item's container, as its proof has it.
+func (e *Entry) ProvedTitle() (string, error) {
+	if revisions := e.Item.Revisions(); len(revisions) > 0 && revisions[0].Before.Title != e.Item.Title {
+		return e.Item.Title, nil
+	}
+	shown, err := e.Proved()
+	if err != nil {
+		return "", err
+	}
+	return shown.Title, nil
 }
 
 // Prove renders the proof of an item and returns the policy of its checkpoint beside it, or returns an error matching [rpc.ErrNotPublished].
@@ -158,19 +191,16 @@ func (l *Lists) EachProof(ctx context.Context, rec *registrypb.Record, visit fun
 	if err != nil {
 		return err
 	}
-	corrected, err := l.readCorrections(ctx, rec)
-	if err != nil {
-		return err
-	}
-	return l.EachLine(ctx, rec, func(id item.ID, _ *item.Item, line []byte) error {
-		proof, _, err := l.Prove(&Entry{ID: id, Record: rec, line: line, root: root, tree: tree, corrected: corrected})
+	return l.each(ctx, rec, func(e *Entry) error {
+		e.root, e.tree = root, tree
+		proof, _, err := l.Prove(e)
 		if err != nil {
 			return err
 		}
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		return visit(id, proof)
+		return visit(e.ID, proof)
 	})
 }
 

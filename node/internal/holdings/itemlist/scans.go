@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"dengbei/node/internal/store/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/item"
@@ -96,66 +95,21 @@ func ScannedItem(state *registry.State, rec *registrypb.Record, ordinal int) (st
 	return item.ID{Record: original.GetNumber(), Ordinal: int(scanned[ordinal-1])}.String(), err
 }
 
-// IsReplaced reports whether a new scan has taken the place of an item's registered files, which may be those of an earlier scan.
-func (l *Lists) IsReplaced(ctx context.Context, rec *registrypb.Record, ordinal int) (_ bool, err error) {
-	own := rec.GetSeq()
-	if x := rec.GetScanOf(); ordinal <= len(x.GetOrdinals()) {
-		ordinal = int(x.GetOrdinals()[ordinal-1])
-		if rec, err = l.ledger.State().RecordBySeq(x.GetSeq()); err != nil {
-			return false, err
-		}
+// IsReplaced is [Current.Replaced] for an item of a record. It reads no list of a record without scans.
+func (l *Lists) IsReplaced(ctx context.Context, rec *registrypb.Record, ordinal int) (bool, error) {
+	o, err := l.Original(rec)
+	if err != nil || len(rec.GetScans())+len(o.Record.GetScans()) == 0 {
+		return false, err
 	}
 
-	all, err := l.scans(ctx, rec, ordinal)
-	replaces := func(r Rendition) bool { return r.Replaces && r.Record.GetSeq() > own }
-	return slices.ContainsFunc(all[ordinal].read, replaces), errors.Join(err, all[ordinal].unread)
+	found, err := l.FindCurrent(ctx, rec, ordinal)
+	if err != nil {
+		return false, err
+	}
+	return found[0].Replaced()
 }
 
-// scannedItems are the present descriptions of the items of a record of scans, in its order. One that cannot be read any more is nil.
-type scannedItems []*item.Item
-
-func (l *Lists) scannedItems(ctx context.Context, rec *registrypb.Record) (scannedItems, error) {
-	x := rec.GetScanOf()
-	if x == nil {
-		return nil, nil
-	}
-	original, err := l.ledger.State().BehindBlock(x.GetSeq()) // the scans have their own block, which ends first
-	all := make(scannedItems, len(x.GetOrdinals()))
-	if err != nil || storage.NotDestroyed(original) != nil {
-		return all, err
-	}
-
-	var ordinals []int
-	for _, ordinal := range x.GetOrdinals() {
-		ordinals = append(ordinals, int(ordinal))
-	}
-	found, err := l.Find(ctx, original, ordinals...)
-	if errors.Is(err, rpc.ErrLost) {
-		return all, l.closeIfCorrected(original, ordinals, all)
-	}
-	for i, e := range found {
-		all[i] = e.Item
-	}
-	return all, err
-}
-
-// closeIfCorrected stands in for those items of a lost list that a correction has closed, since nobody knows any more how far.
-func (l *Lists) closeIfCorrected(original *registrypb.Record, ordinals []int, all scannedItems) error {
-	lists, err := l.ledger.State().CorrectionsOf(original.GetSeq())
-	for i, ordinal := range ordinals {
-		if slices.ContainsFunc(lists, func(list *registrypb.Corrections) bool { return hasOrdinal(list.GetClosed(), ordinal) }) {
-			all[i] = &item.Item{Title: item.ID{Record: original.GetNumber(), Ordinal: ordinal}.String(), TradeSecret: true, Restricted: true}
-		}
-	}
-	return err
-}
-
-// describe gives a scan the fields and labels of its item. The archival code stays the item's alone.
-func (all scannedItems) describe(scan *item.Item, ordinal int) *item.Item {
-	if ordinal > len(all) || all[ordinal-1] == nil {
-		return scan
-	}
-	it := Described(all[ordinal-1])
-	it.Title, it.Code, it.Metadata, it.Files = it.Title+"（新扫描件）", "", scan.Metadata, scan.Files
-	return it
+// replace reports whether one of the scans takes the place of the files of the record at a position.
+func (s itemScans) replace(files uint64) bool {
+	return slices.ContainsFunc(s.read, func(r Rendition) bool { return r.Replaces && r.Record.GetSeq() > files })
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/message"
 	"dengbei/registry/delivery"
 	"dengbei/registry/item"
@@ -118,7 +119,7 @@ func (s Sharing) MayLeave(id item.ID, files []item.File, refusal func(other item
 func (l *Lists) Sharing(ctx context.Context, rec *registrypb.Record) (Sharing, error) {
 	root, _ := l.ledger.State().ItemRootOf(rec.GetSeq()) // without one, reading says why
 	now, _ := l.ledger.State().RecordBySeq(rec.GetSeq())
-	version := listVersion{string(root.GetRoot()), now.GetCorrections()}
+	version := listVersion{string(root.GetRoot()), recordinfo.LastCorrection(l.ledger.State(), l.keys, now)}
 	if shared, ok := l.sharing.get(version); ok {
 		return shared, nil
 	}

@@ -16,26 +16,19 @@ type Versions struct {
 
 // Versions returns those of each item of a record, in order.
 func (l *Lists) Versions(ctx context.Context, rec *registrypb.Record) (all []*Versions, _ error) {
-	scans, err := l.scans(ctx, rec)
-	if err != nil {
-		return nil, err
-	}
-
-	err = l.EachLine(ctx, rec, func(id item.ID, it *item.Item, line []byte) (err error) {
-		if err := unlessBlocked(scans[id.Ordinal].unread); err != nil {
-			return err
-		}
-
-		v := &Versions{First: it, Now: it, Files: [][]item.File{it.Files}}
-		for _, scan := range scans[id.Ordinal].read {
+	err := l.EachCurrent(ctx, rec, func(c *Current) error {
+		v := &Versions{First: c.Item, Now: c.Item, Files: [][]item.File{c.Item.Files}}
+		for _, scan := range c.Renditions.Scans() {
 			if v.Scanned = true; scan.Replaces {
 				v.Files = append(v.Files, scan.Item.Files)
 			}
 		}
-		if all = append(all, v); it.Correction != nil {
-			v.First, err = parse(rec, line)
+		if c.Item.Correction != nil {
+			v.First = c.WithoutCorrection().Item
 		}
-		return err
+
+		all = append(all, v)
+		return c.Unlisted()
 	})
 	return all, err
 }

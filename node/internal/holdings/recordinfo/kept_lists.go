@@ -99,7 +99,7 @@ func (s *Reader) readList(ctx context.Context, rec *registrypb.Record) (*printed
 		}
 		return nil
 	})
-	if err != nil || rec.GetCorrections() == 0 {
+	if err != nil || s.LastCorrection(rec) == 0 {
 		return list, err
 	}
 

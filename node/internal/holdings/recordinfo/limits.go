@@ -45,7 +45,7 @@ func (s *Reader) recordWithin(ctx context.Context, rec *registrypb.Record, mayHa
 		return false
 	case caller.DependsOnItems(all) && !within(all.Labelled(s.labelOf(rec))):
 		return false
-	case caller.DependsOnItems(all) && rec.GetCorrections() != 0 && s.Keeps(rec): // its title may be that of its only item, which is closed now
+	case caller.DependsOnItems(all) && s.Keeps(rec) && s.LastCorrection(rec) != 0: // its title may be that of its only item, which is closed now
 		some := false
 		err := s.c.Items.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 			some = some || !it.Accompanying && within(all.With(id.Ordinal, it))

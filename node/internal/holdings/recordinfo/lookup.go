@@ -114,12 +114,9 @@ func (s *Reader) lookUp(number string) (*registrypb.Record, error) {
 	return records[0], nil
 }
 
-// LastCorrection returns a number that changes with the descriptions of a record's items. New scans have those of their originals.
+// LastCorrection is [LastCorrection] at this centre.
 func (s *Reader) LastCorrection(rec *registrypb.Record) uint64 {
-	if x := rec.GetScanOf(); x != nil {
-		rec, _ = s.c.Ledger.State().RecordBySeq(x.GetSeq()) // without it the items cannot be read either
-	}
-	return rec.GetCorrections()
+	return LastCorrection(s.c.Ledger.State(), s.c.Keys, rec)
 }
 
 // Keeps reports whether this centre is responsible for a record.

@@ -1,0 +1,184 @@
+package itemlist
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// New scans and conversions are registered as the items of other records. They take what they need from their item whenever they are
+// read, so no copy of a label or a term can fall behind.
+
+// Link leads from a new scan or a conversion to its item.
+type Link struct {
+	Record  *registrypb.Record // as if it were not blocked
+	Ordinal int                // 0 if a unit's conversion has the archival code of no item, or of several
+	Scan    bool
+
+	files uint64 // see [recordinfo.Original]
+}
+
+// ID returns that of the item.
+func (l *Link) ID() item.ID { return item.ID{Record: l.Record.GetNumber(), Ordinal: l.Ordinal} }
+
+// IsRendition reports whether an entry stands for no item of its own. A conversion does when it matches no item in force.
+func (e *Entry) IsRendition() bool {
+	return e.Of != nil && (e.Of.Scan || e.Of.Ordinal != 0 && registry.ItemInForce(e.Of.Record, e.Of.Ordinal))
+}
+
+// Original is [recordinfo.OriginalOf] at this centre.
+func (l *Lists) Original(rec *registrypb.Record) (recordinfo.Original, error) {
+	return recordinfo.OriginalOf(l.ledger.State(), l.keys, rec)
+}
+
+// originals are the items of which a record has renditions.
+type originals struct {
+	recordinfo.Original
+	items  map[int]*item.Item // their fields by ordinal, as far as they matter and can be read
+	byCode map[string]int     // for a unit's conversion
+	closed item.Item          // the strictest label that a correction has given to any
+}
+
+func (l *Lists) readOriginals(ctx context.Context, rec *registrypb.Record) (*originals, error) {
+	original, err := l.Original(rec)
+	o := &originals{Original: original, items: map[int]*item.Item{}, byCode: map[string]int{}}
+	if err != nil || o.Record == nil {
+		return o, err
+	}
+	if !o.Scans && !o.ByUnit && recordinfo.LastCorrection(l.ledger.State(), l.keys, o.Record) == 0 {
+		return o, nil // the centre's conversion was registered with its item's fields
+	}
+
+	closed, err := l.closedByCorrection(o.Record)
+	if err != nil {
+		return nil, err
+	}
+	if storage.NotDestroyed(o.Record) == nil {
+		if err := o.read(ctx, l, closed); !errors.Is(err, rpc.ErrLost) {
+			return o, err
+		}
+	}
+
+	// Nobody knows any more how far these were closed.
+	clear(o.items)
+	clear(o.byCode)
+	for _, ordinal := range closed {
+		o.items[ordinal] = &item.Item{Title: item.ID{Record: o.Record.GetNumber(), Ordinal: ordinal}.String(), TradeSecret: true, Restricted: true}
+		o.closed = *o.items[ordinal]
+	}
+	return o, nil
+}
+
+func (l *Lists) closedByCorrection(rec *registrypb.Record) (ordinals []int, _ error) {
+	lists, err := l.ledger.State().CorrectionsOf(rec.GetSeq())
+	for _, list := range lists {
+		for _, ordinal := range list.GetClosed() {
+			ordinals = append(ordinals, int(ordinal))
+		}
+	}
+	return ordinals, err
+}
+
+func (o *originals) read(ctx context.Context, l *Lists, closed []int) error {
+	add := func(e *Entry) error {
+		o.items[e.ID.Ordinal] = Described(e.Item)
+		if slices.Contains(closed, e.ID.Ordinal) {
+			addLabel(&o.closed, e.Item)
+		}
+		if o.ByUnit {
+			o.addCodes(e)
+		}
+		return nil
+	}
+
+	if o.ByUnit {
+		if err := l.each(ctx, o.Record, add); err != nil {
+			return err
+		}
+	} else {
+		found, err := l.Find(ctx, o.Record, o.Ordinals()...)
+		for i := 0; i < len(found) && err == nil; i++ {
+			err = add(found[i])
+		}
+		if err != nil {
+			return err
+		}
+	}
+
+	if o.Files != o.Record.GetSeq() || len(closed) == 0 {
+		return nil
+	}
+	return o.addSharersLabels(ctx, l)
+}
+
+// addCodes notes every code that an item has had, so that correcting it does not part the item from its conversion.
+func (o *originals) addCodes(e *Entry) {
+	codes := []string{e.Item.Code}
+	for _, r := range e.Item.Revisions() {
+		codes = append(codes, r.Before.Code)
+	}
+
+	for _, code := range codes {
+		if other, taken := o.byCode[code]; taken && other != e.ID.Ordinal {
+			o.byCode[code] = 0
+		} else if code != "" {
+			o.byCode[code] = e.ID.Ordinal
+		}
+	}
+}
+
+// addSharersLabels is for the conversion of a shared file, which has the pages of all its items.
+func (o *originals) addSharersLabels(ctx context.Context, l *Lists) error {
+	sharing, err := l.Sharing(ctx, o.Record)
+	for _, holders := range sharing {
+		var strictest item.Item
+		for _, h := range holders {
+			addLabel(&strictest, &item.Item{Restricted: h.Restricted, TradeSecret: h.TradeSecret})
+		}
+		for _, h := range holders {
+			if it := o.items[h.Ordinal]; it != nil {
+				addLabel(it, &strictest)
+			}
+		}
+	}
+	return err
+}
+
+// link gives a scan all fields of its item but the archival code. A conversion gets its fonds, and at least its label and term.
+func (o *originals) link(e *Entry) {
+	if o.Record == nil {
+		return
+	}
+	e.Of = &Link{Record: o.Record, Ordinal: o.Ordinal(e.ID.Ordinal), Scan: o.Scans, files: o.Files}
+	if o.ByUnit {
+		e.Of.Ordinal = o.byCode[e.Item.Code]
+	}
+
+	switch original, it := o.items[e.Of.Ordinal], e.Item; {
+	case original == nil && o.ByUnit: // it may have the content of any item
+		addLabel(it, &o.closed)
+	case original == nil:
+	case o.Scans:
+		e.Item = Described(original)
+		e.Item.Title, e.Item.Code, e.Item.Metadata, e.Item.Files = original.Title+"（新扫描件）", "", it.Metadata, it.Files
+	default:
+		addLabel(it, original)
+		it.Fonds = cmp.Or(original.Fonds, it.Fonds)
+		if isLonger(original.Retention, it.Retention) {
+			it.Retention = original.Retention
+		}
+	}
+}
+
+// addLabel makes an item at least as closed as another.
+func addLabel(it, other *item.Item) {
+	it.TradeSecret, it.Restricted = it.TradeSecret || other.TradeSecret, it.Restricted || other.Restricted
+}

@@ -1,0 +1,54 @@
+package itemlist
+
+import (
+	"slices"
+	"strconv"
+
+	"dengbei/registry"
+	"dengbei/registry/item"
+)
+
+// AppraisedUntil returns the end of the longest term that an appraisal has given to an item, to its record, or to the item that it is a
+// rendition of. It is 0 if there is none, and may be [registry.KeptForEver].
+func (c *Current) AppraisedUntil() (millis int64) {
+	given := []int64{c.Record.GetKeepUntilMillis(), registry.ItemsKeptUntil(c.Record, uint32(c.ID.Ordinal))}
+	if c.Of != nil && c.Of.Ordinal != 0 {
+		given = append(given, c.Of.Record.GetKeepUntilMillis(), registry.ItemsKeptUntil(c.Of.Record, uint32(c.Of.Ordinal)))
+	}
+
+	if slices.Contains(given, registry.KeptForEver) {
+		return registry.KeptForEver
+	}
+	return slices.Max(given)
+}
+
+// describeTerm puts an appraised term into a description, where it is longer than the stated one. Without a year of the item, only 永久
+// can be said that way.
+func (c *Current) describeTerm(it *item.Item) {
+	var term, text string
+	switch until := c.AppraisedUntil(); {
+	case until == registry.KeptForEver:
+		term, text = item.Permanent, "永久"
+	case until != 0 && it.Year != 0:
+		term = strconv.Itoa(registry.Year(until-1) - it.Year)
+		text = term + "年"
+	}
+
+	_, notYears := strconv.Atoi(it.Retention)
+	if term == "" || it.Retention == item.Permanent || notYears == nil && !isLonger(term, it.Retention) {
+		return
+	}
+	it.Retention, it.Metadata = term, slices.Clone(it.Metadata)
+	for i, e := range it.Metadata {
+		if e.Name == "保管期限" {
+			it.Metadata[i].Value = text
+		}
+	}
+}
+
+// isLonger is false for terms that cannot be compared, such as 长期 and 30 years.
+func isLonger(term, than string) bool {
+	years, err := strconv.Atoi(term)
+	other, errOther := strconv.Atoi(than)
+	return term == item.Permanent || err == nil && errOther == nil && years > other
+}
