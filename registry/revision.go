@@ -21,12 +21,17 @@ func (s *State) Revision(repository string) uint64 { return s.revisions.of([]byt
 // PurgesRevision stands for a repository in [State.Revision] and [Memo.Get], and changes with [Reader.Purges].
 const PurgesRevision = "/purges"
 
+// DisposalsRevision is [PurgesRevision] for [Reader.Disposals].
+const DisposalsRevision = "/disposals"
+
 // revise counts the writes of a batch that has been committed.
 func (r *revisions) revise(writes []keyValue) {
 	for _, w := range writes {
 		switch w.key[0] {
 		case keyPurge:
 			r.of([]byte(PurgesRevision)).Add(1)
+		case keyDisposal:
+			r.of([]byte(DisposalsRevision)).Add(1)
 		case keyRepository:
 			r.of(nil).Add(1)
 		case keyHead, keyReceipt, keyDoubt, keyCopyReport, keyRelease, keyDeletion, keyLostFile:

@@ -194,7 +194,7 @@ func TestANewScanTakesTwoOfficersAndIsAsClosedAsItsItem(t *testing.T) {
 	c.Indexed(t, c.Search)
 	found, err := search.Server{Service: c.Search}.List(c.staff, &nodepb.ListItemsRequest{Text: "章程"})
 	public := slices.ContainsFunc(found.GetHits(), func(h *nodepb.ItemHit) bool { return !h.GetItem().GetTradeSecret() })
-	if x := c.show(scan); x.GetClosed() != "trade-secret" || err != nil || len(found.GetHits()) != 2 || public {
+	if x := c.show(scan); x.GetClosed() != "trade-secret" || err != nil || len(found.GetHits()) != 1 || public {
 		t.Errorf("after its item became a trade secret, the scan is %v, and a search gives %v, %v", x, found, err)
 	}
 }

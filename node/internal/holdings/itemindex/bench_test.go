@@ -23,6 +23,7 @@ var (
 	benchItems    = flag.Int("items", 20000, "items in the index of BenchmarkIndex")
 	benchText     = flag.Bool("text", true, "index text too in BenchmarkIndex")
 	benchSearches = flag.Int("searches", 100, "searches of each kind in BenchmarkIndex")
+	benchDir      = flag.String("index", "", "directory in which BenchmarkIndex keeps its index; one that exists is searched as it is")
 )
 
 // corpus makes up the yearly deliveries of the offices of one city. Every fourth item has text of about 200 characters.
@@ -106,6 +107,13 @@ func figure(name string, value float64, unit string) {
 // BenchmarkIndex fills an index once and times searches in it. Run it with -benchtime 1x, or through deploy/bench/items.
 func BenchmarkIndex(b *testing.B) {
 	a, c := newArchive(b), newCorpus()
+	_, absent := os.Stat(*benchDir)
+	if *benchDir != "" {
+		a.must(a.Close())
+		a.dir = *benchDir
+		a.open()
+	}
+
 	var samples []item.Item
 	began := time.Now()
 	for n := 0; n*corpusDelivery < *benchItems; n++ {
@@ -119,8 +127,10 @@ func BenchmarkIndex(b *testing.B) {
 		}
 		a.names[id], samples = name, append(samples, pick(c, items), pick(c, items))
 		a.register(id, items...)
-		if a.addLists(); *benchText {
+		if absent != nil && *benchText {
 			a.fill()
+		} else if absent != nil {
+			a.addLists()
 		}
 		clear(a.lists)
 		clear(a.texts)

@@ -1,9 +1,9 @@
 package itemindex
 
 import (
+	"bytes"
 	"context"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -11,13 +11,12 @@ import (
 	"strconv"
 	"time"
 
-	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
 // Corrected items are changed in place, which keeps their text, and keeps the record's other items searchable.
 
-// correctionSchema is added to an index of any schema. It has the records whose newest corrections are not indexed yet.
+// correctionSchema is added to an index of any schema. It has the records that are to be read again: see [writer.refresh].
 const correctionSchema = `
 CREATE TABLE IF NOT EXISTS corrected (seq INTEGER PRIMARY KEY, root INTEGER NOT NULL, due INTEGER NOT NULL);
 `
@@ -27,12 +26,13 @@ func (w *writer) noteCorrections(s span) error {
 		if !slices.Contains(s.centres, list.GetAuthority()) {
 			continue
 		}
-		w.exec("INSERT OR REPLACE INTO corrected VALUES (?, ?, 0)", list.GetRecord(), list.GetSeq())
+		w.exec("INSERT INTO corrected VALUES (?, 1, 0) ON CONFLICT DO UPDATE SET root = root + 1, due = 0", list.GetRecord())
+		if len(list.GetClosed()) > 0 { // the conversion of a neighbour may have their pages
+			w.refreshRenditions(keyOf(list.GetRecord(), 0), keyOf(list.GetRecord(), maxOrdinal))
+		}
 
-		// These are closed as far as possible until the list is read, which may fail.
 		for _, ordinal := range list.GetClosed() {
-			err := w.change(keyOf(list.GetRecord(), int(ordinal)), func(it *item.Item) { it.TradeSecret, it.Restricted = true, true })
-			if err != nil {
+			if err := w.close(keyOf(list.GetRecord(), int(ordinal))); err != nil {
 				return err
 			}
 		}
@@ -40,13 +40,22 @@ func (w *writer) noteCorrections(s span) error {
 	return nil
 }
 
+// close closes an item and its renditions as far as possible until their lists are read, which may fail.
+func (w *writer) close(k key) error {
+	keys, err := column[key](context.Background(), w.tx, "SELECT ?1 UNION SELECT id FROM rendition WHERE item IN (?1, ?2)", k, keyOf(k.seq(), 0))
+	for i := 0; i < len(keys) && err == nil; i++ {
+		err = w.change(keys[i], func(r *Row) { r.TradeSecret, r.Restricted = true, true })
+	}
+	return err
+}
+
 func awaitsCorrections(tx *sql.Tx, unseen span) (awaits bool, _ error) {
 	own := func(list *registrypb.Corrections) bool { return slices.Contains(unseen.centres, list.GetAuthority()) }
-	err := tx.QueryRow("SELECT EXISTS (SELECT 1 FROM corrected)").Scan(&awaits)
+	err := tx.QueryRow("SELECT EXISTS (SELECT 1 FROM corrected WHERE root > 0)").Scan(&awaits)
 	return awaits || slices.ContainsFunc(unseen.corrected, own), err
 }
 
-// WaitingCorrections returns lists of corrections that are not indexed, and not postponed beyond now.
+// WaitingCorrections returns the records that are to be read again, and are not postponed beyond now.
 func (x *Index) WaitingCorrections(ctx context.Context, now time.Time, limit int) ([]List, error) {
 	return view(ctx, x, func(tx *sql.Tx) ([]List, error) {
 		return collect(ctx, tx, func(l *List) []any { return []any{&l.Record, &l.Root} },
@@ -54,13 +63,13 @@ func (x *Index) WaitingCorrections(ctx context.Context, now time.Time, limit int
 	})
 }
 
-// Correct takes a list of corrections off those that wait. items are its record's corrected items by ordinal.
-func (x *Index) Correct(ctx context.Context, list List, items map[int]*item.Item) error {
+// Correct takes a record off those that wait to be read again. items are its rows by ordinal.
+func (x *Index) Correct(ctx context.Context, list List, items map[int]Row) error {
 	left := slices.Sorted(maps.Keys(items))
 	for done := false; !done; {
 		err := x.update(ctx, func(w *writer) error {
 			for ; len(left) > 0 && !w.full(); left = left[1:] {
-				if err := w.change(keyOf(list.Record, left[0]), func(it *item.Item) { *it = *items[left[0]] }); err != nil {
+				if err := w.change(keyOf(list.Record, left[0]), func(r *Row) { *r = items[left[0]] }); err != nil {
 					return err
 				}
 			}
@@ -77,7 +86,7 @@ func (x *Index) Correct(ctx context.Context, list List, items map[int]*item.Item
 }
 
 // change edits an item if the index has it.
-func (w *writer) change(k key, edit func(*item.Item)) error {
+func (w *writer) change(k key, edit func(*Row)) error {
 	var old entry
 	err := w.tx.QueryRow(selectEntry+"i.id = ? AND r.seq NOT IN purging", k).Scan(old.fields()...)
 	if errors.Is(err, sql.ErrNoRows) {
@@ -87,9 +96,22 @@ func (w *writer) change(k key, edit func(*item.Item)) error {
 		return err
 	}
 
+	row := Row{old.item, old.Standing}
+	edit(&row)
 	e := old
-	edit(&e.item)
+	e.item, e.Standing = row.Item, row.Standing
 	e.item.Correction = nil
+
+	before, errBefore := old.marshal()
+	after, err := e.marshal()
+	if err := errors.Join(errBefore, err); err != nil || bytes.Equal(before, after) {
+		return err
+	}
+
+	w.touch(&old)
+	w.link(&e)
+	w.unjoined[k] = true
+	w.refreshRenditions(k, k)
 	if year, err := strconv.Atoi(e.item.Date[:min(len(e.item.Date), len(yearLayout))]); err == nil {
 		w.exec("INSERT OR IGNORE INTO date_year VALUES (?)", year)
 	}
@@ -97,8 +119,10 @@ func (w *writer) change(k key, edit func(*item.Item)) error {
 }
 
 // redescribe replaces the description of an item.
-func (w *writer) redescribe(old, e *entry) error {
-	stored, err := json.Marshal(&e.item)
+func (w *writer) redescribe(old, e *entry) error { return w.replaceRow(old, e, w.textTerms(old)) }
+
+func (w *writer) replaceRow(old, e *entry, oldTextTerms string) error {
+	stored, err := e.marshal()
 	if err != nil {
 		return err
 	}
@@ -107,9 +131,7 @@ func (w *writer) redescribe(old, e *entry) error {
 	w.sortKeys(deleteSortKeys, old)
 	w.exec("UPDATE item SET json = ? WHERE id = ?", stored, e.key)
 	w.replaceTerms("metadata_terms", e.key, old.terms(""), e.terms(""))
-	if text := w.text(e); text != "" {
-		w.replaceTerms("text_terms", e.key, old.terms(text), e.terms(text))
-	}
+	w.replaceTerms("text_terms", e.key, oldTextTerms, w.textTerms(e))
 	w.sortKeys(insertSortKeys, e)
 	w.count(e, 1)
 	return w.err

@@ -37,6 +37,9 @@ func (w *writer) dropText(record uint64, ordinals []uint32) error {
 		}
 		w.dropScans(e.key, e.key)
 		w.setText(&e, "", false)
+		if err := w.change(e.key, func(r *Row) { r.Destroyed = true }); err != nil { // which drops the text of its renditions from it
+			return err
+		}
 	}
 	return nil
 }

@@ -136,9 +136,9 @@ func (a *archive) addLists() {
 	lists, err := a.Waiting(ctx, time.Now(), 10000)
 	a.must(err)
 	for _, list := range lists {
-		a.must(a.Add(ctx, list, func(add func(item.ID, *item.Item) error) error {
+		a.must(a.Add(ctx, list, func(add func(item.ID, Row) error) error {
 			for i := range a.lists[list.Record] {
-				if err := add(item.ID{Ordinal: i + 1}, &a.lists[list.Record][i]); err != nil {
+				if err := add(item.ID{Ordinal: i + 1}, Row{Item: a.lists[list.Record][i]}); err != nil {
 					return err
 				}
 			}

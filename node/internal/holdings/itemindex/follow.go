@@ -86,9 +86,6 @@ func (x *Index) readSpan(tx *sql.Tx) (s span, err error) {
 	s.records = before(s.next, s.records, (*registrypb.Record).GetSeq)
 	s.roots = before(s.next, s.roots, (*registrypb.ItemRoot).GetSeq)
 	s.corrected = before(s.next, s.corrected, (*registrypb.Corrections).GetSeq)
-	if errCorrected == nil {
-		s.corrected, errCorrected = withScanRecords(log, s.corrected)
-	}
 	s.ended = before(s.next, s.ended, endedAt)
 	return s, errors.Join(errRecord, errRoot, errEnded, errCorrected)
 }
@@ -196,7 +193,10 @@ func (w *writer) end(r *registrypb.Record) (err error) {
 		_, err = w.uncount(r.GetSeq())
 	}
 	w.exec("INSERT OR IGNORE INTO ended VALUES (?)", r.GetSeq())
-	if err != nil {
+	if x := r.GetScanOf(); x != nil { // which may never have been indexed
+		w.refreshRecord(x.GetSeq())
+	}
+	if err := errors.Join(err, w.refreshLinked(r.GetSeq())); err != nil {
 		return err
 	}
 	return w.keepLeftOut(r)
@@ -228,6 +228,7 @@ func (w *writer) discard(seq uint64) error {
 		w.dropScans(keyOf(seq, 0), keyOf(seq, maxOrdinal))
 		w.exec("INSERT OR IGNORE INTO purging VALUES (?)", seq)
 		w.exec("DELETE FROM pending WHERE id BETWEEN ? AND ?", keyOf(seq, 0), keyOf(seq, maxOrdinal))
+		return errors.Join(err, w.refreshLinked(seq))
 	}
 	return err
 }

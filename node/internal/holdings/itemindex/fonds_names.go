@@ -43,7 +43,7 @@ func namedBelow(tx *sql.Tx) (next key, err error) {
 // countName is the part of [writer.count] for the name of an item's fonds. So a name leaves the index with its last item.
 func (w *writer) countName(e *entry, sign int) {
 	name := fondsName(&e.item)
-	if name == "" || !e.counted || w.err != nil {
+	if name == "" || !e.counted || e.Rendition || w.err != nil {
 		return
 	}
 	if w.namedBelow == nil {

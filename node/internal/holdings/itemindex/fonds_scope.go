@@ -93,7 +93,7 @@ func (x *Index) RecordsOfFonds(ctx context.Context, numbers []string) (func(seq 
 			return func(uint64) bool { return true }, err
 		}
 
-		query := fmt.Sprintf("SELECT %d - (rowid >> %d) FROM metadata_terms(?) UNION SELECT seq FROM waiting UNION SELECT seq FROM corrected "+
+		query := fmt.Sprintf("SELECT %d - (rowid >> %d) FROM metadata_terms(?) UNION SELECT seq FROM waiting UNION SELECT seq FROM corrected WHERE root > 0 "+
 			"UNION SELECT seq FROM record WHERE destroyed = ?", maxSeq, ordinalBits)
 		found, err := column[uint64](ctx, tx, query, anyOf(labels), withheld) // a block may just have ended
 		for _, root := range unseen.roots {

@@ -55,7 +55,7 @@ type Index struct {
 }
 
 // schemaVersion changes with the tables, or with what is put into them.
-const schemaVersion = 4
+const schemaVersion = 5
 
 // A row of item, text, pending and the two FTS5 tables has the item's [key] as its rowid.
 //
@@ -89,7 +89,8 @@ INSERT INTO text_terms (text_terms, rank) VALUES ('secure-delete', 1), ('pgsz', 
 `
 
 // addedSchemas are those that an index of any version may lack.
-const addedSchemas = assignmentSchema + correctionSchema + leftOutSchema + scanSchema + unsavedSchema + questionSchema + fondsSchema + nameSchema
+const addedSchemas = assignmentSchema + correctionSchema + leftOutSchema + scanSchema + unsavedSchema + questionSchema + fondsSchema + nameSchema +
+	renditionSchema + appraisalSchema
 
 // errEmptied is returned by an operation during which the index was emptied. It may be repeated.
 var errEmptied = fmt.Errorf("the item index was emptied: %w", registry.ErrRebuilding)
@@ -131,7 +132,8 @@ func (x *Index) resume(conn *catalogue.CheckedConn) error {
 		return err
 	}
 	missing, known := map[string]string{
-		x.format1(): schema2 + schema3 + schema4, x.format(2): schema3 + schema4, x.format(3): schema4, x.format(schemaVersion): "",
+		x.format1(): schema2 + schema3 + schema4, x.format(2): schema3 + schema4, x.format(3): schema4, x.format(4): "",
+		x.format(schemaVersion): "",
 	}[format]
 	if !known {
 		return catalogue.ErrOutdated
@@ -139,7 +141,7 @@ func (x *Index) resume(conn *catalogue.CheckedConn) error {
 	if _, err := conn.Writer.Exec(addedSchemas); err != nil {
 		return err
 	}
-	if err := x.moveFormerPages(conn); err != nil || missing == "" {
+	if err := x.moveFormerPages(conn); err != nil || format == x.format(schemaVersion) {
 		return err
 	}
 	return conn.Commit(func(tx *sql.Tx) error { return x.upgrade(tx, missing) })

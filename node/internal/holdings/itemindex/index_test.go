@@ -326,8 +326,8 @@ func TestListsWaitAndAreReplaced(t *testing.T) {
 	a.must(a.Follow(ctx))
 	lists, err := a.Waiting(ctx, time.Now(), 10)
 	a.must(err)
-	err = a.Add(ctx, lists[0], func(add func(item.ID, *item.Item) error) error {
-		return errors.Join(add(item.ID{Ordinal: 1}, &item.Item{Title: "伪造"}), digest.ErrMismatch)
+	err = a.Add(ctx, lists[0], func(add func(item.ID, Row) error) error {
+		return errors.Join(add(item.ID{Ordinal: 1}, Row{Item: item.Item{Title: "伪造"}}), digest.ErrMismatch)
 	})
 	a.must(a.Postpone(ctx, seq, time.Now().Add(time.Hour)))
 	a.fill()

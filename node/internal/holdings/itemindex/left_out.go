@@ -1,6 +1,7 @@
 package itemindex
 
 import (
+	"errors"
 	"fmt"
 
 	"dengbei/registry/registrypb"
@@ -39,7 +40,7 @@ func (w *writer) keepLeftOut(r *registrypb.Record) error {
 	}
 
 	_, err := w.eachOf(seq, func(e *entry) { w.count(e, 1) })
-	return err
+	return errors.Join(err, w.refreshLinked(seq))
 }
 
 // isLeftOut reports whether an item of a record that has ended is in force.

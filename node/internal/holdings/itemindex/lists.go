@@ -3,7 +3,6 @@ package itemindex
 import (
 	"context"
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -44,7 +43,7 @@ func (x *Index) Postpone(ctx context.Context, record uint64, until time.Time) er
 
 // Add indexes the metadata of a waiting list. read calls add for each item in order; if it fails, nothing is kept. A list that no
 // longer waits is ignored.
-func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, *item.Item) error) error) error {
+func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, Row) error) error) error {
 	return x.update(ctx, func(w *writer) error {
 		e := entry{sortable: true}
 		err := w.tx.QueryRow(`SELECT r.unit, w.unit, r.seq NOT IN ended FROM waiting w CROSS JOIN record r USING (seq)
@@ -61,7 +60,7 @@ func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, 
 			return err
 		}
 		years, inForce := map[int]bool{}, e.counted
-		err = read(func(id item.ID, it *item.Item) error {
+		err = read(func(id item.ID, it Row) error {
 			if it.Accompanying {
 				return nil
 			}
@@ -72,18 +71,21 @@ func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, 
 				years[year] = true
 				w.exec("INSERT OR IGNORE INTO date_year VALUES (?)", year)
 			}
-			e.key, e.item, e.pending = keyOf(list.Record, id.Ordinal), *it, len(it.Files) > 0
+			e.key, e.item, e.Standing, e.pending = keyOf(list.Record, id.Ordinal), it.Item, it.Standing, len(it.Files) > 0
 			e.counted = (inForce || w.isLeftOut(e.key)) && !slices.Contains(withheld, e.key)
 			return errors.Join(w.insert(&e), ctx.Err())
 		})
 		w.exec("DELETE FROM waiting WHERE seq = ?", list.Record)
-		return err
+		if err != nil {
+			return err
+		}
+		return w.refreshScanned(list.Record)
 	})
 }
 
 func (w *writer) insert(e *entry) error {
 	e.item.Correction = nil // former descriptions are not searched
-	stored, err := json.Marshal(&e.item)
+	stored, err := e.marshal()
 	if err != nil {
 		return err
 	}
@@ -94,6 +96,7 @@ func (w *writer) insert(e *entry) error {
 		w.exec("INSERT INTO pending VALUES (?, 0, 0)", e.key)
 	}
 	w.count(e, 1)
+	w.link(e)
 	return w.err
 }
 
@@ -129,6 +132,10 @@ func (x *Index) Purge(ctx context.Context) (more bool, err error) {
 }
 
 func (w *writer) delete(e *entry) error {
+	if e.joined != nil {
+		w.replaceTerms("text_terms", e.key, w.textTerms(e), "")
+		w.exec("DELETE FROM joined_text WHERE id = ?", e.key)
+	}
 	w.setText(e, "", false)
 	w.exec("INSERT INTO metadata_terms (metadata_terms, rowid, terms) VALUES ('delete', ?, ?)", e.key, e.terms(""))
 	w.sortKeys(deleteSortKeys, e)

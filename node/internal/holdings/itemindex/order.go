@@ -63,7 +63,7 @@ const (
 )
 
 func (w *writer) sortKeys(statement string, e *entry) {
-	if !e.sortable {
+	if !e.sortable || e.Rendition {
 		return
 	}
 	it, all, term := &e.item, e.tallyKey(depthAll).branch(), e.tallyKey(depthTerm).branch()

@@ -159,13 +159,17 @@ func (x *Index) expression(ctx context.Context, tx *sql.Tx, v visible, q Query, 
 		}
 		all = append(all, anyOf(dates))
 	}
+	listed, unlisted := quoted(labelAll.of("")), " NOT "+quoted(labelRendition.of(""))
+	if q.Record != nil {
+		listed, unlisted = anyOf([]string{listed, quoted(labelRendition.of(""))}), ""
+	}
 	if len(words) == 0 || named { // there may be no other term
-		all = append(all, quoted(labelAll.of("")))
+		all, unlisted = append(all, listed), ""
 	}
 	if len(all) == 0 {
 		return nothing, nil
 	}
-	return "(" + strings.Join(all, " AND ") + ")", nil
+	return "(" + strings.Join(all, " AND ") + ")" + unlisted, nil
 }
 
 func (q Query) labels() (all []string) {

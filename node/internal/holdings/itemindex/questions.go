@@ -88,5 +88,6 @@ func (w *writer) countItem(k key, sign int) error {
 		return nil
 	}
 	w.count(&e, sign)
+	w.touch(&e)
 	return err
 }

@@ -38,12 +38,20 @@ ALTER TABLE item ADD COLUMN sortable INTEGER DEFAULT 0;
 CREATE TABLE sorted (field INTEGER, branch INTEGER, value BLOB, id INTEGER, PRIMARY KEY (field, branch, value)) WITHOUT ROWID;
 `
 
+// schema5 has each record looked at for renditions and appraised terms. No text is extracted again.
+const schema5 = `
+INSERT OR IGNORE INTO corrected SELECT seq, 0, 0 FROM record WHERE NOT destroyed AND seq NOT IN (SELECT seq FROM waiting);
+`
+
 func (x *Index) format1() string {
 	return fmt.Sprintf("1 %s %s %s", unicode.Version, norm.Version, x.opts.Extraction)
 }
 
 func (x *Index) upgrade(tx *sql.Tx, missing string) error {
-	_, err := tx.Exec(missing+"UPDATE progress SET format = ?, renew_from = 0", x.format(schemaVersion))
+	if missing != "" {
+		missing += "UPDATE progress SET renew_from = 0;"
+	}
+	_, err := tx.Exec(missing+schema5+"UPDATE progress SET format = ?", x.format(schemaVersion))
 	return err
 }
 
@@ -107,9 +115,7 @@ func (w *writer) renew(e *entry) {
 	e.pending = e.pending || slices.ContainsFunc(e.item.Files, func(f item.File) bool { return old.outdated || !isImage(f) })
 	if old.outdated {
 		w.replaceTerms("metadata_terms", e.key, old.terms(""), e.terms(""))
-		if text := w.text(e); text != "" {
-			w.replaceTerms("text_terms", e.key, old.terms(text), e.terms(text))
-		}
+		w.replaceTerms("text_terms", e.key, w.textTerms(&old), w.textTerms(e))
 	}
 	w.exec("UPDATE item SET stale = 0, outdated = 0 WHERE id = ?", e.key)
 	if e.pending {

@@ -166,13 +166,14 @@ func (x *Index) hits(tx *sql.Tx, v visible, keys []key, wanted []word) ([]Hit, e
 		if err := load.QueryRow(k).Scan(e.fields()...); err != nil {
 			return nil, err
 		}
+		e.item.Files = e.files()
 		hits[i] = Hit{ID: e.id(), Position: Position{k.seq(), k.ordinal()}, Unit: e.unit, Item: &e.item}
 		if len(words) == 0 {
 			continue
 		}
 		text := ""
-		if e.hasText && secrecyOf(&e.item) <= v.textSecrecy() && (e.secrets || !e.item.TradeSecret) {
-			if text, err = textOf(tx, k); err != nil {
+		if secrecyOf(&e.item) <= v.textSecrecy() && (e.secrets || !e.item.TradeSecret) {
+			if text, err = searchedText(tx, &e); err != nil {
 				return nil, err
 			}
 		}

@@ -34,9 +34,10 @@ const (
 	depthFonds
 	depthYear
 	depthVolume
-	depthTerm   // below a year; the column volume has the retention term
-	depthRecord // the column year has the record's position
-	depthName   // below a fonds; the column volume has the name that a catalogue gives it
+	depthTerm      // below a year; the column volume has the retention term
+	depthRecord    // the column year has the record's position
+	depthName      // below a fonds; the column volume has the name that a catalogue gives it
+	depthDestroyed // like depthFonds, for the items of which only the catalogue entry is left
 )
 
 type tallyKey struct {
@@ -54,7 +55,7 @@ type tally struct{ items, pending, texts, partial int }
 func (e *entry) tallyKey(depth int) tallyKey {
 	k := tallyKey{depth: depth, unit: e.keeper, secrecy: secrecyOf(&e.item)}
 	switch it := &e.item; depth {
-	case depthFonds:
+	case depthFonds, depthDestroyed:
 		k.fonds = it.Fonds
 	case depthYear:
 		k.fonds, k.year = it.Fonds, it.Year
@@ -71,6 +72,9 @@ func (e *entry) tallyKey(depth int) tallyKey {
 // count adds an item to the tallies (sign 1), or takes it out (-1).
 func (w *writer) count(e *entry, sign int) {
 	for depth := depthAll; e.counted && depth <= depthRecord && (depth < depthTerm || e.sortable); depth++ {
+		if e.Rendition && depth != depthAll && depth != depthRecord {
+			continue
+		}
 		k := e.tallyKey(depth)
 		t := w.tallies[k]
 		t.items += sign
@@ -80,10 +84,14 @@ func (w *writer) count(e *entry, sign int) {
 			t.pending += sign
 		case e.partial:
 			t.partial += sign
-		case e.hasText:
+		case e.hasText, e.joined != nil && e.joined.HasText:
 			t.texts += sign
 		}
 		w.tallies[k] = t
+	}
+	if e.counted && e.Destroyed && !e.Rendition {
+		k := e.tallyKey(depthDestroyed)
+		w.tallies[k] = tally{items: w.tallies[k].items + sign}
 	}
 	w.countName(e, sign)
 }
@@ -130,7 +138,8 @@ type Branch struct {
 	Year  *int // only with Fonds
 	Terms bool // with Year: its retention terms instead of its volumes
 
-	Records []uint64 // these records instead, named by their positions
+	Destroyed bool     // the destroyed items of each fonds instead
+	Records   []uint64 // these records instead, named by their positions
 
 	Offset, Limit int
 }
@@ -154,6 +163,8 @@ func (x *Index) Browse(ctx context.Context, scope Scope, b Branch) (Groups, erro
 	name, order, where, args := "fonds", "fonds", "depth = ?", []any{depthFonds}
 	const renewed = " AND (SELECT renew_from IS NULL FROM progress)"
 	switch {
+	case b.Destroyed:
+		args[0] = depthDestroyed
 	case b.Records != nil:
 		where, args = "depth = ? AND fonds = '' AND year IN (SELECT value FROM json_each(?))"+renewed, []any{depthRecord, jsonOf(b.Records)}
 		name, order = "year", "year"

@@ -95,6 +95,7 @@ const (
 	labelFonds       labelKind = "f"
 	labelFormat      labelKind = "m"
 	labelOpening     labelKind = "o"
+	labelRendition   labelKind = "n" // in the place of labelAll, so that lists need not step over renditions
 	labelRetention   labelKind = "r"
 	labelRestricted  labelKind = "s"
 	labelTradeSecret labelKind = "t"
@@ -185,8 +186,13 @@ func (e *entry) terms(text string) string {
 		w.variants = variants()
 	}
 	w.label(labelUnit.of(e.unit))
+	if e.Rendition {
+		w.label(labelRendition.of(""))
+	} else {
+		w.label(labelAll.of(""))
+	}
 	w.labels(it)
-	for _, f := range it.Files {
+	for _, f := range e.files() {
 		name := f.FullPath()
 		w.label(labelFormat.of(format(path.Ext(name))))
 		w.text(name)
@@ -208,7 +214,6 @@ func (e *entry) terms(text string) string {
 }
 
 func (w *row) labels(it *item.Item) {
-	w.label(labelAll.of(""))
 	w.label(labelFonds.of(it.Fonds))
 	w.label(labelYear.of(strconv.Itoa(it.Year)))
 	w.label(labelVolume.of(it.Volume))

@@ -118,8 +118,10 @@ func (w *writer) putText(e *entry, d Extraction) {
 // setText replaces or, with "", deletes an item's text. The item is then no longer pending.
 func (w *writer) setText(e *entry, text string, partial bool) {
 	var old, terms string
+	if e.joined == nil {
+		old = w.textTerms(e)
+	}
 	if e.hasText {
-		old = e.terms(w.text(e))
 		w.exec("DELETE FROM text WHERE id = ?", e.key)
 		w.exec("DELETE FROM partial WHERE id = ?", e.key)
 	}
@@ -134,7 +136,10 @@ func (w *writer) setText(e *entry, text string, partial bool) {
 	if e.partial {
 		w.exec("INSERT INTO partial VALUES (?)", e.key)
 	}
-	w.replaceTerms("text_terms", e.key, old, terms)
+	if e.joined == nil {
+		w.replaceTerms("text_terms", e.key, old, terms)
+	}
+	w.touch(e)
 }
 
 // indexedLength returns how many bytes of text have at most [maxTextTerms] different pairs and runs.

@@ -38,6 +38,9 @@ type entry struct {
 	outdated bool // likewise; it is stale too
 	sortable bool // it has sort keys, and tallies by term and record; see [Index.Renew]
 	counted  bool // it is in the tallies
+
+	Standing
+	joined *joined // nil if it is found by its own files alone
 }
 
 // selectEntry is followed by a condition on i.id.
@@ -50,7 +53,7 @@ var selectEntry = fmt.Sprintf(`SELECT i.id, r.number, r.unit, `+keeperOf+`, `+tr
 
 func (e *entry) fields() []any {
 	return []any{
-		&e.key, &e.number, &e.unit, &e.keeper, &e.secrets, inJSON[item.Item]{&e.item},
+		&e.key, &e.number, &e.unit, &e.keeper, &e.secrets, inJSON[storedRow]{e.row()},
 		&e.stale, &e.outdated, &e.sortable, &e.partial, &e.pending, &e.hasText, &e.counted,
 	}
 }
@@ -78,13 +81,14 @@ type writer struct {
 	tx           *sql.Tx
 	statements   map[string]*sql.Stmt
 	tallies      map[tallyKey]tally
+	unjoined     map[key]bool
 	deletedBytes int  // of terms
 	namedBelow   *key // see [nameSchema]; nil until it is read
 	err          error
 }
 
 func newWriter(tx *sql.Tx) *writer {
-	return &writer{tx: tx, statements: map[string]*sql.Stmt{}, tallies: map[tallyKey]tally{}}
+	return &writer{tx: tx, statements: map[string]*sql.Stmt{}, tallies: map[tallyKey]tally{}, unjoined: map[key]bool{}}
 }
 
 func (w *writer) exec(query string, args ...any) {
@@ -118,6 +122,9 @@ func (w *writer) replaceTerms(table string, k key, old, terms string) {
 func (w *writer) full() bool { return w.deletedBytes > 64<<10 }
 
 func (w *writer) finish() error {
+	if err := w.joinAll(); err != nil {
+		return err
+	}
 	w.writeTallies()
 	return w.err
 }

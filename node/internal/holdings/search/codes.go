@@ -5,9 +5,7 @@ import (
 	"strings"
 	"unicode"
 
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 )
 
@@ -17,22 +15,14 @@ func codeParts(code string) string {
 	return strings.Join(strings.FieldsFunc(strings.ToUpper(typed(code)), separates), "-")
 }
 
-// ByCode returns the IDs of the items in force that have an archival code (档号) and that the caller may find. Conversions are left out.
+// ByCode returns the IDs of the items in force that have an archival code (档号) and that the caller may find.
 func (s *Service) ByCode(ctx context.Context, code string) (ids []string, _ error) {
 	if codeParts(code) == "" {
 		return nil, nil
 	}
 	found, err := Server{Service: s}.List(ctx, &nodepb.ListItemsRequest{Text: code, Limit: call.MaxPageSize})
 	for _, hit := range found.GetHits() {
-		if codeParts(hit.GetItem().GetCode()) != codeParts(code) {
-			continue
-		}
-		rec, err := s.cfg.Ledger.State().RecordByNumber(hit.GetItem().GetRecord())
-		if err != nil {
-			return nil, err
-		}
-		hidden, _ := s.cfg.Keys.OpenRecord(rec) // without its batch it is no conversion
-		if _, converted := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); !converted {
+		if codeParts(hit.GetItem().GetCode()) == codeParts(code) {
 			ids = append(ids, hit.GetItem().GetId())
 		}
 	}

@@ -11,12 +11,23 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/item"
 )
 
-// indexCorrections indexes the corrections of one record, and reports whether any were waiting.
+func (s *Service) followAppraisals(ctx context.Context) error {
+	state := s.cfg.Ledger.State()
+	_, err := s.appraisals.Get(state, registry.DisposalsRevision, "", func() (bool, error) {
+		all, err := state.Disposals(s.cfg.Centre)
+		return true, errors.Join(err, s.cfg.Index.FollowAppraisals(ctx, all))
+	})
+	return err
+}
+
+// indexCorrections reads some records again whose items may have changed, and reports whether any were waiting.
 func (s *Service) indexCorrections(ctx context.Context) (bool, error) {
-	lists, err := s.cfg.Index.WaitingCorrections(ctx, time.Now(), 1)
+	began := time.Now()
+	lists, err := s.cfg.Index.WaitingCorrections(ctx, began, textsAtOnce)
 	if err != nil || len(lists) == 0 {
 		return false, err
 	}
@@ -24,33 +35,40 @@ func (s *Service) indexCorrections(ctx context.Context) (bool, error) {
 		return false, err
 	}
 
-	list := lists[0]
-	items, err := s.correctedItems(ctx, list)
+	for i := 0; i < len(lists) && err == nil && time.Since(began) < turn; i++ {
+		err = s.indexAgain(ctx, lists[i])
+	}
+	return true, err
+}
+
+func (s *Service) indexAgain(ctx context.Context, list itemindex.List) error {
+	items, err := s.currentRows(ctx, list)
 	if ctx.Err() != nil {
-		return false, ctx.Err()
+		return ctx.Err()
 	}
 	if err != nil {
 		s.listFailures[list.Record]++
 		if !s.knownAbsent(list.Record, err) {
 			s.cfg.Log.Warn("the corrections of a record are indexed later", "seq", list.Record, "err", err)
 		}
-		return true, s.cfg.Index.Postpone(ctx, list.Record, retryAt(s.listFailures[list.Record]))
+		return s.cfg.Index.Postpone(ctx, list.Record, retryAt(s.listFailures[list.Record]))
 	}
-	return true, s.cfg.Index.Correct(ctx, list, items)
+	return s.cfg.Index.Correct(ctx, list, items)
 }
 
-// correctedItems returns none for a record that is blocked, destroyed or lost. If it comes back, its list is indexed anew.
-func (s *Service) correctedItems(ctx context.Context, list itemindex.List) (map[int]*item.Item, error) {
+// currentRows returns none for a record that is blocked, destroyed or lost. If it comes back, its list is indexed anew.
+func (s *Service) currentRows(ctx context.Context, list itemindex.List) (map[int]itemindex.Row, error) {
 	rec, err := s.cfg.Ledger.State().RecordBySeq(list.Record)
 	if err != nil || storage.NotDestroyed(rec) != nil {
 		return nil, err
 	}
+	if same, err := s.cfg.Lists.IsAsCertified(rec); err != nil || same {
+		return nil, err
+	}
 
-	items, lost := map[int]*item.Item{}, false
-	err = s.eachIndexed(ctx, rec, func(id item.ID, it *item.Item) error {
-		if it.Correction != nil || rec.GetScanOf() != nil {
-			items[id.Ordinal], lost = it, lost || itemlist.HasLostCorrection(it)
-		}
+	items, lost := map[int]itemindex.Row{}, false
+	err = s.eachIndexed(ctx, rec, func(id item.ID, it itemindex.Row) error {
+		items[id.Ordinal], lost = it, lost || itemlist.HasLostCorrection(&it.Item)
 		return nil
 	})
 	if errors.Is(err, rpc.ErrLost) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/holdings/itemindex"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -26,7 +27,7 @@ func (s *Service) IndexLists(ctx context.Context) (done int, err error) {
 	if err := s.cfg.Index.Follow(ctx); err != nil {
 		return 0, err
 	}
-	if err := s.withholdBlocked(ctx); err != nil {
+	if err := errors.Join(s.withholdBlocked(ctx), s.followAppraisals(ctx)); err != nil {
 		return 0, err
 	}
 	purged, errPurge := s.cfg.Index.Purge(ctx)
@@ -121,12 +122,12 @@ func (s *Service) addList(ctx context.Context, list itemindex.List, yield bool) 
 		return err
 	}
 	if s.cfg.Repositories.IndexesBack.Load() { // caches the list, so that no write to the index waits for a holder
-		if _, err := s.cfg.Lists.Find(ctx, rec); err != nil {
+		if _, err := s.cfg.Lists.FindCurrent(ctx, rec); err != nil {
 			return err
 		}
 	}
-	return s.cfg.Index.Add(ctx, list, func(add func(item.ID, *item.Item) error) error {
-		return s.eachIndexed(ctx, rec, func(id item.ID, it *item.Item) error {
+	return s.cfg.Index.Add(ctx, list, func(add func(item.ID, itemindex.Row) error) error {
+		return s.eachIndexed(ctx, rec, func(id item.ID, it itemindex.Row) error {
 			if yield && id.Ordinal%fewFiles == 0 && s.busy() && s.isLarge(list) {
 				return errYielded
 			}
@@ -136,12 +137,20 @@ func (s *Service) addList(ctx context.Context, list itemindex.List, yield bool) 
 }
 
 // eachIndexed gives visit the items of a record as the index holds them.
-func (s *Service) eachIndexed(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error {
+func (s *Service) eachIndexed(ctx context.Context, rec *registrypb.Record, visit func(item.ID, itemindex.Row) error) error {
 	// An account that is limited to public records sees no item of another record, whatever the item says of itself.
 	hidden, err := s.cfg.Keys.OpenHidden(rec.GetContent().GetSealed())
 	public := err == nil && hidden.Fields[keyring.SealedLabel] == intake.SecrecyPublic
-	return s.cfg.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
-		it.Restricted = it.Restricted || !public
-		return visit(id, it)
+
+	return s.cfg.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+		row := itemindex.Row{Item: *c.Description}
+		row.Files, row.Restricted = c.Item.Files, row.Restricted || !public
+
+		replaced, unknown := c.Replaced()
+		row.Standing = itemindex.Standing{Rendition: c.IsRendition(), Replaced: replaced || unknown != nil, Destroyed: c.Destroyed()}
+		if c.Of != nil {
+			row.Of, row.Scan = &itemindex.Position{Record: c.Of.Record.GetSeq(), Ordinal: c.Of.Ordinal}, c.Of.Scan
+		}
+		return visit(c.ID, row)
 	})
 }

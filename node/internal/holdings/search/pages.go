@@ -5,12 +5,12 @@ import (
 	"errors"
 
 	"dengbei/node/internal/holdings/itemindex"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -75,8 +75,8 @@ func (s *Service) removePagesOf(ctx context.Context, rec *registrypb.Record) err
 	}
 
 	var unneeded scantext.Unneeded
-	err := s.cfg.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
-		unneeded.Add(it, registry.ItemDestroyedAt(rec, id.Ordinal) != 0)
+	err := s.cfg.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+		unneeded.Add(c.Item, c.Destroyed())
 		return nil
 	})
 	if errors.Is(err, rpc.ErrLost) { // nobody can tell whose pages they are

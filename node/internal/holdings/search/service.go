@@ -56,7 +56,8 @@ type Config struct {
 type Service struct {
 	cfg Config
 
-	blocks registry.Memo[[]*registrypb.Purge] // that have not ended
+	blocks     registry.Memo[[]*registrypb.Purge] // that have not ended
+	appraisals registry.Memo[bool]                // the index has followed them
 
 	listFailures map[uint64]int // by record; only the job for lists uses it
 	lastAdded    atomic.Int64   // when a list was last indexed, in Unix milliseconds
