@@ -90,20 +90,17 @@ func (n *Node) centreReminders(ctx context.Context, now, horizon time.Time) []*n
 	notices := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Matters.DueNotices(ctx) }
 	inspections := func(_, _ time.Time) ([]*nodepb.DueItem, error) { return sv.Preservation.DueInspections(ctx) }
 	dueItems := func(_, horizon time.Time) ([]*nodepb.DueItem, error) { return sv.Preservation.DueItems(ctx, horizon) }
-	dueRecords := func(_, horizon time.Time) ([]*nodepb.DueItem, error) {
-		return sv.Preservation.DueRetention(ctx, horizon)
-	}
 	for _, more := range []func(now, horizon time.Time) ([]*nodepb.DueItem, error){
 		sv.Records.DueSecondSteps, sv.Verifications.DueVerifications, uses, sv.Cluster.DueAgreements, sv.Offsite.DueCopies,
 		sv.Offsite.DuePauses, sv.Offsite.DueCarriers, sv.Recovery.DueKeys, sv.Cluster.DuePolicy, sv.Cluster.DueRemovals,
 		sv.Cluster.DueMoves, sv.Recovery.DueClosures, sv.Offsite.DueProtection, sv.Preservation.DueDisposals, sv.Units.DueUnits,
 		deliveries, sv.Units.DueCases, terms, sv.Checkpoint.DueTimestamps, inspections, sv.Offsite.DueShipments,
-		sv.Units.DueUnitAgreements, sv.Matters.DueMatters, notices, transfers, dueRecords, dueItems,
+		sv.Units.DueUnitAgreements, sv.Matters.DueMatters, notices, transfers, dueItems,
 		n.base.Storage.DueDeletions, n.base.Storage.DueFormerCopies, sv.Openings.Due, n.chains().Due, sv.Guard.Due, sv.Cluster.DueVoters,
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}
-	items = append(n.orFailure(sv.Preservation.WithoutAppraised(ctx, items, horizon)), sv.Recovery.DueShares(now)...)
+	items = append(n.orFailure(sv.Preservation.WithCurrentTerms(ctx, items, horizon)), sv.Recovery.DueShares(now)...)
 	for _, i := range items {
 		i.ForOthers = i.GetForOthers() || preparedBy(i, call.AccountOf(rpc.CallerOf(ctx).Subject))
 	}

@@ -150,6 +150,7 @@ DROP TABLE IF EXISTS unlisted; DROP TABLE IF EXISTS fresh; DROP TABLE IF EXISTS 
 DROP TABLE IF EXISTS tally; DROP TABLE IF EXISTS unit; DROP TABLE IF EXISTS formed; DROP TABLE IF EXISTS grouped;
 DROP TABLE IF EXISTS look; DROP TABLE IF EXISTS format; DROP TABLE IF EXISTS ended_words;
 DROP TABLE IF EXISTS unread_terms; DROP TABLE IF EXISTS derived_terms; DROP TABLE IF EXISTS item_terms;
+DROP TABLE IF EXISTS later_end;
 `
 
 // Open opens the catalogue at path, or makes an empty one. A file that cannot be read or has an older form is replaced
@@ -188,7 +189,8 @@ func checkVersion(conn *checkeddb.Conn) error {
 	if version != schemaVersion {
 		return checkeddb.ErrOutdated
 	}
-	return nil
+	_, err := conn.Writer.Exec(laterEndSchema)
+	return err
 }
 
 // reset empties the catalogue in one transaction.
@@ -200,7 +202,7 @@ func (c *Catalogue) reset() error {
 }
 
 func (c *Catalogue) empty(tx *sql.Tx) error {
-	_, err := tx.Exec(dropAll + schema + fmt.Sprintf("UPDATE meta SET value = %d WHERE key = 'goal'; PRAGMA user_version = %d", c.size(), schemaVersion))
+	_, err := tx.Exec(dropAll + schema + laterEndSchema + fmt.Sprintf("UPDATE meta SET value = %d WHERE key = 'goal'; PRAGMA user_version = %d", c.size(), schemaVersion))
 	return err
 }
 

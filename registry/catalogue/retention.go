@@ -160,6 +160,38 @@ func (c *Catalogue) itemTerms(ctx context.Context, condition string, value int64
 	return all, nil
 }
 
+// laterEndSchema is no part of the catalogue's version, so that an upgrade does not rebuild it.
+const laterEndSchema = "CREATE TABLE IF NOT EXISTS later_end (seq INTEGER PRIMARY KEY, millis INTEGER NOT NULL);"
+
+// PutLaterEnd notes that a record's term ends later than it was registered with, or with 0 that it does not.
+func (c *Catalogue) PutLaterEnd(ctx context.Context, seq uint64, millis int64) (err error) {
+	if millis == 0 {
+		err = c.exec(ctx, "DELETE FROM later_end WHERE seq = ?", int64(seq))
+	} else {
+		err = c.exec(ctx, "INSERT OR REPLACE INTO later_end VALUES (?, ?)", int64(seq), millis)
+	}
+	if err != nil {
+		return fmt.Errorf("note the end of the term of record %d: %w", seq, err)
+	}
+	return nil
+}
+
+// LaterEnds returns what [Catalogue.PutLaterEnd] has noted, by position.
+func (c *Catalogue) LaterEnds(ctx context.Context) (map[uint64]int64, error) {
+	rows, err := view(ctx, c, func(tx *sql.Tx, _ progress) ([][2]int64, error) {
+		return collect(ctx, tx, func(rows *sql.Rows, r *[2]int64) error { return rows.Scan(&r[0], &r[1]) }, "SELECT seq, millis FROM later_end")
+	})
+	if err != nil {
+		return nil, fmt.Errorf("later ends of terms: %w", err)
+	}
+
+	ends := map[uint64]int64{}
+	for _, r := range rows {
+		ends[uint64(r[0])] = r[1]
+	}
+	return ends, nil
+}
+
 func only[T any](all []T, err error) (one T, ok bool, _ error) {
 	if len(all) == 0 {
 		return one, false, err

@@ -68,8 +68,8 @@ func TestRetentionComesFromTheItems(t *testing.T) {
 	if got, err := c.Preservation.TermsOf(t.Context(), old); err != nil || got != (catalogue.Terms{Formed: 2005, Retention: 10}) {
 		t.Errorf("terms of an older record = %+v, %v; want ten years from 2005", got, err)
 	}
-	if items, err := c.Preservation.DueRetention(t.Context(), time.Now()); err != nil || len(items) != 1 || items[0].GetCount() != 1 {
-		t.Errorf("DueRetention = %v, %v; want a reminder of the older record", items, err)
+	if items, err := c.Preservation.WithCurrentTerms(t.Context(), nil, time.Now()); err != nil || len(items) != 1 || items[0].GetCount() != 1 {
+		t.Errorf("WithCurrentTerms = %v, %v; want a reminder of the older record", items, err)
 	}
 }
 

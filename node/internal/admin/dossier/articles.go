@@ -1,7 +1,6 @@
 package dossier
 
 import (
-	"cmp"
 	"context"
 	"slices"
 
@@ -84,17 +83,8 @@ func (r *report) appraisals(ctx context.Context) (measurement, error) {
 	if len(r.repositories) == 0 {
 		return r.unmeasured("no_backups"), nil
 	}
-	whole, errRecords := r.s.Preservation.DueRetention(ctx, r.Now)
-	items, errItems := r.s.Preservation.DueItems(ctx, r.Now)
-	terms, errTerms := r.s.Units.DueTerms(ctx, r.Now, r.Now)
-	due, err := r.s.Preservation.WithoutAppraised(ctx, slices.Concat(whole, items, terms), r.Now)
-	overdue := 0
-	for _, i := range due {
-		if i.GetKind() == "retention" {
-			overdue += int(i.GetCount())
-		}
-	}
-	return judge(overdue == 0, r.T("appraisals.is", "n", overdue)), cmp.Or(errRecords, errItems, errTerms, err)
+	overdue, err := r.s.Preservation.Unappraised(ctx, r.Now)
+	return judge(overdue == 0, r.T("appraisals.is", "n", overdue)), err
 }
 
 func (r *report) destructions(ctx context.Context) (measurement, error) {

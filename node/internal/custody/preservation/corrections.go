@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"slices"
-	"time"
 
 	"dengbei/node/internal/store/storage"
 	"dengbei/registry"
@@ -23,11 +22,14 @@ func hasShortenedTerm(it *item.Item) bool {
 	return slices.ContainsFunc(it.Revisions(), func(r item.Revision) bool { return r.ShortensTerm })
 }
 
+func (s *Service) hasExtendedTerm(rec *registrypb.Record) (bool, error) {
+	all, err := s.ledger.State().CorrectionsOf(rec.GetSeq())
+	return slices.ContainsFunc(all, func(list *registrypb.Corrections) bool { return len(list.GetExtended()) > 0 }), err
+}
+
 // lastCorrectedEnd returns the latest end among the items of a record whose terms were corrected, or 0.
 func (s *Service) lastCorrectedEnd(ctx context.Context, rec *registrypb.Record) (last termEnd, _ error) {
-	all, err := s.ledger.State().CorrectionsOf(rec.GetSeq())
-	extends := func(list *registrypb.Corrections) bool { return len(list.GetExtended()) > 0 }
-	if err != nil || !slices.ContainsFunc(all, extends) || storage.NotDestroyed(rec) != nil {
+	if extended, err := s.hasExtendedTerm(rec); err != nil || !extended || storage.NotDestroyed(rec) != nil {
 		return 0, err
 	}
 
@@ -57,7 +59,7 @@ func (s *Service) BeforeCorrection(ctx context.Context, rec *registrypb.Record, 
 		}
 		stopped = append(stopped, hex.EncodeToString(d.GetAppraisal().GetId()))
 	}
-	return stopped, s.catalogue.ScheduleTerms(ctx, time.Now().Add(termsSettle), rec.GetSeq())
+	return stopped, s.readTermsLater(ctx, rec.GetSeq())
 }
 
 // isPendingFor reports whether an appraisal has a verdict on one of the items that waits for its approval, or for its order.

@@ -118,6 +118,9 @@ func (s DisposalsServer) Due(ctx context.Context, req *nodepb.DueRecordsRequest)
 			if err != nil {
 				return nil, err
 			}
+			if x != nil && req.GetWithItems() && !req.GetWithoutTerm() && s.isDueByItem(ctx, row.Seq, horizon) {
+				x = nil
+			}
 			if x != nil && !listed[row.Seq] {
 				reply.Records = append(reply.Records, x)
 			}
@@ -385,9 +388,11 @@ func (s DisposalsServer) Approve(ctx context.Context, req *nodepb.DecideDisposal
 	if c.Signature, err = s.keys.SignNow(s.ledger.State(), func(origin string) []byte { return registry.AppraisalStatement(origin, a) }); err != nil {
 		return nil, err
 	}
-	if err := s.readTermsAfter(ctx, a); err != nil {
+	extended := extendedBy(a)
+	if err := s.readTermsLater(ctx, extended...); err != nil {
 		return nil, err
 	}
+	defer s.NoteEnds(ctx, extended...)
 	return s.propose(ctx, a.GetId(), &registrypb.Command{Kind: &registrypb.Command_DecideAppraisal{DecideAppraisal: c}})
 }
 

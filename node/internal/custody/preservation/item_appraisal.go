@@ -76,7 +76,7 @@ func (s *Service) appraisedItemsOf(ctx context.Context, number string, byVerdict
 		case appraisal.Permanent:
 			x.KeepUntilMillis = registry.KeptForEver
 		case appraisal.Destroy:
-			err = s.itemsMayGo(rec, items, x.GetOrdinals())
+			err = s.itemsMayGo(ctx, rec, items, x.GetOrdinals())
 		default:
 			x.KeepUntilMillis = registry.EndOfYear(verdict).UnixMilli()
 			err = itemsMayEnd(named, verdict)
@@ -125,7 +125,7 @@ func itemsMayEnd(items []*keptItem, year int) error {
 }
 
 // itemsMayGo is [Service.mayGo] for items. Each must lose a file, or the certificate of destruction would say what is not so.
-func (s *Service) itemsMayGo(rec *registrypb.Record, items keptItems, ordinals []uint32) error {
+func (s *Service) itemsMayGo(ctx context.Context, rec *registrypb.Record, items keptItems, ordinals []uint32) error {
 	if rec.GetScanOf() != nil {
 		return s.scansMayGo(rec)
 	}
@@ -142,13 +142,18 @@ func (s *Service) itemsMayGo(rec *registrypb.Record, items keptItems, ordinals [
 			return fmt.Errorf("item %s is kept for ever (永久), and is never destroyed: %w", x.id, rpc.ErrState)
 		case !x.end.before(time.Now()):
 			return fmt.Errorf("item %s: its retention term ends on %s, and nothing is destroyed before: %w", x.id, registry.FormatTime(x.end.millis()), rpc.ErrState)
+		case x.scanOnly:
 		case len(x.Files) == 0:
 			return message.New("item_disposal.entry_stays", "item", x.id.String()).Wrap(rpc.ErrState)
 		case staying.count(x) == len(x.Files):
 			return message.New("item_disposal.file_stays", "item", x.id.String(), "path", storedFile(x.Files[0])).Wrap(rpc.ErrState)
 		}
 	}
-	return s.records.KeptAsOriginal(rec)
+
+	if slices.ContainsFunc(named, s.keptAsOriginals(ctx, rec)) {
+		return s.records.KeptAsOriginal(rec)
+	}
+	return nil
 }
 
 // itemsToRelease returns the verdicts of an appraisal under which items can be destroyed now, and how many more a hold stops.
@@ -201,7 +206,7 @@ func (d *Destruction) cutItems(ctx context.Context) error {
 		if root.GetSeq() != x.GetRoot() {
 			err = fmt.Errorf("the items of record %s were listed anew: %w", rec.GetNumber(), rpc.ErrState)
 		} else {
-			err = s.itemsMayGo(rec, items, ordinals)
+			err = s.itemsMayGo(ctx, rec, items, ordinals)
 		}
 		if err != nil {
 			return fmt.Errorf("appraisal %.6x does not hold any more; stop it, and appraise the other records again: %w", d.ID, err)

@@ -20,7 +20,7 @@ const itemsPerDueRecord = 5
 
 // termsBasis is what the terms of a record's items depend on beside its files. A note with another basis is out of date.
 func (s *Service) termsBasis(rec *registrypb.Record) catalogue.TermsBasis {
-	decisions := len(rec.GetItemVerdicts()) + int(rec.GetCorrections()) // both only grow
+	decisions := len(rec.GetItemVerdicts()) + len(rec.GetScans()) + int(s.records.LastCorrection(rec)) // all only grow
 	return catalogue.TermsBasis{Verdicts: decisions, KeepUntilMillis: rec.GetKeepUntilMillis(), LookBackYears: s.cfg.LookBackYears}
 }
 
@@ -37,6 +37,9 @@ func (s *Service) firstEnds(rec *registrypb.Record, items keptItems) catalogue.I
 			continue
 		}
 		first = min(first, x.end)
+		if x.scanOnly {
+			alone = min(alone, x.end)
+		}
 		for _, file := range x.Files {
 			if file.Container == "" {
 				alone = min(alone, files[file.Path])
@@ -125,8 +128,10 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 	title, _, _ := hidden.Title()
 	of := &nodepb.DueRecord{Number: rec.GetNumber(), Registrant: rec.GetRegistrant(), Title: clip(title), State: recordinfo.PhaseName(registry.StateOf(rec)),
 		Held: s.isHeld(rec), UnverifiedImport: s.unverifiedImport(ctx, rec)}
-	isListed := among(p.listed[seq])
-	isDue := func(x *keptItem) bool { return x.hasContent() && x.end.before(p.horizon) && !isListed(x) }
+	isListed, isOriginal := among(p.listed[seq]), s.keptAsOriginals(ctx, rec)
+	isDue := func(x *keptItem) bool {
+		return x.hasContent() && x.end.before(p.horizon) && !isListed(x) && !isOriginal(x)
+	}
 	staying := items.staying(isDue)
 	container, containerEnd, before := &nodepb.KeptContainer{Record: of}, termEnd(0), len(p.reply.GetItems())
 	for i := range items {
@@ -135,7 +140,7 @@ func (p *dueItemsPage) add(ctx context.Context, seq uint64) (full bool, err erro
 			continue
 		}
 		switch shared := staying.count(x); {
-		case shared == len(x.Files):
+		case shared == len(x.Files) && !x.scanOnly:
 			if container.Items++; container.GetPath() == "" {
 				container.Path = storedFile(x.Files[0])
 			}

@@ -3,12 +3,14 @@ package preservation
 import (
 	"cmp"
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"strconv"
 	"sync"
 	"time"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
@@ -55,6 +57,7 @@ type keptItem struct {
 	end       termEnd
 	least     termEnd // no term that it is given may end earlier, even if its own is not known
 	destroyed bool
+	scanOnly  bool // it was registered without files, and has a new scan
 }
 
 // storedFile returns the path in its record's payload of the file that holds f.
@@ -92,19 +95,21 @@ func (s *Service) itemsOf(ctx context.Context, rec *registrypb.Record) (keptItem
 	hasCodes := sync.OnceValues(func() (bool, error) { return s.hasTermCodes(ctx, rec) })
 	leastIsCode := (&delivery.Item{Metadata: metadata}).Fields().Retention == typed.Ambiguous && rec.GetImport() == nil
 	var items keptItems
-	err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+	ofOriginal := sync.OnceValues(func() (keptItems, error) { return s.convertedItems(ctx, rec) })
+	err = s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+		it := c.Item
 		it.Metadata = nil // most of a long list's memory
 		years, err := trustedYears(it, hasCodes)
 		if err != nil {
 			return err
 		}
-		x := keptItem{Item: it, id: id, end: endOf(it.Year, years), destroyed: registry.ItemDestroyedAt(rec, id.Ordinal) != 0}
+		x := keptItem{Item: it, id: c.ID, end: endOf(it.Year, years), destroyed: c.Destroyed(), scanOnly: len(it.Files) == 0 && len(c.Description.Files) > 0}
 		if folder && !hasCorrectedTerm(it) {
 			x.end = endOf(whole.Formed, whole.Retention)
 		} else if folder && !hasShortenedTerm(it) {
 			x.end = max(x.end, endOf(whole.Formed, whole.Retention))
 		}
-		given := max(givenEnd(rec.GetKeepUntilMillis()), givenEnd(registry.ItemsKeptUntil(rec, uint32(id.Ordinal))))
+		given := givenEnd(c.AppraisedUntil())
 		x.least = max(given, termEnd(deadlines.Retention(cmp.Or(it.Year, registry.Year(rec.GetRegisteredAtMillis())), 0).UnixMilli()))
 		if stated := endOf(cmp.Or(own.Formed, it.Year), own.Retention); stated != unknownEnd && !hasShortenedTerm(it) {
 			x.least = max(x.least, stated)
@@ -115,9 +120,10 @@ func (s *Service) itemsOf(ctx context.Context, rec *registrypb.Record) (keptItem
 		if x.end == unknownEnd && given != 0 {
 			x.end = given
 		}
-		x.end = max(x.end, x.least)
+		originals, err := ofOriginal()
+		x.end = max(x.end, x.least, originals.endFor(c.Of))
 		items = append(items, x)
-		return nil
+		return err
 	})
 	return items, err
 }
@@ -132,7 +138,9 @@ func yearsOf(it *item.Item) int {
 }
 
 // hasContent reports whether there is something of an item to destroy. A catalogue row without files stays with the catalogue.
-func (x *keptItem) hasContent() bool { return !x.destroyed && !x.Accompanying && len(x.Files) > 0 }
+func (x *keptItem) hasContent() bool {
+	return !x.destroyed && !x.Accompanying && (len(x.Files) > 0 || x.scanOnly)
+}
 
 // stayingFiles are the files of a record that stay when some of its items go, each with the latest end of an item in it.
 type stayingFiles map[string]termEnd
@@ -182,9 +190,10 @@ func mayMixTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
 // lastItemEnd returns the end of an item's term that the record's own may fall short of; 0 if there is none. That is a term that an item was
 // given or corrected to, or one that it states while another item's is not known and the record was given a term for that reason.
 func (s *Service) lastItemEnd(ctx context.Context, rec *registrypb.Record) (termEnd, error) {
-	last, err := s.lastCorrectedEnd(ctx, rec)
-	last = max(last, givenEnd(registry.ItemsKeptUntil(rec)))
-	if err != nil || rec.GetKeepUntilMillis() == 0 {
+	corrected, errCorrected := s.lastCorrectedEnd(ctx, rec)
+	converted, err := s.lastConvertedEnd(ctx, rec)
+	last := max(corrected, converted, givenEnd(registry.ItemsKeptUntil(rec)))
+	if err = errors.Join(err, errCorrected); err != nil || rec.GetKeepUntilMillis() == 0 {
 		return last, err
 	}
 	terms, err := s.TermsOf(ctx, rec)

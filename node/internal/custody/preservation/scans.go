@@ -102,10 +102,11 @@ func (s *Service) checkScans(a *registrypb.Appraisal) error {
 	return err
 }
 
-// isHeld reports a hold on a record, its scans or their items. One that cannot be ruled out counts.
+// isHeld reports a hold on a record or its scans, or on the items that it has renditions of. One that cannot be ruled out counts.
 func (s *Service) isHeld(rec *registrypb.Record) bool {
-	held, err := recordinfo.HeldWithScans(s.ledger.State(), rec)
-	return held || err != nil
+	held, errHeld := recordinfo.HeldWithScans(s.ledger.State(), rec)
+	o, err := s.lists.Original(rec)
+	return held || errHeld != nil || err != nil || o.Record != nil && s.isHeld(o.Record)
 }
 
 // scansMayGo is [Service.mayGo] for scans. The same order checks the terms of their items, unless it passes these over as blocked.

@@ -123,7 +123,7 @@ func (d *Destruction) eachFile(ctx context.Context, rec *registrypb.Record, take
 		return err
 	}
 	bag := "/" + strings.Trim(rec.GetContent().GetPath(), "/") + "/" + storedbag.PayloadDir
-	return d.Service.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+	return d.Service.lists.EachRegistered(ctx, rec, func(id item.ID, it *item.Item) error {
 		for _, f := range it.Files {
 			cut := slices.ContainsFunc(d.cuts, func(c itemCut) bool { _, ok := slices.BinarySearch(c.paths, bag+intake.StoredPath(f.Path)); return ok })
 			if sum, err := digest.Parse(digest.SHA256.String() + ":" + f.SHA256); err == nil && cut == taken && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 {

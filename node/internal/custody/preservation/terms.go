@@ -5,18 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
-	"time"
 
 	"dengbei/node/internal/holdings/records"
-	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/message"
-	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/reading"
 	"dengbei/registry/registrypb"
@@ -90,102 +84,6 @@ func (s *Service) readTerms(ctx context.Context, rec *registrypb.Record, hidden 
 	}
 	t, err := reading.Terms(ctx, &k.record, func(path string) (io.ReadCloser, error) { return k.Open(0, path) })
 	return catalogue.Terms{Formed: t.Formed, Retention: t.Retention, Digitised: t.Digitised}, err
-}
-
-// DueRetention reminds of the records whose term ends before the horizon and that the catalogue knows no deadline of.
-func (s *Service) DueRetention(ctx context.Context, horizon time.Time) ([]*nodepb.DueItem, error) {
-	item := call.Remind(&nodepb.DueItem{Kind: "retention", Subject: s.cfg.Centre},
-		message.New("due.retention"))
-	uncounted, err := s.catalogue.UncountedTerms(ctx)
-	if err != nil {
-		return nil, err
-	}
-	listed, err := s.doomed()
-	if err != nil {
-		return nil, err
-	}
-	for _, t := range uncounted {
-		until := s.units.Deadlines().Retention(t.Formed, t.Retention)
-		if !hasDeadline(t.Terms) || !until.Before(horizon) {
-			continue
-		}
-		rec, err := s.ledger.State().RecordBySeq(t.Seq)
-		if err != nil {
-			return nil, err
-		}
-		if storage.NotDestroyed(rec) != nil || rec.GetKeepUntilMillis() != 0 || listed[t.Seq] {
-			continue
-		}
-		if item.Count++; item.GetCount() == 1 || until.UnixMilli() < item.GetUntilMillis() {
-			item.UntilMillis = until.UnixMilli()
-		}
-	}
-	if item.GetCount() == 0 {
-		return nil, nil
-	}
-	return []*nodepb.DueItem{item}, nil
-}
-
-// WithoutAppraised corrects the reminders of terms, which go by what was registered: a record that is listed for destruction needs no
-// appraisal any more, and one that was given another term needs it when that ends. One whose registered term came from a code has none.
-func (s *Service) WithoutAppraised(ctx context.Context, items []*nodepb.DueItem, horizon time.Time) ([]*nodepb.DueItem, error) {
-	all, err := s.ledger.State().Disposals(s.cfg.Centre)
-	if err != nil {
-		return items, err
-	}
-	listed := map[uint64]bool{} // has every record whose reminder may change; true if it is to be destroyed
-	for _, d := range all {
-		for _, x := range d.GetAppraisal().GetRecords() {
-			listed[x.GetSeq()] = listed[x.GetSeq()] || d.GetStopped() == nil && x.GetKeepUntilMillis() == 0
-		}
-		for _, x := range d.GetAppraisal().GetItems() {
-			if _, known := listed[x.GetSeq()]; !known {
-				listed[x.GetSeq()] = false
-			}
-		}
-	}
-	uncounted, err := s.catalogue.UncountedTerms(ctx)
-	if err != nil {
-		return items, err
-	}
-	withoutTerm := map[uint64]bool{}
-	for _, t := range uncounted {
-		if _, appraised := listed[t.Seq]; !appraised && !hasDeadline(t.Terms) {
-			listed[t.Seq] = false
-		}
-		withoutTerm[t.Seq] = !hasDeadline(t.Terms)
-	}
-
-	count := func(unit string, until int64) *uint32 {
-		i := slices.IndexFunc(items, func(i *nodepb.DueItem) bool {
-			return i.GetKind() == "retention" && i.GetSubject() == unit && i.GetUntilMillis() == until
-		})
-		if i < 0 {
-			i, items = len(items), append(items, call.Remind(&nodepb.DueItem{Kind: "retention", Subject: unit, UntilMillis: until}, message.New("due.retention")))
-		}
-		return &items[i].Count
-	}
-	for _, seq := range slices.Sorted(maps.Keys(listed)) {
-		rec, err := s.ledger.State().RecordBySeq(seq)
-		if err != nil {
-			return items, err
-		}
-		given := rec.GetKeepUntilMillis()
-		if kept := registry.ItemsKeptUntil(rec); kept == registry.KeptForEver || given != registry.KeptForEver && kept > given {
-			given = kept
-		}
-		if rec.GetEnded() != nil || !listed[seq] && given == 0 && !withoutTerm[seq] {
-			continue
-		}
-		registered := s.registeredEnd(rec)
-		if n := count(rec.GetRegistrant(), registered); *n > 0 {
-			*n--
-		}
-		if until := max(given, registered); !listed[seq] && given != 0 && given != registry.KeptForEver && until < horizon.UnixMilli() {
-			*count(rec.GetRegistrant(), until)++
-		}
-	}
-	return slices.DeleteFunc(items, func(i *nodepb.DueItem) bool { return i.GetKind() == "retention" && i.GetCount() == 0 }), ctx.Err()
 }
 
 // registeredEnd returns the end of the term under which the catalogue counts a record, in milliseconds; 0 if there is none.

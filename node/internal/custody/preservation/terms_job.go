@@ -22,9 +22,10 @@ const (
 	termsSettle = 5 * time.Minute
 )
 
-// HasUnreadTerms reports whether reminders need the files of a record: its registered terms may be wrong, or its items can have different terms.
+// HasUnreadTerms reports whether reminders need the files of a record: its registered terms may be wrong, its items can have different terms,
+// or it has renditions of other items.
 func HasUnreadTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
-	return mayMixTerms(rec, hidden) || !sealedTermsHold(rec, hidden)
+	return mayMixTerms(rec, hidden) || !sealedTermsHold(rec, hidden) || rec.GetScanOf() != nil || hidden.Fields[keyring.SealedConverts] != ""
 }
 
 // termsJob reads the terms of each such record once. The catalogue keeps them, and which records are left.
@@ -98,6 +99,12 @@ func (s *Service) noteAllTerms(ctx context.Context, rec *registrypb.Record) erro
 			return err
 		}
 	}
+	if x := rec.GetScanOf(); x != nil { // an entry without files may have something to destroy now
+		return s.readTermsLater(ctx, x.GetSeq())
+	}
+	if err := s.noteEnd(ctx, rec); err != nil {
+		return err
+	}
 	if !mayMixTerms(rec, hidden) {
 		return nil
 	}
@@ -108,10 +115,8 @@ func (s *Service) noteAllTerms(ctx context.Context, rec *registrypb.Record) erro
 	return s.catalogue.PutItemTerms(ctx, s.firstEnds(rec, items))
 }
 
-// readTermsAfter schedules the records to which, or to whose items, an appraisal gives a term: some items may then be due alone. It comes
-// before the approval is proposed, so that a crash between the two loses no reminder.
-func (s *Service) readTermsAfter(ctx context.Context, a *registrypb.Appraisal) error {
-	var seqs []uint64
+// extendedBy returns the records to which, or to whose items, an appraisal gives a term.
+func extendedBy(a *registrypb.Appraisal) (seqs []uint64) {
 	for _, x := range a.GetItems() {
 		if x.GetKeepUntilMillis() != 0 {
 			seqs = append(seqs, x.GetSeq())
@@ -122,8 +127,58 @@ func (s *Service) readTermsAfter(ctx context.Context, a *registrypb.Appraisal) e
 			seqs = append(seqs, x.GetSeq())
 		}
 	}
+	return seqs
+}
+
+// readTermsLater schedules records whose terms are about to change. It comes before that is proposed, so that a crash between the two
+// loses no reminder.
+func (s *Service) readTermsLater(ctx context.Context, seqs ...uint64) error {
 	if len(seqs) == 0 {
 		return nil
 	}
 	return s.catalogue.ScheduleTerms(ctx, time.Now().Add(termsSettle), seqs...)
+}
+
+// NoteEnds brings the reminders of records up to date whose terms have just changed. What fails is left to the job.
+func (s *Service) NoteEnds(ctx context.Context, seqs ...uint64) {
+	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
+	defer cancel()
+
+	for i := 0; i < len(seqs) && ctx.Err() == nil; i++ {
+		if rec, err := s.ledger.State().RecordBySeq(seqs[i]); err == nil {
+			_ = s.noteEnd(ctx, rec)
+		}
+	}
+}
+
+// noteEnd notes when the terms of a record and its conversions end, if that may be later than they were registered with.
+func (s *Service) noteEnd(ctx context.Context, rec *registrypb.Record) error {
+	longer, errLonger := s.mayBeKeptLonger(rec)
+	o, err := s.lists.Original(rec)
+	if err = errors.Join(errLonger, err); err != nil || !longer && o.Record == nil {
+		return err
+	}
+
+	records := []*registrypb.Record{rec}
+	if longer {
+		conversions, err := s.conversionsOf(ctx, rec)
+		if err != nil {
+			return err
+		}
+		records = append(records, conversions...)
+	}
+
+	for _, r := range records {
+		end, err := s.lastItemEnd(ctx, r)
+		if int64(end) <= s.registeredEnd(r) {
+			end = 0
+		}
+		if err == nil {
+			err = s.catalogue.PutLaterEnd(ctx, r.GetSeq(), int64(end))
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -1,0 +1,124 @@
+package preservation
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/registrypb"
+)
+
+// Reminders count records by the terms that they were registered with, which costs nothing for each record. This file corrects them for
+// the few whose term is another by now.
+
+// termChanges is what has happened to those records, by position.
+type termChanges struct {
+	listed  map[uint64]bool    // has them all; true if one is to be destroyed, and needs no appraisal
+	derived map[uint64]termEnd // its files give a deadline that it was not registered with, or take one away
+	later   map[uint64]int64   // see [Service.noteEnd]
+}
+
+// termChanges takes the destruction lists of the appraisals that count.
+func (s *Service) termChanges(ctx context.Context, counts func(*registrypb.Disposal) bool) (termChanges, error) {
+	appraisals, errAppraisals := s.ledger.State().Disposals(s.cfg.Centre)
+	uncounted, errUncounted := s.catalogue.UncountedTerms(ctx)
+	later, err := s.catalogue.LaterEnds(ctx)
+	c := termChanges{listed: map[uint64]bool{}, derived: map[uint64]termEnd{}, later: later}
+
+	for seq := range later {
+		c.listed[seq] = false
+	}
+	for _, t := range uncounted {
+		c.listed[t.Seq], c.derived[t.Seq] = false, 0
+		if hasDeadline(t.Terms) {
+			c.derived[t.Seq] = termEnd(s.units.Deadlines().Retention(t.Formed, t.Retention).UnixMilli())
+		}
+	}
+
+	note := func(seq uint64, doomed bool) { c.listed[seq] = c.listed[seq] || doomed }
+	for _, d := range appraisals {
+		for _, x := range d.GetAppraisal().GetRecords() {
+			note(x.GetSeq(), d.GetStopped() == nil && x.GetKeepUntilMillis() == 0 && counts(d))
+		}
+		for _, x := range d.GetAppraisal().GetItems() {
+			note(x.GetSeq(), false)
+		}
+	}
+	return c, errors.Join(errAppraisals, errUncounted, err)
+}
+
+// WithCurrentTerms corrects the reminders of terms in a list.
+func (s *Service) WithCurrentTerms(ctx context.Context, items []*nodepb.DueItem, horizon time.Time) ([]*nodepb.DueItem, error) {
+	return s.withCurrentTerms(ctx, items, horizon, func(*registrypb.Disposal) bool { return true })
+}
+
+// Unappraised counts the records of which a term has ended, without an approved appraisal.
+func (s *Service) Unappraised(ctx context.Context, now time.Time) (records int, _ error) {
+	items, errItems := s.DueItems(ctx, now)
+	registered, errRegistered := s.units.DueTerms(ctx, now, now)
+	due, err := s.withCurrentTerms(ctx, slices.Concat(items, registered), now, func(d *registrypb.Disposal) bool { return d.GetApproval() != nil })
+
+	for _, i := range due {
+		if i.GetKind() == "retention" {
+			records += int(i.GetCount())
+		}
+	}
+	return records, errors.Join(errItems, errRegistered, err)
+}
+
+func (s *Service) withCurrentTerms(ctx context.Context, items []*nodepb.DueItem, horizon time.Time, counts func(*registrypb.Disposal) bool) (
+	[]*nodepb.DueItem, error) {
+	changes, err := s.termChanges(ctx, counts)
+	if err != nil {
+		return nil, err
+	}
+	count := func(unit string, until int64) *uint32 {
+		i := slices.IndexFunc(items, func(i *nodepb.DueItem) bool {
+			return i.GetKind() == "retention" && i.GetSubject() == unit && i.GetUntilMillis() == until
+		})
+		if i < 0 {
+			i, items = len(items), append(items, call.Remind(&nodepb.DueItem{Kind: "retention", Subject: unit, UntilMillis: until}, message.New("due.retention")))
+		}
+		return &items[i].Count
+	}
+
+	for _, seq := range slices.Sorted(maps.Keys(changes.listed)) {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		if err != nil {
+			return nil, err
+		}
+		if rec.GetEnded() != nil || storage.NotDestroyed(rec) != nil {
+			continue
+		}
+
+		registered := s.registeredEnd(rec)
+		if n := count(rec.GetRegistrant(), registered); *n > 0 {
+			*n--
+		}
+		if end := changes.endOf(rec, termEnd(registered)); end != 0 && end.before(horizon) {
+			*count(rec.GetRegistrant(), int64(end))++
+		}
+	}
+	return slices.DeleteFunc(items, func(i *nodepb.DueItem) bool { return i.GetKind() == "retention" && i.GetCount() == 0 }), ctx.Err()
+}
+
+// endOf returns when a record needs an appraisal, or 0 if it has no deadline.
+func (c termChanges) endOf(rec *registrypb.Record, end termEnd) termEnd {
+	seq := rec.GetSeq()
+	if derived, ok := c.derived[seq]; ok {
+		end = derived
+	}
+
+	end = max(end, givenEnd(rec.GetKeepUntilMillis()), givenEnd(registry.ItemsKeptUntil(rec)))
+	if end == 0 || c.listed[seq] {
+		return 0
+	}
+	return max(end, termEnd(c.later[seq]))
+}
