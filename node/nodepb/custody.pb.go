@@ -969,6 +969,7 @@ type TransferRecord struct {
 	Result          string                 `protobuf:"bytes,8,opt,name=result,proto3" json:"result,omitempty"`                         // of the inspection, as in its report; empty = not inspected yet
 	Findings        []*TransferFinding     `protobuf:"bytes,9,rep,name=findings,proto3" json:"findings,omitempty"`                     // the worst first
 	FindingsOmitted uint32                 `protobuf:"varint,10,opt,name=findings_omitted,json=findingsOmitted,proto3" json:"findings_omitted,omitempty"`
+	LeftOutItems    uint32                 `protobuf:"varint,11,opt,name=left_out_items,json=leftOutItems,proto3" json:"left_out_items,omitempty"` // of a superseded record: only so many items are transferred, and files and size are theirs
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1069,6 +1070,13 @@ func (x *TransferRecord) GetFindings() []*TransferFinding {
 func (x *TransferRecord) GetFindingsOmitted() uint32 {
 	if x != nil {
 		return x.FindingsOmitted
+	}
+	return 0
+}
+
+func (x *TransferRecord) GetLeftOutItems() uint32 {
+	if x != nil {
+		return x.LeftOutItems
 	}
 	return 0
 }
@@ -1445,7 +1453,7 @@ const file_node_nodepb_custody_proto_rawDesc = "" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x12\n" +
 	"\x04note\x18\x03 \x01(\tR\x04note\x12\x1b\n" +
-	"\tat_millis\x18\x04 \x01(\x03R\batMillis\"\xcd\x02\n" +
+	"\tat_millis\x18\x04 \x01(\x03R\batMillis\"\xf3\x02\n" +
 	"\x0eTransferRecord\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x14\n" +
@@ -1461,7 +1469,8 @@ const file_node_nodepb_custody_proto_rawDesc = "" +
 	"\x06result\x18\b \x01(\tR\x06result\x12<\n" +
 	"\bfindings\x18\t \x03(\v2 .dengbei.node.v1.TransferFindingR\bfindings\x12)\n" +
 	"\x10findings_omitted\x18\n" +
-	" \x01(\rR\x0ffindingsOmitted\"\x99\x01\n" +
+	" \x01(\rR\x0ffindingsOmitted\x12$\n" +
+	"\x0eleft_out_items\x18\v \x01(\rR\fleftOutItems\"\x99\x01\n" +
 	"\x0fTransferFinding\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x16\n" +

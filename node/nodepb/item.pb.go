@@ -60,6 +60,8 @@ type Item struct {
 	Revisions           []*ItemRevision        `protobuf:"bytes,60,rep,name=revisions,proto3" json:"revisions,omitempty"`                                                   // Show only: the corrections of its description, oldest first
 	Correctable         bool                   `protobuf:"varint,61,opt,name=correctable,proto3" json:"correctable,omitempty"`                                              // Show only: it is in force, and in the custody of the caller's archive
 	SharesWith          []string               `protobuf:"bytes,25,rep,name=shares_with,json=sharesWith,proto3" json:"shares_with,omitempty"`                               // Show only: IDs of the other items that have one of its files
+	PagesOnly           bool                   `protobuf:"varint,40,opt,name=pages_only,json=pagesOnly,proto3" json:"pages_only,omitempty"`                                 // Readers and Uses.Show only: its pages can be printed, but a file that it shares is not given out
+	PagesUnchecked      bool                   `protobuf:"varint,41,opt,name=pages_unchecked,json=pagesUnchecked,proto3" json:"pages_unchecked,omitempty"`                  // with pages_only: its catalogue does not confirm which pages these are, so it needs an approval
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
@@ -337,6 +339,20 @@ func (x *Item) GetSharesWith() []string {
 		return x.SharesWith
 	}
 	return nil
+}
+
+func (x *Item) GetPagesOnly() bool {
+	if x != nil {
+		return x.PagesOnly
+	}
+	return false
+}
+
+func (x *Item) GetPagesUnchecked() bool {
+	if x != nil {
+		return x.PagesUnchecked
+	}
+	return false
 }
 
 type ItemScan struct {
@@ -1327,7 +1343,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xf4\b\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xbc\t\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1367,7 +1383,10 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\trevisions\x18< \x03(\v2\x1d.dengbei.node.v1.ItemRevisionR\trevisions\x12 \n" +
 	"\vcorrectable\x18= \x01(\bR\vcorrectable\x12\x1f\n" +
 	"\vshares_with\x18\x19 \x03(\tR\n" +
-	"sharesWith\"\xf9\x01\n" +
+	"sharesWith\x12\x1d\n" +
+	"\n" +
+	"pages_only\x18( \x01(\bR\tpagesOnly\x12'\n" +
+	"\x0fpages_unchecked\x18) \x01(\bR\x0epagesUnchecked\"\xf9\x01\n" +
 	"\bItemScan\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x1a\n" +

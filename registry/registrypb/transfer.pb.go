@@ -33,6 +33,7 @@ type TransferStep struct {
 	Sealed        []byte                 `protobuf:"bytes,5,opt,name=sealed,proto3" json:"sealed,omitempty"`                                     // age: who takes the step and why, to the authority and its superiors
 	Unit          string                 `protobuf:"bytes,6,opt,name=unit,proto3" json:"unit,omitempty"`                                         // opened
 	WithoutUnit   bool                   `protobuf:"varint,195,opt,name=without_unit,json=withoutUnit,proto3" json:"without_unit,omitempty"`     // opened: the unit has ended, so the authority alone signs
+	WithLeftOut   bool                   `protobuf:"varint,14,opt,name=with_left_out,json=withLeftOut,proto3" json:"with_left_out,omitempty"`    // opened: superseded records enter with their left-out items; level 8
 	Records       []uint64               `protobuf:"varint,7,rep,packed,name=records,proto3" json:"records,omitempty"`                           // opened: positions, ascending
 	Openings      []string               `protobuf:"bytes,8,rep,name=openings,proto3" json:"openings,omitempty"`                                 // inspecting, if the unit gives its opinion: OPEN, CONTROLLED or empty for each record
 	Reason        []byte                 `protobuf:"bytes,9,opt,name=reason,proto3" json:"reason,omitempty"`                                     // with openings: SHA-256 of the sealed seed and the unit's reason
@@ -119,6 +120,13 @@ func (x *TransferStep) GetUnit() string {
 func (x *TransferStep) GetWithoutUnit() bool {
 	if x != nil {
 		return x.WithoutUnit
+	}
+	return false
+}
+
+func (x *TransferStep) GetWithLeftOut() bool {
+	if x != nil {
+		return x.WithLeftOut
 	}
 	return false
 }
@@ -285,7 +293,8 @@ type TransferredRecord struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Seq           uint64                 `protobuf:"varint,1,opt,name=seq,proto3" json:"seq,omitempty"`
 	Number        string                 `protobuf:"bytes,2,opt,name=number,proto3" json:"number,omitempty"`
-	Opening       string                 `protobuf:"bytes,3,opt,name=opening,proto3" json:"opening,omitempty"` // the unit's opening opinion (开放利用意见); empty = none beyond what was registered
+	Opening       string                 `protobuf:"bytes,3,opt,name=opening,proto3" json:"opening,omitempty"`                // the unit's opening opinion (开放利用意见); empty = none beyond what was registered
+	LeftOut       []*ItemRange           `protobuf:"bytes,4,rep,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // of a superseded record: its items in force when the transfer was opened
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -341,11 +350,18 @@ func (x *TransferredRecord) GetOpening() string {
 	return ""
 }
 
+func (x *TransferredRecord) GetLeftOut() []*ItemRange {
+	if x != nil {
+		return x.LeftOut
+	}
+	return nil
+}
+
 var File_registry_registrypb_transfer_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_transfer_proto_rawDesc = "" +
 	"\n" +
-	"\"registry/registrypb/transfer.proto\x12\x13dengbei.registry.v1\"\x8a\x03\n" +
+	"\"registry/registrypb/transfer.proto\x12\x13dengbei.registry.v1\x1a\x1eregistry/registrypb/item.proto\"\xae\x03\n" +
 	"\fTransferStep\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12\x16\n" +
@@ -353,7 +369,8 @@ const file_registry_registrypb_transfer_proto_rawDesc = "" +
 	"\x05state\x18\x04 \x01(\tR\x05state\x12\x16\n" +
 	"\x06sealed\x18\x05 \x01(\fR\x06sealed\x12\x12\n" +
 	"\x04unit\x18\x06 \x01(\tR\x04unit\x12\"\n" +
-	"\fwithout_unit\x18\xc3\x01 \x01(\bR\vwithoutUnit\x12\x18\n" +
+	"\fwithout_unit\x18\xc3\x01 \x01(\bR\vwithoutUnit\x12\"\n" +
+	"\rwith_left_out\x18\x0e \x01(\bR\vwithLeftOut\x12\x18\n" +
 	"\arecords\x18\a \x03(\x04R\arecords\x12\x1a\n" +
 	"\bopenings\x18\b \x03(\tR\bopenings\x12\x16\n" +
 	"\x06reason\x18\t \x01(\fR\x06reason\x12\x1e\n" +
@@ -373,11 +390,12 @@ const file_registry_registrypb_transfer_proto_rawDesc = "" +
 	"\arecords\x18\x05 \x03(\v2&.dengbei.registry.v1.TransferredRecordR\arecords\x127\n" +
 	"\x05steps\x18\x06 \x03(\v2!.dengbei.registry.v1.TransferStepR\x05steps\x12\x19\n" +
 	"\bunit_key\x18\a \x01(\fR\aunitKey\x12\x12\n" +
-	"\x04vkey\x18\b \x01(\tR\x04vkey\"W\n" +
+	"\x04vkey\x18\b \x01(\tR\x04vkey\"\x92\x01\n" +
 	"\x11TransferredRecord\x12\x10\n" +
 	"\x03seq\x18\x01 \x01(\x04R\x03seq\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x18\n" +
-	"\aopening\x18\x03 \x01(\tR\aopeningB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\aopening\x18\x03 \x01(\tR\aopening\x129\n" +
+	"\bleft_out\x18\x04 \x03(\v2\x1e.dengbei.registry.v1.ItemRangeR\aleftOutB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_transfer_proto_rawDescOnce sync.Once
@@ -396,15 +414,17 @@ var file_registry_registrypb_transfer_proto_goTypes = []any{
 	(*TransferStep)(nil),      // 0: dengbei.registry.v1.TransferStep
 	(*Transfer)(nil),          // 1: dengbei.registry.v1.Transfer
 	(*TransferredRecord)(nil), // 2: dengbei.registry.v1.TransferredRecord
+	(*ItemRange)(nil),         // 3: dengbei.registry.v1.ItemRange
 }
 var file_registry_registrypb_transfer_proto_depIdxs = []int32{
 	2, // 0: dengbei.registry.v1.Transfer.records:type_name -> dengbei.registry.v1.TransferredRecord
 	0, // 1: dengbei.registry.v1.Transfer.steps:type_name -> dengbei.registry.v1.TransferStep
-	2, // [2:2] is the sub-list for method output_type
-	2, // [2:2] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	3, // 2: dengbei.registry.v1.TransferredRecord.left_out:type_name -> dengbei.registry.v1.ItemRange
+	3, // [3:3] is the sub-list for method output_type
+	3, // [3:3] is the sub-list for method input_type
+	3, // [3:3] is the sub-list for extension type_name
+	3, // [3:3] is the sub-list for extension extendee
+	0, // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_transfer_proto_init() }
@@ -412,6 +432,7 @@ func file_registry_registrypb_transfer_proto_init() {
 	if File_registry_registrypb_transfer_proto != nil {
 		return
 	}
+	file_registry_registrypb_item_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
