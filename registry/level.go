@@ -30,6 +30,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if c.GetDeclareLoss() != nil || c.GetGiveUp() != nil {
 		return lossLevel
 	}
+	if c.GetPutTransferStep().GetWithLeftOut() {
+		return leftOutTransferLevel
+	}
 	if usesLeftOut(c) {
 		return leftOutLevel
 	}

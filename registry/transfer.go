@@ -38,8 +38,9 @@ const (
 const MaxTransferRecords = MaxRestoredRecords
 
 const (
-	transferLevel    = 4
-	maxTransferSteps = 100
+	transferLevel        = 4
+	leftOutTransferLevel = 8
+	maxTransferSteps     = 100
 )
 
 // transferFollows lists for each state those that it can follow.
@@ -90,10 +91,10 @@ func TransferStatement(x *registrypb.Transfer) []byte {
 }
 
 // Transferable returns nil if a record could enter a transfer now. Versions of a series expire by the unit's own rule, and an annual report is
-// no archive, so neither can.
-func Transferable(r *registrypb.Record) error { return transferable(r).Err() }
+// no archive, so neither can. A superseded record can while it has left-out items.
+func Transferable(r *registrypb.Record) error { return transferable(r, r.GetLeftOut()).Err() }
 
-func transferable(r *registrypb.Record) Result {
+func transferable(r *registrypb.Record, leftOut []*registrypb.ItemRange) Result {
 	switch {
 	case r.GetTransferredAtMillis() != 0:
 		return refuse(RejectTransferState, "record %s is in the archive's custody already", r.GetNumber())
@@ -102,14 +103,26 @@ func transferable(r *registrypb.Record) Result {
 	case r.GetSeries() != "" || r.GetContent().GetReportYear() != 0:
 		return refuse(RejectTransferState, "record %s is a version of a series or an annual report", r.GetNumber())
 	}
-	return mayChangeCustody(r)
+	return mayChangeCustody(r, leftOut)
 }
 
-func mayChangeCustody(r *registrypb.Record) Result {
+// StillTransferable returns nil if a record still has what it entered a transfer with.
+func StillTransferable(r *registrypb.Record, in *registrypb.TransferredRecord) error {
+	return mayChangeCustody(r, in.GetLeftOut()).Err()
+}
+
+// mayChangeCustody decides about some left-out items of a record or, without any, about all of it.
+func mayChangeCustody(r *registrypb.Record, leftOut []*registrypb.ItemRange) Result {
 	if Blocked(r) {
 		return refuse(RejectTransferState, "record %s is blocked or purged", r.GetNumber())
 	}
-	return step(r, life.Transferred, nil)
+	if len(leftOut) == 0 || StateOf(r) != life.Superseded {
+		return step(r, life.Transferred, nil)
+	}
+	if len(withoutRanges(leftOut, r.GetLeftOut())) > 0 {
+		return refuse(RejectTransferState, "items of record %s were withdrawn", r.GetNumber())
+	}
+	return Result{}
 }
 
 func (t *tx) putTransferStep(c *registrypb.TransferStep) Result {
@@ -198,10 +211,15 @@ func (t *tx) openTransfer(x *registrypb.Transfer, c *registrypb.TransferStep) Re
 		if !ok || t.centreOf(r.GetAuthority()) != c.GetAuthority() || CurrentUnit(r) != c.GetUnit() {
 			return refuse(RejectUnknownRecord, "transfer from %s of position %d", c.GetUnit(), seq)
 		}
-		if refused := transferable(r); refused.Reject != RejectNone {
+
+		in := &registrypb.TransferredRecord{Seq: seq, Number: r.GetNumber()}
+		if c.GetWithLeftOut() {
+			in.LeftOut = r.GetLeftOut()
+		}
+		if refused := transferable(r, in.GetLeftOut()); refused.Reject != RejectNone {
 			return refused
 		}
-		x.Records = append(x.Records, &registrypb.TransferredRecord{Seq: seq, Number: r.GetNumber()})
+		x.Records = append(x.Records, in)
 	}
 	t.changeTransferred(x, func(r *registrypb.Record) { r.Transfer = x.GetId() })
 	t.set(transferKey(keyTransferOpen, x.GetAuthority(), x.GetId()), []byte{})
@@ -253,7 +271,7 @@ func (t *tx) completeTransfer(x *registrypb.Transfer, s *registrypb.TransferStep
 		return refuse(RejectSignature, "transfer %x by %s", x.GetId(), x.GetAuthority())
 	}
 	for _, in := range x.GetRecords() {
-		if refused := mayChangeCustody(t.record(in.GetSeq())); refused.Reject != RejectNone {
+		if refused := mayChangeCustody(t.record(in.GetSeq()), in.GetLeftOut()); refused.Reject != RejectNone {
 			return refused
 		}
 	}

@@ -130,3 +130,34 @@ func TestCustodyIsSignedAndNeedsLevel4(t *testing.T) {
 		}
 	}
 }
+
+func TestTransferOfLeftOutItems(t *testing.T) {
+	l := newLog(t, testNetwork()...)
+	amendment := amending("amendment", 2, l.apply(cmd(started, testSubmission("s", 2, 1)))[0].Records[0])
+	amendment.Records[0].Amendment.LeftOut = itemRanges(1, 3)
+	l.done(append(testCustody(t, l.s, started, CustodyAtRegistration), cmd(started, amendment))...)
+	l.want("the released command", ErrSuperseded, started, testTransferStep("a", 1, TransferOpened))
+
+	acceptance := func(name string) *registrypb.TransferStep {
+		opened, signed, accepted := testTransferStep(name, 1, TransferOpened), testTransferStep(name, 4, TransferSigned), testTransferStep(name, 5, TransferComplete)
+		if opened.WithLeftOut = true; levelOf(cmd(started, opened)) != 8 {
+			t.Error("members of level 7 would get the command")
+		}
+		l.done(cmd(started, opened), cmd(started, testTransferStep(name, 2, TransferInspecting)), cmd(started, testTransferStep(name, 3, TransferInspected)))
+
+		statement := TransferStatement(must(l.s.Transfer(shangcheng, signed.GetId()))(t))
+		signed.UnitSignature, accepted.Signature = ed25519.Sign(testKey("registrant", seriesUnit), statement), sayAs(shangcheng, statement)
+		l.done(cmd(started, signed))
+		return accepted
+	}
+
+	outdated := acceptance("a")
+	l.done(cmd(started, testLeftOut(shangcheng, 0, true, 2, 2)))
+	l.want("after the withdrawal of an item", ErrTransferState, started, outdated)
+
+	l.done(cmd(started, testTransferStep("a", 5, TransferWithdrawn)))
+	l.done(cmd(started, acceptance("b")))
+	if must(l.s.RecordBySeq(0))(t).GetTransferredAtMillis() == 0 {
+		t.Error("the superseded record is not in the archive's custody")
+	}
+}
