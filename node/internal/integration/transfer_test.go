@@ -33,6 +33,7 @@ type savedBacklog struct {
 		Assigned uint64         `json:"assigned"`
 		Kept     string         `json:"kept"`
 		Level    registry.Level `json:"level"`
+		LeftOut  bool           `json:"left_out"`
 	} `json:"basis"`
 	Next    uint64     `json:"next"`
 	Waiting [][3]int64 `json:"waiting"`

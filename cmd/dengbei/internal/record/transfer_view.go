@@ -42,6 +42,7 @@ type transferRecordView struct {
 	Result   string                `json:"result,omitempty"`
 	Findings []transferFindingView `json:"findings,omitempty"`
 	Omitted  uint32                `json:"findings_omitted,omitempty"`
+	LeftOut  uint32                `json:"left_out_items,omitempty"` // of a superseded record: only these are transferred
 }
 
 type transferFindingView struct {
@@ -66,7 +67,7 @@ func transferRecordViews(all []*nodepb.TransferRecord) []transferRecordView {
 	views := []transferRecordView{}
 	for _, r := range all {
 		v := transferRecordView{Number: r.GetNumber(), Title: r.GetTitle(), Files: r.GetFiles(), Bytes: r.GetSizeBytes(), Due: cli.FormatDay(r.GetDueMillis()),
-			Opening: r.GetOpening(), Result: r.GetResult(), Omitted: r.GetFindingsOmitted()}
+			Opening: r.GetOpening(), Result: r.GetResult(), Omitted: r.GetFindingsOmitted(), LeftOut: r.GetLeftOutItems()}
 		for _, f := range r.GetFindings() {
 			v.Findings = append(v.Findings, transferFindingView{f.GetItem(), f.GetCode(), f.GetResult(), f.GetPath(), f.GetChinese(), f.GetEnglish()})
 		}
@@ -100,6 +101,9 @@ func (v transferView) text(w io.Writer) {
 	}
 	for _, r := range v.Records {
 		fmt.Fprintf(w, "%s\t%s: opinion %s, inspection %s\n", r.Number, term.Safe(r.Title), cmp.Or(r.Opening, "none"), cmp.Or(r.Result, "none"))
+		if r.LeftOut > 0 {
+			fmt.Fprintf(w, "\tonly the items that its amendment left out: %d\n", r.LeftOut)
+		}
 		for _, f := range r.Findings {
 			fmt.Fprintf(w, "\t%s %s %s: %s\n", f.Result, f.Item, term.Safe(f.Path), term.Safe(f.English))
 		}

@@ -161,10 +161,18 @@ func (r *Request) transfer() (*nodepb.CustodyTransfer, error) {
 		if rec.GetOpening() != "" || rec.GetResult() != "" {
 			opinion.Text = r.word("opinion", cmp.Or(rec.GetOpening(), "none"))
 		}
-		s.row(r.record(rec.GetNumber(), rec.GetTitle()), text(r.Size(rec.GetSizeBytes())), opinion, r.transferResult(rec.GetResult()))
+		s.row(r.record(rec.GetNumber(), rec.GetTitle()), r.transferSize(rec), opinion, r.transferResult(rec.GetResult()))
 	}
 	r.transferFindings(x)
 	return x, nil
+}
+
+func (r *Request) transferSize(rec *nodepb.TransferRecord) Cell {
+	size := text(r.Size(rec.GetSizeBytes()))
+	if n := rec.GetLeftOutItems(); n > 0 {
+		size.Note = r.Text("transfer.left_out", n)
+	}
+	return size
 }
 
 func (r *Request) transferResult(result string) Cell {

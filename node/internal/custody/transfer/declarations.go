@@ -82,13 +82,14 @@ func (s *Service) Stated(x *registrypb.Transfer) (reason string, d Declared) {
 }
 
 // article21 returns the warnings about files with a seal's signature, and about items for which something is not declared.
-func (s *Service) article21(ctx context.Context, x *registrypb.Transfer, rec *registrypb.Record, report *fournature.Report) (found []finding, _ error) {
+func (s *Service) article21(ctx context.Context, x *registrypb.Transfer, in *registrypb.TransferredRecord, rec *registrypb.Record,
+	report *fournature.Report) (found []finding, _ error) {
 	_, form := s.Stated(x)
 	undeclared := false
 	if slices.Contains(form[:], "") {
-		err := s.c.Lists.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
+		err := s.c.Lists.EachRegistered(ctx, rec, func(id item.ID, it *item.Item) error {
 			own := form.For(it)
-			undeclared = undeclared || !it.Accompanying && slices.Contains(own[:], "")
+			undeclared = undeclared || !it.Accompanying && takes(in, id.Ordinal) && slices.Contains(own[:], "")
 			return nil
 		})
 		if err != nil && !errors.Is(err, rpc.ErrLost) && !errors.Is(err, rpc.ErrNotPublished) {
@@ -128,8 +129,8 @@ func (s *Service) Count(ctx context.Context, within func(millis int64) bool) (n 
 			rec, err := s.c.Ledger.State().RecordBySeq(in.GetSeq())
 			o, unknown := s.outcomeOf(x, in.GetSeq())
 			if err = cmp.Or(err, unknown); err == nil && storage.NotDestroyed(rec) == nil {
-				err = s.c.Lists.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error {
-					if own := form.For(it); !it.Accompanying {
+				err = s.c.Lists.EachRegistered(ctx, rec, func(id item.ID, it *item.Item) error {
+					if own := form.For(it); !it.Accompanying && takes(in, id.Ordinal) {
 						if n.Items++; slices.Contains(own[:], "") || OpeningOf(it, in.GetOpening()) == "" {
 							n.Undeclared++
 						}

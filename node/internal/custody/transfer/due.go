@@ -73,6 +73,7 @@ func (s *Service) due(ctx context.Context, unit, custody string, by time.Time) (
 	if err := s.follow(ctx, unit, b); err != nil {
 		return nil, err
 	}
+	withLeftOut := s.admitsLeftOut() // until then they must not hold up the other records
 	b.waiting = slices.DeleteFunc(b.waiting, func(t term) bool {
 		if err != nil || t.until(custody) > by.UnixMilli() {
 			return false
@@ -81,7 +82,7 @@ func (s *Service) due(ctx context.Context, unit, custody string, by time.Time) (
 		if rec, err = s.c.Ledger.State().RecordBySeq(t.seq); err != nil {
 			return false
 		}
-		if registry.Transferable(rec) == nil && registry.CurrentUnit(rec) == unit {
+		if registry.Transferable(rec) == nil && registry.CurrentUnit(rec) == unit && (withLeftOut || len(rec.GetLeftOut()) == 0) {
 			due = append(due, t)
 		}
 		return settled(rec)
@@ -92,7 +93,8 @@ func (s *Service) due(ctx context.Context, unit, custody string, by time.Time) (
 
 // settled reports whether a record can never enter a transfer again. One that is blocked, or in a transfer that is not complete, may come back.
 func settled(rec *registrypb.Record) bool {
-	mayReturn := rec.GetEnded() == nil && rec.GetTransferredAtMillis() == 0 && (len(rec.GetTransfer()) > 0 || registry.Blocked(rec))
+	blocked := registry.Blocked(rec) && rec.GetPurgedAtMillis() == 0
+	mayReturn := rec.GetTransferredAtMillis() == 0 && (registry.InTransfer(rec) || blocked)
 	return !mayReturn && registry.Transferable(rec) != nil
 }
 
@@ -103,7 +105,7 @@ func (s *Service) follow(ctx context.Context, unit string, b *unitBacklog) error
 		return err
 	}
 	for {
-		f := catalogue.Filter{Authorities: s.c.Ledger.State().Kept(s.c.Node.Centre), Registrant: unit, Ended: catalogue.InForce, Limit: call.MaxPageSize}
+		f := catalogue.Filter{Authorities: s.c.Ledger.State().Kept(s.c.Node.Centre), Registrant: unit, Limit: call.MaxPageSize}
 		if b.next > 0 {
 			f.AfterSeq = new(b.next - 1)
 		} else { // "after" cannot name the first position
@@ -181,6 +183,11 @@ func (s Server) Due(ctx context.Context, req *nodepb.DueForTransferRequest) (*no
 		if err != nil {
 			return nil, err
 		}
+		rec, err := s.c.Ledger.State().RecordBySeq(t.seq)
+		if err != nil {
+			return nil, err
+		}
+		s.showPart(ctx, v, &registrypb.TransferredRecord{Seq: t.seq, LeftOut: rec.GetLeftOut()}, nil)
 		v.DueMillis = t.until(reply.GetCustody())
 		reply.Records = append(reply.Records, v)
 	}

@@ -21,12 +21,13 @@ func (s *Service) dissolved(u *registrypb.Unit) bool {
 
 // dueEnded reminds of an ended unit's records until they are assigned or in a transfer.
 func (s *Service) dueEnded(ctx context.Context, u *registrypb.Unit) ([]*nodepb.DueItem, error) {
-	rows, _, err := s.c.Catalogue.List(ctx, catalogue.Filter{Authorities: s.c.Ledger.State().Kept(s.c.Node.Centre), Registrant: u.GetId(), Ended: catalogue.InForce, Limit: 1})
-	if err != nil || len(rows) == 0 {
-		return nil, err
-	}
 	if s.dissolved(u) {
 		if due, err := s.dueThisYear(ctx, u); err != nil || len(due) == 0 {
+			return nil, err
+		}
+	} else {
+		f := catalogue.Filter{Authorities: s.c.Ledger.State().Kept(s.c.Node.Centre), Registrant: u.GetId(), Ended: catalogue.InForce, Limit: 1}
+		if rows, _, err := s.c.Catalogue.List(ctx, f); err != nil || len(rows) == 0 {
 			return nil, err
 		}
 	}

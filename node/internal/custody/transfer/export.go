@@ -74,7 +74,12 @@ type export struct {
 // exported is a record that is given out.
 type exported struct {
 	*registrypb.Record
-	opening string
+	in *registrypb.TransferredRecord
+}
+
+// lacks reports an item of a superseded record that was not transferred.
+func (rec exported) lacks(c *itemlist.Current) bool {
+	return !c.Item.Accompanying && !takes(rec.in, c.ID.Ordinal)
 }
 
 // Export implements [nodepb.CustodyServer].
@@ -150,8 +155,9 @@ func (e *export) plan(ctx context.Context) (positions []uint64, _ error) {
 		if err != nil {
 			return nil, err
 		}
+		out := exported{rec, in}
 		err = e.c.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
-			if omitted(sharing, c) {
+			if out.lacks(c) || out.omits(sharing, c) {
 				return nil
 			}
 			if isEntry(c.Description) {
@@ -166,7 +172,7 @@ func (e *export) plan(ctx context.Context) (positions []uint64, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		e.records, positions = append(e.records, exported{rec, in.GetOpening()}), append(positions, rec.GetSeq())
+		e.records, positions = append(e.records, out), append(positions, rec.GetSeq())
 	}
 	if items == 0 {
 		return nil, message.New("transfer.no_files").Wrap(registry.ErrTransferState)
@@ -174,8 +180,8 @@ func (e *export) plan(ctx context.Context) (positions []uint64, _ error) {
 	return slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(positions, maps.Keys(e.scans))))), nil
 }
 
-// omitted reports an item that is destroyed, is a trade secret, shares a file with one, or has a new scan that cannot be read.
-func omitted(sharing itemlist.Sharing, c *itemlist.Current) bool {
+// omits reports an item that is destroyed or withdrawn, is a trade secret, shares a file with one, or has a new scan that cannot be read.
+func (rec exported) omits(sharing itemlist.Sharing, c *itemlist.Current) bool {
 	shared := sharing.MayLeave(c.ID, c.Item.Files, func(_ item.ID, other itemlist.Holder) error {
 		if !visibility.Exportable(visibility.Item{Restricted: other.Restricted, TradeSecret: other.TradeSecret}) {
 			return rpc.ErrDenied
@@ -185,7 +191,8 @@ func omitted(sharing itemlist.Sharing, c *itemlist.Current) bool {
 	secret := slices.ContainsFunc(c.Renditions, func(r itemlist.Rendition) bool {
 		return !visibility.Exportable(visibility.Of(r.Record, r.ID.Ordinal, r.Item))
 	})
-	return secret || shared != nil || c.Destroyed() || c.Unread != nil
+	withdrawn := isPart(rec.in) && !c.Item.Accompanying && !c.InForce()
+	return secret || withdrawn || shared != nil || c.Destroyed() || c.Unread != nil
 }
 
 func (e *export) write(ctx context.Context) error {
@@ -252,7 +259,10 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 		for _, f := range c.Item.Files {
 			listed[cmp.Or(f.Container, f.Path)] = true
 		}
-		if omitted(sharing, c) {
+		if rec.lacks(c) {
+			return nil
+		}
+		if rec.omits(sharing, c) {
 			e.omitted = append(e.omitted, id.String())
 			return nil
 		}
@@ -260,7 +270,7 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 		if differs {
 			it.Metadata = append(it.Metadata, item.Element{Name: "转换比对", Value: rpc.ConversionDiffersMark})
 		}
-		return e.writeItem(ctx, c, OpeningOf(it, rec.opening), payload)
+		return e.writeItem(ctx, c, OpeningOf(it, rec.in.GetOpening()), payload)
 	})
 	if err != nil {
 		return err

@@ -69,7 +69,7 @@ func namesOf(forms []form.Kind) (names []string) {
 }
 
 func (s *Service) filledIn(ctx context.Context, x *registrypb.Transfer, lang string) (*form.Handover, error) {
-	v, err := s.detail(x)
+	v, err := s.detail(ctx, x)
 	if err != nil {
 		return nil, err
 	}
@@ -97,6 +97,9 @@ func (s *Service) filledIn(ctx context.Context, x *registrypb.Transfer, lang str
 		h.Content = t.T("brief_content", "count", v.GetCount(), "state", h.Receiver.Conclusion)
 	}
 	for _, r := range v.GetRecords() {
+		if r.GetLeftOutItems() > 0 {
+			r.Title = t.T("left_out", "title", r.GetTitle(), "count", r.GetLeftOutItems())
+		}
 		h.Files, h.Bytes = h.Files+int(r.GetFiles()), h.Bytes+int64(r.GetSizeBytes())
 		h.Custody.Records = append(h.Custody.Records, form.Opinion{Number: r.GetNumber(), Title: r.GetTitle(), Opening: r.GetOpening(),
 			Result: fournature.Result(r.GetResult())})
@@ -114,7 +117,7 @@ func (s *Service) filledIn(ctx context.Context, x *registrypb.Transfer, lang str
 		}
 		all = append(all, rec)
 		h.Later = append(h.Later, handover.Later(recordinfo.LaterEvents(rec, x.GetSteps()[0].GetAtMillis()))...)
-		if r.GetFiles() == 0 { // totals without this record are not those that were signed
+		if r.GetFiles() == 0 && r.GetLeftOutItems() == 0 { // totals without this record are not those that were signed
 			h.Files, h.Bytes, h.Receiver.Checks = 0, 0, nil
 			h.Later = append(h.Later, page.Event{Kind: "unknown", Subject: r.GetNumber()})
 		}
@@ -123,7 +126,7 @@ func (s *Service) filledIn(ctx context.Context, x *registrypb.Transfer, lang str
 	if err != nil {
 		return nil, err
 	}
-	contents, unlisted := s.c.Records.Contents(ctx, all...)
+	contents, unlisted := s.contents(ctx, x, all)
 	handover.AddContents(h, contents, words)
 	h.Later = append(h.Later, handover.Later(unlisted)...)
 	signed := func(state string) string {

@@ -15,7 +15,6 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -40,6 +39,7 @@ type outcome struct {
 	Items    map[string]fournature.Result `json:"items,omitempty"` // see [form.ResultsOf]
 	Findings []finding                    `json:"findings,omitempty"`
 	Omitted  int                          `json:"omitted,omitempty"`
+	Part     *part                        `json:"part,omitempty"` // of a superseded record
 }
 
 type finding struct {
@@ -189,10 +189,18 @@ func (s *Service) inspect(ctx context.Context, x *registrypb.Transfer, in *regis
 	if err != nil {
 		return outcome{}, err
 	}
-	if rec.GetEnded() != nil || storage.NotDestroyed(rec) != nil {
+	if registry.StillTransferable(rec, in) != nil {
 		return stopped("ended"), nil
 	}
-	report, opening, err := s.report(ctx, rec, in.GetOpening())
+
+	taken, err := s.readPart(ctx, in)
+	if errors.Is(err, rpc.ErrLost) {
+		return stopped("damaged"), nil
+	} else if err != nil {
+		return outcome{}, err
+	}
+
+	report, opening, err := s.report(ctx, rec, in.GetOpening(), taken)
 	if ctx.Err() != nil {
 		return outcome{}, ctx.Err()
 	}
@@ -203,7 +211,7 @@ func (s *Service) inspect(ctx context.Context, x *registrypb.Transfer, in *regis
 		if _, err := s.c.Preservation.Reinspect(ctx, rec, ledger.SystemActor, time.Now(), nil); err != nil && !errors.Is(err, rpc.ErrLost) {
 			return outcome{}, err
 		}
-	} else {
+	} else if taken == nil { // all of it was read
 		s.c.Losses.Mark(rec, false)
 	}
 	if err != nil {
@@ -213,11 +221,12 @@ func (s *Service) inspect(ctx context.Context, x *registrypb.Transfer, in *regis
 		by, reason := s.opened(begun)
 		confirm(report, fournature.Confirmation{Result: fournature.Pass, Officer: by, Reason: reason, At: call.TimeOf(begun.GetAtMillis())})
 	}
-	warnings, err := s.article21(ctx, x, rec, report)
+	warnings, err := s.article21(ctx, x, in, rec, report)
 	if opening == intake.OpeningControlled && in.GetOpening() == intake.OpeningOpen { // one opinion for all records may have overlooked it
 		warnings = slices.Insert(warnings, 0, ownFinding("X-4", "opened", fournature.Warn))
 	}
 	o := outcomeFrom(report, warnings...)
+	o.Part = taken
 	o.Opening, o.Items = opening, form.ResultsOf[fournature.Result](s.carryOver(ctx, rec, report))
 	return o, err
 }
@@ -245,7 +254,7 @@ func (s *Service) carryOver(ctx context.Context, rec *registrypb.Record, report 
 
 // report runs the built-in transfer scheme. Like a re-inspection it applies no unit's metadata scheme: the record was registered under the rules
 // of its time.
-func (s *Service) report(ctx context.Context, rec *registrypb.Record, opening string) (_ *fournature.Report, registered string, _ error) {
+func (s *Service) report(ctx context.Context, rec *registrypb.Record, opening string, taken *part) (_ *fournature.Report, registered string, _ error) {
 	_, options, err := inspection.OfKept(s.c.Node)
 	if err != nil {
 		return nil, "", err
@@ -259,6 +268,9 @@ func (s *Service) report(ctx context.Context, rec *registrypb.Record, opening st
 	bag, err := s.c.Repositories.OpenBag(ctx, rec)
 	if err != nil {
 		return nil, "", err
+	}
+	if taken != nil {
+		bag.Skipped = taken.skipped
 	}
 	contents, err := contentsOf(ctx, bag)
 	if err != nil {

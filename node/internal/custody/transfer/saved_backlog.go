@@ -28,13 +28,14 @@ type backlogBasis struct {
 	Assigned uint64         `json:"assigned"`
 	Kept     string         `json:"kept"`
 	Level    registry.Level `json:"level"`
+	LeftOut  bool           `json:"left_out"` // release 0.5 dropped superseded records with left-out items
 }
 
 func (s *Service) basisAt(logSize uint64) (backlogBasis, error) {
 	state := s.c.Ledger.State()
 	root, errRoot := state.Root(logSize)
 	here, err := state.Divisions().Of(s.c.Node.Centre)
-	return backlogBasis{logSize, hex.EncodeToString(root[:]), s.backlog.assigned, strings.Join(state.Kept(s.c.Node.Centre), " "), here.Level}, cmp.Or(errRoot, err)
+	return backlogBasis{logSize, hex.EncodeToString(root[:]), s.backlog.assigned, strings.Join(state.Kept(s.c.Node.Centre), " "), here.Level, true}, cmp.Or(errRoot, err)
 }
 
 func backlogName(unit string) string { return digest.Of([]byte(unit)).Hex() }

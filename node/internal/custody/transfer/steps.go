@@ -83,7 +83,7 @@ func (s *Service) answer(ctx context.Context, x *registrypb.Transfer, c *registr
 	if err != nil || len(after.GetSteps()) < int(c.GetNumber()) {
 		return nil, fmt.Errorf("look at transfer %x in a moment: %w", x.GetId(), errors.Join(rpc.ErrOutcomeUnknown, err))
 	}
-	return s.detail(after)
+	return s.detail(ctx, after)
 }
 
 // Open implements [nodepb.CustodyServer].
@@ -107,6 +107,7 @@ func (s Server) Open(ctx context.Context, req *nodepb.OpenTransferRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
+	c.WithLeftOut = slices.ContainsFunc(c.GetRecords(), s.hasLeftOut)
 	v, err := s.answer(ctx, &registrypb.Transfer{Id: ledger.NewDatedID(time.Now())}, c, "")
 	if v.GetWithoutUnit() { // there is no opinion to wait for
 		return s.Inspect(ctx, &nodepb.InspectTransferRequest{Id: v.GetId()})
@@ -188,7 +189,7 @@ func (s Server) Sign(ctx context.Context, req *nodepb.SignTransferRequest) (*nod
 		return nil, err
 	}
 	if stateOf(x) == registry.TransferSigned { // a retry after a lost reply
-		return s.detail(x)
+		return s.detail(ctx, x)
 	}
 	return s.answer(ctx, x, &registrypb.TransferStep{State: registry.TransferSigned, UnitSignature: req.GetSignature()}, "")
 }

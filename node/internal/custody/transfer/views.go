@@ -152,7 +152,7 @@ func (s Server) Show(ctx context.Context, req *nodepb.ShowTransferRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
-	return s.detail(x)
+	return s.detail(ctx, x)
 }
 
 // opened returns who has taken a step and why; nothing if the key is lost.
@@ -179,7 +179,7 @@ func (s *Service) summary(x *registrypb.Transfer) *nodepb.CustodyTransfer {
 }
 
 // detail shows all of a transfer.
-func (s *Service) detail(x *registrypb.Transfer) (*nodepb.CustodyTransfer, error) {
+func (s *Service) detail(ctx context.Context, x *registrypb.Transfer) (*nodepb.CustodyTransfer, error) {
 	v := s.summary(x)
 	v.Registered, v.Statement = proto.CloneOf(x), statementDigest(x)
 	for i, step := range v.GetRegistered().GetSteps() {
@@ -198,6 +198,7 @@ func (s *Service) detail(x *registrypb.Transfer) (*nodepb.CustodyTransfer, error
 		if err != nil {
 			return nil, err
 		}
+		s.showPart(ctx, r, in, o.Part)
 		r.Opening, r.Result = cmp.Or(in.GetOpening(), o.Opening), string(o.Result)
 		shown := o.Findings[:min(len(o.Findings), max(room, 1))]
 		room, r.FindingsOmitted = room-len(shown), uint32(o.Omitted+len(o.Findings)-len(shown))
