@@ -50,7 +50,8 @@ func (c *console) serveReader(v *visit) error {
 	if err == nil && !u.GetOpened() {
 		return c.then(v, nil, "uses", u.GetId())
 	}
-	if err == nil && v.value("then") == "show" { // not the request's page, which an account with limits does not have
+	prints := v.value("then") == "show" || usePage{Use: u}.HasPagesOnly()
+	if err == nil && prints { // not the request's page, which an account with limits does not have
 		checked, err := c.Readers.Check(v.ctx, &nodepb.CheckReaderRequest{Items: u.GetRequest().GetSelection().GetItems()})
 		u.Items = checked.GetItems()
 		return c.show(v, "served", usePage{Use: u, GetsItems: true}, err)

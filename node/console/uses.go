@@ -94,6 +94,16 @@ type usePage struct {
 	Approves, Refuses, GetsItems bool
 }
 
+// HasPagesOnly reports whether some of the items can only be printed.
+func (p usePage) HasPagesOnly() bool {
+	return slices.ContainsFunc(p.GetItems(), (*nodepb.Item).GetPagesOnly)
+}
+
+// WholeItems returns the others.
+func (p usePage) WholeItems() []*nodepb.Item {
+	return slices.DeleteFunc(slices.Clone(p.GetItems()), (*nodepb.Item).GetPagesOnly)
+}
+
 // Downloads is the field for how many an approval allows. Three leave room for downloads that break off.
 func (p usePage) Downloads(label, hint string) routine.Field {
 	f := p.Field("number", "restores", label, false)

@@ -181,7 +181,7 @@ func TestAnImportedVolumeIsSeenItemByItem(t *testing.T) {
 	}
 	disposal := servicetest.NewItemDisposal(t, c.Centre)
 	wantErrors(t, []refusal{
-		{"an opened item beside one that is not", errorOf(serve("A")), retrieval.ErrShared},
+		{"an opened item beside one that is not", errorOf(serve("A")), nil},
 		{"a reader for the entry without files", errorOf(serve("D")), rpc.ErrState},
 		{"destroying a due item of the volume", errorOf(disposal.Decide(appraisal.Destroy, ids["A"])), rpc.ErrState},
 		{"destroying the volume", errorOf(disposal.Decide(appraisal.Destroy, numbers["A"])), rpc.ErrState},

@@ -27,6 +27,7 @@ type servedView struct {
 	Pending   bool       `json:"pending,omitempty"` // the registry gets it when there is a quorum
 	Approvers []string   `json:"approvers,omitempty"`
 	Files     []fileView `json:"files,omitempty"`
+	PagesOnly []string   `json:"pages_only,omitempty"` // IDs of the items that can only be printed
 }
 
 func serveCommand(a *cli.App) *cobra.Command {
@@ -48,17 +49,21 @@ written to a new directory DIR. Otherwise this makes an access request and says 
 		req.Id, req.Items = use.NewID(time.Now()), args
 		u, err := c.Readers.Serve(ctx, req)
 		w := &folder{ctx: ctx, several: true}
-		if u.GetOpened() {
-			err = cli.NewDirectory(target, func(dir string) error { return w.receive(c, &nodepb.GetItemsRequest{Use: u.GetId()}, dir) })
+		get, pagesOnly := downloadOf(u)
+		if u.GetOpened() && get != nil {
+			err = cli.NewDirectory(target, func(dir string) error { return w.receive(c, get, dir) })
 		}
 		if err != nil {
 			return err
 		}
-		return a.Print(servedView{u.GetId(), u.GetOpened(), u.GetPending(), u.GetApprovers(), w.got.Files}, func(out io.Writer) {
+		return a.Print(servedView{u.GetId(), u.GetOpened(), u.GetPending(), u.GetApprovers(), w.got.Files, pagesOnly}, func(out io.Writer) {
 			if !u.GetOpened() {
 				fmt.Fprintf(out, "request %s waits for %s\n", u.GetId(), term.Safe(strings.Join(u.GetApprovers(), " or ")))
 			}
 			w.list(out, target)
+			for _, id := range pagesOnly {
+				fmt.Fprintf(out, "%s shares a file that is not given out: print its pages in the console, under request %s\n", term.Safe(id), u.GetId())
+			}
 			if u.GetPending() {
 				fmt.Fprintf(out, "request %s is kept at this node, and is registered when there is a quorum\n", u.GetId())
 			}
@@ -70,6 +75,26 @@ written to a new directory DIR. Otherwise this makes an access request and says 
 	f.StringVar(&req.Purpose, "purpose", "", "to what end the items are used (required); sealed")
 	f.StringVar(&req.Basis, "basis", "", "`PAPER` that the reader has shown, such as a letter of introduction; sealed")
 	return cmd
+}
+
+// downloadOf returns the call for those items of a request whose files are given out, or nil if there are none, and the other items.
+func downloadOf(u *nodepb.Use) (get *nodepb.GetItemsRequest, pagesOnly []string) {
+	var whole []string
+	for _, x := range u.GetItems() {
+		if x.GetPagesOnly() {
+			pagesOnly = append(pagesOnly, x.GetId())
+		} else {
+			whole = append(whole, x.GetId())
+		}
+	}
+
+	switch {
+	case len(pagesOnly) == 0:
+		return &nodepb.GetItemsRequest{Use: u.GetId()}, nil
+	case len(whole) == 0:
+		return nil, pagesOnly
+	}
+	return &nodepb.GetItemsRequest{Use: u.GetId(), Ids: whole}, pagesOnly
 }
 
 // beginItem writes the proof of one of several items, whose files follow in a folder beside it.

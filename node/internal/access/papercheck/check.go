@@ -243,7 +243,7 @@ func (k *Checker) holds(ctx context.Context, rec *registrypb.Record, file digest
 		err = bag.Each(ctx, file.Algorithm(), func(_ []byte, sum digest.Digest, _ string) { found = found || sum == file })
 	}
 	if err == nil && !found {
-		err = k.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error { found = found || has(it, file); return nil })
+		err = k.c.Lists.EachRegistered(ctx, rec, func(_ item.ID, it *item.Item) error { found = found || has(it, file); return nil })
 	}
 	return found, err
 }
@@ -311,10 +311,10 @@ func (k *Checker) prove(ctx context.Context, p paper) ([]byte, error) {
 	if err := k.papers.Ask(p.name, time.Now()); err != nil {
 		return nil, err
 	}
-	found, err := k.c.Lists.Find(ctx, p.rec, p.id.Ordinal)
+	found, err := k.c.Lists.FindCurrent(ctx, p.rec, p.id.Ordinal)
 	if err != nil {
 		return nil, err
 	}
-	proof, _, err := k.c.Lists.Prove(found[0])
+	proof, _, err := k.c.Lists.Prove(found[0].Entry)
 	return proof, err
 }

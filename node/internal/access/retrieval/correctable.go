@@ -15,7 +15,7 @@ func (s *Service) Entry(ctx context.Context, id item.ID) (*itemlist.Entry, error
 	if err != nil {
 		return nil, err
 	}
-	return found[0], nil
+	return found[0].Entry, nil
 }
 
 // Correctable reports whether an item is in force and in this archive's custody, so that the archive answers for its description.

@@ -3,6 +3,7 @@ package retrieval
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
@@ -18,7 +19,8 @@ type Document struct {
 	ScanOmitted bool               // a new scan is closed to the caller or the reader, or cannot be read
 	Copy        *nodepb.ReaderCopy // if one was asked for
 
-	opened bool // the copy's request is for opened items
+	opened   bool             // the copy's request is for opened items
+	notWhole map[string]error // why the copy may not have all of a shared file, by its path
 }
 
 // Document returns that of the item which a request for a page names. [Service.Viewing] decides which of its pages the caller may see.
@@ -27,7 +29,7 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 	if err != nil {
 		return nil, err
 	}
-	e, d := found[0], &Document{}
+	c, e, d := found[0], found[0].Entry, &Document{}
 
 	var request *asked // under it, the pages are those that its reader gets
 	if req.GetUse() != "" || req.GetCopy() {
@@ -38,18 +40,20 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 		request = cmp.Or(usable...)
 	}
 	if req.GetCopy() {
-		if d.Copy, err = s.readerCopy(ctx, request, e); err != nil {
+		if d.Copy, err = s.readerCopy(ctx, request, c); err != nil {
 			return nil, err
 		}
-		d.opened = request.isOpened()
+		d.opened, d.notWhole = request.isOpened(), map[string]error{}
+		g, sharers := request.grant(), &sharers{service: s}
+		for _, f := range e.Item.Files {
+			d.notWhole[f.FullPath()] = sharers.mayLeave(ctx, e, g.names, f)
+		}
 	}
 
-	c, err := s.lists.Current(ctx, e)
-	if err != nil {
-		return nil, err
-	}
-	if request != nil && c.Unread != nil {
-		return nil, c.Unread
+	if request != nil {
+		if err := errors.Join(c.Unread, s.checkNotReplaced(ctx, c)); err != nil {
+			return nil, err
+		}
 	}
 	if d.Parts, err = s.partsUnder(ctx, request, c); err != nil {
 		return nil, err
@@ -77,28 +81,23 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 }
 
 // readerCopy returns what a copy of an item's pages says, if the caller may make one under a usable request, which may be nil.
-func (s *Service) readerCopy(ctx context.Context, a *asked, e *itemlist.Entry) (*nodepb.ReaderCopy, error) {
+func (s *Service) readerCopy(ctx context.Context, a *asked, e *itemlist.Current) (*nodepb.ReaderCopy, error) {
 	if !s.isStaff(rpc.CallerOf(ctx).Subject) || a == nil || !slices.Contains(a.request.GetSelection().GetItems(), e.ID.String()) {
 		return nil, message.New("use.no_copy", "item", e.ID.String()).Wrap(rpc.ErrDenied)
 	}
-	if err := s.stillOpened(ctx, a, []*itemlist.Entry{e}); err != nil {
+	if err := s.stillOpened(ctx, a, []*itemlist.Current{e}); err != nil {
 		return nil, err
-	}
-	if e.Record.GetScanOf() != nil {
-		if err := s.checkNotReplaced(ctx, e); err != nil {
-			return nil, err
-		}
 	}
 	return &nodepb.ReaderCopy{Archive: s.records.ArchiveName(), Recipient: a.request.GetRecipient(), MadeAtMillis: time.Now().UnixMilli()}, nil
 }
 
 // ForReader returns the check for a copy of a file. Staff see all of a shared file in the archive's custody, but a reader gets only what
-// the request covers, unless all its items are opened.
+// the request covers, and only known pages of a file that could not be downloaded.
 func (d *Document) ForReader(v *ViewCheck, path string) *ViewCheck {
-	if d.Copy == nil || d.opened || v.holdersOf(path) == nil {
+	if d.Copy == nil || v.holdersOf(path) == nil {
 		return v
 	}
 	narrowed := *v
-	narrowed.holding = false
+	narrowed.holding, narrowed.notWhole = v.holding && d.opened, d.notWhole[path]
 	return &narrowed
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/message"
 	"dengbei/registry/intake"
@@ -64,7 +65,8 @@ func (s *Service) partOf(ctx context.Context, rec *registrypb.Record, g *grant) 
 	}
 
 	p := fondsPart{whole: true, items: map[int]bool{}, files: map[string]bool{}, stored: map[string]bool{}, foreign: map[string]bool{}}
-	err := s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+	err := s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+		id, it := c.ID, c.Item
 		if !it.Accompanying {
 			p.add(id.Ordinal, it, s.inFonds(rec, it.Fonds, wanted))
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/store/storage"
@@ -40,7 +41,13 @@ func (s *Service) inCustody(rec *registrypb.Record) bool {
 	hidden, _ := s.keys.OpenRecord(rec) // without its batch it is no conversion
 	id, _ := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch])
 	original, err := s.ledger.State().RecordByNumber(id.Record)
-	return err == nil && original.GetSeq() < rec.GetSeq() && original.GetRegistrant() == rec.GetRegistrant() && s.inCustody(original)
+	return err == nil && original.GetSeq() < rec.GetSeq() && original.GetRegistrant() == rec.GetRegistrant() && s.inCustody(original) &&
+		(!s.holdsOnlyLeftOut(original) || registry.ItemInForce(original, id.Ordinal))
+}
+
+// holdsOnlyLeftOut reports whether a record was superseded when its unit transferred it, so that the replaced items stayed the unit's.
+func (s *Service) holdsOnlyLeftOut(rec *registrypb.Record) bool {
+	return rec.GetEnded() != nil && rec.GetEnded().GetAtMillis() <= rec.GetTransferredAtMillis() && !s.isArchive(registry.CurrentUnit(rec))
 }
 
 // isStaff reports whether a caller works with this archive's holdings.
@@ -70,7 +77,8 @@ func (s *Service) readLabels(ctx context.Context, rec *registrypb.Record) *label
 	if l.err = err; err != nil {
 		return l
 	}
-	l.err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+	l.err = s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+		id, it := c.ID, c.Item
 		facts := visibility.Of(rec, id.Ordinal, it).WithheldIf(withheld.Has(id.Ordinal))
 		facts.AnyFonds = it.Accompanying
 		d := caller.Decide(facts)
@@ -83,7 +91,7 @@ func (s *Service) readLabels(ctx context.Context, rec *registrypb.Record) *label
 		if why != nil {
 			l.why[id.Ordinal], l.holding["."] = why, why // also if it has no files
 		}
-		destroyed := registry.ItemDestroyedAt(rec, id.Ordinal) != 0
+		destroyed := c.Destroyed()
 		for _, f := range it.Files {
 			switch name := f.FullPath(); {
 			case why != nil:

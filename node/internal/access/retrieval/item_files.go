@@ -25,10 +25,11 @@ import (
 // Get streams the files of items, each with its proof. Like any restore it is registered before the first byte leaves the node.
 func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetServer) error {
 	ctx := stream.Context()
-	g, items, err := s.itemGrant(ctx, req)
-	if err == nil {
-		items, err = s.presentParts(ctx, g, items, req.GetWithScans())
+	g, named, err := s.itemGrant(ctx, req)
+	if err != nil {
+		return err
 	}
+	items, err := s.presentParts(ctx, g, named, req.GetWithScans())
 	if err != nil {
 		return err
 	}

@@ -32,7 +32,7 @@ func (g *grant) namesItems() bool {
 }
 
 // itemGrant returns what permits a caller to get items, and the items. Without IDs they are those that the request names.
-func (s *Service) itemGrant(ctx context.Context, req *nodepb.GetItemsRequest) (*grant, []*itemlist.Entry, error) {
+func (s *Service) itemGrant(ctx context.Context, req *nodepb.GetItemsRequest) (*grant, []*itemlist.Current, error) {
 	restore := &nodepb.RestoreRequest{Use: req.GetUse(), Reason: req.GetReason()}
 	if len(req.GetIds()) > 0 || req.GetUse() == "" {
 		restore.Selection = &nodepb.Selection{Items: req.GetIds()}
@@ -52,11 +52,11 @@ func (s *Service) itemGrant(ctx context.Context, req *nodepb.GetItemsRequest) (*
 	if err != nil {
 		return nil, nil, err
 	}
-	return &g, found, s.covers(ctx, &g, found)
+	return &g, found, s.covers(ctx, &g, found, req.GetWithScans())
 }
 
-// covers returns nil if a grant permits giving out every one of some items.
-func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry) error {
+// covers returns nil if a grant permits giving out every one of some items, with their present files or else the registered ones.
+func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Current, withScans bool) error {
 	selected, err := s.candidates(ctx, *g, s.ledger.State().Size())
 	if err != nil {
 		return err
@@ -68,15 +68,19 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Entry)
 	}
 	sharers := &sharers{service: s}
 	for _, e := range items {
-		if _, ok := selected[e.Record.GetSeq()]; !ok || !s.inFonds(e.Record, e.Item.Fonds, s.fondsIn(g, e.Record)) || !g.wantsItem(e) {
+		if _, ok := selected[e.Record.GetSeq()]; !ok || !s.inFonds(e.Record, e.Item.Fonds, s.fondsIn(g, e.Record)) || !g.wantsItem(e.Entry) {
 			return fmt.Errorf("item %s is not among what was approved: %w", e.ID, rpc.ErrDenied)
 		}
-		if err := s.mayHave(ctx, e); err != nil {
+		if err := s.mayHave(ctx, e.Entry); err != nil {
 			return err
 		}
+		if withScans && e.Renditions[0].Replaced { // a new scan shares nothing
+			continue
+		}
+
 		part := sync.OnceValue(func() fondsPart { return s.partOf(ctx, e.Record, g) })
 		named := func(other item.ID) bool { return g.names(other) && part().has(other.Ordinal) }
-		if err := sharers.mayLeave(ctx, e, named); err != nil {
+		if err := sharers.mayLeave(ctx, e.Entry, named, e.Item.Files...); err != nil {
 			return err
 		}
 	}
@@ -99,7 +103,8 @@ func (s *Service) withheld(ctx context.Context, rec *registrypb.Record) (map[str
 		return nil, err
 	}
 	files := map[string]error{}
-	err = s.lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+	err = s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+		id, it := c.ID, c.Item
 		facts := visibility.Of(rec, id.Ordinal, it).WithheldIf(marked.Has(id.Ordinal))
 		facts.AnyFonds = it.Accompanying
 		if why := caller.Decide(facts).Require(visibility.Content); why != nil {
@@ -137,7 +142,7 @@ func (g *grant) wantsItem(e *itemlist.Entry) bool {
 }
 
 // approvalFor returns the ID of the caller's oldest approved request that covers an item now, or "".
-func (s *Service) approvalFor(ctx context.Context, e *itemlist.Entry) (string, error) {
+func (s *Service) approvalFor(ctx context.Context, e *itemlist.Current) (string, error) {
 	by := call.AskerOf(rpc.CallerOf(ctx).Subject)
 	own, err := s.approvedFor(ctx, by)
 	if err != nil {
@@ -146,10 +151,10 @@ func (s *Service) approvalFor(ctx context.Context, e *itemlist.Entry) (string, e
 	for _, a := range own {
 		g := a.grant()
 		g.by = by
-		if s.covers(ctx, &g, []*itemlist.Entry{e}) != nil {
+		if s.covers(ctx, &g, []*itemlist.Current{e}, true) != nil {
 			continue
 		}
-		if _, err := s.presentParts(ctx, &g, []*itemlist.Entry{e}, true); err == nil {
+		if _, err := s.presentParts(ctx, &g, []*itemlist.Current{e}, true); err == nil {
 			return fmt.Sprintf("%x", a.GetId()), nil
 		}
 	}
@@ -164,11 +169,15 @@ func (s *Service) describeItems(ctx context.Context, v *nodepb.Use) {
 		number := id[:max(0, strings.LastIndexByte(id, '-'))]
 		byRecord[number] = append(byRecord[number], id)
 	}
-	views := map[string]*nodepb.Item{}
+	views, sharers := map[string]*nodepb.Item{}, &sharers{service: s}
+	named := func(id item.ID) bool { return !v.GetOpened() && slices.Contains(ids, id.String()) }
 	for _, some := range byRecord {
 		found, _ := s.entries(ctx, some...)
 		for _, e := range found {
-			x := itemlist.View(e.ID, e.Item)
+			x := itemlist.View(e.ID, e.Description)
+			if extent, err := sharers.extentOf(ctx, e, named); err == nil {
+				extent.mark(x)
+			}
 			x.ConversionDiffers, _ = recordinfo.ConversionDiffers(s.ledger.State(), e.Record.GetSeq()) // getting the item reports the error
 			views[e.ID.String()] = x
 		}

@@ -50,7 +50,7 @@ func (s *Service) recordWithItems(ctx context.Context, number string) (*registry
 }
 
 // entries returns items of this centre that the caller may read, record by record in the order in which each is first named.
-func (s *Service) entries(ctx context.Context, ids ...string) ([]*itemlist.Entry, error) {
+func (s *Service) entries(ctx context.Context, ids ...string) ([]*itemlist.Current, error) {
 	var order []*registrypb.Record
 	ordinals := map[string][]int{}
 	for _, text := range ids {
@@ -63,9 +63,9 @@ func (s *Service) entries(ctx context.Context, ids ...string) ([]*itemlist.Entry
 		}
 		ordinals[id.Record] = append(ordinals[id.Record], id.Ordinal)
 	}
-	var all []*itemlist.Entry
+	var all []*itemlist.Current
 	for _, rec := range order {
-		found, err := s.lists.Find(ctx, rec, ordinals[rec.GetNumber()]...)
+		found, err := s.lists.FindCurrent(ctx, rec, ordinals[rec.GetNumber()]...)
 		if err != nil {
 			return nil, err
 		}
@@ -118,7 +118,7 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 		return nil, err
 	}
 	e := found[0]
-	v, err := s.itemView(e)
+	v, err := s.itemView(e.Entry)
 	if err != nil {
 		return nil, err
 	}
@@ -191,9 +191,9 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 	if err != nil {
 		return nil, err
 	}
-	e := found[0]
+	e := found[0].Entry
 	reply := &nodepb.ItemProofReply{State: recordinfo.StateName(e.Record, true), NamesContainer: e.ProofNamesContainer()}
-	if registry.ItemDestroyedAt(e.Record, e.ID.Ordinal) != 0 {
+	if found[0].Destroyed() {
 		reply.State = "destroyed"
 	}
 	reply.Changes = recordinfo.ItemStanding(e.Record, e.ID.Ordinal).Events(e.ID.String())

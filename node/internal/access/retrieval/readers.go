@@ -58,7 +58,7 @@ func (s *Service) itemID(ctx context.Context, name string) (string, error) {
 }
 
 // forReader returns the items of some names, each once. It refuses those that no approval would give to an officer.
-func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.Entry, error) {
+func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.Current, error) {
 	var ids []string
 	for _, name := range names {
 		id, err := s.itemID(ctx, name)
@@ -70,72 +70,64 @@ func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.En
 		}
 	}
 	found, err := s.entries(ctx, ids...)
-	sharers := &sharers{service: s}
-	named := func(id item.ID) bool { return slices.Contains(ids, id.String()) }
 	for _, e := range found {
-		switch closed := s.mayHave(ctx, e); {
+		switch closed := s.mayHave(ctx, e.Entry); {
 		case errors.Is(closed, visibility.ErrTradeSecret):
 			return nil, message.New("use.secret_item", "item", e.ID.String()).Wrap(rpc.ErrDenied)
 		case closed != nil:
 			return nil, closed
-		case registry.ItemDestroyedAt(e.Record, e.ID.Ordinal) != 0:
+		case e.Destroyed():
 			return nil, fmt.Errorf("item %s: %w", e.ID, registry.ErrItemDestroyed)
-		case e.Record.GetScanOf() != nil:
-			if err := s.checkNotReplaced(ctx, e); err != nil {
-				return nil, err
-			}
-		case len(e.Item.Files) == 0 && s.hasScans(ctx, e):
-		case e.Item.IsNotDigitised():
+		case e.Description.IsNotDigitised():
 			return nil, errNotDigitised(e.ID)
-		case len(e.Item.Files) == 0:
+		case len(e.Description.Files) == 0:
 			return nil, message.New("use.no_files", "item", e.ID.String()).Wrap(rpc.ErrState)
 		}
-		if err := sharers.mayLeave(ctx, e, named); err != nil {
+		if err := s.checkNotReplaced(ctx, e); err != nil {
 			return nil, err
 		}
 	}
 	return found, err
 }
 
-// areOpened reports for each item whether the caller may give it to anybody: it is opened, and so are all that share its files.
-func (s *Service) areOpened(ctx context.Context, items []*itemlist.Entry) ([]bool, error) {
-	var ordinals map[int]bool
-	var l *labels
-	all, sharers := make([]bool, len(items)), &sharers{service: s}
-	for i, e := range items {
-		if i == 0 || e.ID.Record != items[i-1].ID.Record {
-			var err error
-			if ordinals, err = s.opened(e.Record); err != nil {
-				return nil, err
-			}
-			if len(ordinals) > 0 {
-				l = s.readLabels(ctx, e.Record)
-			}
-		}
-		all[i] = ordinals[e.ID.Ordinal] && !slices.ContainsFunc(e.Item.Files, func(f item.File) bool { return l.check(f.FullPath()) != nil }) &&
-			sharers.mayLeave(ctx, e, func(item.ID) bool { return false }) == nil
-
-		if all[i] {
-			var err error
-			if all[i], err = s.hasOpenedFiles(ctx, e); err != nil {
-				return nil, err
-			}
-		}
+// isOpened reports whether the caller may give an item to anybody. It is opened, and so are all that share its files, unless its pages in
+// these were checked.
+func (s *sharers) isOpened(ctx context.Context, c *itemlist.Current) (bool, error) {
+	s.turnTo(ctx, c.Record)
+	if opened, err := s.opened(); err != nil || !opened[c.ID.Ordinal] {
+		return false, err
 	}
-	return all, nil
+	sharing, err := s.service.lists.Sharing(ctx, c.Record)
+	if err != nil {
+		return false, err
+	}
+
+	closed := func(f item.File) bool { return sharing[f.FullPath()] == nil && s.labels().check(f.FullPath()) != nil }
+	if s.labels().checkItem(c.ID.Ordinal) != nil || slices.ContainsFunc(c.Item.Files, closed) {
+		return false, nil
+	}
+	if x, refusal := s.extentOf(ctx, c, noneNamed); refusal != nil || x == uncheckedPages {
+		return false, nil
+	}
+	return s.service.hasOpenedFiles(c)
 }
 
 // stillOpened refuses items under a request that nobody approved, once their opening was withdrawn.
-func (s *Service) stillOpened(ctx context.Context, a *asked, items []*itemlist.Entry) error {
+func (s *Service) stillOpened(ctx context.Context, a *asked, items []*itemlist.Current) error {
 	hidden, err := s.keys.OpenHidden(a.GetDecision().GetSealed())
 	if err != nil || hidden.Fields[sealedOpened] == "" {
 		return err
 	}
-	opened, err := s.areOpened(ctx, items)
-	if i := slices.Index(opened, false); i >= 0 {
-		return message.New("use.no_longer_opened", "item", items[i].ID.String()).Wrap(rpc.ErrDenied)
+
+	sharers := &sharers{service: s}
+	for _, c := range items {
+		if opened, err := sharers.isOpened(ctx, c); err != nil {
+			return err
+		} else if !opened {
+			return message.New("use.no_longer_opened", "item", c.ID.String()).Wrap(rpc.ErrDenied)
+		}
 	}
-	return err
+	return nil
 }
 
 // Check implements [nodepb.ReadersServer].
@@ -153,14 +145,23 @@ func (s ReadersServer) Check(ctx context.Context, req *nodepb.CheckReaderRequest
 	if err != nil {
 		return nil, err
 	}
-	opened, err := s.areOpened(ctx, found)
-	if err != nil {
-		return nil, err
+
+	sharers := &sharers{service: s.Service}
+	named := func(id item.ID) bool {
+		return slices.ContainsFunc(found, func(c *itemlist.Current) bool { return c.ID == id })
 	}
 	reply := &nodepb.CheckReaderReply{Approvers: s.approvers(call.AskerOf(rpc.CallerOf(ctx).Subject))}
-	for i, e := range found {
-		x := itemlist.View(e.ID, e.Item)
-		x.Files, x.Opened = nil, opened[i]
+	for _, c := range found {
+		extent, err := sharers.extentOf(ctx, c, named)
+		if err != nil {
+			return nil, err
+		}
+		x := itemlist.View(c.ID, c.Description)
+		x.Files = nil
+		extent.mark(x)
+		if x.Opened, err = sharers.isOpened(ctx, c); err != nil {
+			return nil, err
+		}
 		reply.Items = append(reply.Items, x)
 	}
 	return reply, nil
@@ -172,6 +173,14 @@ func (s ReadersServer) Serve(ctx context.Context, req *nodepb.ServeReaderRequest
 	if err != nil {
 		return nil, err
 	}
+	u, err := s.serve(ctx, req, checked)
+	if u != nil {
+		u.Items = checked.GetItems()
+	}
+	return u, err
+}
+
+func (s ReadersServer) serve(ctx context.Context, req *nodepb.ServeReaderRequest, checked *nodepb.CheckReaderReply) (*nodepb.Use, error) {
 	stale, err := s.ledger.TryAwait(ctx, nodepb.ReadLevel_LINEARIZABLE)
 	if err != nil {
 		return nil, err

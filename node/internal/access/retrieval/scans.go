@@ -12,18 +12,15 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/item"
 )
 
 // addScans lists the new scans of an item in its view.
-func (s *Service) addScans(ctx context.Context, e *itemlist.Entry, v *nodepb.Item) error {
-	c, err := s.lists.Current(ctx, e)
-	if err != nil {
-		return err
-	}
+func (s *Service) addScans(ctx context.Context, c *itemlist.Current, v *nodepb.Item) error {
 	v.NotDigitised = c.Description.IsNotDigitised()
 	if c.Unlisted() != nil {
-		return s.addUnreadScans(e, v)
+		return s.addUnreadScans(c.Entry, v)
 	}
 
 	for _, scan := range c.Renditions.Scans() {
@@ -49,7 +46,7 @@ func (s *Service) addUnreadScans(e *itemlist.Entry, v *nodepb.Item) error {
 	records, err := recordinfo.ScanRecords(s.ledger.State(), e.Record)
 	for _, rec := range records {
 		id := item.ID{Record: rec.GetNumber(), Ordinal: 1 + slices.Index(rec.GetScanOf().GetOrdinals(), uint32(e.ID.Ordinal))}
-		if id.Ordinal > 0 && recordinfo.ItemStanding(rec, id.Ordinal).InForce() {
+		if id.Ordinal > 0 && registry.ItemInForce(rec, id.Ordinal) {
 			v.Scans = append(v.Scans, &nodepb.ItemScan{
 				Id: id.String(), Record: id.Record, RegisteredAtMillis: rec.GetRegisteredAtMillis(), Closed: WhyClosed(rpc.ErrLost),
 			})
@@ -104,23 +101,24 @@ func errReplaced(id item.ID) error {
 
 // presentParts returns what goes out for some items under a grant. A replaced file never stands in for a scan that the grant does not
 // cover. A client that asks for no scans gets the registered files, where an officer has approved that.
-func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.Entry, withScans bool) ([]*itemlist.Entry, error) {
+func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.Current, withScans bool) ([]*itemlist.Entry, error) {
 	var own, scans []*itemlist.Entry
-	for _, e := range items {
-		if !withScans || e.Record.GetScanOf() != nil {
-			if g.use != nil && (g.use.isOpened() || e.Record.GetScanOf() != nil) {
-				if err := s.checkNotReplaced(ctx, e); err != nil {
-					return nil, err
-				}
+	for _, c := range items {
+		e := c.Entry
+		if g.use != nil {
+			if err := s.checkNotReplaced(ctx, c); err != nil {
+				return nil, err
+			}
+		}
+
+		if !withScans {
+			if g.use != nil && g.use.isOpened() && (c.Renditions[0].Replaced || c.Unread != nil) {
+				return nil, errReplaced(e.ID)
 			}
 			own = append(own, e)
 			continue
 		}
 
-		c, err := s.lists.Current(ctx, e)
-		if err != nil {
-			return nil, err
-		}
 		parts, err := s.partsUnder(ctx, g.use, c)
 		if err := errors.Join(err, c.Unread); err != nil {
 			return nil, err
@@ -132,7 +130,7 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 		for _, part := range parts {
 			if part == e {
 				own = append(own, e)
-			} else if !slices.ContainsFunc(items, func(named *itemlist.Entry) bool { return named.ID == part.ID }) {
+			} else if !slices.ContainsFunc(items, func(named *itemlist.Current) bool { return named.ID == part.ID }) {
 				scans = append(scans, part)
 			}
 		}
@@ -140,8 +138,11 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 	return append(own, scans...), nil
 }
 
-// checkNotReplaced refuses an entry whose files a new scan has replaced.
-func (s *Service) checkNotReplaced(ctx context.Context, e *itemlist.Entry) error {
+// checkNotReplaced refuses a scan or a conversion that was named by its own ID, once a new scan has replaced it.
+func (s *Service) checkNotReplaced(ctx context.Context, e *itemlist.Current) error {
+	if len(e.Renditions.Scans()) > 0 || e.Unread != nil { // it is an item, whose renditions say what goes out
+		return nil
+	}
 	replaced, err := s.lists.IsReplaced(ctx, e.Record, e.ID.Ordinal)
 	if replaced {
 		return errReplaced(e.ID)
@@ -150,27 +151,16 @@ func (s *Service) checkNotReplaced(ctx context.Context, e *itemlist.Entry) error
 }
 
 // hasOpenedFiles reports whether the first of an opened item's present files have passed a review too.
-func (s *Service) hasOpenedFiles(ctx context.Context, e *itemlist.Entry) (bool, error) {
-	if e.Record.GetScanOf() != nil {
-		replaced, err := s.lists.IsReplaced(ctx, e.Record, e.ID.Ordinal)
-		return !replaced, err
-	}
-	c, err := s.lists.Current(ctx, e)
-	if err != nil || c.Unread != nil {
-		return false, err
+func (s *Service) hasOpenedFiles(c *itemlist.Current) (bool, error) {
+	if c.Unread != nil {
+		return false, nil
 	}
 
 	parts := c.Renditions.Present()
 	first := slices.IndexFunc(parts, func(part *itemlist.Entry) bool { return len(part.Item.Files) > 0 })
-	if first < 0 || parts[first] == e {
+	if first < 0 || parts[first] == c.Entry {
 		return true, nil
 	}
 	opened, err := s.opened(parts[first].Record)
 	return opened[parts[first].ID.Ordinal], err
-}
-
-// hasScans reports whether an item has new scans that can be read.
-func (s *Service) hasScans(ctx context.Context, e *itemlist.Entry) bool {
-	c, err := s.lists.Current(ctx, e)
-	return err == nil && len(c.Renditions.Scans()) > 0
 }

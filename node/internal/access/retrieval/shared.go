@@ -1,11 +1,9 @@
 package retrieval
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
-	"sync"
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/message"
@@ -22,55 +20,16 @@ func errNotNamed(other item.ID) error {
 	return message.New("shared.not_named", "item", other.String()).Wrap(ErrShared)
 }
 
-// sharers decides for one caller whether the shared files of items may leave. It reads what it needs of a record once, if at all.
-type sharers struct {
-	service *Service
-	record  uint64
-	labels  func() *labels
-	opened  func() (map[int]bool, error)
-}
-
-// mayLeave refuses an item that shares a file with one that is closed to the caller, or that is neither named nor opened nor destroyed.
-func (s *sharers) mayLeave(ctx context.Context, e *itemlist.Entry, named func(item.ID) bool) error {
-	rec := e.Record
-	if s.labels == nil || s.record != rec.GetSeq() {
-		s.record = rec.GetSeq()
-		s.labels = sync.OnceValue(func() *labels { return s.service.readLabels(ctx, rec) })
-		s.opened = sync.OnceValues(func() (map[int]bool, error) { return s.service.opened(rec) })
-	}
-	sharing, err := s.service.lists.Sharing(ctx, rec)
-	if err != nil {
-		return err
-	}
-
-	return sharing.MayLeave(e.ID, e.Item.Files, func(other item.ID, _ itemlist.Holder) error {
-		if err := s.labels().checkItem(other.Ordinal); err != nil || named(other) || isDestroyed(rec, other.Ordinal) {
-			return err
-		}
-
-		opened, err := s.opened()
-		if err != nil {
-			return err
-		}
-		if !opened[other.Ordinal] {
-			return errNotNamed(other)
-		}
-
-		// The other item's opening says nothing about its replaced pages, which are still in the file.
-		replaced, err := s.service.lists.IsReplaced(ctx, rec, other.Ordinal)
-		if replaced {
-			return message.New("shared.replaced", "item", other.String()).Wrap(ErrShared)
-		}
-		return err
-	})
-}
-
 func isDestroyed(rec *registrypb.Record, ordinal int) bool {
 	return registry.ItemDestroyedAt(rec, ordinal) != 0
 }
 
 // names reports whether what was approved has an item that shares a file with a wanted one. A call may ask for less than that.
+// Nobody has approved a request for opened items, so there only the other item's opening counts.
 func (g *grant) names(id item.ID) bool {
+	if g.use != nil && g.use.isOpened() {
+		return false
+	}
 	approved := g.selections[len(g.selections)-1].GetItems()
 	return len(approved) == 0 || slices.Contains(approved, id.String())
 }
@@ -178,11 +137,15 @@ func (v *ViewCheck) permit(path string, holders itemlist.Holders, ordinal int, a
 // permitted is [ViewCheck.permit] without the items' labels.
 func (v *ViewCheck) permitted(path string, holders itemlist.Holders, ordinal int, all bool) (Permit, error) {
 	kept := slices.DeleteFunc(slices.Clone(holders), func(h itemlist.Holder) bool { return isDestroyed(v.record, h.Ordinal) })
+	direct := slices.DeleteFunc(slices.Clone(kept), func(h itemlist.Holder) bool { return v.takesRequest(h.Ordinal) })
 	switch _, named := kept.Find(ordinal); {
 	case v.labels.err != nil:
 		return Permit{}, v.labels.err
 	case len(kept) == 0:
 		return Permit{}, registry.ErrItemDestroyed
+	case all && v.notWhole != nil:
+		return Permit{}, v.notWhole
+	case len(direct) == 0, all && len(direct) < len(kept): // a request decides
 	case v.holding && named:
 		return Permit{Item: v.id(ordinal).String()}, nil
 	case v.holding:

@@ -62,7 +62,9 @@ type ViewCheck struct {
 	failure error // that holds for all files
 
 	labels            *labels
-	holding, unitsOwn bool // it takes no request: staff view the holdings, or a unit its own record
+	holding, unitsOwn bool  // it takes no request: staff view the holdings, or a unit its own record
+	onlyInForce       bool  // that goes only for the items in force
+	notWhole          error // why a reader gets only the known pages of a shared file
 	requests          func() ([]cover, error)
 	sharing           func() (itemlist.Sharing, error)
 }
@@ -94,13 +96,14 @@ func (s *Service) Viewing(ctx context.Context, rec *registrypb.Record, id string
 	// A unit that may see all of its record does so also while the list is lost.
 	alone := s.records.Caller(ctx, visibility.Look)
 	seesSecrets := alone.Decide(all.Labelled(intake.TradeSecret)).Allows(visibility.Content)
-	if !seesSecrets || alone.DependsOnItems(all) || s.NoneWithheld(ctx, rec) != nil {
+	if !seesSecrets || len(rec.GetLeftOut()) > 0 || alone.DependsOnItems(all) || s.NoneWithheld(ctx, rec) != nil {
 		v.labels = s.readLabels(ctx, rec)
 	}
 	v.holding = s.isStaff(caller) && s.inCustody(rec)
 	officersKey := s.isArchive(by) && (s.accounts.Staffing() == account.Small || v.labels.takesRequest || v.labels.err != nil)
 	v.unitsOwn = s.cfg.Current().UnitsViewOwn && registry.CurrentUnit(rec) == by && !officersKey &&
-		rec.GetTransferredAtMillis() == 0 && rec.GetEnded() == nil
+		rec.GetTransferredAtMillis() == 0 && registry.MayHaveItemsInForce(rec)
+	v.onlyInForce = v.unitsOwn && rec.GetEnded() != nil || s.holdsOnlyLeftOut(rec)
 	return v
 }
 
@@ -109,17 +112,23 @@ func (v *ViewCheck) noRequest() error {
 		v.by, v.record.GetNumber(), errNoRequest)
 }
 
+// takesRequest reports an item of a superseded record that neither custody nor units_view_own shows. Ordinal 0 is a file of no item.
+func (v *ViewCheck) takesRequest(ordinal int) bool {
+	return v.onlyInForce && !registry.ItemInForce(v.record, ordinal)
+}
+
 // whole checks a file that is not known to be shared.
 func (v *ViewCheck) whole(path string) (Permit, error) {
-	refusal := v.noRequest()
-	if v.holding {
+	of, _ := enclosing(v.labels.items, path)
+	refusal, direct := v.noRequest(), !v.takesRequest(of.Ordinal)
+	if v.holding && direct {
 		var item string
 		if item, refusal = v.labels.held(path); refusal == nil {
 			return Permit{Item: item}, nil
 		}
 	}
 	closed := v.labels.check(path)
-	if v.unitsOwn || errors.Is(closed, rpc.ErrDenied) {
+	if v.unitsOwn && direct || errors.Is(closed, rpc.ErrDenied) {
 		return Permit{}, closed
 	}
 

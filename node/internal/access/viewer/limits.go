@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/rpc"
 	"dengbei/registry/item"
@@ -13,7 +14,8 @@ import (
 // eachDescribable visits the items of a record whose description the limits of the caller's account allow.
 func (s *Server) eachDescribable(ctx context.Context, rec *registrypb.Record, visit func(*item.Item)) error {
 	caller := s.c.Records.Caller(ctx, visibility.Look)
-	return s.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+	return s.c.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+		id, it := c.ID, c.Item
 		if caller.Decide(visibility.Of(rec, id.Ordinal, it)).WithinLimits() {
 			visit(it)
 		}
