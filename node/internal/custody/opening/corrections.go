@@ -66,8 +66,13 @@ func (s *Service) quietKey(h held) string {
 	if x := rec.GetScanOf(); x != nil {                  // scans have the dates of their items
 		rec, _ = s.c.Ledger.State().RecordBySeq(x.GetSeq())
 	}
-	if rec.GetCorrections() == 0 {
-		return fmt.Sprintf("%x", h.transfer.GetId())
+
+	key := fmt.Sprintf("%x", h.transfer.GetId())
+	if rec.GetCorrections() != 0 {
+		key += fmt.Sprint(" ", rec.GetCorrections())
 	}
-	return fmt.Sprintf("%x %d", h.transfer.GetId(), rec.GetCorrections())
+	if len(rec.GetLeftOut()) > 0 { // the note may be from when they did not count
+		key += " left-out"
+	}
+	return key
 }

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"dengbei/node/internal/host/call"
-	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -44,15 +43,15 @@ func (s *Service) decisions(seq uint64) (map[int]*decision, error) {
 	return last, s.dropClosedSince(seq, last)
 }
 
-// Opened returns the ordinals of a record's items that are opened and not withdrawn. A record that is not in force has none.
+// Opened returns the ordinals of a record's items that are in force, opened and not withdrawn.
 func (s *Service) Opened(rec *registrypb.Record) (map[int]bool, error) {
-	if rec.GetEnded() != nil || storage.NotDestroyed(rec) != nil {
+	if !registry.MayHaveItemsInForce(rec) {
 		return nil, nil
 	}
 	last, err := s.decisions(rec.GetSeq())
 	opened := map[int]bool{}
 	for ordinal, d := range last {
-		if d.State == stateOpened && registry.ItemDestroyedAt(rec, ordinal) == 0 {
+		if d.State == stateOpened && registry.ItemInForce(rec, ordinal) {
 			opened[ordinal] = true
 		}
 	}

@@ -69,7 +69,7 @@ func (s *Service) nextDue(ctx context.Context, x *registrypb.Transfer) (next int
 	next, final = math.MaxInt64, true
 	for _, r := range x.GetRecords() {
 		err := s.each(ctx, held{r, x}, "", func(e entry) {
-			final = final && e.state != stateWithheld // it may be due once it is cleared
+			final = final && !e.isHidden() // it may be due once it is cleared, or its replacement is cancelled
 			if e.state == stateDue || e.state == stateEarly {
 				next = min(next, max(e.due.UnixMilli(), 1))
 			} else if e.hasUnreviewedText() {
@@ -98,9 +98,15 @@ type Counts struct{ Due, Early, Opened, Closed, Unread int }
 // Count reads every item list of the archive's custody.
 func (s *Service) Count(ctx context.Context) (n Counts, _ error) {
 	all, err := s.holdings()
-	of := map[string]*int{stateDue: &n.Due, stateEarly: &n.Early, stateOpened: &n.Opened, stateClosed: &n.Closed, stateWithheld: new(int)}
+	of := map[string]*int{stateDue: &n.Due, stateEarly: &n.Early, stateOpened: &n.Opened, stateClosed: &n.Closed}
+	count := func(e entry) {
+		if !e.isHidden() && !e.rendition {
+			*of[e.state]++
+		}
+	}
+
 	for _, h := range all {
-		if err := s.each(ctx, h, "", func(e entry) { *of[e.state]++ }); errors.Is(err, errUnavailable) {
+		if err := s.each(ctx, h, "", count); errors.Is(err, errUnavailable) {
 			n.Unread++
 		} else if err != nil {
 			return n, err

@@ -12,11 +12,11 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/transfer"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -36,6 +36,29 @@ type held struct {
 	transfer *registrypb.Transfer
 }
 
+// heldAlone returns a record that the archive holds without a transfer of its own.
+func heldAlone(rec *registrypb.Record, opinion string) held {
+	r := &registrypb.TransferredRecord{Seq: rec.GetSeq(), Number: rec.GetNumber(), Opening: opinion}
+	id := rec.GetSubmission()
+	if rec.GetOrdinal() > 0 {
+		id = fmt.Append(slices.Clip(id), rec.GetOrdinal())
+	}
+	return held{r, &registrypb.Transfer{Id: id, Records: []*registrypb.TransferredRecord{r}}}
+}
+
+// assignedWith returns the earlier versions with left-out items that came to the archive with a record of a dissolved unit.
+func (s *Service) assignedWith(h held) (earlier []held, _ error) {
+	state := s.c.Ledger.State()
+	rec, err := state.RecordBySeq(h.GetSeq())
+	for err == nil && rec.GetContent().GetAmendment() != nil {
+		if rec, err = state.RecordBySeq(rec.GetContent().GetAmendment().GetSeq()); err == nil && registry.MayHaveItemsInForce(rec) &&
+			rec.GetTransferredAtMillis() == 0 && registry.CurrentUnit(rec) == h.transfer.GetAuthority() {
+			earlier = append(earlier, heldAlone(rec, ""))
+		}
+	}
+	return earlier, err
+}
+
 // holdings returns the records of all completed transfers and the imported ones, oldest first. Each of the latter counts as a transfer
 // without an opinion.
 func (s *Service) holdings() (all []held, err error) {
@@ -49,13 +72,19 @@ func (s *Service) holdings() (all []held, err error) {
 			}
 			return true
 		}), state.Imported(centre, 0, func(rec *registrypb.Record) bool {
-			r := &registrypb.TransferredRecord{Seq: rec.GetSeq(), Number: rec.GetNumber()}
-			all = append(all, held{r, &registrypb.Transfer{Id: rec.GetSubmission(), Records: []*registrypb.TransferredRecord{r}}})
+			all = append(all, heldAlone(rec, ""))
 			return true
 		}))
 	}
+
+	for _, h := range all {
+		if h.transfer.GetWithoutUnit() {
+			earlier, failed := s.assignedWith(h)
+			all, err = append(all, earlier...), errors.Join(err, failed)
+		}
+	}
 	slices.SortFunc(all, func(a, b held) int { return cmp.Compare(a.GetSeq(), b.GetSeq()) })
-	return all, err
+	return slices.CompactFunc(all, func(a, b held) bool { return a.GetSeq() == b.GetSeq() }), err
 }
 
 // entry is an item that can be reviewed.
@@ -66,10 +95,13 @@ type entry struct {
 	due           time.Time
 	state, reason string
 	restricted    bool
+	rendition     bool // of another item
 
 	corrections uint64     // position of its record's newest ones
 	public      *item.Item // of an opened item: the description that was reviewed; nil if that is lost
 }
+
+func (e entry) isHidden() bool { return e.state == stateWithheld || e.state == stateReplaced }
 
 // DueAt returns when an item is due for its review.
 // It counts from the end of the day, month or year that an item states; without any, from its registration.
@@ -91,7 +123,7 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 	if registry.Blocked(rec) && rec.GetPurgedAtMillis() == 0 {
 		return fmt.Errorf("%w: %w", errUnavailable, registry.ErrBlocked)
 	}
-	if err != nil || rec.GetEnded() != nil || storage.NotDestroyed(rec) != nil {
+	if err != nil || !registry.MayHaveItemsInForce(rec) {
 		return err
 	}
 	decided, err := s.decisions(rec.GetSeq())
@@ -105,9 +137,19 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 		withheld, err = s.c.Search.Withheld(ctx, rec)
 	}
 	if err == nil && visibility.Exportable(visibility.In(rec).Labelled(label)) {
-		err = s.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
+		rendition, isReplaced := s.isRendition(rec, hidden), s.replacedIn(ctx, rec, hidden)
+		err = s.c.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+			id, it := c.ID, c.Description
+			if !c.InForce() || !visibility.Exportable(visibility.Of(rec, id.Ordinal, it)) {
+				return nil
+			}
+			replaced, err := isReplaced(id)
+			if err != nil {
+				return err
+			}
+
 			e := entry{held: h, id: id, it: it, due: DueAt(it, rec), state: stateEarly, restricted: it.Restricted || label != intake.SecrecyPublic}
-			e.corrections = rec.GetCorrections()
+			e.corrections, e.rendition = rec.GetCorrections(), rendition
 			if d := decided[id.Ordinal]; d != nil {
 				e.state, e.reason, e.public = d.State, d.Reason, d.reviewedDescription(it)
 			} else if !e.due.After(time.Now()) {
@@ -115,15 +157,17 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 			}
 			if withheld.Has(id.Ordinal) {
 				e.state = stateWithheld
+			} else if replaced {
+				e.state = stateReplaced
 			}
-			mayOpen := !it.Accompanying && visibility.Exportable(visibility.Of(rec, id.Ordinal, it))
-			if mayOpen && registry.ItemDestroyedAt(rec, id.Ordinal) == 0 && e.isListedUnder(state) {
+
+			if e.isListedUnder(state) {
 				visit(e)
 			}
 			return nil
 		})
 	}
-	if errors.Is(err, rpc.ErrLost) || errors.Is(err, rpc.ErrNotPublished) || errors.Is(err, identity.ErrSealed) {
+	if errors.Is(err, rpc.ErrLost) || errors.Is(err, rpc.ErrNotPublished) || errors.Is(err, identity.ErrSealed) || errors.Is(err, registry.ErrBlocked) {
 		return fmt.Errorf("%w: %w", errUnavailable, err)
 	}
 	return err
@@ -147,7 +191,7 @@ func (s *Service) find(ctx context.Context, req *nodepb.ListOpeningsRequest) (fo
 		before := len(found)
 		err := s.each(ctx, h, req.GetState(), func(e entry) {
 			own := e.id.String()
-			if e.state != stateWithheld && len(found) <= batchSize &&
+			if !e.isHidden() && len(found) <= batchSize &&
 				(e.id.Record != after.Record || e.id.Ordinal > after.Ordinal) && named(func(id string) bool { return id == e.id.Record || id == own }) {
 				found = append(found, e)
 			}

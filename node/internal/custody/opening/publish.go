@@ -130,7 +130,7 @@ func (s *Service) writeCatalogue(ctx context.Context, c *catalogue) error {
 		for _, h := range all {
 			var opened []*item.Item
 			err := s.each(ctx, h, stateOpened, func(e entry) {
-				if e.public != nil {
+				if e.public != nil && !e.rendition {
 					opened = append(opened, e.public)
 				}
 			})

@@ -69,6 +69,7 @@ const (
 	stateClosed = "closed"
 
 	stateWithheld = "withheld" // for a secrecy mark; such an item is not listed
+	stateReplaced = "replaced" // a scan or a conversion, by a later scan; not listed either
 )
 
 // batchSize is the most items on a page and in a decision.
