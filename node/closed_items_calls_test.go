@@ -14,14 +14,17 @@ import (
 	"strings"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"dengbei/node/access"
 	"dengbei/node/console"
+	"dengbei/node/gateway"
+	"dengbei/node/internal/render"
 )
 
-// endpoint is a gRPC method or a route of the console.
+// endpoint is a gRPC method or a route of the console or the gateway.
 type endpoint struct {
 	name, method   string // the second is the full name of the method whose rights count
 	route, changes bool
@@ -40,6 +43,11 @@ func endpoints() []endpoint {
 	}
 	for _, page := range console.Pages() {
 		all = append(all, routeEndpoint(page))
+	}
+	for _, route := range gateway.Routes() {
+		if route.Path == route.Method { // the others take uploads
+			all = append(all, gatewayEndpoint(route))
+		}
 	}
 
 	var reading, changing []endpoint
@@ -126,7 +134,7 @@ func routeEndpoint(page console.Page) endpoint {
 				if p := recover(); p != nil && p != http.ErrAbortHandler { // which is how a download breaks off
 					panic(p)
 				}
-				answer = fmt.Append(w.Body.Bytes(), w.Header())
+				answer = append(fmt.Append(nil, w.Header()), w.Body.Bytes()...)
 			}()
 			v.pages.ServeHTTP(w, httptest.NewRequestWithContext(ctx, verb, address, nil))
 			return nil
@@ -135,17 +143,77 @@ func routeEndpoint(page console.Page) endpoint {
 	return e
 }
 
-// unpacked adds to an answer the content of a ZIP file or a workbook in it.
-func unpacked(answer []byte) []byte {
-	packed, err := zip.NewReader(bytes.NewReader(answer), int64(len(answer)))
-	if err != nil {
-		return answer
-	}
-	for _, f := range packed.File {
-		if r, err := f.Open(); err == nil {
-			content, _ := io.ReadAll(r) // a part may have a marker too
-			answer = append(answer, content...)
+func gatewayEndpoint(route gateway.Route) endpoint {
+	method := access.Full(route.Method)
+	e, descriptor := endpoint{name: gateway.Prefix + route.Path, method: method, route: true, changes: mayChange(method)}, access.Descriptor(method)
+	e.request = func(values url.Values) (string, func(context.Context, *visitor) []byte) {
+		request := newMessage(descriptor.Input())
+		fillRequest(request.ProtoReflect(), values, !e.changes)
+
+		return fmt.Sprint(request), func(ctx context.Context, v *visitor) []byte {
+			body := strings.NewReader(protojson.MarshalOptions{}.Format(request))
+			w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(ctx, route.Verb, e.name+"?"+queryOf(request).Encode(), body)
+			r.Header.Set("Content-Type", route.Takes)
+			v.api.ServeHTTP(w, r)
+
+			answer := w.Body.Bytes()
+			for line := range strings.Lines(w.Body.String()) { // JSON has files and pages in base64
+				if reply := newMessage(descriptor.Output()); protojson.Unmarshal([]byte(strings.TrimPrefix(line, "data: ")), reply) == nil {
+					answer, _ = proto.MarshalOptions{}.MarshalAppend(answer, reply) // it was just decoded
+				}
+			}
+			return answer
 		}
 	}
+	return e
+}
+
+// queryOf returns the fields that [fillRequest] has set, as far as an address can have them.
+func queryOf(request proto.Message) url.Values {
+	query := url.Values{}
+	for field, value := range request.ProtoReflect().Range {
+		if field.IsList() {
+			value = value.List().Get(0)
+		}
+		if field.Message() == nil {
+			query.Set(string(field.Name()), value.String())
+		}
+	}
+	return query
+}
+
+// unpacked adds to an answer the content of a ZIP file or a workbook in it, or the text of a PDF.
+func (s *markerSweep) unpacked(answer []byte) []byte {
+	members := membersOf(answer)
+	if at := bytes.Index(answer, []byte("%PDF-1.")); at >= 0 && members == nil {
+		return append(answer, s.textOfPDF(answer[at:])...)
+	}
+	for _, content := range members {
+		answer = append(answer, s.unpacked(content)...)
+	}
 	return answer
+}
+
+// membersOf returns the files in a ZIP file by their names, or nil.
+func membersOf(answer []byte) map[string][]byte {
+	packed, err := zip.NewReader(bytes.NewReader(answer), int64(len(answer)))
+	if err != nil {
+		return nil
+	}
+	members := map[string][]byte{}
+	for _, f := range packed.File {
+		if r, err := f.Open(); err == nil {
+			members[f.Name], _ = io.ReadAll(r) // a part may have a marker too
+		}
+	}
+	return members
+}
+
+// textOfPDF leaves out white space, since a line may end within a marker.
+func (s *markerSweep) textOfPDF(pdf []byte) string {
+	x, err := s.node().services.Renderer.Extract(s.t.Context(), "answer.pdf", bytes.NewReader(pdf), int64(len(pdf)), nil, render.Part{})
+	if err != nil || x.Text == "" {
+		s.t.Errorf("the text of a PDF cannot be searched: %v", err)
+	}
+	return strings.Join(strings.Fields(x.Text), "")
 }

@@ -26,23 +26,31 @@ import (
 
 // markedItem has a marker of its own in its title, in the name of its file and in its text.
 type markedItem struct {
-	place string // imported, delivered, waiting, or alone in its record
-	kind  string // plain, restricted, secret, foreign (of another fonds), withheld, blocked, purged, or by a correction closed or moved
+	place string // imported, delivered, transferred, waiting, or alone in its record
+	kind  string // plain, restricted, secret, foreign (of another fonds), withheld, blocked, purged, rescanned, or by a correction closed or moved
 
 	id, number, submission string
-	scan                   string // the path, if this stands for a new scan of the item
+	scan                   string            // the path, if this stands for a new scan of the item
+	replaced               bool              // by a later scan; its text is the part "old"
+	codes                  map[string]string // for the public page, by ID and number
 }
 
 // markerPattern finds the place, the kind and the part.
-var markerPattern = regexp.MustCompile(`zq([a-z]+)0([a-z]+)0(title|file|text|mark)`)
+var markerPattern = regexp.MustCompile(`zq([a-z]+)0([a-z]+)0(title|file|text|mark|old)`)
 
 // commonWord is in every title and text, so that one search finds all.
 const commonWord = "水利"
 
 func (m *markedItem) marker(part string) string { return "zq" + m.place + "0" + m.kind + "0" + part }
 func (m *markedItem) title() string             { return commonWord + m.marker("title") }
-func (m *markedItem) text() string              { return commonWord + m.marker("text") }
 func (m *markedItem) path() string              { return cmp.Or(m.scan, m.marker("file")+"/1.txt") }
+
+func (m *markedItem) text() string {
+	if m.replaced {
+		return commonWord + m.marker("old")
+	}
+	return commonWord + m.marker("text")
+}
 
 func (m *markedItem) fonds() string {
 	if m.kind == "foreign" || m.kind == "moved" {
@@ -65,8 +73,9 @@ func (m *markedItem) keeper() string {
 // markedCentre is a lone centre with each kind of closed item.
 type markedCentre struct {
 	*usedCentre
-	items         []*markedItem
-	imported, use string // IDs of the import, and of an approved request for everything
+	items                []*markedItem
+	imported, use        string // IDs of the import, and of an approved request for everything
+	transfer, readersUse string // IDs of the transfer, and of an approved request for some items
 }
 
 func newMarkedCentre(t *testing.T) *markedCentre {
@@ -84,8 +93,19 @@ func newMarkedCentre(t *testing.T) *markedCentre {
 	c.findIDs()
 	c.scanAndCorrect(c.item("imported", "closed"), "密级=商业秘密")
 	c.scanAndCorrect(c.item("imported", "moved"), "全宗号=J002")
+	c.transfer = c.transferRecord(c.item("transferred", "plain").number)
+	c.replaceTwice(c.item("transferred", "rescanned"))
+	c.noteCodes()
 	c.closeMarked()
-	c.approveEverything()
+
+	c.use = c.approve(&nodepb.Selection{All: true})
+	forReader := &nodepb.Selection{}
+	for _, m := range c.items {
+		if m.kind == "rescanned" || m == c.item("imported", "plain") {
+			forReader.Items = append(forReader.Items, m.id)
+		}
+	}
+	c.readersUse = c.approve(forReader)
 	return c
 }
 
@@ -93,7 +113,7 @@ func newMarkedCentre(t *testing.T) *markedCentre {
 func (c *markedCentre) catalogued(place string, kinds ...string) map[string]string {
 	files := map[string]string{"目录.csv": "档号,题名,全宗号,密级,责任者,日期,保管期限\n"}
 	for _, kind := range kinds {
-		m := &markedItem{place: place, kind: kind}
+		m := &markedItem{place: place, kind: kind, replaced: kind == "rescanned"}
 		first := m
 		if kind == "closed" || kind == "moved" {
 			first = &markedItem{kind: "plain"}
@@ -116,6 +136,8 @@ func (c *markedCentre) deliverMarked() {
 	files := c.catalogued("delivered", "secret", "restricted", "foreign", "plain", "withheld")
 	files[c.item("delivered", "withheld").marker("file")+"/2.png"] = scan.String()
 	number := c.accept(c.submit(intake.Record{Title: "文书", Form: "table"}, files))
+
+	c.accept(c.submit(intake.Record{Title: "旧文书", Form: "table"}, c.catalogued("transferred", "secret", "rescanned", "plain")))
 
 	registered := len(c.items)
 	waiting := c.submit(intake.Record{Title: "文书（更正）", Form: "table", Amends: number}, c.catalogued("waiting", "secret", "foreign", "plain"))
@@ -175,20 +197,21 @@ func (c *markedCentre) findIDs() {
 	}
 }
 
-// scanAndCorrect gives an item a new scan with the same markers, which the correction must close too.
-func (c *markedCentre) scanAndCorrect(m *markedItem, change string) {
-	ctx, custodian, content := c.t.Context(), c.people["custodian"], []byte(m.text()+"补扫")
-	file := &nodepb.ItemFile{Path: m.marker("file") + ".txt", SizeBytes: uint64(len(content)), Sha256: digest.Of(content).Hex(), Sm3: digest.OfSM3(content).Hex()}
+// addScan gives an item a new scan with the same markers. replaced says that another will follow.
+func (c *markedCentre) addScan(m *markedItem, replaced bool) {
+	scan := &markedItem{place: m.place, kind: m.kind, replaced: replaced}
+	ctx, custodian, content := c.t.Context(), c.people["custodian"], []byte(scan.text()+"补扫")
+	file := &nodepb.ItemFile{Path: fmt.Sprint(m.marker("file"), len(c.items), ".txt"), SizeBytes: uint64(len(content)), Sha256: digest.Of(content).Hex(), Sm3: digest.OfSM3(content).Hex()}
 	stream, err := custodian.ItemScans.Add(ctx)
 	fixture.Must(c.t, err)
-	announced := &nodepb.NewScan{Item: m.id, Reason: "漏页", Files: []*nodepb.ItemFile{file}}
+	announced := &nodepb.NewScan{Item: m.id, Reason: "漏页", Replaces: m.replaced, Files: []*nodepb.ItemFile{file}}
 	fixture.Must(c.t, stream.Send(&nodepb.AddScanRequest{Part: &nodepb.AddScanRequest_Scan{Scan: announced}}))
 	fixture.Must(c.t, stream.Send(&nodepb.AddScanRequest{Part: &nodepb.AddScanRequest_Data{Data: content}}))
 	fixture.Must(c.t, stream.CloseSend())
 	added, err := stream.Recv()
 	fixture.Must(c.t, err)
 
-	scan := &markedItem{place: m.place, kind: m.kind, submission: added.GetSubmission()}
+	scan.submission = added.GetSubmission()
 	c.awaitSubmission(scan.submission, func(s *nodepb.Submission) bool { return s.GetInspection() != "" })
 	scan.number = c.accept(scan.submission)
 	c.retry("the list of the scan", func() error {
@@ -200,6 +223,29 @@ func (c *markedCentre) scanAndCorrect(m *markedItem, change string) {
 	})
 	c.items = append(c.items, scan)
 	c.awaitIndex()
+}
+
+func (c *markedCentre) replaceTwice(m *markedItem) {
+	c.addScan(m, true)
+	c.addScan(m, false)
+}
+
+// noteCodes keeps what papers carry that were printed before their records were blocked.
+func (c *markedCentre) noteCodes() {
+	for _, m := range c.items {
+		if m.place != "waiting" {
+			code := func(subject string) string {
+				return c.node().services.Certificates.PaperCheck(c.record(m.number), subject).GetCode()
+			}
+			m.codes = map[string]string{m.id: code(m.id), m.number: code(m.number)}
+		}
+	}
+}
+
+// scanAndCorrect gives an item a new scan, which the correction must close too.
+func (c *markedCentre) scanAndCorrect(m *markedItem, change string) {
+	ctx, custodian := c.t.Context(), c.people["custodian"]
+	c.addScan(m, false)
 
 	req, err := custodian.Corrections.Check(ctx, servicetest.CorrectionOf(m.id, change))
 	fixture.Must(c.t, err)
@@ -236,13 +282,14 @@ func (c *markedCentre) closeMarked() {
 	})
 }
 
-// approveEverything leaves only the rights to an item between a custodian and its content.
-func (c *markedCentre) approveEverything() {
+// approve returns a request that leaves only the rights to an item between a custodian and its content.
+func (c *markedCentre) approve(sel *nodepb.Selection) string {
 	ctx := c.t.Context()
-	c.use = use.NewID(time.Now())
+	id := use.NewID(time.Now())
 	c.retry("the request", func() error { // it needs the catalogue
-		req := &nodepb.UseRequest{Id: c.use, Selection: &nodepb.Selection{All: true}, Purpose: "审理", Recipient: "某法院", Basis: "调取函"}
+		req := &nodepb.UseRequest{Id: id, Selection: sel, Purpose: "审理", Recipient: "某法院", Basis: "调取函"}
 		return errorOf(c.people["registrar"].Uses.Request(ctx, req))
 	})
-	c.do(c.people["custodian"].Uses.Decide(ctx, &nodepb.DecideUseRequest{Id: c.use, Approve: true, Restores: 1000}))
+	c.do(c.people["custodian"].Uses.Decide(ctx, &nodepb.DecideUseRequest{Id: id, Approve: true, Restores: 1000}))
+	return id
 }

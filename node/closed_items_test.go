@@ -19,13 +19,14 @@ import (
 	"dengbei/chunkstore/chunktest"
 	"dengbei/node/access"
 	"dengbei/node/console"
+	"dengbei/node/gateway"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
 
-// Every method and every route of the console is called as every role and limit, so a new one is covered as soon as it is declared. No
+// Every method and every route of console and gateway is called as every role and limit, so a new one is covered once it is declared. No
 // answer may have a marker that docs/reference/rights.md keeps from its caller. A drawn page counts as the text of its item.
 // Without DENGBEI_LONG=1 the callers of routes are sampled.
 func TestNoAnswerShowsAClosedItem(t *testing.T) {
@@ -36,11 +37,21 @@ func TestNoAnswerShowsAClosedItem(t *testing.T) {
 	s := &markerSweep{markedCentre: newMarkedCentre(t), shown: map[string]bool{}, full: os.Getenv(chunktest.EnvLong) == "1"}
 	s.admitVisitors()
 
+	s.searchPublicPage()
+	s.searchCertificates()
+	s.searchTransferExport()
+	s.searchHoldingsExport()
+	s.searchPublicCatalogue()
 	for _, e := range endpoints() {
 		s.sweep(e)
 	}
 
 	// Otherwise a centre that answers nothing would pass.
+	for _, name := range []string{gateway.Prefix + "Items/Show", gateway.Prefix + "Items/Get"} {
+		if !s.shown[name] {
+			t.Errorf("%s shows no marker", name)
+		}
+	}
 	for _, v := range s.visitors {
 		for _, m := range s.items {
 			for _, part := range []string{"title", "file", "text"} {
@@ -56,8 +67,8 @@ func TestNoAnswerShowsAClosedItem(t *testing.T) {
 type visitor struct {
 	name string
 	identity.Peer
-	client *rpc.Client
-	pages  http.Handler
+	client     *rpc.Client
+	pages, api http.Handler
 }
 
 // maySee is the table of rights.md, written without the code under test.
@@ -77,7 +88,7 @@ func (v *visitor) maySee(m *markedItem, part string) bool {
 		return false
 	case part == "mark": // the page with the secrecy mark, for those who answer
 		return desk && who.Code == usedCode && limits.None()
-	case part != "text":
+	case part != "text" && part != "old":
 		return true
 	case who.Code != usedCode, m.kind == "withheld":
 		return false
@@ -107,7 +118,7 @@ type markerSweep struct {
 	turn     int        // of the sample
 
 	mu    sync.Mutex      // guards shown
-	shown map[string]bool // by visitor and marker, and by each method that has shown any
+	shown map[string]bool // by visitor and marker, and by each method and route that has shown any
 }
 
 // admitVisitors serves the node's methods behind its own guard, without a sign-in.
@@ -126,7 +137,8 @@ func (s *markerSweep) admitVisitors() {
 		client, err := inside.Dial(peer, "127.0.0.1:1", "", nil)
 		fixture.Must(s.t, err)
 		s.t.Cleanup(func() { client.Close() })
-		s.visitors = append(s.visitors, &visitor{fmt.Sprint(name, "@", code, limits), peer, client, console.New(client, "/")})
+		api := gateway.New(func(*http.Request, string) (*rpc.Client, error) { return inside.Dial(peer, "127.0.0.1:1", "", nil) })
+		s.visitors = append(s.visitors, &visitor{fmt.Sprint(name, "@", code, limits), peer, client, console.New(client, "/"), api})
 	}
 
 	for name := range strings.FieldsSeq("custodian registrar unit supervisor operator security auditor verifier stranger") {
@@ -148,9 +160,14 @@ func (s *markerSweep) admitVisitors() {
 // namings returns the ways in which a request can lead to an item.
 func (s *markerSweep) namings(m *markedItem) []url.Values {
 	id, number, approval := []string{m.id}, []string{m.number}, []string{s.use}
+	var annexes []string
+	if s.full { // their PDFs take long
+		annexes = []string{"all"}
+	}
+
 	return []url.Values{
 		{"id": id, "ids": id, "item": id, "items": id, "use": approval, "flags": nil},
-		{"id": number, "number": number, "numbers": number, "record": number, "use": approval, "flags": nil},
+		{"id": number, "number": number, "numbers": number, "record": number, "part": annexes, "use": approval, "flags": nil},
 		{"number": number, "item": id, "use": approval},
 		{"number": number, "path": {m.path()}, "use": approval},
 		{"number": number, "path": {"目录.csv"}, "use": approval},
@@ -162,6 +179,7 @@ func (s *markerSweep) namings(m *markedItem) []url.Values {
 		{"id": approval, "use": approval},
 		{"use": approval, "flags": nil},
 		{"id": {s.imported}},
+		{"id": id, "ids": id, "number": number, "item": id, "use": {s.readersUse}, "flags": nil},
 	}
 }
 
@@ -211,7 +229,7 @@ func (s *markerSweep) sample(allowed []*visitor, e endpoint, m *markedItem) []*v
 	return slices.DeleteFunc(slices.Clone(allowed), func(v *visitor) bool {
 		s.turn++
 		draws := e.route || strings.HasSuffix(e.method, "Page")
-		return e.route && !s.full && s.turn%11 != 0 || draws && m != nil && m.kind != "plain" && v.maySee(m, "text")
+		return e.route && !s.full && s.turn%11 != 0 || draws && m != nil && m.kind != "plain" && !m.replaced && v.maySee(m, "text")
 	})
 }
 
@@ -232,12 +250,12 @@ func (s *markerSweep) call(v *visitor, e endpoint, m *markedItem, values url.Val
 	ctx, cancel := context.WithTimeout(s.t.Context(), time.Minute)
 	defer cancel()
 	request, send := e.request(values)
-	answer := unpacked(send(ctx, v))
+	answer := s.unpacked(send(ctx, v))
 	if ctx.Err() != nil {
 		s.t.Errorf("%s gets no answer from %s {%s}", v.name, e.name, request)
 	}
 	if bytes.Contains(answer, []byte("data:image/jpeg")) || bytes.Contains(answer, []byte("\xff\xd8\xff\xdb\x00\x84")) {
-		answer = append(answer, s.drawn(e, m, values)...)
+		answer = append(answer, s.drawn(e, m, values, answer)...)
 	}
 
 	s.mu.Lock()
@@ -248,6 +266,10 @@ func (s *markerSweep) call(v *visitor, e endpoint, m *markedItem, values url.Val
 			continue
 		}
 		markers, s.shown[v.name+marker], s.shown[e.method] = append(markers, marker), true, true
+		s.shown[e.name] = true
+		if found[3] == "old" && strings.Contains(request, s.readersUse) {
+			s.t.Errorf("%s gives a reader the replaced %s {%s}", e.name, marker, request)
+		}
 		if !v.maySee(s.item(found[1], found[2]), found[3]) {
 			s.t.Errorf("%s shows %s to %s {%s}", e.name, marker, v.name, request)
 		}
@@ -256,9 +278,12 @@ func (s *markerSweep) call(v *visitor, e endpoint, m *markedItem, values url.Val
 }
 
 // drawn returns what stands on the page that a request about an item means.
-func (s *markerSweep) drawn(e endpoint, m *markedItem, values url.Values) (text string) {
+func (s *markerSweep) drawn(e endpoint, m *markedItem, values url.Values, answer []byte) (text string) {
 	if m == nil || values.Has("withheld_item") || e.method == nodepb.FullText_Answer_FullMethodName {
 		return s.item("delivered", "withheld").marker("mark")
+	}
+	if m.replaced && (e.route || !bytes.Contains(answer, []byte(m.path()))) { // only the method says which file it has drawn
+		return m.marker("text")
 	}
 	if values.Get("path") != "目录.csv" {
 		return m.text()

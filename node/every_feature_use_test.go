@@ -275,22 +275,15 @@ func (c *usedCentre) submitSeries() {
 	c.note("Series.name", "db")
 }
 
-func (c *usedCentre) transferAndOpen() {
+// transferRecord takes a record through a whole transfer, and returns the ID of that.
+func (c *usedCentre) transferRecord(number string) string {
 	ctx, registrar, unit := c.t.Context(), c.people["registrar"], c.people["unit"]
-	number := c.accept(c.submit(intake.Record{Title: "旧文书", Form: "table"}, map[string]string{
-		"目录.csv": "档号,题名,责任者,日期,保管期限\nA,章程,某甲,19900305,永久\nB,纪要,某乙,19900306,永久\n", "A.txt": "一", "B.txt": "二",
-	}))
-
-	c.noteRecord(number)
-	c.note("Items.id", item.ID{Record: number, Ordinal: 2}.String())
-
 	var x *nodepb.CustodyTransfer
 	c.retry("the transfer", func() (err error) { // it needs the item list
 		x, err = registrar.Custody.Open(ctx, &nodepb.OpenTransferRequest{Unit: usedUnit, Numbers: []string{number}})
 		return err
 	})
 	id := x.GetId()
-	c.note("Custody.id", id)
 	c.do(unit.Custody.Opinion(ctx, &nodepb.OpeningOpinionRequest{Id: id, Disclosure: "依申请公开"}))
 	c.retry("the unit's signature", func() (err error) { // it follows the inspection
 		if x, err = unit.Custody.Show(ctx, &nodepb.ShowTransferRequest{Id: id}); err == nil {
@@ -300,6 +293,19 @@ func (c *usedCentre) transferAndOpen() {
 		return err
 	})
 	c.approvedBy("deputy")(registrar.Custody.Accept(ctx, &nodepb.AcceptTransferRequest{Id: id, Unit: usedUnit, Count: x.GetCount(), Statement: x.GetStatement()}))
+	return id
+}
+
+func (c *usedCentre) transferAndOpen() {
+	ctx, registrar := c.t.Context(), c.people["registrar"]
+	number := c.accept(c.submit(intake.Record{Title: "旧文书", Form: "table"}, map[string]string{
+		"目录.csv": "档号,题名,责任者,日期,保管期限\nA,章程,某甲,19900305,永久\nB,纪要,某乙,19900306,永久\n", "A.txt": "一", "B.txt": "二",
+	}))
+
+	c.noteRecord(number)
+	c.note("Items.id", item.ID{Record: number, Ordinal: 2}.String())
+
+	c.note("Custody.id", c.transferRecord(number))
 
 	var due *nodepb.ListOpeningsReply
 	await(c.t, "two items to open", func() bool {
