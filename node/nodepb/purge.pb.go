@@ -27,6 +27,7 @@ type BlockRecordRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
 	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // it is kept, so it must not quote the record
+	Items         []string               `protobuf:"bytes,3,rep,name=items,proto3" json:"items,omitempty"`   // IDs of its classified items; none = all
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -75,10 +76,20 @@ func (x *BlockRecordRequest) GetReason() string {
 	return ""
 }
 
+func (x *BlockRecordRequest) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
 type ApprovePurgeRequest struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
-	Id            string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"` // of the block that the officer has seen
+	state  protoimpl.MessageState `protogen:"open.v1"`
+	Number string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
+	Id     string                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"` // of the block that the officer has seen
+	// IDs of the classified items, with all that the block names. Staff's work on the others is kept. A repeated approval adds to them.
+	Items         []string `protobuf:"bytes,3,rep,name=items,proto3" json:"items,omitempty"`
+	Whole         bool     `protobuf:"varint,4,opt,name=whole,proto3" json:"whole,omitempty"` // keep nothing, although items were named
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -127,10 +138,25 @@ func (x *ApprovePurgeRequest) GetId() string {
 	return ""
 }
 
+func (x *ApprovePurgeRequest) GetItems() []string {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+func (x *ApprovePurgeRequest) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
+}
+
 type ShowPurgeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
-	Lang          string                 `protobuf:"bytes,2,opt,name=lang,proto3" json:"lang,omitempty"` // of a report: zh-CN (default) or en
+	Lang          string                 `protobuf:"bytes,2,opt,name=lang,proto3" json:"lang,omitempty"`        // of a report: zh-CN (default) or en
+	Preview       bool                   `protobuf:"varint,3,opt,name=preview,proto3" json:"preview,omitempty"` // of Show: only what a purge of the whole record would lose; it need not be blocked
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -179,6 +205,13 @@ func (x *ShowPurgeRequest) GetLang() string {
 	return ""
 }
 
+func (x *ShowPurgeRequest) GetPreview() bool {
+	if x != nil {
+		return x.Preview
+	}
+	return false
+}
+
 type RecordPurge struct {
 	state                  protoimpl.MessageState `protogen:"open.v1"`
 	Number                 string                 `protobuf:"bytes,1,opt,name=number,proto3" json:"number,omitempty"`
@@ -204,7 +237,13 @@ type RecordPurge struct {
 	DamagedRepositories    []string               `protobuf:"bytes,21,rep,name=damaged_repositories,json=damagedRepositories,proto3" json:"damaged_repositories,omitempty"`           // that may hold an earlier copy or its item list, and could not be rewritten
 	UnsearchedRepositories []string               `protobuf:"bytes,210,rep,name=unsearched_repositories,json=unsearchedRepositories,proto3" json:"unsearched_repositories,omitempty"` // with records whose files could not be compared
 	DestroyedCarriers      []*CarrierDestruction  `protobuf:"bytes,230,rep,name=destroyed_carriers,json=destroyedCarriers,proto3" json:"destroyed_carriers,omitempty"`
-	OpenPlaces             []*OtherCopy           `protobuf:"bytes,231,rep,name=open_places,json=openPlaces,proto3" json:"open_places,omitempty"` // that may still have it, and that no order reaches
+	OpenPlaces             []*OtherCopy           `protobuf:"bytes,231,rep,name=open_places,json=openPlaces,proto3" json:"open_places,omitempty"`                // that may still have it, and that no order reaches
+	ClassifiedItems        []string               `protobuf:"bytes,240,rep,name=classified_items,json=classifiedItems,proto3" json:"classified_items,omitempty"` // IDs that officers have named
+	KeepsWork              bool                   `protobuf:"varint,241,opt,name=keeps_work,json=keepsWork,proto3" json:"keeps_work,omitempty"`                  // staff's work on the other items outlives the purge
+	LostWork               *StaffWork             `protobuf:"bytes,242,opt,name=lost_work,json=lostWork,proto3" json:"lost_work,omitempty"`                      // until the approval
+	KeptWork               *StaffWork             `protobuf:"bytes,243,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`                      // likewise
+	Spared                 bool                   `protobuf:"varint,244,opt,name=spared,proto3" json:"spared,omitempty"`                                         // it has scans of such other items, and stays blocked until these have come in again
+	NamedLater             bool                   `protobuf:"varint,245,opt,name=named_later,json=namedLater,proto3" json:"named_later,omitempty"`               // more was named after the order, which the confirmations of centres do not cover
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -407,6 +446,117 @@ func (x *RecordPurge) GetOpenPlaces() []*OtherCopy {
 	return nil
 }
 
+func (x *RecordPurge) GetClassifiedItems() []string {
+	if x != nil {
+		return x.ClassifiedItems
+	}
+	return nil
+}
+
+func (x *RecordPurge) GetKeepsWork() bool {
+	if x != nil {
+		return x.KeepsWork
+	}
+	return false
+}
+
+func (x *RecordPurge) GetLostWork() *StaffWork {
+	if x != nil {
+		return x.LostWork
+	}
+	return nil
+}
+
+func (x *RecordPurge) GetKeptWork() *StaffWork {
+	if x != nil {
+		return x.KeptWork
+	}
+	return nil
+}
+
+func (x *RecordPurge) GetSpared() bool {
+	if x != nil {
+		return x.Spared
+	}
+	return false
+}
+
+func (x *RecordPurge) GetNamedLater() bool {
+	if x != nil {
+		return x.NamedLater
+	}
+	return false
+}
+
+// StaffWork counts what staff have done to the items of a record.
+type StaffWork struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Corrected     uint32                 `protobuf:"varint,1,opt,name=corrected,proto3" json:"corrected,omitempty"` // items
+	Appraised     uint32                 `protobuf:"varint,2,opt,name=appraised,proto3" json:"appraised,omitempty"` // items that an appraisal has given a term
+	Scans         uint32                 `protobuf:"varint,3,opt,name=scans,proto3" json:"scans,omitempty"`
+	RecordTerm    bool                   `protobuf:"varint,4,opt,name=record_term,json=recordTerm,proto3" json:"record_term,omitempty"` // an appraisal has given the whole record a term
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *StaffWork) Reset() {
+	*x = StaffWork{}
+	mi := &file_node_nodepb_purge_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *StaffWork) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*StaffWork) ProtoMessage() {}
+
+func (x *StaffWork) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_purge_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use StaffWork.ProtoReflect.Descriptor instead.
+func (*StaffWork) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_purge_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *StaffWork) GetCorrected() uint32 {
+	if x != nil {
+		return x.Corrected
+	}
+	return 0
+}
+
+func (x *StaffWork) GetAppraised() uint32 {
+	if x != nil {
+		return x.Appraised
+	}
+	return 0
+}
+
+func (x *StaffWork) GetScans() uint32 {
+	if x != nil {
+		return x.Scans
+	}
+	return 0
+}
+
+func (x *StaffWork) GetRecordTerm() bool {
+	if x != nil {
+		return x.RecordTerm
+	}
+	return false
+}
+
 // PurgeCentre is a centre that had the record's registry entry, and perhaps its files.
 type PurgeCentre struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
@@ -425,7 +575,7 @@ type PurgeCentre struct {
 
 func (x *PurgeCentre) Reset() {
 	*x = PurgeCentre{}
-	mi := &file_node_nodepb_purge_proto_msgTypes[4]
+	mi := &file_node_nodepb_purge_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -437,7 +587,7 @@ func (x *PurgeCentre) String() string {
 func (*PurgeCentre) ProtoMessage() {}
 
 func (x *PurgeCentre) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_purge_proto_msgTypes[4]
+	mi := &file_node_nodepb_purge_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -450,7 +600,7 @@ func (x *PurgeCentre) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeCentre.ProtoReflect.Descriptor instead.
 func (*PurgeCentre) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_purge_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_purge_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *PurgeCentre) GetCentre() string {
@@ -526,7 +676,7 @@ type SharingRecord struct {
 
 func (x *SharingRecord) Reset() {
 	*x = SharingRecord{}
-	mi := &file_node_nodepb_purge_proto_msgTypes[5]
+	mi := &file_node_nodepb_purge_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -538,7 +688,7 @@ func (x *SharingRecord) String() string {
 func (*SharingRecord) ProtoMessage() {}
 
 func (x *SharingRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_purge_proto_msgTypes[5]
+	mi := &file_node_nodepb_purge_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -551,7 +701,7 @@ func (x *SharingRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharingRecord.ProtoReflect.Descriptor instead.
 func (*SharingRecord) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_purge_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_purge_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *SharingRecord) GetNumber() string {
@@ -578,7 +728,7 @@ type PurgeReport struct {
 
 func (x *PurgeReport) Reset() {
 	*x = PurgeReport{}
-	mi := &file_node_nodepb_purge_proto_msgTypes[6]
+	mi := &file_node_nodepb_purge_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -590,7 +740,7 @@ func (x *PurgeReport) String() string {
 func (*PurgeReport) ProtoMessage() {}
 
 func (x *PurgeReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_purge_proto_msgTypes[6]
+	mi := &file_node_nodepb_purge_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -603,7 +753,7 @@ func (x *PurgeReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PurgeReport.ProtoReflect.Descriptor instead.
 func (*PurgeReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_purge_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_purge_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *PurgeReport) GetFile() []byte {
@@ -624,16 +774,20 @@ var File_node_nodepb_purge_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\n" +
-	"\x17node/nodepb/purge.proto\x12\x0fdengbei.node.v1\x1a\x1anode/nodepb/disposal.proto\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\"D\n" +
+	"\x17node/nodepb/purge.proto\x12\x0fdengbei.node.v1\x1a\x1anode/nodepb/disposal.proto\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\"Z\n" +
 	"\x12BlockRecordRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"=\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\x12\x14\n" +
+	"\x05items\x18\x03 \x03(\tR\x05items\"i\n" +
 	"\x13ApprovePurgeRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\tR\x02id\">\n" +
+	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
+	"\x05items\x18\x03 \x03(\tR\x05items\x12\x14\n" +
+	"\x05whole\x18\x04 \x01(\bR\x05whole\"X\n" +
 	"\x10ShowPurgeRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
-	"\x04lang\x18\x02 \x01(\tR\x04lang\"\xe5\a\n" +
+	"\x04lang\x18\x02 \x01(\tR\x04lang\x12\x18\n" +
+	"\apreview\x18\x03 \x01(\bR\apreview\"\xe0\t\n" +
 	"\vRecordPurge\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -664,7 +818,21 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x17unsearched_repositories\x18\xd2\x01 \x03(\tR\x16unsearchedRepositories\x12S\n" +
 	"\x12destroyed_carriers\x18\xe6\x01 \x03(\v2#.dengbei.node.v1.CarrierDestructionR\x11destroyedCarriers\x12<\n" +
 	"\vopen_places\x18\xe7\x01 \x03(\v2\x1a.dengbei.node.v1.OtherCopyR\n" +
-	"openPlaces\"\xc2\x02\n" +
+	"openPlaces\x12*\n" +
+	"\x10classified_items\x18\xf0\x01 \x03(\tR\x0fclassifiedItems\x12\x1e\n" +
+	"\n" +
+	"keeps_work\x18\xf1\x01 \x01(\bR\tkeepsWork\x128\n" +
+	"\tlost_work\x18\xf2\x01 \x01(\v2\x1a.dengbei.node.v1.StaffWorkR\blostWork\x128\n" +
+	"\tkept_work\x18\xf3\x01 \x01(\v2\x1a.dengbei.node.v1.StaffWorkR\bkeptWork\x12\x17\n" +
+	"\x06spared\x18\xf4\x01 \x01(\bR\x06spared\x12 \n" +
+	"\vnamed_later\x18\xf5\x01 \x01(\bR\n" +
+	"namedLater\"~\n" +
+	"\tStaffWork\x12\x1c\n" +
+	"\tcorrected\x18\x01 \x01(\rR\tcorrected\x12\x1c\n" +
+	"\tappraised\x18\x02 \x01(\rR\tappraised\x12\x14\n" +
+	"\x05scans\x18\x03 \x01(\rR\x05scans\x12\x1f\n" +
+	"\vrecord_term\x18\x04 \x01(\bR\n" +
+	"recordTerm\"\xc2\x02\n" +
 	"\vPurgeCentre\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12(\n" +
 	"\x10erased_at_millis\x18\x02 \x01(\x03R\x0eerasedAtMillis\x12\x1b\n" +
@@ -708,39 +876,42 @@ func file_node_nodepb_purge_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_purge_proto_rawDescData
 }
 
-var file_node_nodepb_purge_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_node_nodepb_purge_proto_msgTypes = make([]protoimpl.MessageInfo, 8)
 var file_node_nodepb_purge_proto_goTypes = []any{
 	(*BlockRecordRequest)(nil),  // 0: dengbei.node.v1.BlockRecordRequest
 	(*ApprovePurgeRequest)(nil), // 1: dengbei.node.v1.ApprovePurgeRequest
 	(*ShowPurgeRequest)(nil),    // 2: dengbei.node.v1.ShowPurgeRequest
 	(*RecordPurge)(nil),         // 3: dengbei.node.v1.RecordPurge
-	(*PurgeCentre)(nil),         // 4: dengbei.node.v1.PurgeCentre
-	(*SharingRecord)(nil),       // 5: dengbei.node.v1.SharingRecord
-	(*PurgeReport)(nil),         // 6: dengbei.node.v1.PurgeReport
-	(*CarrierDestruction)(nil),  // 7: dengbei.node.v1.CarrierDestruction
-	(*OtherCopy)(nil),           // 8: dengbei.node.v1.OtherCopy
+	(*StaffWork)(nil),           // 4: dengbei.node.v1.StaffWork
+	(*PurgeCentre)(nil),         // 5: dengbei.node.v1.PurgeCentre
+	(*SharingRecord)(nil),       // 6: dengbei.node.v1.SharingRecord
+	(*PurgeReport)(nil),         // 7: dengbei.node.v1.PurgeReport
+	(*CarrierDestruction)(nil),  // 8: dengbei.node.v1.CarrierDestruction
+	(*OtherCopy)(nil),           // 9: dengbei.node.v1.OtherCopy
 }
 var file_node_nodepb_purge_proto_depIdxs = []int32{
-	4,  // 0: dengbei.node.v1.RecordPurge.centres:type_name -> dengbei.node.v1.PurgeCentre
-	5,  // 1: dengbei.node.v1.RecordPurge.sharing:type_name -> dengbei.node.v1.SharingRecord
-	7,  // 2: dengbei.node.v1.RecordPurge.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
-	8,  // 3: dengbei.node.v1.RecordPurge.open_places:type_name -> dengbei.node.v1.OtherCopy
-	3,  // 4: dengbei.node.v1.PurgeReport.purge:type_name -> dengbei.node.v1.RecordPurge
-	0,  // 5: dengbei.node.v1.Purges.Block:input_type -> dengbei.node.v1.BlockRecordRequest
-	1,  // 6: dengbei.node.v1.Purges.Approve:input_type -> dengbei.node.v1.ApprovePurgeRequest
-	0,  // 7: dengbei.node.v1.Purges.Unblock:input_type -> dengbei.node.v1.BlockRecordRequest
-	2,  // 8: dengbei.node.v1.Purges.Show:input_type -> dengbei.node.v1.ShowPurgeRequest
-	2,  // 9: dengbei.node.v1.Purges.Report:input_type -> dengbei.node.v1.ShowPurgeRequest
-	3,  // 10: dengbei.node.v1.Purges.Block:output_type -> dengbei.node.v1.RecordPurge
-	3,  // 11: dengbei.node.v1.Purges.Approve:output_type -> dengbei.node.v1.RecordPurge
-	3,  // 12: dengbei.node.v1.Purges.Unblock:output_type -> dengbei.node.v1.RecordPurge
-	3,  // 13: dengbei.node.v1.Purges.Show:output_type -> dengbei.node.v1.RecordPurge
-	6,  // 14: dengbei.node.v1.Purges.Report:output_type -> dengbei.node.v1.PurgeReport
-	10, // [10:15] is the sub-list for method output_type
-	5,  // [5:10] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	5,  // 0: dengbei.node.v1.RecordPurge.centres:type_name -> dengbei.node.v1.PurgeCentre
+	6,  // 1: dengbei.node.v1.RecordPurge.sharing:type_name -> dengbei.node.v1.SharingRecord
+	8,  // 2: dengbei.node.v1.RecordPurge.destroyed_carriers:type_name -> dengbei.node.v1.CarrierDestruction
+	9,  // 3: dengbei.node.v1.RecordPurge.open_places:type_name -> dengbei.node.v1.OtherCopy
+	4,  // 4: dengbei.node.v1.RecordPurge.lost_work:type_name -> dengbei.node.v1.StaffWork
+	4,  // 5: dengbei.node.v1.RecordPurge.kept_work:type_name -> dengbei.node.v1.StaffWork
+	3,  // 6: dengbei.node.v1.PurgeReport.purge:type_name -> dengbei.node.v1.RecordPurge
+	0,  // 7: dengbei.node.v1.Purges.Block:input_type -> dengbei.node.v1.BlockRecordRequest
+	1,  // 8: dengbei.node.v1.Purges.Approve:input_type -> dengbei.node.v1.ApprovePurgeRequest
+	0,  // 9: dengbei.node.v1.Purges.Unblock:input_type -> dengbei.node.v1.BlockRecordRequest
+	2,  // 10: dengbei.node.v1.Purges.Show:input_type -> dengbei.node.v1.ShowPurgeRequest
+	2,  // 11: dengbei.node.v1.Purges.Report:input_type -> dengbei.node.v1.ShowPurgeRequest
+	3,  // 12: dengbei.node.v1.Purges.Block:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 13: dengbei.node.v1.Purges.Approve:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 14: dengbei.node.v1.Purges.Unblock:output_type -> dengbei.node.v1.RecordPurge
+	3,  // 15: dengbei.node.v1.Purges.Show:output_type -> dengbei.node.v1.RecordPurge
+	7,  // 16: dengbei.node.v1.Purges.Report:output_type -> dengbei.node.v1.PurgeReport
+	12, // [12:17] is the sub-list for method output_type
+	7,  // [7:12] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_purge_proto_init() }
@@ -757,7 +928,7 @@ func file_node_nodepb_purge_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_purge_proto_rawDesc), len(file_node_nodepb_purge_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   8,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -403,6 +403,9 @@ type Purge struct {
 	UnblockedAtMillis int64                  `protobuf:"varint,6,opt,name=unblocked_at_millis,json=unblockedAtMillis,proto3" json:"unblocked_at_millis,omitempty"`
 	Orders            []*PurgeOrder          `protobuf:"bytes,7,rep,name=orders,proto3" json:"orders,omitempty"` // once the record is purged, the last is the one that names it
 	PurgedAtMillis    int64                  `protobuf:"varint,8,opt,name=purged_at_millis,json=purgedAtMillis,proto3" json:"purged_at_millis,omitempty"`
+	Classified        []uint32               `protobuf:"varint,9,rep,packed,name=classified,proto3" json:"classified,omitempty"`                      // ordinals, ascending; none = all items
+	Whole             bool                   `protobuf:"varint,10,opt,name=whole,proto3" json:"whole,omitempty"`                                      // no work is kept, although items were named
+	LaterErasures     uint32                 `protobuf:"varint,11,opt,name=later_erasures,json=laterErasures,proto3" json:"later_erasures,omitempty"` // how often more was named after the purge; each member then erases again
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -493,6 +496,27 @@ func (x *Purge) GetPurgedAtMillis() int64 {
 	return 0
 }
 
+func (x *Purge) GetClassified() []uint32 {
+	if x != nil {
+		return x.Classified
+	}
+	return nil
+}
+
+func (x *Purge) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
+}
+
+func (x *Purge) GetLaterErasures() uint32 {
+	if x != nil {
+		return x.LaterErasures
+	}
+	return 0
+}
+
 // PurgeOrder names a Release.
 type PurgeOrder struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -546,6 +570,282 @@ func (x *PurgeOrder) GetManifestSequence() uint64 {
 	return 0
 }
 
+// KeepWork names the classified items of a blocked record, and keeps what staff have done to its other items. Level 8.
+type KeepWork struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`                      // position of the record
+	Id            []byte                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`                         // of the block
+	Classified    []uint32               `protobuf:"varint,4,rep,packed,name=classified,proto3" json:"classified,omitempty"` // beside those that are named already; what was kept of them is blanked
+	Whole         bool                   `protobuf:"varint,5,opt,name=whole,proto3" json:"whole,omitempty"`                  // all that was kept is blanked
+	Items         []*KeptWork            `protobuf:"bytes,6,rep,name=items,proto3" json:"items,omitempty"`                   // only before the approval
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepWork) Reset() {
+	*x = KeepWork{}
+	mi := &file_registry_registrypb_purge_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepWork) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepWork) ProtoMessage() {}
+
+func (x *KeepWork) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_purge_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepWork.ProtoReflect.Descriptor instead.
+func (*KeepWork) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_purge_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *KeepWork) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *KeepWork) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *KeepWork) GetId() []byte {
+	if x != nil {
+		return x.Id
+	}
+	return nil
+}
+
+func (x *KeepWork) GetClassified() []uint32 {
+	if x != nil {
+		return x.Classified
+	}
+	return nil
+}
+
+func (x *KeepWork) GetWhole() bool {
+	if x != nil {
+		return x.Whole
+	}
+	return false
+}
+
+func (x *KeepWork) GetItems() []*KeptWork {
+	if x != nil {
+		return x.Items
+	}
+	return nil
+}
+
+// KeptWork is staff's work on one item of a purged record, until the item is registered again.
+type KeptWork struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ordinal       uint32                 `protobuf:"varint,1,opt,name=ordinal,proto3" json:"ordinal,omitempty"`
+	Sealed        []byte                 `protobuf:"bytes,2,opt,name=sealed,proto3" json:"sealed,omitempty"`       // age, to the authority alone; empty once it is blanked
+	Scans         []uint64               `protobuf:"varint,3,rep,packed,name=scans,proto3" json:"scans,omitempty"` // positions of the records of scans that stay blocked for it, and are not purged
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeptWork) Reset() {
+	*x = KeptWork{}
+	mi := &file_registry_registrypb_purge_proto_msgTypes[8]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeptWork) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeptWork) ProtoMessage() {}
+
+func (x *KeptWork) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_purge_proto_msgTypes[8]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeptWork.ProtoReflect.Descriptor instead.
+func (*KeptWork) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_purge_proto_rawDescGZIP(), []int{8}
+}
+
+func (x *KeptWork) GetOrdinal() uint32 {
+	if x != nil {
+		return x.Ordinal
+	}
+	return 0
+}
+
+func (x *KeptWork) GetSealed() []byte {
+	if x != nil {
+		return x.Sealed
+	}
+	return nil
+}
+
+func (x *KeptWork) GetScans() []uint64 {
+	if x != nil {
+		return x.Scans
+	}
+	return nil
+}
+
+// Predecessor links items of a new record to those that they were in a cancelled or purged one. Without items it passes on only holds.
+type Predecessor struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Record        uint32                 `protobuf:"varint,1,opt,name=record,proto3" json:"record,omitempty"`            // place of the new record in its submission, from 0
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`                  // position of the earlier record
+	Ordinals      []uint32               `protobuf:"varint,3,rep,packed,name=ordinals,proto3" json:"ordinals,omitempty"` // in the new record, ascending
+	Earlier       []uint32               `protobuf:"varint,4,rep,packed,name=earlier,proto3" json:"earlier,omitempty"`   // the ordinal that each of them had
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Predecessor) Reset() {
+	*x = Predecessor{}
+	mi := &file_registry_registrypb_purge_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Predecessor) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Predecessor) ProtoMessage() {}
+
+func (x *Predecessor) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_purge_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Predecessor.ProtoReflect.Descriptor instead.
+func (*Predecessor) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_purge_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *Predecessor) GetRecord() uint32 {
+	if x != nil {
+		return x.Record
+	}
+	return 0
+}
+
+func (x *Predecessor) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *Predecessor) GetOrdinals() []uint32 {
+	if x != nil {
+		return x.Ordinals
+	}
+	return nil
+}
+
+func (x *Predecessor) GetEarlier() []uint32 {
+	if x != nil {
+		return x.Earlier
+	}
+	return nil
+}
+
+// FinishWork says that the items of a record have got back their corrections and scans. Level 8.
+type FinishWork struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
+	Seq           uint64                 `protobuf:"varint,2,opt,name=seq,proto3" json:"seq,omitempty"`                                     // position of the record
+	LeftScans     []uint64               `protobuf:"varint,3,rep,packed,name=left_scans,json=leftScans,proto3" json:"left_scans,omitempty"` // positions of the records of scans that could not be copied, and stay
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FinishWork) Reset() {
+	*x = FinishWork{}
+	mi := &file_registry_registrypb_purge_proto_msgTypes[10]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FinishWork) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FinishWork) ProtoMessage() {}
+
+func (x *FinishWork) ProtoReflect() protoreflect.Message {
+	mi := &file_registry_registrypb_purge_proto_msgTypes[10]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FinishWork.ProtoReflect.Descriptor instead.
+func (*FinishWork) Descriptor() ([]byte, []int) {
+	return file_registry_registrypb_purge_proto_rawDescGZIP(), []int{10}
+}
+
+func (x *FinishWork) GetAuthority() string {
+	if x != nil {
+		return x.Authority
+	}
+	return ""
+}
+
+func (x *FinishWork) GetSeq() uint64 {
+	if x != nil {
+		return x.Seq
+	}
+	return 0
+}
+
+func (x *FinishWork) GetLeftScans() []uint64 {
+	if x != nil {
+		return x.LeftScans
+	}
+	return nil
+}
+
 var File_registry_registrypb_purge_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_purge_proto_rawDesc = "" +
@@ -582,7 +882,7 @@ const file_registry_registrypb_purge_proto_rawDesc = "" +
 	"\x03seq\x18\x03 \x01(\x04R\x03seq\x12(\n" +
 	"\x10erased_at_millis\x18\x04 \x01(\x03R\x0eerasedAtMillis\x12,\n" +
 	"\x12exported_at_millis\x18\x05 \x03(\x03R\x10exportedAtMillis\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xac\x03\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"\x89\x04\n" +
 	"\x05Purge\x126\n" +
 	"\x05block\x18\x01 \x01(\v2 .dengbei.registry.v1.BlockRecordR\x05block\x12*\n" +
 	"\x11blocked_at_millis\x18\x02 \x01(\x03R\x0fblockedAtMillis\x12<\n" +
@@ -593,13 +893,43 @@ const file_registry_registrypb_purge_proto_rawDesc = "" +
 	"unblocking\x12.\n" +
 	"\x13unblocked_at_millis\x18\x06 \x01(\x03R\x11unblockedAtMillis\x127\n" +
 	"\x06orders\x18\a \x03(\v2\x1f.dengbei.registry.v1.PurgeOrderR\x06orders\x12(\n" +
-	"\x10purged_at_millis\x18\b \x01(\x03R\x0epurgedAtMillis\"Y\n" +
+	"\x10purged_at_millis\x18\b \x01(\x03R\x0epurgedAtMillis\x12\x1e\n" +
+	"\n" +
+	"classified\x18\t \x03(\rR\n" +
+	"classified\x12\x14\n" +
+	"\x05whole\x18\n" +
+	" \x01(\bR\x05whole\x12%\n" +
+	"\x0elater_erasures\x18\v \x01(\rR\rlaterErasures\"Y\n" +
 	"\n" +
 	"PurgeOrder\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
 	"repository\x12+\n" +
-	"\x11manifest_sequence\x18\x02 \x01(\x04R\x10manifestSequenceB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\x11manifest_sequence\x18\x02 \x01(\x04R\x10manifestSequence\"\xb5\x01\n" +
+	"\bKeepWork\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\fR\x02id\x12\x1e\n" +
+	"\n" +
+	"classified\x18\x04 \x03(\rR\n" +
+	"classified\x12\x14\n" +
+	"\x05whole\x18\x05 \x01(\bR\x05whole\x123\n" +
+	"\x05items\x18\x06 \x03(\v2\x1d.dengbei.registry.v1.KeptWorkR\x05items\"R\n" +
+	"\bKeptWork\x12\x18\n" +
+	"\aordinal\x18\x01 \x01(\rR\aordinal\x12\x16\n" +
+	"\x06sealed\x18\x02 \x01(\fR\x06sealed\x12\x14\n" +
+	"\x05scans\x18\x03 \x03(\x04R\x05scans\"m\n" +
+	"\vPredecessor\x12\x16\n" +
+	"\x06record\x18\x01 \x01(\rR\x06record\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x1a\n" +
+	"\bordinals\x18\x03 \x03(\rR\bordinals\x12\x18\n" +
+	"\aearlier\x18\x04 \x03(\rR\aearlier\"[\n" +
+	"\n" +
+	"FinishWork\x12\x1c\n" +
+	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x10\n" +
+	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x1d\n" +
+	"\n" +
+	"left_scans\x18\x03 \x03(\x04R\tleftScansB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_purge_proto_rawDescOnce sync.Once
@@ -613,7 +943,7 @@ func file_registry_registrypb_purge_proto_rawDescGZIP() []byte {
 	return file_registry_registrypb_purge_proto_rawDescData
 }
 
-var file_registry_registrypb_purge_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_registry_registrypb_purge_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_registry_registrypb_purge_proto_goTypes = []any{
 	(*BlockRecord)(nil),  // 0: dengbei.registry.v1.BlockRecord
 	(*DecidePurge)(nil),  // 1: dengbei.registry.v1.DecidePurge
@@ -622,6 +952,10 @@ var file_registry_registrypb_purge_proto_goTypes = []any{
 	(*ConfirmPurge)(nil), // 4: dengbei.registry.v1.ConfirmPurge
 	(*Purge)(nil),        // 5: dengbei.registry.v1.Purge
 	(*PurgeOrder)(nil),   // 6: dengbei.registry.v1.PurgeOrder
+	(*KeepWork)(nil),     // 7: dengbei.registry.v1.KeepWork
+	(*KeptWork)(nil),     // 8: dengbei.registry.v1.KeptWork
+	(*Predecessor)(nil),  // 9: dengbei.registry.v1.Predecessor
+	(*FinishWork)(nil),   // 10: dengbei.registry.v1.FinishWork
 }
 var file_registry_registrypb_purge_proto_depIdxs = []int32{
 	3, // 0: dengbei.registry.v1.PurgeTerms.texts:type_name -> dengbei.registry.v1.PurgedText
@@ -629,11 +963,12 @@ var file_registry_registrypb_purge_proto_depIdxs = []int32{
 	1, // 2: dengbei.registry.v1.Purge.approval:type_name -> dengbei.registry.v1.DecidePurge
 	1, // 3: dengbei.registry.v1.Purge.unblocking:type_name -> dengbei.registry.v1.DecidePurge
 	6, // 4: dengbei.registry.v1.Purge.orders:type_name -> dengbei.registry.v1.PurgeOrder
-	5, // [5:5] is the sub-list for method output_type
-	5, // [5:5] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	8, // 5: dengbei.registry.v1.KeepWork.items:type_name -> dengbei.registry.v1.KeptWork
+	6, // [6:6] is the sub-list for method output_type
+	6, // [6:6] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_registry_registrypb_purge_proto_init() }
@@ -647,7 +982,7 @@ func file_registry_registrypb_purge_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_registry_registrypb_purge_proto_rawDesc), len(file_registry_registrypb_purge_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
