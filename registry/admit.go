@@ -156,6 +156,10 @@ func (s *State) Admit(c *registrypb.Command) error {
 		return s.admitCode(k.PutDeletion.GetHolder())
 	case *registrypb.Command_PutGuardStep:
 		return nil // Apply checks all of it
+	case *registrypb.Command_KeepWork:
+		return s.admitCode(k.KeepWork.GetAuthority())
+	case *registrypb.Command_FinishWork:
+		return s.admitCode(k.FinishWork.GetAuthority())
 	case *registrypb.Command_BlockRecord:
 		return first(s.admitCode(k.BlockRecord.GetAuthority()), admitSealed(k.BlockRecord.GetSealed()))
 	case *registrypb.Command_DecidePurge:

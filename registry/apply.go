@@ -209,6 +209,10 @@ func (t *tx) command(c *registrypb.Command) Result {
 		return t.putDeletion(k.PutDeletion)
 	case *registrypb.Command_PutGuardStep:
 		return t.putGuardStep(k.PutGuardStep)
+	case *registrypb.Command_KeepWork:
+		return t.keepWork(k.KeepWork)
+	case *registrypb.Command_FinishWork:
+		return t.finishWork(k.FinishWork)
 	case *registrypb.Command_BlockRecord:
 		return t.blockRecord(k.BlockRecord)
 	case *registrypb.Command_DecidePurge:

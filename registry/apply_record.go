@@ -89,6 +89,9 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 	if refused := t.mayConvert(c); refused.Reject != RejectNone {
 		return refused
 	}
+	if refused := t.checkPredecessors(c); refused.Reject != RejectNone {
+		return refused
+	}
 	scanned, refused := t.scanned(c)
 	if refused.Reject != RejectNone {
 		return refused
@@ -129,6 +132,7 @@ func (t *tx) registerSubmission(c *registrypb.RegisterSubmission) Result {
 		if scanned != nil {
 			t.linkScans(rec, scanned, c.GetScanOf())
 		}
+		t.inherit(rec, c.GetPredecessors())
 		t.addRecord(rec, o.number(uint32(i)))
 	}
 	t.supersede(c, amended, r)

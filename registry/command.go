@@ -80,6 +80,7 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return max(unknownIn(k.PutRepository, r, r.GetSeries()), unknownInEach(r.GetFiles()))
 	case *registrypb.Command_RegisterSubmission:
 		n := unknownIn(k.RegisterSubmission, k.RegisterSubmission.GetManifest(), k.RegisterSubmission.GetImport(), k.RegisterSubmission.GetScanOf())
+		n = max(n, unknownInEach(k.RegisterSubmission.GetPredecessors()))
 		for _, r := range k.RegisterSubmission.GetRecords() {
 			n = max(n, unknownIn(r))
 			if a := r.GetAmendment(); a != nil {
@@ -189,6 +190,10 @@ func unknownField(c *registrypb.Command) protowire.Number {
 		return max(unknownIn(k.PutDeletion), unknownInEach(k.PutDeletion.GetRemains()))
 	case *registrypb.Command_PutGuardStep:
 		return unknownIn(k.PutGuardStep)
+	case *registrypb.Command_KeepWork:
+		return max(unknownIn(k.KeepWork), unknownInEach(k.KeepWork.GetItems()))
+	case *registrypb.Command_FinishWork:
+		return unknownIn(k.FinishWork)
 	case *registrypb.Command_BlockRecord:
 		return unknownIn(k.BlockRecord)
 	case *registrypb.Command_DecidePurge:

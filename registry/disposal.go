@@ -71,7 +71,7 @@ func (t *tx) putAppraisal(c *registrypb.Appraisal) Result {
 		if !ok || t.centreOf(r.GetAuthority()) != c.GetAuthority() {
 			return refuse(RejectUnknownRecord, "appraisal by %s of position %d", c.GetAuthority(), x.GetSeq())
 		}
-		if refused := step(r, life.Appraise, life.Holds{life.Free: until != 0 || !Held(r)}); refused.Reject != RejectNone {
+		if refused := step(r, life.Appraise, life.Holds{life.Free: until != 0 || mayBeDoomed(r)}); refused.Reject != RejectNone {
 			return refused
 		}
 	}
@@ -178,13 +178,17 @@ func (t *tx) holdRecord(c *registrypb.HoldRecord) Result {
 	if len(r.GetHolds()) == maxHolds || c.GetHeldAtMillis() != 0 || c.GetLifting() != nil || c.GetLiftedAtMillis() != 0 {
 		return refuse(RejectMalformed, "hold of record %s, which has had %d", r.GetNumber(), len(r.GetHolds()))
 	}
-	h := proto.CloneOf(c)
+	t.addHold(r, proto.CloneOf(c))
+	t.set(seqKey(keyRecord, r.GetSeq()), marshal(r))
+	return Result{}
+}
+
+// addHold leaves it to the caller to store the record.
+func (t *tx) addHold(r *registrypb.Record, h *registrypb.HoldRecord) {
 	h.HeldAtMillis = t.meta.now
 	r.Holds = append(r.Holds, h)
-	t.set(seqKey(keyRecord, r.GetSeq()), marshal(r))
-	t.addEvent(&registrypb.Event{Id: c.GetId(), Kind: string(life.Hold), Centre: c.GetCentre(), AtMillis: t.meta.now, Seq: r.GetSeq(),
-		Sealed: c.GetSealed()})
-	return Result{}
+	t.addEvent(&registrypb.Event{Id: h.GetId(), Kind: string(life.Hold), Centre: h.GetCentre(), AtMillis: t.meta.now, Seq: r.GetSeq(),
+		Sealed: h.GetSealed()})
 }
 
 func (t *tx) liftHold(c *registrypb.LiftHold) Result {

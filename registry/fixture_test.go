@@ -117,6 +117,10 @@ func cmd(atMillis int64, kind any) *registrypb.Command {
 		c.Kind = &registrypb.Command_NameFonds{NameFonds: k}
 	case *registrypb.DeclareLoss:
 		c.Kind = &registrypb.Command_DeclareLoss{DeclareLoss: k}
+	case *registrypb.KeepWork:
+		c.Kind = &registrypb.Command_KeepWork{KeepWork: k}
+	case *registrypb.FinishWork:
+		c.Kind = &registrypb.Command_FinishWork{FinishWork: k}
 	case *registrypb.ExcludeItems:
 		c.Kind = &registrypb.Command_ExcludeItems{ExcludeItems: k}
 	case *registrypb.GiveUp:

@@ -136,7 +136,7 @@ func (t *tx) checkAppraisedItems(c *registrypb.Appraisal) Result {
 		if !ok || t.centreOf(r.GetAuthority()) != c.GetAuthority() || r.GetSeries() != "" || !t.isItemRoot(x) {
 			return refuse(RejectUnknownRecord, "appraisal by %s of items of position %d", c.GetAuthority(), x.GetSeq())
 		}
-		if refused := step(r, life.Appraise, life.Holds{life.Free: until != 0 || !Held(r)}); refused.Reject != RejectNone {
+		if refused := step(r, life.Appraise, life.Holds{life.Free: until != 0 || mayBeDoomed(r)}); refused.Reject != RejectNone {
 			return refused
 		}
 		last = x

@@ -99,6 +99,8 @@ const (
 
 	keyPurge             = 0xb8 // seq of a record → Purge
 	keyPurgeConfirmation = 0xb9 // seq of a record, code, serial → ConfirmPurge
+	keyKeptWork          = 0xba // seq of a record, ordinal → KeptWork
+	keyAwaitsWork        = 0xbb // seq of a record → nothing, until FinishWork
 
 	keyWaiting      = 'y' // authority, ID of a verification → nothing, until it is answered
 	keyVerification = 'z' // authority, ID → Verification

@@ -24,6 +24,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if c.GetReleaseRecords().GetTerms().GetRepeats() != 0 {
 		return repeatLevel
 	}
+	if usesCarrying(c) {
+		return carryLevel
+	}
 	if c.GetRecoverNetwork().GetContinuation() != nil || c.GetConfirmDecisions() != nil {
 		return continuationLevel
 	}

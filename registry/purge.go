@@ -94,6 +94,7 @@ func (t *tx) decidePurge(c *registrypb.DecidePurge) Result {
 	p := proto.CloneOf(known)
 	if c.GetUnblock() {
 		p.Unblocking, p.UnblockedAtMillis, r.BlockedAtMillis = proto.CloneOf(c), t.meta.now, 0
+		t.blankWork(r.GetSeq(), everyItem, noScan)
 		t.set(seqKey(keyRecord, r.GetSeq()), marshal(r))
 	} else {
 		p.Approval, p.ApprovedAtMillis = proto.CloneOf(c), t.meta.now
@@ -154,6 +155,7 @@ func (t *tx) applyPurge(c *registrypb.ReleaseRecords, sequence uint64) {
 		}
 		t.remove(unsignedKey(r.GetAuthority(), r.GetSeq())) // nobody can check the decision any more
 		t.purgeReport(r)
+		t.purgeEarlierWork(r, p)
 		t.blankEvents(r.GetSeq())
 		for _, x := range terms.GetTexts() {
 			t.blankText(t.textOwner(c.GetAuthority(), x), x)

@@ -38,6 +38,7 @@ func (s *State) Erase(ctx context.Context, seqs []uint64) error {
 }
 
 func (s *State) blankedPrefixes(seqs []uint64) (prefixes [][]byte, _ error) {
+	prefixes = append(prefixes, key(keyKeptWork)) // an earlier purge may have kept work on their items
 	for _, seq := range seqs {
 		p, err := s.Purge(seq)
 		if err != nil {

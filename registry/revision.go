@@ -18,7 +18,7 @@ func (r *revisions) of(repository []byte) *atomic.Uint64 {
 // repository. It is not replicated, and starts again with each State. To miss nothing, take it first, then read.
 func (s *State) Revision(repository string) uint64 { return s.revisions.of([]byte(repository)).Load() }
 
-// PurgesRevision stands for a repository in [State.Revision] and [Memo.Get], and changes with [Reader.Purges].
+// PurgesRevision stands for a repository in [State.Revision] and [Memo.Get], and changes with [Reader.Purges] and [Reader.KeptWork].
 const PurgesRevision = "/purges"
 
 // DisposalsRevision is [PurgesRevision] for [Reader.Disposals].
@@ -28,7 +28,7 @@ const DisposalsRevision = "/disposals"
 func (r *revisions) revise(writes []keyValue) {
 	for _, w := range writes {
 		switch w.key[0] {
-		case keyPurge:
+		case keyPurge, keyKeptWork:
 			r.of([]byte(PurgesRevision)).Add(1)
 		case keyDisposal:
 			r.of([]byte(DisposalsRevision)).Add(1)

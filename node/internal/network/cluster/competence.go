@@ -64,6 +64,10 @@ func competent(divisions *registry.DivisionTable, caller identity.Subject, caHol
 		code = k.PutDeletion.GetHolder()
 	case *registrypb.Command_PutGuardStep:
 		code = k.PutGuardStep.GetBy()
+	case *registrypb.Command_KeepWork:
+		code = k.KeepWork.GetAuthority()
+	case *registrypb.Command_FinishWork:
+		code = k.FinishWork.GetAuthority()
 	case *registrypb.Command_BlockRecord:
 		code = k.BlockRecord.GetAuthority()
 	case *registrypb.Command_DecidePurge:
