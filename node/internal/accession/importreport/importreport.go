@@ -206,7 +206,9 @@ func (s Signer) countItems(ctx context.Context, rec *registrypb.Record, f Figure
 				c.Files, c.SizeBytes, counted[file.Path] = c.Files+1, c.SizeBytes+file.SizeBytes, true
 			}
 		}
-		if !v.First.Accompanying && registry.ItemDestroyedAt(rec, i+1) == 0 {
+		if registered, err := f.isRegistered(rec, i+1, key); err != nil {
+			return nil, err
+		} else if registered && !v.First.Accompanying {
 			p.outdated = outdated[key.String()]
 			counts[p] = counts[p].Plus(c)
 		}

@@ -5,7 +5,9 @@ import (
 
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/registry"
 	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
 )
 
 // asInSource returns the group and the files of an item. Of one that was corrected or scanned again, the registry has several versions,
@@ -35,4 +37,21 @@ func (f Figures) asInSource(key importplan.Key, v *itemlist.Versions) (p part, _
 		}
 	}
 	return p, planned.FilesLike(v)[0], nil
+}
+
+// isRegistered reports whether an item counts for the registry's side. An amended one lives on in another record, and counts until a plan
+// sets its row aside or imports it again. After a withdrawal nobody can tell it from one that has left the holdings.
+func (f Figures) isRegistered(rec *registrypb.Record, ordinal int, key importplan.Key) (bool, error) {
+	if registry.ItemInForce(rec, ordinal) {
+		return true, nil
+	}
+	if registry.ItemDestroyedAt(rec, ordinal) != 0 || rec.GetWithdrawnAtMillis() != 0 {
+		return false, nil
+	}
+
+	planned, err := f.Item(key)
+	if errors.Is(err, importplan.ErrNoItem) {
+		return false, nil
+	}
+	return err == nil && planned.State == importplan.Done && planned.Record == rec.GetNumber(), err
 }
