@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/filestore"
@@ -26,6 +27,33 @@ func purgeEntry(seq uint64) *entry {
 func (v *View) Covers(rec *registrypb.Record) (bool, error) {
 	x, err := v.registered(purgeEntry(rec.GetSeq()))
 	return x.GetComplete(), err
+}
+
+// PurgedWith returns the positions of the purged records that had the code or the first file of an item.
+func (v *View) PurgedWith(it *item.Item) (seqs []uint64, _ error) {
+	key, _ := importplan.Identify(it)
+	all, err := v.OfItem(key, it.Code)
+	if err != nil {
+		return nil, err
+	}
+
+	if len(it.Files) > 0 {
+		sum, _ := digest.Parse(it.Files[0].SHA256) // without one it matches nothing
+		matches, _, err := v.matches([]digest.Digest{sum})
+		if err != nil {
+			return nil, err
+		}
+		for _, m := range matches {
+			all = append(all, m.Exclusions...)
+		}
+	}
+
+	for _, x := range all {
+		if x.GetReason() == registrypb.Exclusion_PURGED {
+			seqs = append(seqs, x.GetRecord())
+		}
+	}
+	return seqs, nil
 }
 
 // ExcludeRecord registers the codes and files of a blocked record before its purge makes them unreadable. A purge does not wait

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/holdings/recordinfo"
@@ -226,7 +225,8 @@ func (r *run) replaced(items []*importplan.Item) (string, error) {
 	return "（原登记号 " + newest.GetNumber() + "）", nil
 }
 
-// keepHolds puts the holds of cancelled records on the records that have their items now. It may be repeated.
+// keepHolds puts the holds of cancelled records on the records that have their items now, where the registration has not.
+// It may be repeated.
 func (s *Service) keepHolds(ctx context.Context) error {
 	if err := s.index.catchUp(ctx); err != nil {
 		return err
@@ -299,7 +299,7 @@ func (s *Service) copyHolds(ctx context.Context, old *registrypb.Record, seq uin
 	}
 
 	for _, h := range old.GetHolds() {
-		id := digest.Of(fmt.Appendf(nil, "%d %s", seq, h.GetSealed())).Bytes()[:len(h.GetId())]
+		id := registry.CarriedHoldID(h, seq)
 		copied := slices.ContainsFunc(rec.GetHolds(), func(has *registrypb.HoldRecord) bool { return slices.Equal(has.GetId(), id) })
 		if copied || h.GetLiftedAtMillis() != 0 {
 			continue

@@ -68,6 +68,7 @@ type Config struct {
 	Viewer       Viewer
 	Scans        *rescan.Service
 	Correct      Corrector
+	CarryOver    CarryOver
 
 	Restricted func() bool           // after a rollback
 	FreeBytes  func() (int64, error) // for new submissions

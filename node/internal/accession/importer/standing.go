@@ -25,6 +25,7 @@ type standings struct {
 	answers    map[string]answer
 	confirmed  []map[string]answer // those of all imports
 	exclusions *exclusion.View
+	carries    bool // see [CarryOver.Available]
 
 	// What was looked up so far:
 	records   map[uint64]*registrypb.Record
@@ -44,6 +45,7 @@ func (s *Service) standingsOf(ctx context.Context, t *task) (v *standings, err e
 		}
 	}
 
+	v.carries = s.c.CarryOver.Available()
 	v.exclusions, err = s.c.Exclusions.View()
 	return v, err
 }
@@ -96,7 +98,7 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 	}
 	a := v.answers[key.String()]
 	if ended != nil {
-		if st.Known, err = v.afterEnd(ended, e.ordinal, a); err != nil || st.Standing != importplan.New {
+		if st.Known, err = v.afterEnd(ended, e.ordinal, a, v.carries && own == key); err != nil || st.Standing != importplan.New {
 			return st, err
 		}
 	}
@@ -107,7 +109,8 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 }
 
 // afterEnd returns the standing of an item that is no longer in force: that of a new item if it is to be imported again.
-func (v *standings) afterEnd(rec *registrypb.Record, ordinal int, a answer) (importplan.Known, error) {
+// carried says that it is sure to get back its label and term, which a row under an alias is not.
+func (v *standings) afterEnd(rec *registrypb.Record, ordinal int, a answer, carried bool) (importplan.Known, error) {
 	ended := importplan.Known{Standing: importplan.Ended, Record: rec.GetNumber()}
 	switch withheld, err := v.isWithheld(rec, ordinal); {
 	case err != nil:
@@ -115,10 +118,11 @@ func (v *standings) afterEnd(rec *registrypb.Record, ordinal int, a answer) (imp
 	case withheld:
 		why := withParam(errWithheld(rec.GetNumber()), withheldParam, "true")
 		ended.Problems = []*nodepb.ImportProblem{importplan.NewProblem(importplan.KindAfterDeletion, "", why)}
-	case a.takesAgain(rec):
+	case a.takesAgain(rec), carried && v.mayReturn(rec, ordinal):
 		return importplan.Known{}, nil
 	case v.mayReturn(rec, ordinal):
-		if restricted, err := v.c.Lists.RestrictedByCorrection(rec, ordinal); err != nil || !restricted {
+		appraised := rec.GetKeepUntilMillis() != 0 || registry.ItemsKeptUntil(rec, uint32(ordinal)) != 0
+		if restricted, err := v.c.Lists.RestrictedByCorrection(rec, ordinal); err != nil || !restricted && !appraised {
 			return importplan.Known{}, err
 		}
 		why := message.New("imports.corrected_before", "record", rec.GetNumber(), "item", item.ID{Record: rec.GetNumber(), Ordinal: ordinal}.String())

@@ -70,6 +70,7 @@ type Pipeline struct {
 	files      *filelist.Lists
 	exclusions *exclusion.Service
 	amendments *amendment.Service
+	recognise  Recogniser
 	restricted func() bool
 	waits      func() error
 
@@ -135,6 +136,7 @@ type PipelineConfig struct {
 	Files        *filelist.Lists
 	Exclusions   *exclusion.Service
 	Amendments   *amendment.Service
+	Recognise    Recogniser // may be nil
 	Quarantine   *intake.Quarantine
 	Restricted   func() bool  // reports that the auto-approval policy must not decide; nil: never
 	Waits        func() error // says why nothing may be inspected for now; nil: never
@@ -149,7 +151,7 @@ func NewPipeline(c PipelineConfig) *Pipeline {
 		repos: c.Repositories, docs: c.Documents, files: c.Files, quarantine: series.NewQuarantine(c.Quarantine, c.Repositories), restricted: c.Restricted,
 		wake: make(chan struct{}, 1), busy: map[digest.Digest]string{}, retries: map[digest.Digest]*retryState{}, left: map[digest.Digest]string{},
 		changed: make(chan struct{}), InspectionTime: InspectionTime, SpoolDir: c.Node.Path(), backClasses: map[string]time.Time{},
-		exclusions: c.Exclusions, amendments: c.Amendments, waits: c.Waits, Audit: c.Audit, OCRTurn: ocrTurn,
+		exclusions: c.Exclusions, amendments: c.Amendments, recognise: c.Recognise, waits: c.Waits, Audit: c.Audit, OCRTurn: ocrTurn,
 		inherited: map[digest.Digest]bool{}, questions: map[digest.Digest]openQuestions{},
 	}
 	if c.Node.Viewer.Tesseract != "" {

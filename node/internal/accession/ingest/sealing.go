@@ -113,6 +113,9 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 		command.Records = append(command.Records, n)
 		bags = append(bags, d.bag(ctx, a, i, bag))
 	}
+	if command.Predecessors, err = d.predecessorsOf(ctx, a); err != nil {
+		return nil, err
+	}
 	a.Command = func(m *registrypb.Manifest) *registrypb.Command {
 		command.Manifest = m
 		return &registrypb.Command{Kind: &registrypb.Command_RegisterSubmission{RegisterSubmission: command}}

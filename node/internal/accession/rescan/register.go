@@ -31,7 +31,7 @@ func (s *Service) Register(ctx context.Context, b Batch, second identity.Subject
 	outcome := Refused
 	id, err := s.Submit(ctx, b)
 	if err == nil {
-		outcome, err = s.settle(ctx, id, second)
+		outcome, err = s.settle(ctx, id, b, second)
 	}
 	if _, refused := errors.AsType[Refusal](err); err != nil && !refused {
 		return nil, err
@@ -58,7 +58,7 @@ func (s *Service) Register(ctx context.Context, b Batch, second identity.Subject
 }
 
 // settle follows a submission until it is registered and listed, or needs a person.
-func (s *Service) settle(ctx context.Context, id digest.Digest, second identity.Subject) (Outcome, error) {
+func (s *Service) settle(ctx context.Context, id digest.Digest, b Batch, second identity.Subject) (Outcome, error) {
 	for {
 		changed := s.c.Pipeline.Changed()
 		state, err := s.c.Quarantine.Load(id)
@@ -75,7 +75,7 @@ func (s *Service) settle(ctx context.Context, id digest.Digest, second identity.
 			if clean, err := s.isClean(state); !clean {
 				return AtDesk, err
 			}
-			if err := s.c.Pipeline.Decide(id, "accept", second, nil); err != nil {
+			if err := s.accept(id, b, second); err != nil {
 				return 0, err
 			}
 		}
@@ -90,6 +90,13 @@ func (s *Service) settle(ctx context.Context, id digest.Digest, second identity.
 			}
 		}
 	}
+}
+
+func (s *Service) accept(id digest.Digest, b Batch, second identity.Subject) error {
+	if b.CopyOf != "" {
+		return s.c.Pipeline.AcceptCopy(id, b.CopyOf)
+	}
+	return s.c.Pipeline.Decide(id, "accept", second, nil)
 }
 
 // isClean reports whether an inspection has left nothing that would set an imported item aside.

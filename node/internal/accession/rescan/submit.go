@@ -35,6 +35,7 @@ type Batch struct {
 	Scans  []Scan // by ascending ordinal
 	Reason string
 	By     identity.Subject
+	CopyOf string // number of the record of scans that it is carried over from; it then needs no second officer
 	// Open is called at most once for each file, in the byte order of the paths.
 	Open func(path string) (io.ReadCloser, error)
 }
@@ -82,6 +83,9 @@ func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ erro
 		}
 	}
 
+	if b.CopyOf != "" && s.wasDeclined(sub) {
+		return id, refuse(message.New("scan.not_carried", "record", b.CopyOf))
+	}
 	id, err = s.c.Ingest.SubmitDerived(ctx, sub, func(path string) (io.ReadCloser, error) {
 		if path == cataloguePath {
 			return io.NopCloser(bytes.NewReader(catalogue)), nil
@@ -116,6 +120,9 @@ func (s *Service) itemsOf(ctx context.Context, b Batch) (items []scannedItem, _ 
 		return nil, err
 	}
 
+	if rec.GetAwaitsWork() && b.CopyOf == "" { // an earlier scan would follow it, and might replace it
+		return nil, refuse(message.New("scan.awaits_earlier", "record", b.Record))
+	}
 	found, err := s.c.Lists.FindCurrent(ctx, rec, ordinals...)
 	if err != nil {
 		return nil, err
@@ -132,6 +139,8 @@ func (s *Service) itemsOf(ctx context.Context, b Batch) (items []scannedItem, _ 
 			return nil, e.Unread
 		case !e.InForce():
 			return nil, refuse(message.New("scan.not_held", "item", id))
+		case inQuestion.Has(n) && b.CopyOf != "": // it is tried again
+			return nil, message.New("scan.in_question", "item", id).Wrap(rpc.ErrState)
 		case inQuestion.Has(n):
 			return nil, refuse(message.New("scan.in_question", "item", id))
 		case e.Item.TradeSecret && ofClosedUnit: // the archive's own unit could read the scan

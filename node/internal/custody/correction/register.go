@@ -105,7 +105,7 @@ func (s *Service) draft(ctx context.Context, b Batch, changes recordChanges) (*d
 	err = s.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 		if metadata, ok := changes.metadata[id.Ordinal]; ok {
 			found++
-			r, err := s.revise(rec, label, id, it, metadata)
+			r, err := s.revise(rec, label, id, it, metadata, b.carried[id]...)
 			if err == nil {
 				it, err = d.add(r, base)
 			} else if b.Refused != nil {
@@ -133,7 +133,9 @@ func (d *draft) add(r *revised, revision item.Revision) (*item.Item, error) {
 		return r.old, nil
 	}
 	takesTwo := len(r.effects(revision.Reason)) > 0
-	if takesTwo && len(slices.Compact(slices.Clone(revision.Officers))) < 2 {
+	if len(r.carried) > 0 {
+		revision = carriedRevision(revision, r.carried)
+	} else if takesTwo && len(slices.Compact(slices.Clone(revision.Officers))) < 2 {
 		return nil, message.New("correction.two_officers", "item", r.id.String()).Wrap(rpc.ErrDenied)
 	}
 
@@ -141,7 +143,8 @@ func (d *draft) add(r *revised, revision item.Revision) (*item.Item, error) {
 	ordinal, known := uint32(r.id.Ordinal), itemlist.LastKnown(r.old)
 	extended := mayEndEarlier(known, r.now)
 	d.entry.Items = append(d.entry.Items, ordinal)
-	if hasStricterLabel(r.now, known) {
+	// The item list has a carried label already, but not once it is made again.
+	if hasStricterLabel(r.now, known) || slices.ContainsFunc(r.carried, func(c Carried) bool { return c.Label.Restricted }) {
 		d.entry.Closed = append(d.entry.Closed, ordinal)
 	}
 	if extended {

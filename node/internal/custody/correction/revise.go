@@ -23,6 +23,7 @@ type revised struct {
 	id       item.ID
 	old, now *item.Item
 	changes  []item.Change
+	carried  []Carried // that it comes from; none for a new one
 }
 
 func (s *Service) labelOf(rec *registrypb.Record) (string, error) {
@@ -31,12 +32,12 @@ func (s *Service) labelOf(rec *registrypb.Record) (string, error) {
 }
 
 // revise gives an item other metadata, unless nobody may. label is that of its record, which stays the least for it.
-func (s *Service) revise(rec *registrypb.Record, label string, id item.ID, it *item.Item, metadata []item.Element) (*revised, error) {
-	if it.Accompanying || !s.c.Retrieval.Correctable(rec, id.Ordinal) {
+func (s *Service) revise(rec *registrypb.Record, label string, id item.ID, it *item.Item, metadata []item.Element, carried ...Carried) (*revised, error) {
+	if it.Accompanying || len(carried) == 0 && !s.c.Retrieval.Correctable(rec, id.Ordinal) {
 		return nil, message.New("correction.not_held", "item", id.String()).Wrap(rpc.ErrState)
 	}
 
-	r := &revised{record: rec, id: id, old: it, now: itemlist.Redescribe(rec, it, metadata), changes: differences(it, metadata)}
+	r := &revised{record: rec, id: id, old: it, now: itemlist.Redescribe(rec, it, metadata), changes: differences(it, metadata), carried: carried}
 	r.now.TradeSecret = r.now.TradeSecret || label == intake.TradeSecret
 	r.now.Restricted = r.now.Restricted || r.now.TradeSecret || label != intake.SecrecyPublic
 

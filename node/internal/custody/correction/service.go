@@ -49,6 +49,8 @@ type Batch struct {
 
 	// Refused, if set, is told of each change that is refused, perhaps twice. The others are then registered without it.
 	Refused func(item.ID)
+
+	carried map[item.ID][]Carried // see [Service.Carry]
 }
 
 // Change gives an item its whole new metadata.
