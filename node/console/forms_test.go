@@ -211,6 +211,13 @@ func TestFormsRefuseBadFields(t *testing.T) {
 	}
 }
 
+func TestPurgeFormsRefuseItemsOfOtherRecords(t *testing.T) {
+	for _, page := range []string{"records/purge", "records/approve-purge"} {
+		n := newFakeNode(identity.Registrar)
+		n.wantRefusal(t, n.post(page+"?id="+formRecord, "reason=涉密&final=on&classified_items=J1-1990-1"), "purge.not_items", formRecord)
+	}
+}
+
 func TestFormsRefuseBadFiles(t *testing.T) {
 	offer, errOffer := protojson.Marshal(&registrypb.Agreement{ByMedia: &registrypb.MediaHolder{ReceiptKey: []byte("key")}})
 	keeper, errKeeper := age.GenerateX25519Identity()

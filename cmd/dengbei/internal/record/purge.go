@@ -2,6 +2,7 @@ package record
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -12,6 +13,7 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/item"
 	"dengbei/registry/page"
 )
 
@@ -36,6 +38,34 @@ type purgeView struct {
 	MediaHolders  []string          `json:"media_holders,omitempty"`
 	Restored      []string          `json:"restored_at,omitempty"`
 	File          string            `json:"file,omitempty"`
+
+	Classified []string `json:"classified_items,omitempty"`
+	KeepsWork  bool     `json:"keeps_work,omitempty"`
+	LostWork   workView `json:"lost_work,omitzero"`
+	KeptWork   workView `json:"kept_work,omitzero"`
+	Spared     bool     `json:"spared,omitempty"`
+}
+
+type workView struct {
+	Corrected  uint32 `json:"corrected"`
+	Appraised  uint32 `json:"appraised"`
+	Scans      uint32 `json:"scans"`
+	RecordTerm bool   `json:"record_term"`
+}
+
+func workOf(w *nodepb.StaffWork) workView {
+	return workView{w.GetCorrected(), w.GetAppraised(), w.GetScans(), w.GetRecordTerm()}
+}
+
+func (v workView) text() string {
+	if v == (workView{}) {
+		return ""
+	}
+	text := fmt.Sprintf("corrected items: %d, appraised items: %d, added scans: %d", v.Corrected, v.Appraised, v.Scans)
+	if v.RecordTerm {
+		text += ", the record's appraised term"
+	}
+	return text
 }
 
 type purgeCentreView struct {
@@ -80,6 +110,8 @@ func purgeOf(p *nodepb.RecordPurge) purgeView {
 		ApprovedBy: p.GetApprovedBy(), Purged: term.Instant(p.GetPurgedAtMillis()), Countersigner: p.GetCountersigner(), WaitsFor: p.GetWaitsFor(),
 		Uncompared: p.GetUncompared(), ContentUnread: p.GetContentUnread(), Carriers: p.GetCarriers(), MediaHolders: p.GetMediaHolders(),
 		Restored: instants(p.GetRestoredAtMillis()), Damaged: p.GetDamagedRepositories(), Unsearched: p.GetUnsearchedRepositories(),
+		Classified: p.GetClassifiedItems(), KeepsWork: p.GetKeepsWork(), LostWork: workOf(p.GetLostWork()), KeptWork: workOf(p.GetKeptWork()),
+		Spared: p.GetSpared(),
 	}
 	for _, c := range p.GetCentres() {
 		v.Centres = append(v.Centres, purgeCentreView{c.GetCentre(), term.Instant(c.GetErasedAtMillis()), c.GetHadFiles(),
@@ -110,6 +142,12 @@ func (v purgeView) text(w io.Writer) {
 		"unblocked": "the block has ended, and nothing was deleted",
 	}[v.State])
 	line("blocked", fmt.Sprintf("%s by %s: %s", v.Blocked, v.BlockedBy, v.Reason))
+	line("classified items", strings.Join(v.Classified, " "))
+	line("work that will be lost", v.LostWork.text())
+	line("work that will be kept", v.KeptWork.text())
+	if v.Spared {
+		line("spared", "these scans wait for their items to come in again; approving their purge gives them up")
+	}
 	line("approved by", v.ApprovedBy)
 	line("not ordered yet", v.WaitsFor)
 	line("ordered", v.Purged)
@@ -160,10 +198,31 @@ func printPurge(a *cli.App, p *nodepb.RecordPurge, err error) error {
 	return a.Print(v, v.text)
 }
 
-// withBlockReason makes cmd a command that takes a number and a reason.
+// purgeTarget reads the number of a record, or the IDs of some of its items.
+func purgeTarget(args []string) (number string, items []string, _ error) {
+	for _, arg := range args {
+		id, err := item.ParseID(arg)
+		if err != nil && len(args) == 1 {
+			return arg, nil, nil
+		}
+		if err != nil || number != "" && id.Record != number {
+			return "", nil, term.Usagef("give the number of one record, or IDs of items of one record")
+		}
+		number = id.Record
+	}
+	return number, args, nil
+}
+
+func purgeArgs(cmd *cobra.Command, args []string) error {
+	if _, _, err := purgeTarget(args); err != nil {
+		return err
+	}
+	return cobra.MinimumNArgs(1)(cmd, args)
+}
+
+// withBlockReason makes cmd a command that takes a [purgeTarget] and a reason.
 func withBlockReason(a *cli.App, cmd *cobra.Command, call func(context.Context, *rpc.Client, *nodepb.BlockRecordRequest) (*nodepb.RecordPurge, error)) *cobra.Command {
 	var reason string
-	cmd.Args = cobra.ExactArgs(1)
 	cmd.PreRunE = func(*cobra.Command, []string) error {
 		if strings.TrimSpace(reason) == "" {
 			return term.Usagef("give --reason: the second officer must know why")
@@ -171,7 +230,11 @@ func withBlockReason(a *cli.App, cmd *cobra.Command, call func(context.Context, 
 		return nil
 	}
 	cmd = a.WithClient(cli.AsRegistrar, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
-		p, err := call(ctx, c, &nodepb.BlockRecordRequest{Number: args[0], Reason: reason})
+		number, items, err := purgeTarget(args)
+		if err != nil {
+			return err
+		}
+		p, err := call(ctx, c, &nodepb.BlockRecordRequest{Number: number, Reason: reason, Items: items})
 		return printPurge(a, p, err)
 	})
 	cmd.Flags().StringVar(&reason, "reason", "", "`REASON` (required); it is kept, so do not quote the record")
@@ -180,10 +243,12 @@ func withBlockReason(a *cli.App, cmd *cobra.Command, call func(context.Context, 
 
 func recordPurgeCommand(a *cli.App) *cobra.Command {
 	return withBlockReason(a, &cobra.Command{
-		Use:   "purge NUMBER --reason REASON",
+		Use:   "purge NUMBER|ITEM... --reason REASON",
 		Short: "block a record that turns out to be classified (涉密); another officer approves its purge",
 		Long: `Block a record at once: no centre shows its title or gives out its content. Nothing is deleted until another registrar runs
-"record approve-purge". A purge takes the whole record; the unit submits the other items again with --amends.`,
+"record approve-purge". A purge takes the whole record; its other items are imported again, or submitted with --amends. Give the IDs
+of the classified items, and the others then get back their corrections, appraised terms and added scans. With a number these are lost.`,
+		Args: purgeArgs,
 	}, func(ctx context.Context, c *rpc.Client, req *nodepb.BlockRecordRequest) (*nodepb.RecordPurge, error) {
 		return c.Purges.Block(ctx, req)
 	})
@@ -193,25 +258,43 @@ func recordUnblockCommand(a *cli.App) *cobra.Command {
 	return withBlockReason(a, &cobra.Command{
 		Use:   "unblock NUMBER --reason REASON",
 		Short: "end the block of a record that is not classified after all; needs a second officer",
+		Args:  cobra.ExactArgs(1),
 	}, func(ctx context.Context, c *rpc.Client, req *nodepb.BlockRecordRequest) (*nodepb.RecordPurge, error) {
+		if len(req.GetItems()) > 0 {
+			return nil, term.Usagef("a block ends for the whole record: give its number")
+		}
 		return c.Purges.Unblock(ctx, req)
 	})
 }
 
 func recordApprovePurgeCommand(a *cli.App) *cobra.Command {
-	return a.WithClient(cli.AsRegistrar, &cobra.Command{
-		Use:   "approve-purge NUMBER",
+	var whole bool
+	cmd := a.WithClient(cli.AsRegistrar, &cobra.Command{
+		Use:   "approve-purge NUMBER|ITEM...",
 		Short: "approve the purge of a blocked record: every centre deletes its title and content",
 		Long: `Approve the purge of a record that another officer has blocked. This is final. The node has the order countersigned and deletes
-without a waiting time; a centre that is offline follows when it returns. "record purge-report" shows how far that is.`,
-		Args: cobra.ExactArgs(1),
+without a waiting time; a centre that is offline follows when it returns. "record purge-report" shows how far that is.
+Give the IDs of the classified items, with all that the block names, to keep staff's work on the others. If another item proves
+classified later, repeat the command with its ID.`,
+		Args: purgeArgs,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
-		p, err := c.Purges.Show(ctx, &nodepb.ShowPurgeRequest{Number: args[0]})
-		if err == nil {
-			p, err = c.Purges.Approve(ctx, &nodepb.ApprovePurgeRequest{Number: args[0], Id: p.GetId()})
+		number, items, err := purgeTarget(args)
+		if err != nil {
+			return err
 		}
+		p, err := c.Purges.Show(ctx, &nodepb.ShowPurgeRequest{Number: number})
+		if err != nil {
+			return err
+		}
+		if len(items) > 0 && p.GetState() == "blocked" && p.GetLostWork() == nil {
+			return errors.New("this node would destroy the work on all items: upgrade it, or give the record's number")
+		}
+
+		p, err = c.Purges.Approve(ctx, &nodepb.ApprovePurgeRequest{Number: number, Id: p.GetId(), Items: items, Whole: whole})
 		return printPurge(a, p, err)
 	})
+	cmd.Flags().BoolVar(&whole, "whole", false, "destroy staff's work on all items, although the block names only some")
+	return cmd
 }
 
 func recordPurgeReportCommand(a *cli.App) *cobra.Command {

@@ -107,7 +107,21 @@ func (w *world) block() {
 
 func (r *record) block() {
 	r.centre.registrar.do("record purge", r.number, "--reason", "保密局通知")
-	r.blocked = true
+	r.blocked, r.cleared = true, false
+	for _, c := range r.conversions {
+		c.cleared = false
+	}
+	r.clearConversions()
+}
+
+// clearConversions ends the blocks that a unit's conversions have got with their original's block or its approval.
+func (r *record) clearConversions() {
+	for _, c := range r.conversions {
+		if !c.blocked && !c.cleared {
+			c.unblock()
+			c.cleared = true
+		}
+	}
 }
 
 func (w *world) unblock() {
@@ -136,6 +150,7 @@ func (r *record) approvePurge() {
 	}
 	r.centre.deputy.do("record approve-purge", r.number)
 	r.purged = true
+	r.clearConversions()
 }
 
 // finish ends every cause for waiting. Then each open procedure must come to its end.

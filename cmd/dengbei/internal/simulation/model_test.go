@@ -172,8 +172,10 @@ type record struct {
 	registered         time.Time
 	policy             string // world.policy at that time; empty if it is not known
 	converted          time.Time
-	code               string // for /verify, from its first certificate
-	answered           answer // by /verify, when it was last asked
+	conversions        []*record // that its unit has submitted
+	cleared            bool      // its last block came with the present one of its original, and has ended
+	code               string    // for /verify, from its first certificate
+	answered           answer    // by /verify, when it was last asked
 
 	tradeSecret bool
 	withheld    bool  // a trade secret that was assigned without its own approval

@@ -160,7 +160,10 @@ func (w *world) amend() {
 	}
 }
 
-func (w *world) convert() { w.follow("--converts").converted = today() }
+func (w *world) convert() {
+	old := w.follow("--converts")
+	old.converted, old.conversions = today(), append(old.conversions, w.records[len(w.records)-1])
+}
 
 // request has every unit of a centre ask for a record. Only the one with the rights gets it.
 func (w *world) request() {

@@ -22,10 +22,37 @@ func purgeJobs() []Job {
 }
 
 func blockRecord(r *Request) error {
-	return withReason(r, func(reason string) error {
-		r.page.Back = href("records/purge-progress", r.id())
-		return r.prepared(failure(r.Purges.Block(r.Ctx, &nodepb.BlockRecordRequest{Number: r.id(), Reason: reason})))
-	})
+	_, s, err := r.aboutRecord()
+	if err != nil {
+		return err
+	}
+	if p, err := r.Purges.Show(r.Ctx, &nodepb.ShowPurgeRequest{Number: r.id(), Preview: true}); err == nil { // nothing may hold a block up
+		r.work(s, "purge.work_at_stake", p.GetLostWork())
+	}
+
+	f := r.form()
+	req := &nodepb.BlockRecordRequest{Number: r.id(), Reason: f.Text("reason", "", required), Items: f.Lines("classified_items", nil, optional)}
+	if f.Want(r.areOwnItems(req.GetItems()), "purge.not_items", r.id()); !f.Accepted() {
+		return nil
+	}
+	r.page.Back = href("records/purge-progress", r.id())
+	return r.prepared(failure(r.Purges.Block(r.Ctx, req)))
+}
+
+func (r *Request) areOwnItems(ids []string) bool {
+	return !slices.ContainsFunc(ids, func(id string) bool { return !strings.HasPrefix(id, r.id()+"-") })
+}
+
+// work adds a fact about staff's work, if there is any.
+func (r *Request) work(s *Section, key string, w *nodepb.StaffWork) {
+	var parts []string
+	if w.GetCorrected()+w.GetAppraised()+w.GetScans() > 0 {
+		parts = append(parts, r.Text("purge.work", w.GetCorrected(), w.GetAppraised(), w.GetScans()))
+	}
+	if w.GetRecordTerm() {
+		parts = append(parts, r.Text("purge.record_term"))
+	}
+	r.fact(s, key, r.list(parts))
 }
 
 func unblockRecord(r *Request) error {
@@ -47,6 +74,12 @@ func (r *Request) purge() (*nodepb.RecordPurge, error) {
 	r.fact(s, "column.state", r.word("purge", p.GetState()))
 	r.fact(s, "field.reason", p.GetReason())
 	r.fact(s, "purge.blocked_by", r.NameAt(p.GetBlockedBy(), p.GetBlockedAtMillis())+" "+moment(p.GetBlockedAtMillis()))
+	r.fact(s, "field.classified_items", r.list(p.GetClassifiedItems()))
+	r.work(s, "purge.lost_work", p.GetLostWork())
+	r.work(s, "purge.kept_work", p.GetKeptWork())
+	if p.GetSpared() {
+		s.Mood, s.Text = look, []string{r.Text("purge.spared")}
+	}
 	if p.GetApprovedAtMillis() != 0 {
 		r.fact(s, "disposal.approved_by", r.NameAt(p.GetApprovedBy(), p.GetApprovedAtMillis())+" "+moment(p.GetApprovedAtMillis()))
 	}
@@ -72,15 +105,18 @@ func approvePurge(r *Request) error {
 	if err != nil {
 		return err
 	}
-	if r.page.Back = href("records/purge-progress", r.id()); p.GetState() != "blocked" {
+	if r.page.Back = href("records/purge-progress", r.id()); p.GetState() != "blocked" && !p.GetKeepsWork() {
 		return r.refuse("form.gone")
 	}
 	f := r.form()
 	seen := f.Hidden("seen", p.GetId())
+	items := f.Lines("classified_items", p.GetClassifiedItems(), optional)
+	f.Want(r.areOwnItems(items), "purge.not_items", r.id())
+	whole := len(p.GetClassifiedItems()) > 0 && f.Check("purge_whole", false)
 	if f.Confirm("final"); !f.Accepted() {
 		return nil
 	}
-	return r.done(failure(r.Purges.Approve(r.Ctx, &nodepb.ApprovePurgeRequest{Number: r.id(), Id: seen})))
+	return r.done(failure(r.Purges.Approve(r.Ctx, &nodepb.ApprovePurgeRequest{Number: r.id(), Id: seen, Items: items, Whole: whole})))
 }
 
 func showPurge(r *Request) error {
@@ -96,6 +132,11 @@ func showPurge(r *Request) error {
 		paths = paths[1:]
 	}
 	r.page.Actions = r.links(r.id(), paths...)
+	if p.GetState() != "blocked" && p.GetKeepsWork() && !offered.IsMe(r.Me, p.GetBlockedBy()) {
+		for _, l := range r.links(r.id(), "records/approve-purge") {
+			r.page.Actions = append(r.page.Actions, Link{Text: r.Text("purge.name_more"), Href: l.Href})
+		}
+	}
 	if report := href("records/purge-report", r.id()); slices.ContainsFunc(r.page.Actions, func(l Link) bool { return l.Href == report }) {
 		r.page.Actions = append(r.page.Actions, Link{Text: r.Text("print.button"), Href: report + "&print=1"})
 	}

@@ -3,11 +3,11 @@ package purge
 import (
 	"bytes"
 	"context"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
 
+	"dengbei/node/internal/custody/carryover"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -17,11 +17,7 @@ import (
 
 // What the centre has converted from a record has that record's titles and content, and nothing else. So every step of a purge is taken for
 // these conversions too, and for new scans of its items. Each has a purge of its own, whose ID follows from that of the original.
-
-func conversionBlockID(original *registrypb.Purge, seq uint64) []byte {
-	id := sha256.Sum256(fmt.Appendf(nil, "dengbei/purge-conversion/v1 %x %d", original.GetBlock().GetId(), seq))
-	return id[:]
-}
+// A unit's conversion may have other content, so it is only blocked with its original, and officers decide on its purge.
 
 // blockConversions blocks those of a record that is blocked, and so gets no further ones. It may be repeated.
 func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) error {
@@ -45,13 +41,23 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 		if err != nil {
 			return err
 		}
-		c.Id = conversionBlockID(p, other.GetSeq())
+		c.Id = carryover.DerivedBlockID(p, other.GetSeq())
 		commands = append(commands, &registrypb.Command{Kind: &registrypb.Command_BlockRecord{BlockRecord: c}})
 	}
-	return s.proposeAll(ctx, commands)
+	if err := s.proposeAll(ctx, commands); err != nil {
+		return err
+	}
+
+	blocked, err := s.blockedWith(p)
+	for _, b := range blocked {
+		if b.ofUnit { // it may have scans and conversions itself
+			err = errors.Join(err, s.blockConversions(ctx, b.record))
+		}
+	}
+	return err
 }
 
-// derivedFrom returns a record's new scans, and the centre's conversions of it and of those, as far as they are not blocked yet.
+// derivedFrom returns a record's new scans, and the conversions of it and of those, as far as they are not blocked yet.
 func (s *Service) derivedFrom(ctx context.Context, rec *registrypb.Record) (derived []*registrypb.Record, _ error) {
 	scans, err := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
 	if err != nil {
@@ -72,8 +78,7 @@ func (s *Service) derivedFrom(ctx context.Context, rec *registrypb.Record) (deri
 			if err != nil {
 				return nil, err
 			}
-			hidden, _ := s.c.Keys.OpenHidden(converted.GetContent().GetSealed()) // it has nothing sealed if it is blocked already
-			if _, own := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); own {
+			if !registry.Blocked(converted) && s.c.Ledger.State().Keeps(s.c.Node.Centre, converted) {
 				derived = append(derived, converted)
 			}
 		}
@@ -81,33 +86,75 @@ func (s *Service) derivedFrom(ctx context.Context, rec *registrypb.Record) (deri
 	return derived, nil
 }
 
-// decideConversions approves the purges of a record's conversions, or with a reason ends their blocks. One under a hold stays blocked.
-func (s *Service) decideConversions(ctx context.Context, original *registrypb.Purge, unblock string) error {
+// derivedBlock is that of a record which is blocked with its original, and not purged.
+type derivedBlock struct {
+	purge  *registrypb.Purge
+	record *registrypb.Record
+	ofUnit bool // a conversion that a unit submitted
+}
+
+func (s *Service) blockedWith(original *registrypb.Purge) (all []derivedBlock, _ error) {
 	state := s.c.Ledger.State()
 	purges, err := state.Purges()
+	for _, p := range purges {
+		seq := p.GetBlock().GetSeq()
+		if p.GetPurgedAtMillis() != 0 || p.GetUnblocking() != nil || !bytes.Equal(p.GetBlock().GetId(), carryover.DerivedBlockID(original, seq)) {
+			continue
+		}
+
+		rec, errRecord := state.RecordBySeq(seq)
+		behind, errBehind := state.BehindBlock(seq)
+		if err := errors.Join(errRecord, errBehind); err != nil {
+			return nil, err
+		}
+		_, own := recordinfo.ConvertedItem(s.field(behind.GetContent().GetSealed(), keyring.HiddenBatch))
+		all = append(all, derivedBlock{p, rec, !own && rec.GetScanOf() == nil})
+	}
+	return all, err
+}
+
+// decideConversions has an officer approve the purges of a record's conversions and scans, or with a reason end their blocks.
+func (s *Service) decideConversions(ctx context.Context, original *registrypb.Purge, by, unblock string) error {
+	all, err := s.blockedWith(original)
 	if err != nil {
 		return err
 	}
+
 	var commands []*registrypb.Command
-	for _, p := range purges {
-		seq := p.GetBlock().GetSeq()
-		if !bytes.Equal(p.GetBlock().GetId(), conversionBlockID(original, seq)) || p.GetPurgedAtMillis() != 0 {
-			continue
-		}
-		rec, err := state.RecordBySeq(seq)
-		if err != nil {
-			return err
-		}
-		c, err := s.decision(ctx, p, unblock)
+	for _, b := range all {
+		c, err := s.decision(b.purge, by, unblock)
 		if err != nil {
 			return err
 		}
 		c.Unblock = unblock != ""
-		if registry.Blocked(rec) && (c.Unblock || !registry.Held(rec) && !bytes.Equal(c.GetOfficer(), p.GetBlock().GetBlockedBy())) {
-			commands = append(commands, &registrypb.Command{Kind: &registrypb.Command_DecidePurge{DecidePurge: c}})
+		if follows, err := s.follows(b, c); err != nil {
+			return err
+		} else if !follows {
+			continue
 		}
+
+		if b.ofUnit {
+			if err := s.decideConversions(ctx, b.purge, by, unblock); err != nil {
+				return err
+			}
+		}
+		commands = append(commands, &registrypb.Command{Kind: &registrypb.Command_DecidePurge{DecidePurge: c}})
 	}
 	return s.proposeAll(ctx, commands)
+}
+
+// follows reports whether the decision on an original holds for a record that is blocked with it.
+func (s *Service) follows(b derivedBlock, c *registrypb.DecidePurge) (bool, error) {
+	approved := b.purge.GetApproval() != nil
+	if c.GetUnblock() {
+		return !b.ofUnit || !approved, nil
+	}
+	apart := b.ofUnit || len(b.purge.GetClassified()) > 0 // an officer has begun a purge of its own
+	if approved || apart || registry.Held(b.record) || bytes.Equal(c.GetOfficer(), b.purge.GetBlock().GetBlockedBy()) {
+		return false, nil
+	}
+	spared, err := s.c.CarryOver.Spares(b.record)
+	return !spared, err
 }
 
 func (s *Service) proposeAll(ctx context.Context, commands []*registrypb.Command) error {

@@ -35,6 +35,14 @@ type progress struct {
 
 func idOf(p *registrypb.Purge) string { return hex.EncodeToString(p.GetBlock().GetId()) }
 
+// erasureID changes when further items are named after a purge, so that what was kept of them is erased too.
+func erasureID(p *registrypb.Purge) string {
+	if n := p.GetLaterErasures(); n > 0 {
+		return fmt.Sprintf("%s/%d", idOf(p), n)
+	}
+	return idOf(p)
+}
+
 func (e *eraser) run(ctx context.Context) (next time.Duration, _ error) {
 	state := e.c.Ledger.State()
 	left, err := e.left.Get(state, registry.PurgesRevision, "", func() (*[]*registrypb.Purge, error) {
@@ -42,7 +50,7 @@ func (e *eraser) run(ctx context.Context) (next time.Duration, _ error) {
 		return &all, err
 	})
 	*left = slices.DeleteFunc(*left, func(p *registrypb.Purge) bool {
-		return p.GetPurgedAtMillis() == 0 && p.GetUnblocking() == nil || e.confirmed[idOf(p)]
+		return p.GetPurgedAtMillis() == 0 && p.GetUnblocking() == nil || e.confirmed[erasureID(p)]
 	})
 	purges := *left
 	if err != nil || len(purges) == 0 {
@@ -55,7 +63,7 @@ func (e *eraser) run(ctx context.Context) (next time.Duration, _ error) {
 	var failed []error
 	for _, p := range purges {
 		switch {
-		case slices.Contains(e.progress.Done, idOf(p)):
+		case slices.Contains(e.progress.Done, erasureID(p)):
 		case p.GetUnblocking() != nil:
 			failed = append(failed, e.restore(ctx, p))
 		default:
@@ -69,11 +77,11 @@ func (e *eraser) run(ctx context.Context) (next time.Duration, _ error) {
 		failed = append(failed, e.erase(ctx, fresh))
 	}
 	for _, p := range purges {
-		if !slices.Contains(e.progress.Done, idOf(p)) {
+		if !slices.Contains(e.progress.Done, erasureID(p)) {
 			continue
 		}
 		confirmed, err := e.confirm(ctx, p)
-		if e.confirmed[idOf(p)] = confirmed; !confirmed {
+		if e.confirmed[erasureID(p)] = confirmed; !confirmed {
 			next, failed = lookAgain, append(failed, err)
 		}
 	}
@@ -86,7 +94,7 @@ func (e *eraser) run(ctx context.Context) (next time.Duration, _ error) {
 func (e *eraser) noteDone(purges ...*registrypb.Purge) error {
 	done := slices.Clone(e.progress.Done)
 	for _, p := range purges {
-		done = append(done, idOf(p))
+		done = append(done, erasureID(p))
 	}
 	err := datadir.SaveProgress(e.c.Node, datadir.Purged, "", progress{done})
 	if err == nil {

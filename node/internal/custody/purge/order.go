@@ -29,12 +29,13 @@ var errWaits = errors.New("the purge waits")
 
 // orderAll issues the orders of this centre's approved purges.
 func (s *Service) orderAll(ctx context.Context) (next time.Duration, _ error) {
+	errScans := s.releaseScans(ctx)
 	state := s.c.Ledger.State()
 	purges, err := s.approved.Get(state, registry.PurgesRevision, "", func() ([]*registrypb.Purge, error) {
 		all, err := state.Purges()
 		return slices.DeleteFunc(all, func(p *registrypb.Purge) bool { return stateOf(p) != stateApproved }), err
 	})
-	failed := []error{err}
+	failed := []error{errScans, err}
 	busy := map[string]error{} // by repository, which has one plan at a time
 	for _, p := range purges {
 		if s.c.Ledger.State().CentreOf(p.GetBlock().GetAuthority()) != s.c.Node.Centre {

@@ -60,7 +60,7 @@ func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*node
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
-	v, err := s.Show(ctx, req)
+	v, err := s.Show(ctx, &nodepb.ShowPurgeRequest{Number: req.GetNumber()})
 	if err != nil {
 		return nil, err
 	}

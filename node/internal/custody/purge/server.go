@@ -69,7 +69,7 @@ func reasonOf(req *nodepb.BlockRecordRequest) (string, error) {
 	return reason, nil
 }
 
-// Block implements [nodepb.PurgesServer]. Blocking a blocked record changes nothing.
+// Block implements [nodepb.PurgesServer]. Blocking a blocked record only adds to its classified items.
 func (s Server) Block(ctx context.Context, req *nodepb.BlockRecordRequest) (*nodepb.RecordPurge, error) {
 	reason, err := reasonOf(req)
 	if err != nil {
@@ -86,7 +86,7 @@ func (s Server) Block(ctx context.Context, req *nodepb.BlockRecordRequest) (*nod
 	if _, err := s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_BlockRecord{BlockRecord: c}}); err != nil {
 		return nil, err
 	}
-	if err := s.blockConversions(ctx, rec); err != nil {
+	if err := errors.Join(s.blockConversions(ctx, rec), s.nameItems(ctx, rec.GetNumber(), req.GetItems())); err != nil {
 		return nil, err
 	}
 	return s.Show(ctx, &nodepb.ShowPurgeRequest{Number: rec.GetNumber()})
@@ -135,7 +135,8 @@ func (s Server) Approve(ctx context.Context, req *nodepb.ApprovePurgeRequest) (*
 	} else if held {
 		return nil, fmt.Errorf("record %s stays blocked: %w", rec.GetNumber(), registry.ErrHeld)
 	}
-	c, err := s.decision(ctx, p, "")
+	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
+	c, err := s.decision(p, by, "")
 	if err != nil {
 		return nil, err
 	}
@@ -143,7 +144,10 @@ func (s Server) Approve(ctx context.Context, req *nodepb.ApprovePurgeRequest) (*
 		return nil, fmt.Errorf("%w: the officer who has blocked it cannot approve: %w",
 			message.New("about.record", "record", rec.GetNumber()), registry.ErrNotBlocked)
 	}
-	if err := errors.Join(s.blockConversions(ctx, rec), s.decideConversions(ctx, p, "")); err != nil { // the block may have been cut short
+	if err := s.keepWork(ctx, rec, p, req); err != nil {
+		return nil, err
+	}
+	if err := errors.Join(s.blockConversions(ctx, rec), s.decideConversions(ctx, p, by, "")); err != nil { // the block may have been cut short
 		return nil, err
 	}
 	return s.propose(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_DecidePurge{DecidePurge: c}})
@@ -166,6 +170,8 @@ func (s *Service) CheckUnblock(ctx context.Context, req *nodepb.BlockRecordReque
 		return fmt.Errorf("record %s is purged already: %w", rec.GetNumber(), rpc.ErrState)
 	case !registry.Blocked(rec):
 		return fmt.Errorf("record %s is not blocked: %w", rec.GetNumber(), rpc.ErrState)
+	case rec.GetScanOf() != nil:
+		return s.notSpared(rec)
 	}
 	return nil
 }
@@ -179,20 +185,21 @@ func (s Server) Unblock(ctx context.Context, req *nodepb.BlockRecordRequest) (*n
 	if err != nil {
 		return nil, err
 	}
-	c, err := s.decision(ctx, p, strings.TrimSpace(req.GetReason()))
+	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
+	c, err := s.decision(p, by, strings.TrimSpace(req.GetReason()))
 	if err != nil {
 		return nil, err
 	}
-	if err := s.decideConversions(ctx, p, strings.TrimSpace(req.GetReason())); err != nil {
+	if err := s.decideConversions(ctx, p, by, strings.TrimSpace(req.GetReason())); err != nil {
 		return nil, err
 	}
 	c.Unblock = true
 	return s.propose(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_DecidePurge{DecidePurge: c}})
 }
 
-// decision returns the caller's decision on a block.
-func (s *Service) decision(ctx context.Context, p *registrypb.Purge, reason string) (*registrypb.DecidePurge, error) {
-	b, by := p.GetBlock(), call.AccountOf(rpc.CallerOf(ctx).Subject)
+// decision returns an officer's decision on a block.
+func (s *Service) decision(p *registrypb.Purge, by, reason string) (*registrypb.DecidePurge, error) {
+	b := p.GetBlock()
 	hidden, err := s.c.Keys.OpenHidden(b.GetSealed())
 	if err != nil {
 		return nil, fmt.Errorf("the block cannot be read with this centre's keys: %w: %w", rpc.ErrState, err)
@@ -219,6 +226,9 @@ func (s Server) propose(ctx context.Context, rec *registrypb.Record, c *registry
 
 // Show implements [nodepb.PurgesServer].
 func (s Server) Show(ctx context.Context, req *nodepb.ShowPurgeRequest) (*nodepb.RecordPurge, error) {
+	if req.GetPreview() {
+		return s.preview(ctx, req.GetNumber())
+	}
 	rec, p, err := s.find(ctx, req.GetNumber())
 	if err != nil {
 		return nil, err

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/internal/accession/exclusion"
+	"dengbei/node/internal/custody/carryover"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemindex"
@@ -56,6 +57,7 @@ type Config struct {
 	Records      *records.Service
 	Exclusions   *exclusion.Service
 	Preservation *preservation.Service
+	CarryOver    *carryover.Service
 
 	ForgetCarriers func() // drops decrypted carrier reports, whose faults may name files
 }
@@ -63,6 +65,7 @@ type Config struct {
 // Service orders this centre's purges, and carries out those of all centres here. It is safe for concurrent use.
 type Service struct {
 	approved registry.Memo[[]*registrypb.Purge]
+	released registry.Memo[struct{}] // see [Service.releaseScans]
 
 	c     Config
 	asked map[string]request // by block; only the job that orders uses it

@@ -56,6 +56,9 @@ func (s *Service) view(ctx context.Context, rec *registrypb.Record, p *registryp
 		UnblockedBy: s.field(p.GetUnblocking().GetSealed(), keyring.HiddenDecidedBy), UnblockedAtMillis: p.GetUnblockedAtMillis(),
 		PurgedAtMillis: p.GetPurgedAtMillis(),
 	}
+	if err := s.addWork(v, rec, p); err != nil {
+		return nil, err
+	}
 	// Without its repository's events: the recovery of a centre restores those, and gives nothing out.
 	err := s.c.Ledger.State().RecordEvents(rec.GetSeq(), []life.Event{life.Restored}, func(e *registrypb.Event) {
 		v.RestoredAtMillis = append(v.RestoredAtMillis, e.GetAtMillis())
@@ -227,6 +230,9 @@ func (s *Service) Due(ctx context.Context) (items []*nodepb.DueItem, _ error) {
 		text := message.New("due.purge")
 		if v.GetState() == stateBlocked {
 			text = message.New("due.blocked")
+		}
+		if v.GetSpared() {
+			text = message.New("due.spared")
 		}
 		settled := v.GetState() == stateDone
 		if v.GetState() == stateOpen {

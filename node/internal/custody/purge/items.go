@@ -1,0 +1,159 @@
+package purge
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// A purge always takes the whole record. If officers name its classified items, staff's work on the others is kept for their return.
+
+// maxClassified bounds the items of one request.
+const maxClassified = 1000
+
+// ordinalsOf returns those of some items of a record. A mistyped one would leave the classified item's work, so each must exist.
+func (s *Service) ordinalsOf(ctx context.Context, rec *registrypb.Record, ids []string) (ordinals []uint32, _ error) {
+	if len(ids) > maxClassified {
+		return nil, fmt.Errorf("%d items, at most %d: %w", len(ids), maxClassified, rpc.ErrInvalid)
+	}
+	if len(ids) == 0 {
+		return nil, nil
+	}
+	if !s.c.CarryOver.Available() {
+		return nil, message.New("purge.items_level").Wrap(registry.ErrLevel)
+	}
+	last, err := s.lastOrdinal(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, text := range ids {
+		id, err := item.ParseID(text)
+		if err != nil || id.Record != rec.GetNumber() || id.Ordinal > last {
+			return nil, message.New("purge.no_item", "item", fmt.Sprintf("%.60s", text), "record", rec.GetNumber()).Wrap(rpc.ErrInvalid)
+		}
+		ordinals = append(ordinals, uint32(id.Ordinal))
+	}
+	return ordinals, nil
+}
+
+// lastOrdinal returns that of a record's items, or the highest possible if its list is gone.
+func (s *Service) lastOrdinal(ctx context.Context, rec *registrypb.Record) (last int, _ error) {
+	rec, err := s.c.Ledger.State().BehindBlock(rec.GetSeq())
+	if err != nil {
+		return 0, err
+	}
+	err = s.c.Lists.EachDescribed(ctx, rec, func(ordinal int, _, _ *item.Item) { last = ordinal })
+	if err != nil && isGone(rec, err) {
+		return math.MaxInt32, nil
+	}
+	return last, err
+}
+
+// nameItems notes with a block which items are classified. It deletes nothing, so it ends with the approval.
+func (s *Service) nameItems(ctx context.Context, number string, ids []string) error {
+	rec, p, err := s.find(ctx, number)
+	if err != nil {
+		return err
+	}
+	ordinals, err := s.ordinalsOf(ctx, rec, ids)
+	switch {
+	case err != nil:
+		return message.New("purge.items_not_noted", "record", number).Wrap(err)
+	case includes(p.GetClassified(), ordinals), p.GetApproval() != nil && !registry.KeepsWork(p):
+		return nil
+	case p.GetApproval() != nil:
+		return message.New("purge.items_approved", "record", number).Wrap(rpc.ErrState)
+	}
+	return s.c.CarryOver.Classify(ctx, p, ordinals)
+}
+
+func includes(all, some []uint32) bool {
+	return !slices.ContainsFunc(some, func(ordinal uint32) bool { return !slices.Contains(all, ordinal) })
+}
+
+// keepWork carries out what an approval says of items. A repeated one can only name more.
+func (s *Service) keepWork(ctx context.Context, rec *registrypb.Record, p *registrypb.Purge, req *nodepb.ApprovePurgeRequest) error {
+	if req.GetWhole() {
+		if !registry.KeepsWork(p) {
+			return nil
+		}
+		return s.c.CarryOver.Classify(ctx, p, nil)
+	}
+
+	ordinals, err := s.ordinalsOf(ctx, rec, req.GetItems())
+	switch approved := p.GetApproval() != nil; {
+	case err != nil:
+		return err
+	case !approved && !includes(ordinals, p.GetClassified()):
+		return message.New("purge.items_differ", "record", rec.GetNumber()).Wrap(rpc.ErrState)
+	case len(ordinals) == 0:
+		return nil
+	case approved:
+		return s.c.CarryOver.Classify(ctx, p, ordinals)
+	}
+	return s.c.CarryOver.Keep(ctx, p, ordinals)
+}
+
+// releaseScans approves the purges of spared scans that no item needs any more, under the approval of their original's.
+func (s *Service) releaseScans(ctx context.Context) error {
+	state := s.c.Ledger.State()
+	_, err := s.released.Get(state, registry.PurgesRevision, "", func() (struct{}, error) {
+		purges, err := state.Purges()
+		for _, p := range purges {
+			if len(p.GetClassified()) == 0 || p.GetPurgedAtMillis() == 0 || state.CentreOf(p.GetBlock().GetAuthority()) != s.c.Node.Centre {
+				continue
+			}
+			if by := s.field(p.GetApproval().GetSealed(), keyring.HiddenDecidedBy); by != "" {
+				err = errors.Join(err, s.decideConversions(ctx, p, by, ""))
+			}
+		}
+		return struct{}{}, err
+	})
+	return err
+}
+
+// notSpared refuses to end the block of scans that wait for their items, whose labels they would lack.
+func (s *Service) notSpared(scans *registrypb.Record) error {
+	spared, err := s.c.CarryOver.Spares(scans)
+	if spared {
+		return message.New("due.spared").Wrap(rpc.ErrState)
+	}
+	return err
+}
+
+// addWork says what becomes of staff's work on a record. p is nil before its block.
+func (s *Service) addWork(v *nodepb.RecordPurge, rec *registrypb.Record, p *registrypb.Purge) (err error) {
+	v.KeepsWork, v.NamedLater = registry.KeepsWork(p), p.GetLaterErasures() > 0 && len(p.GetClassified()) > 0
+	for _, ordinal := range p.GetClassified() {
+		v.ClassifiedItems = append(v.ClassifiedItems, item.ID{Record: rec.GetNumber(), Ordinal: int(ordinal)}.String())
+	}
+	if v.Spared, err = s.c.CarryOver.Spares(rec); err != nil {
+		return err
+	}
+
+	if p.GetApproval() == nil && p.GetUnblocking() == nil {
+		v.LostWork, v.KeptWork, err = s.c.CarryOver.Count(rec, p)
+	}
+	return err
+}
+
+// preview shows what the purge of a whole record would lose.
+func (s *Service) preview(ctx context.Context, number string) (*nodepb.RecordPurge, error) {
+	rec, err := s.record(ctx, number)
+	if err != nil {
+		return nil, err
+	}
+	v := &nodepb.RecordPurge{Number: rec.GetNumber()}
+	return v, s.addWork(v, rec, nil)
+}
