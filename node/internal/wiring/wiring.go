@@ -22,6 +22,7 @@ import (
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/admin/dossier"
 	"dengbei/node/internal/admin/setup"
+	"dengbei/node/internal/custody/carryover"
 	"dengbei/node/internal/custody/correction"
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/custody/preservation"
@@ -166,6 +167,7 @@ type Services struct {
 	Viewer         *viewer.Server
 	Conversion     *conversion.Service
 	Rescan         *rescan.Service
+	CarryOver      *carryover.Service
 	Imports        *importer.Service
 	Rollbacks      *rollback.Service
 	Preservation   *preservation.Service
