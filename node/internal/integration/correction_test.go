@@ -254,7 +254,10 @@ func TestReaderGetsACorrectionOnlyAfterItsReview(t *testing.T) {
 func TestCancelledImportDoesNotUndoARestrictionUnasked(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
-	h := imported(t, 3, nil)
+	h := newHoldingsAt(t, 3, 7) // later, the restriction carries over
+	h.register()
+	h.again()
+	h.awaitLists()
 	h.wantOnce(1, 2, 3)
 	h.Corrected(t, servicetest.ItemID(h.records()[0], 1), "密级=商业秘密")
 	h.Corrected(t, servicetest.ItemID(h.records()[0], 2), "责任者=乙科")

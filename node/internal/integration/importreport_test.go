@@ -1,15 +1,19 @@
 package integration
 
 import (
+	"crypto/ed25519"
 	"os"
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 
 	"dengbei/node/internal/accession/importreport"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
+	"dengbei/registry/intake"
 	"dengbei/registry/reconciliation"
+	"dengbei/registry/registrypb"
 	"dengbei/registry/structure/structuretest"
 )
 
@@ -82,4 +86,25 @@ func TestAReportAgreesOnSharedFilesAndRowsWithoutFiles(t *testing.T) {
 			t.Errorf("group %+v; want its two sides to agree", g)
 		}
 	}
+}
+
+func TestAReportAgreesAfterAnAmendment(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := importedHoldings(t, 3)
+	archive := &registrypb.Registrant{
+		Id: "330000/archive", Authority: "330000", Name: "省档案馆", PublicKey: h.Unit.Public().(ed25519.PublicKey), CredentialSha256: make([]byte, 32),
+	}
+	h.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutRegistrant{PutRegistrant: &registrypb.PutRegistrant{Registrant: archive}}})
+
+	amendment := intake.Record{Title: "更正", Amends: h.newest().GetNumber(), Metadata: []intake.Element{{Name: "档号", Value: holdingCode(2)}}}
+	id := h.Hand(t, archive.GetId(), amendment, "001.txt", "正文2", time.Now())
+	fixture.Until(t, "it is inspected", func() bool { return h.State(t, id).Phase == intake.Inspected })
+	must(t, h.Pipeline.Decide(id, "accept", h.Officer("deputy"), nil))
+	fixture.Until(t, "it is registered", func() bool { return h.newest().GetEnded() != nil })
+
+	h.wantAgreement()
+	h.plan(h.id)
+	h.want("planned 2/0/1/0 after_deletion:3")
+	h.wantAgreement()
 }

@@ -1,0 +1,358 @@
+package integration
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"dengbei/chunkstore/digest"
+	"dengbei/node/identity"
+	"dengbei/node/internal/accession/exclusion"
+	"dengbei/node/internal/accession/importplan"
+	"dengbei/node/internal/custody/purge"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/appraisal"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+func (h *holdings) newest() *registrypb.Record { return h.records()[len(h.records())-1] }
+
+func (h *holdings) correctNewest(ordinal int, name, value string) {
+	correctByHand(h.t, h.Centre, item.ID{Record: h.newest().GetNumber(), Ordinal: ordinal}, name, value)
+}
+
+// scanNewest registers one record with a scan for each text that is not empty.
+func (h *holdings) scanNewest(replaces bool, texts ...string) {
+	c := &scanning{ItemDisposal: servicetest.NewItemDisposal(h.t, h.Centre), rec: h.newest()}
+	b := c.batch(texts...)
+	for i := range b.Scans {
+		b.Scans[i].Replaces = replaces
+	}
+	must(h.t, errorOf(h.Rescan.Register(h.ctx, b, h.Officer("deputy"))))
+	h.awaitLists()
+}
+
+func (h *holdings) awaitLists() {
+	fixture.Until(h.t, "all items are listed", func() bool { return !h.Lists.Arriving() })
+	h.Catalogued(h.t)
+}
+
+// workedOn returns an import of three items that are kept for 30 years.
+func workedOn(t *testing.T) *holdings {
+	h := imported(t, 3, (*holdings).changeTerms)
+	h.awaitLists()
+	h.correctNewest(1, "题名", "布防方案")
+	h.scanNewest(true, "布防图")
+	h.correctNewest(2, "密级", "商业秘密")
+	h.correctNewest(2, "保管期限", "永久")
+	h.correctNewest(3, "题名", "调资通知")
+	h.scanNewest(true, "", "", "别人的")
+	h.scanNewest(true, "", "", "清晰")
+	h.scanNewest(false, "", "", "漏页")
+	must(t, errorOf(servicetest.NewItemDisposal(t, h.Centre).Decide(appraisal.Permanent, servicetest.ItemID(h.newest(), 3))))
+	return h
+}
+
+const (
+	secondWorkedOn = "题名2号 permanent secret 001.txt"
+	thirdWorkedOn  = "调资通知 30 appraised 清晰.txt 漏页.txt"
+)
+
+// wantWork compares the title, term, label, appraisal and present files of a record's items.
+func wantWork(t *testing.T, c *servicetest.Centre, rec *registrypb.Record, want ...string) {
+	t.Helper()
+	rec, err := c.Ledger.State().RecordBySeq(rec.GetSeq())
+	must(t, err)
+
+	var got []string
+	must(t, c.Lists.EachCurrent(t.Context(), rec, func(x *itemlist.Current) error {
+		text := x.Item.Title + " " + x.Item.Retention
+		if x.Item.TradeSecret {
+			text += " secret"
+		}
+		if registry.ItemsKeptUntil(rec, uint32(x.ID.Ordinal)) == registry.KeptForEver {
+			text += " appraised"
+		}
+		for _, f := range x.Description.Files {
+			text += " " + filepath.Base(f.Path)
+		}
+		got = append(got, text)
+		return x.Unread
+	}))
+	if !slices.Equal(got, want) {
+		t.Errorf("the items are %q; want %q", got, want)
+	}
+}
+
+func (h *holdings) wantCarried(want ...string) {
+	h.t.Helper()
+	fixture.Until(h.t, "the work is carried over", func() bool {
+		must(h.t, h.CarryOver.FinishAll(h.ctx))
+		return !h.newest().GetAwaitsWork()
+	})
+	h.awaitLists()
+	wantWork(h.t, h.Centre, h.newest(), want...)
+}
+
+// runUntilRegistered ends the run before any work is carried over, as a power cut would.
+func (h *holdings) runUntilRegistered() {
+	h.failAudit.Store(true)
+	if err := h.imports.RunAll(h.ctx); err == nil || !strings.Contains(err.Error(), "killed") {
+		h.t.Fatalf("the run has ended with %v", err)
+	}
+	h.failAudit.Store(false)
+	h.awaitLists()
+}
+
+func TestWorkOutlivesACancelledImport(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := workedOn(t)
+	disposal := servicetest.NewItemDisposal(t, h.Centre)
+	h.cancel(false)
+	h.start()
+	h.runUntilRegistered()
+
+	wantWork(t, h.Centre, h.newest(), "题名1号 30 001.txt", "题名2号 30 secret 001.txt", "题名3号 30 appraised 001.txt")
+	if _, err := disposal.Decide(0, servicetest.ItemID(h.newest(), 2)); !errors.Is(err, registry.ErrHeld) {
+		t.Errorf("a verdict to destroy an item that awaits its corrected term: %v", err)
+	}
+
+	// Cancelled before it has got anything, it still passes all on. A title that is new in the source stays.
+	must(t, errorOf(disposal.Server.Hold(h.ctx, &nodepb.HoldRecordRequest{Number: h.newest().GetNumber(), Reason: "诉讼"})))
+	h.row(1, "目录新题名", "无")
+	h.changeTerms()
+	h.cancel(false)
+	h.start()
+	h.runUntilRegistered()
+	if !registry.Held(h.newest()) {
+		t.Error("the new record is registered without its hold")
+	}
+	h.wantCarried("目录新题名 30 布防图.txt", secondWorkedOn, thirdWorkedOn)
+	h.run()
+	h.plan(h.id)
+	h.wantAgreement()
+
+	// A label that officers have lifted since does not return, and a new code hides no item.
+	h.correctNewest(2, "密级", "无")
+	must(t, os.Rename(filepath.Dir(h.file(3)), filepath.Dir(h.file(9))))
+	h.rows[3] = strings.Replace(h.rows[3], holdingCode(3), holdingCode(9), 1)
+	h.changeTerms()
+	h.cancel(false)
+	h.again()
+	h.wantCarried("目录新题名 30 布防图.txt", "题名2号 permanent 001.txt", thirdWorkedOn)
+	if rec := h.newest(); len(rec.GetHolds()) != 1 || len(rec.GetScans()) != 3 {
+		t.Errorf("it has %d holds and the scans %v; want each once", len(rec.GetHolds()), rec.GetScans())
+	}
+}
+
+func TestAnAppraisedItemIsAskedAboutUntilAllAreUpgraded(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := newHoldingsAt(t, 2, 7)
+	h.register()
+	h.changeTerms()
+	h.again()
+	h.awaitLists()
+	must(t, errorOf(servicetest.NewItemDisposal(t, h.Centre).Decide(appraisal.Permanent, servicetest.ItemID(h.newest(), 2))))
+	h.cancel(false)
+	h.want("planned 0/1/1/0 after_deletion:3")
+}
+
+// purging takes the steps of one record's purge, with the ordinals of its classified items.
+type purging struct {
+	*servicetest.Centre
+	t   *testing.T
+	rec *registrypb.Record
+}
+
+func (p purging) ids(ordinals []int) (ids []string) {
+	for _, n := range ordinals {
+		ids = append(ids, servicetest.ItemID(p.rec, n))
+	}
+	return ids
+}
+
+func (p purging) show() *nodepb.RecordPurge {
+	v, err := purge.Server{Service: p.Purge}.Show(p.Caller(p.t, "deputy", identity.Registrar), &nodepb.ShowPurgeRequest{Number: p.rec.GetNumber()})
+	must(p.t, err)
+	return v
+}
+
+func (p purging) block(ordinals ...int) error {
+	p.Catalogued(p.t)
+	req := &nodepb.BlockRecordRequest{Number: p.rec.GetNumber(), Reason: "涉密", Items: p.ids(ordinals)}
+	return errorOf(purge.Server{Service: p.Purge}.Block(p.Caller(p.t, "registrar", identity.Registrar), req))
+}
+
+func (p purging) approve(whole bool, ordinals ...int) error {
+	p.Catalogued(p.t)
+	req := &nodepb.ApprovePurgeRequest{Number: p.rec.GetNumber(), Id: p.show().GetId(), Items: p.ids(ordinals), Whole: whole}
+	return errorOf(purge.Server{Service: p.Purge}.Approve(p.Caller(p.t, "deputy", identity.Registrar), req))
+}
+
+// wantLeft has all orders issued, and compares the items whose work is kept and the number of blocked records of scans.
+func (p purging) wantLeft(want string) {
+	p.t.Helper()
+	fixture.Until(p.t, "the orders are issued", func() bool {
+		p.Catalogued(p.t)
+		next, err := p.Purge.Jobs()[0].Run(p.t.Context())
+		must(p.t, err)
+		return next == 0
+	})
+
+	kept, err := p.Ledger.State().KeptWork(p.rec.GetSeq())
+	must(p.t, err)
+	var ordinals []uint32
+	for _, x := range kept {
+		ordinals = append(ordinals, x.GetOrdinal())
+	}
+	spared := slices.DeleteFunc(slices.Clone(p.rec.GetScans()), func(seq uint64) bool {
+		scans, err := p.Ledger.State().RecordBySeq(seq)
+		if err != nil || !registry.Blocked(scans) {
+			p.t.Errorf("the scans at %d are not blocked: %v", seq, err)
+		}
+		return scans.GetPurgedAtMillis() != 0
+	})
+	if got := fmt.Sprint(ordinals, len(spared)); got != want {
+		p.t.Errorf("left are the items and scans %s; want %s", got, want)
+	}
+}
+
+func TestWorkOnOtherItemsOutlivesAPurge(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := workedOn(t)
+	h.scanNewest(false, "附图", "同批")
+	p := purging{h.Centre, t, h.newest()}
+	wantErrors(t, []refusal{
+		{"an item that is not there", p.block(4), rpc.ErrInvalid},
+		{"the right one", p.block(1), nil},
+		{"an approval without it", p.approve(false), rpc.ErrState},
+		{"an approval of another", p.approve(false, 2), rpc.ErrState},
+	})
+	if lost, kept := p.show().GetLostWork(), p.show().GetKeptWork(); lost.GetScans() != 3 || lost.GetCorrected() != 1 || kept.GetScans() != 3 || kept.GetAppraised() != 1 {
+		t.Errorf("it is said to lose %v, and to keep %v", lost, kept)
+	}
+
+	must(t, p.approve(false, 1))
+	p.wantLeft("[2 3] 3")
+	if own := h.Sound(t); servicetest.Has(own, "布防图") || servicetest.Has(own, "附图") {
+		t.Error("a scan of the classified item is still stored")
+	}
+	spared, err := h.Ledger.State().RecordBySeq(p.rec.GetScans()[2])
+	must(t, err)
+	if err := h.Purge.CheckUnblock(h.ctx, &nodepb.BlockRecordRequest{Number: spared.GetNumber(), Reason: "不涉密"}); !errors.Is(err, rpc.ErrState) {
+		t.Errorf("the end of a spared scan's block: %v", err)
+	}
+
+	h.forget("") // as after a recovery
+	h.plan("")
+	h.letIn(importplan.KindAfterDeletion, 3)
+	h.start()
+	h.run()
+	h.wantCarried(secondWorkedOn)
+	p.wantLeft("[3] 3")
+
+	h.letIn(importplan.KindAfterDeletion, 4)
+	h.run()
+	h.wantCarried(thirdWorkedOn)
+	p.wantLeft("[] 0")
+	if own := h.Sound(t); !servicetest.Has(own, "漏页") || servicetest.Has(own, "别人的") {
+		t.Error("want the copied scans stored, and not the replaced one")
+	}
+}
+
+func TestItemsThatProveClassifiedLaterLoseTheirWork(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := workedOn(t)
+	p := purging{h.Centre, t, h.newest()}
+	must(t, p.block(), p.approve(false, 1))
+	p.wantLeft("[2 3] 3")
+
+	wantErrors(t, []refusal{{"by a block alone", p.block(3), rpc.ErrState}, {"by an approval", p.approve(false, 3), nil}})
+	p.wantLeft("[2] 0")
+	must(t, p.approve(true))
+	p.wantLeft("[] 0")
+}
+
+func TestWorkReturnsWithTheAmendmentOfAPurgedRecord(t *testing.T) {
+	t.Parallel()
+	c, rec := newCorrectable(t, twoItemsKeptFor("10年"))
+	c.Corrected(t, servicetest.ItemID(rec, 2), "题名=开会通知", "密级=商业秘密")
+	must(t, errorOf(c.Decide(appraisal.Permanent, rec.GetNumber())))
+	p := purging{c.Centre, t, rec}
+	must(t, p.block(1), p.approve(false, 1))
+	p.wantLeft("[2] 0")
+
+	files := map[string]string{"目录.csv": "档号,题名,日期,保管期限\nB,会议通知,19900305,10年\nC,会议通知,19900305,10年\n", "B.txt": "重扫", "C.txt": "另一件"}
+	again := c.Delivered(t, intake.Record{Title: "更正", Form: "table", Amends: rec.GetNumber()}, files)
+	c.ListItems(t)
+	must(t, c.CarryOver.FinishAll(t.Context()))
+	wantWork(t, c.Centre, again, "开会通知 10 secret appraised B.txt", "会议通知 10 C.txt")
+	p.wantLeft("[] 0")
+}
+
+func TestAUnitsConversionIsBlockedUntilOfficersDecide(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewCentre(t)
+	var chain []purging
+	converts := ""
+	for _, text := range []string{"原件", "转换件", "再转换件"} {
+		rec := c.Delivered(t, intake.Record{Title: text, Converts: converts}, map[string]string{"a.txt": text})
+		chain, converts = append(chain, purging{c, t, rec}), rec.GetNumber()
+	}
+	c.ListItems(t)
+	wantStates := func(want string) {
+		t.Helper()
+		if got := chain[0].show().GetState() + " " + chain[1].show().GetState() + " " + chain[2].show().GetState(); got != want {
+			t.Errorf("the purges are %s; want %s", got, want)
+		}
+	}
+
+	must(t, chain[0].block())
+	unblock := &nodepb.BlockRecordRequest{Number: chain[0].rec.GetNumber(), Reason: "不涉密"}
+	must(t, errorOf(purge.Server{Service: c.Purge}.Unblock(c.Caller(t, "deputy", identity.Registrar), unblock)))
+	wantStates("unblocked unblocked unblocked")
+
+	must(t, chain[0].block(), chain[0].approve(false))
+	wantStates("approved blocked blocked")
+	must(t, chain[1].approve(false))
+	wantStates("approved approved blocked")
+}
+
+func TestACopiedScanWithAFindingWaitsForARegistrar(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := importedHoldings(t, 1)
+	h.scanNewest(false, "存疑")
+	h.scanNewest(false, "漏页")
+	doubtful := exclusion.Item{Reason: registrypb.Exclusion_CONFIRMED, Files: []digest.Digest{digest.Of([]byte("存疑"))}}
+	must(t, h.Exclusions.Exclude(h.ctx, doubtful))
+	h.cancel(false)
+	h.again()
+	h.awaitLists()
+
+	must(t, h.CarryOver.FinishAll(h.ctx))
+	waiting := h.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Inspected}})
+	if len(waiting) != 1 || len(h.newest().GetScans()) > 0 {
+		t.Fatalf("%d scans wait, and %v are registered; want the first to hold up the second", len(waiting), h.newest().GetScans())
+	}
+	must(t, h.Pipeline.Decide(waiting[0].ID, "return", h.Officer("deputy"), []string{"涉密"}))
+	h.wantCarried("题名1号 permanent 001.txt 漏页.txt")
+	if all := h.Alarms.Incidents(); len(all) != 1 || !strings.Contains(all[0].Text, "not carried over") {
+		t.Errorf("the alarms are %v; want one for the returned scan", all)
+	}
+}
