@@ -58,7 +58,13 @@ func (s *Service) auditJob() job.Job {
 	return job.Job{
 		Name: "audit-copies", Every: min(time.Hour, s.cfg.AuditEvery/10), // who was away is asked again
 		Failure: job.Alarm(alarm.Failure, message.New("copy.not_audited")),
-		Run:     job.Plain(func(ctx context.Context) error { return errors.Join(s.AskUnreported(ctx), s.auditAll(ctx, time.Now())) }),
+		Run: func(ctx context.Context) (time.Duration, error) {
+			err := s.AskUnreported(ctx)
+			if errors.Is(err, errDoubtWaits) {
+				return doubtAgain, s.auditAll(ctx, time.Now())
+			}
+			return 0, errors.Join(err, s.auditAll(ctx, time.Now()))
+		},
 	}
 }
 

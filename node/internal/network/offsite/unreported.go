@@ -3,12 +3,18 @@ package offsite
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
 )
+
+// errDoubtWaits says that an incomplete copy still counts in the registry. That is tried again after doubtAgain.
+var errDoubtWaits = errors.New("the doubt about a copy is not registered")
+
+const doubtAgain = 15 * time.Second
 
 // AskUnreported has the holders compare their copies while they cannot register the result themselves: beside a member of release 0.5,
 // and without a quorum. A copy that lacks files is put in doubt, which every release understands.
@@ -32,6 +38,7 @@ func (s *Service) askHolders(ctx context.Context, r *registrypb.Repository, canR
 		return err
 	}
 
+	var unregistered error
 	for _, x := range copies {
 		a := known[x.GetHolder()]
 		if canReport && !a.Incomplete {
@@ -46,8 +53,11 @@ func (s *Service) askHolders(ctx context.Context, r *registrypb.Repository, canR
 			}
 		}
 		if a.Incomplete {
-			s.doubt(ctx, r, []*registrypb.Receipt{x}, known)
+			unregistered = errors.Join(unregistered, s.doubtCopy(ctx, x, a))
 		}
+	}
+	if unregistered != nil {
+		return fmt.Errorf("%w: %w", errDoubtWaits, unregistered)
 	}
 	return nil
 }
