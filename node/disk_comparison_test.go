@@ -226,7 +226,10 @@ func TestCopyWithoutItsFoldersIsRefilled(t *testing.T) {
 func TestLostOrderIsRepeated(t *testing.T) {
 	forEachDeletion(t, func(t *testing.T, destroy deletionKind) {
 		w := newPair(t)
+		earlier := w.Expired(t, "an earlier order's")[0]
+		w.settle(t)
 		disks := []func(){w.saveDisk(t), w.holder.saveDisk(t)}
+		earlierPaper := byPurge(t, w.orderNetwork, earlier)
 		paper := destroy(t, w.orderNetwork, w.another)
 		for _, putBack := range disks {
 			putBack()
@@ -238,13 +241,14 @@ func TestLostOrderIsRepeated(t *testing.T) {
 		w.wantAt(t, paper(), w.holder, true)
 		paper().names(t, "untraced "+fixture.Owned)
 
-		for range 3 { // the first attempt waits for the holder, and the last has nothing to do
+		for range 4 { // each order first waits for the holder, and the last round has nothing to do
 			w.repair(t, w.holder)
 			w.settle(t)
 			_, err := w.services.Preservation.Reclaim(t.Context())
 			fixture.Must(t, err)
 		}
 		for _, n := range []*Node{w.Node, w.holder} {
+			w.wantAt(t, earlierPaper(), n, false)
 			w.wantAt(t, paper(), n, false)
 		}
 		w.wantCopies(t, w.rec, 1)

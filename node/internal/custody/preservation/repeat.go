@@ -62,7 +62,10 @@ func (s *Service) repeat(ctx context.Context, r *registrypb.Repository, lost *re
 			return err
 		}
 		if plan == nil || len(plan.Moves) == 0 {
-			return errNothingTraced
+			if err := d.takeOverResult(lost); err != nil {
+				return err
+			}
+			plan = &storage.Rewritten{}
 		}
 		if err := awaitHolders(s.storage.Behind(r, plan.Sequence)); err != nil {
 			return err
@@ -71,6 +74,19 @@ func (s *Service) repeat(ctx context.Context, r *registrypb.Repository, lost *re
 		defer s.repos.NoteReturned() // records that shared a snapshot with the destroyed ones are whole again
 		return d.issueAgain(ctx, w, lost, plan)
 	})
+}
+
+// takeOverResult is for a lost order whose records went with the repetition of an earlier one. Its own repetition deletes nothing, but
+// gives its paper the open places of that one, and the centres' word that they have obeyed it.
+func (d *Destruction) takeOverResult(lost *registrypb.Release) error {
+	later, err := d.Service.ledger.State().ReleasesAfter(lost.GetRepository(), lost.GetManifestSequence())
+	for _, x := range later {
+		if from := x.GetTerms().GetRepeats(); from != 0 && from < lost.GetManifestSequence() {
+			d.open = d.Service.openPlaces(x, nil)
+			return nil
+		}
+	}
+	return cmp.Or(err, errNothingTraced)
 }
 
 // destroyedSince returns the records of an order and of all later ones, since the old snapshots have these too.
