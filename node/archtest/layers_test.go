@@ -27,7 +27,7 @@ func nodeGroups() []group {
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "settings"}},
 		{"accession", []string{"importfolder", "importplan", "importreport", "exclusion", "amendment", "series", "ingest", "conversion", "rescan", "importer"}},
 		{"access", []string{"verification", "papercheck", "retrieval", "viewer"}},
-		{"custody", []string{"preservation", "transfer", "opening", "correction", "purge"}},
+		{"custody", []string{"preservation", "transfer", "opening", "correction", "carryover", "purge"}},
 		{"disaster", []string{"snapshot", "replacement", "recovery", "offline", "readiness", "rollback", "reinstate", "reseal", "decisions"}},
 		{"admin", []string{"setup", "centres", "dossier", "move"}},
 		{"wiring", []string{"base", "."}},

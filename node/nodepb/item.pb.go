@@ -24,46 +24,47 @@ const (
 )
 
 type Item struct {
-	state               protoimpl.MessageState `protogen:"open.v1"`
-	Id                  string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`         // the record's number, "-" and the item's place in it from 0001
-	Record              string                 `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"` // registration number
-	Code                string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`     // archival code (档号)
-	Title               string                 `protobuf:"bytes,4,opt,name=title,proto3" json:"title,omitempty"`
-	Author              string                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`                                       // 责任者
-	DocumentNumber      string                 `protobuf:"bytes,6,opt,name=document_number,json=documentNumber,proto3" json:"document_number,omitempty"` // 文号
-	Date                string                 `protobuf:"bytes,7,opt,name=date,proto3" json:"date,omitempty"`                                           // YYYY-MM-DD, YYYY-MM or YYYY
-	Year                uint32                 `protobuf:"varint,8,opt,name=year,proto3" json:"year,omitempty"`                                          // 年度; 0 = not known
-	Fonds               string                 `protobuf:"bytes,9,opt,name=fonds,proto3" json:"fonds,omitempty"`                                         // 全宗号
-	Volume              string                 `protobuf:"bytes,10,opt,name=volume,proto3" json:"volume,omitempty"`                                      // 案卷号
-	Retention           string                 `protobuf:"bytes,11,opt,name=retention,proto3" json:"retention,omitempty"`                                // "permanent", years as in "30", or words such as 长期; empty = not stated
-	Opening             string                 `protobuf:"bytes,12,opt,name=opening,proto3" json:"opening,omitempty"`                                    // OPEN or CONTROLLED; empty = not stated
-	TradeSecret         bool                   `protobuf:"varint,13,opt,name=trade_secret,json=tradeSecret,proto3" json:"trade_secret,omitempty"`        // 商业秘密: its content is for its unit alone
-	Unit                string                 `protobuf:"bytes,14,opt,name=unit,proto3" json:"unit,omitempty"`                                          // ID of the registrant
-	UnitName            string                 `protobuf:"bytes,15,opt,name=unit_name,json=unitName,proto3" json:"unit_name,omitempty"`
-	Files               []*ItemFile            `protobuf:"bytes,16,rep,name=files,proto3" json:"files,omitempty"`                                                           // none: a catalogue row that was submitted without its files
-	Metadata            []*ItemElement         `protobuf:"bytes,17,rep,name=metadata,proto3" json:"metadata,omitempty"`                                                     // Show only: all that the delivery says of it
-	State               string                 `protobuf:"bytes,18,opt,name=state,proto3" json:"state,omitempty"`                                                           // of its record, as in Record, or "destroyed" for the item alone
-	Restricted          bool                   `protobuf:"varint,20,opt,name=restricted,proto3" json:"restricted,omitempty"`                                                // its secrecy code is not GK, or it is a trade secret
-	DestroyedAtMillis   int64                  `protobuf:"varint,75,opt,name=destroyed_at_millis,json=destroyedAtMillis,proto3" json:"destroyed_at_millis,omitempty"`       // when its files were destroyed by order; 0 = they were not
-	LeftOutBy           string                 `protobuf:"bytes,76,opt,name=left_out_by,json=leftOutBy,proto3" json:"left_out_by,omitempty"`                                // number of the amendment that has left it out: it stays in the holdings, in the superseded record
-	ProofNamesContainer bool                   `protobuf:"varint,21,opt,name=proof_names_container,json=proofNamesContainer,proto3" json:"proof_names_container,omitempty"` // Show and Get only: see ItemProofReply
-	Use                 string                 `protobuf:"bytes,19,opt,name=use,proto3" json:"use,omitempty"`                                                               // Show only: ID of an approved request under which the caller may get it now
-	Converts            string                 `protobuf:"bytes,65,opt,name=converts,proto3" json:"converts,omitempty"`                                                     // Show only: ID of the item that this centre converted it from
-	Conversions         []*ItemConversion      `protobuf:"bytes,66,rep,name=conversions,proto3" json:"conversions,omitempty"`                                               // Show only: the records in force that this centre converted it to
-	Scans               []*ItemScan            `protobuf:"bytes,68,rep,name=scans,proto3" json:"scans,omitempty"`                                                           // Show only: its new scans in force, oldest first. files stays what was first registered
-	ScanOf              string                 `protobuf:"bytes,69,opt,name=scan_of,json=scanOf,proto3" json:"scan_of,omitempty"`                                           // Show and Get only: ID of the item that it is a new scan of
-	ConversionDiffers   bool                   `protobuf:"varint,67,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"`         // as in Record
-	Lost                bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                           // its record is registered as lost
-	Closed              string                 `protobuf:"bytes,22,opt,name=closed,proto3" json:"closed,omitempty"`                                                         // Show only: why the caller cannot view all its files now, as in ListedFile
-	Opened              bool                   `protobuf:"varint,23,opt,name=opened,proto3" json:"opened,omitempty"`                                                        // Show and Readers.Check only: the opening review has opened it
-	NotDigitised        bool                   `protobuf:"varint,24,opt,name=not_digitised,json=notDigitised,proto3" json:"not_digitised,omitempty"`                        // 未数字化: an import has registered its catalogue entry without files
-	Revisions           []*ItemRevision        `protobuf:"bytes,60,rep,name=revisions,proto3" json:"revisions,omitempty"`                                                   // Show only: the corrections of its description, oldest first
-	Correctable         bool                   `protobuf:"varint,61,opt,name=correctable,proto3" json:"correctable,omitempty"`                                              // Show only: it is in force, and in the custody of the caller's archive
-	SharesWith          []string               `protobuf:"bytes,25,rep,name=shares_with,json=sharesWith,proto3" json:"shares_with,omitempty"`                               // Show only: IDs of the other items that have one of its files
-	PagesOnly           bool                   `protobuf:"varint,40,opt,name=pages_only,json=pagesOnly,proto3" json:"pages_only,omitempty"`                                 // Readers and Uses.Show only: its pages can be printed, but a file that it shares is not given out
-	PagesUnchecked      bool                   `protobuf:"varint,41,opt,name=pages_unchecked,json=pagesUnchecked,proto3" json:"pages_unchecked,omitempty"`                  // with pages_only: its catalogue does not confirm which pages these are, so it needs an approval
-	unknownFields       protoimpl.UnknownFields
-	sizeCache           protoimpl.SizeCache
+	state                protoimpl.MessageState `protogen:"open.v1"`
+	Id                   string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`         // the record's number, "-" and the item's place in it from 0001
+	Record               string                 `protobuf:"bytes,2,opt,name=record,proto3" json:"record,omitempty"` // registration number
+	Code                 string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`     // archival code (档号)
+	Title                string                 `protobuf:"bytes,4,opt,name=title,proto3" json:"title,omitempty"`
+	Author               string                 `protobuf:"bytes,5,opt,name=author,proto3" json:"author,omitempty"`                                                             // 责任者
+	DocumentNumber       string                 `protobuf:"bytes,6,opt,name=document_number,json=documentNumber,proto3" json:"document_number,omitempty"`                       // 文号
+	Date                 string                 `protobuf:"bytes,7,opt,name=date,proto3" json:"date,omitempty"`                                                                 // YYYY-MM-DD, YYYY-MM or YYYY
+	Year                 uint32                 `protobuf:"varint,8,opt,name=year,proto3" json:"year,omitempty"`                                                                // 年度; 0 = not known
+	Fonds                string                 `protobuf:"bytes,9,opt,name=fonds,proto3" json:"fonds,omitempty"`                                                               // 全宗号
+	Volume               string                 `protobuf:"bytes,10,opt,name=volume,proto3" json:"volume,omitempty"`                                                            // 案卷号
+	Retention            string                 `protobuf:"bytes,11,opt,name=retention,proto3" json:"retention,omitempty"`                                                      // "permanent", years as in "30", or words such as 长期; empty = not stated
+	AppraisedUntilMillis int64                  `protobuf:"varint,77,opt,name=appraised_until_millis,json=appraisedUntilMillis,proto3" json:"appraised_until_millis,omitempty"` // Show only: the end of a term that an appraisal has given, which retention then follows; -1 = for ever
+	Opening              string                 `protobuf:"bytes,12,opt,name=opening,proto3" json:"opening,omitempty"`                                                          // OPEN or CONTROLLED; empty = not stated
+	TradeSecret          bool                   `protobuf:"varint,13,opt,name=trade_secret,json=tradeSecret,proto3" json:"trade_secret,omitempty"`                              // 商业秘密: its content is for its unit alone
+	Unit                 string                 `protobuf:"bytes,14,opt,name=unit,proto3" json:"unit,omitempty"`                                                                // ID of the registrant
+	UnitName             string                 `protobuf:"bytes,15,opt,name=unit_name,json=unitName,proto3" json:"unit_name,omitempty"`
+	Files                []*ItemFile            `protobuf:"bytes,16,rep,name=files,proto3" json:"files,omitempty"`                                                           // none: a catalogue row that was submitted without its files
+	Metadata             []*ItemElement         `protobuf:"bytes,17,rep,name=metadata,proto3" json:"metadata,omitempty"`                                                     // Show only: all that the delivery says of it
+	State                string                 `protobuf:"bytes,18,opt,name=state,proto3" json:"state,omitempty"`                                                           // of its record, as in Record, or "destroyed" for the item alone
+	Restricted           bool                   `protobuf:"varint,20,opt,name=restricted,proto3" json:"restricted,omitempty"`                                                // its secrecy code is not GK, or it is a trade secret
+	DestroyedAtMillis    int64                  `protobuf:"varint,75,opt,name=destroyed_at_millis,json=destroyedAtMillis,proto3" json:"destroyed_at_millis,omitempty"`       // when its files were destroyed by order; 0 = they were not
+	LeftOutBy            string                 `protobuf:"bytes,76,opt,name=left_out_by,json=leftOutBy,proto3" json:"left_out_by,omitempty"`                                // number of the amendment that has left it out: it stays in the holdings, in the superseded record
+	ProofNamesContainer  bool                   `protobuf:"varint,21,opt,name=proof_names_container,json=proofNamesContainer,proto3" json:"proof_names_container,omitempty"` // Show and Get only: see ItemProofReply
+	Use                  string                 `protobuf:"bytes,19,opt,name=use,proto3" json:"use,omitempty"`                                                               // Show only: ID of an approved request under which the caller may get it now
+	Converts             string                 `protobuf:"bytes,65,opt,name=converts,proto3" json:"converts,omitempty"`                                                     // Show only: ID of the item that this centre converted it from
+	Conversions          []*ItemConversion      `protobuf:"bytes,66,rep,name=conversions,proto3" json:"conversions,omitempty"`                                               // Show only: the records in force that this centre converted it to
+	Scans                []*ItemScan            `protobuf:"bytes,68,rep,name=scans,proto3" json:"scans,omitempty"`                                                           // Show only: its new scans in force, oldest first. files stays what was first registered
+	ScanOf               string                 `protobuf:"bytes,69,opt,name=scan_of,json=scanOf,proto3" json:"scan_of,omitempty"`                                           // Show and Get only: ID of the item that it is a new scan of
+	ConversionDiffers    bool                   `protobuf:"varint,67,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"`         // as in Record
+	Lost                 bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                           // its record is registered as lost
+	Closed               string                 `protobuf:"bytes,22,opt,name=closed,proto3" json:"closed,omitempty"`                                                         // Show only: why the caller cannot view all its files now, as in ListedFile
+	Opened               bool                   `protobuf:"varint,23,opt,name=opened,proto3" json:"opened,omitempty"`                                                        // Show and Readers.Check only: the opening review has opened it
+	NotDigitised         bool                   `protobuf:"varint,24,opt,name=not_digitised,json=notDigitised,proto3" json:"not_digitised,omitempty"`                        // 未数字化: an import has registered its catalogue entry without files
+	Revisions            []*ItemRevision        `protobuf:"bytes,60,rep,name=revisions,proto3" json:"revisions,omitempty"`                                                   // Show only: the corrections of its description, oldest first
+	Correctable          bool                   `protobuf:"varint,61,opt,name=correctable,proto3" json:"correctable,omitempty"`                                              // Show only: it is in force, and in the custody of the caller's archive
+	SharesWith           []string               `protobuf:"bytes,25,rep,name=shares_with,json=sharesWith,proto3" json:"shares_with,omitempty"`                               // Show only: IDs of the other items that have one of its files
+	PagesOnly            bool                   `protobuf:"varint,40,opt,name=pages_only,json=pagesOnly,proto3" json:"pages_only,omitempty"`                                 // Readers and Uses.Show only: its pages can be printed, but a file that it shares is not given out
+	PagesUnchecked       bool                   `protobuf:"varint,41,opt,name=pages_unchecked,json=pagesUnchecked,proto3" json:"pages_unchecked,omitempty"`                  // with pages_only: its catalogue does not confirm which pages these are, so it needs an approval
+	unknownFields        protoimpl.UnknownFields
+	sizeCache            protoimpl.SizeCache
 }
 
 func (x *Item) Reset() {
@@ -171,6 +172,13 @@ func (x *Item) GetRetention() string {
 		return x.Retention
 	}
 	return ""
+}
+
+func (x *Item) GetAppraisedUntilMillis() int64 {
+	if x != nil {
+		return x.AppraisedUntilMillis
+	}
+	return 0
 }
 
 func (x *Item) GetOpening() string {
@@ -1343,7 +1351,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xbc\t\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xf2\t\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1356,7 +1364,8 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x05fonds\x18\t \x01(\tR\x05fonds\x12\x16\n" +
 	"\x06volume\x18\n" +
 	" \x01(\tR\x06volume\x12\x1c\n" +
-	"\tretention\x18\v \x01(\tR\tretention\x12\x18\n" +
+	"\tretention\x18\v \x01(\tR\tretention\x124\n" +
+	"\x16appraised_until_millis\x18M \x01(\x03R\x14appraisedUntilMillis\x12\x18\n" +
 	"\aopening\x18\f \x01(\tR\aopening\x12!\n" +
 	"\ftrade_secret\x18\r \x01(\bR\vtradeSecret\x12\x12\n" +
 	"\x04unit\x18\x0e \x01(\tR\x04unit\x12\x1b\n" +

@@ -65,14 +65,14 @@ func (h *holdings) takeOver(want string) {
 func (h *holdings) recordOfFirst() *registrypb.Record {
 	all := h.records()
 	return all[slices.IndexFunc(all, func(rec *registrypb.Record) bool {
-		found, err := h.Lists.Find(h.ctx, rec, 1)
+		found, err := h.Lists.FindCurrent(h.ctx, rec, 1)
 		return err == nil && found[0].Item.Code == holdingCode(1)
 	})]
 }
 
 func (h *holdings) wantTitle(ordinal int, want string) {
 	h.t.Helper()
-	found, err := h.Lists.Find(h.ctx, h.recordOfFirst(), ordinal)
+	found, err := h.Lists.FindCurrent(h.ctx, h.recordOfFirst(), ordinal)
 	if must(h.t, err); found[0].Item.Title != want {
 		h.t.Errorf("item %d has the title %q; want %q", ordinal, found[0].Item.Title, want)
 	}

@@ -100,7 +100,7 @@ func TestALostItemListIsMadeAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	c.Repos.Forget(own.ID)
-	if _, err := c.Lists.Find(t.Context(), rec, 1); !errors.Is(err, rpc.ErrLost) {
+	if _, err := c.Lists.FindCurrent(t.Context(), rec, 1); !errors.Is(err, rpc.ErrLost) {
 		t.Fatalf("Find = %v; want ErrLost", err)
 	}
 	secret := &nodepb.RecordPageRequest{Number: rec.GetNumber(), Path: "Z109-WS·2024·D10-0003.txt"}

@@ -44,7 +44,7 @@ func TestProofsLeaveTheContainersNameOut(t *testing.T) {
 		if it := c.ProvedItem(t, ctx, req.GetId()).Item; it.Title+" "+it.Files[0].FullPath() != tt.want {
 			t.Errorf("%s: the proof shows %+v; want %s", what, it, tt.want)
 		}
-		found, err := c.Lists.Find(ctx, rec, 1)
+		found, err := c.Lists.FindCurrent(ctx, rec, 1)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -131,7 +131,7 @@ func TestItemIsFoundAndReadBeforeItsPack(t *testing.T) {
 
 	rec, err := r.Ledger.State().RecordByNumber(found.GetHits()[0].GetItem().GetRecord())
 	must(t, err)
-	entries, err := r.Lists.Find(t.Context(), rec, 1)
+	entries, err := r.Lists.FindCurrent(t.Context(), rec, 1)
 	must(t, err)
 	payload, err := r.Lists.OpenPayload(t.Context(), rec)
 	must(t, err)
@@ -209,7 +209,7 @@ func TestListIsNotLostWhileItsIndexIsMissing(t *testing.T) {
 	c.burnBesideHolder(t)
 	must(t, c.Recovery.RestoreKeys(secret))
 
-	if _, err := c.Lists.Find(t.Context(), rec, 1); !errors.Is(err, rpc.ErrRecovering) || errors.Is(err, rpc.ErrLost) {
+	if _, err := c.Lists.FindCurrent(t.Context(), rec, 1); !errors.Is(err, rpc.ErrRecovering) || errors.Is(err, rpc.ErrLost) {
 		t.Errorf("Find = %v; want ErrRecovering, and nothing lost", err)
 	}
 }

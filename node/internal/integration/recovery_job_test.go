@@ -175,8 +175,8 @@ func TestItemIsReadAlthoughTheNewestBackupIsLost(t *testing.T) {
 	t.Parallel()
 	c, old, newest, documents := burnWithNewestBackup(t)
 
-	must(t, errorOf(c.Lists.Find(t.Context(), old, 1)))
-	if _, err := c.Lists.Find(t.Context(), newest, 1); !errors.Is(err, rpc.ErrRecovering) || errors.Is(err, rpc.ErrLost) {
+	must(t, errorOf(c.Lists.FindCurrent(t.Context(), old, 1)))
+	if _, err := c.Lists.FindCurrent(t.Context(), newest, 1); !errors.Is(err, rpc.ErrRecovering) || errors.Is(err, rpc.ErrLost) {
 		t.Errorf("Find behind the gap = %v; want ErrRecovering, since a carrier may have it", err)
 	}
 
@@ -217,8 +217,8 @@ func TestItemIsReadAlthoughOnlyTheNewestManifestWasCopied(t *testing.T) {
 	must(t, os.RemoveAll(c.Config.Path("documents")))
 	servicetest.CopyInto(t, documents, c.Config.Path("documents"))
 
-	must(t, errorOf(c.Lists.Find(t.Context(), old, 1)))
-	if _, err := c.Lists.Find(t.Context(), newest, 1); !errors.Is(err, rpc.ErrRecovering) || errors.Is(err, rpc.ErrLost) {
+	must(t, errorOf(c.Lists.FindCurrent(t.Context(), old, 1)))
+	if _, err := c.Lists.FindCurrent(t.Context(), newest, 1); !errors.Is(err, rpc.ErrRecovering) || errors.Is(err, rpc.ErrLost) {
 		t.Errorf("Find without its index = %v; want ErrRecovering", err)
 	}
 	if alarms := c.IncidentTexts(); len(alarms) > 0 {

@@ -127,7 +127,7 @@ func correctByHand(t *testing.T, c *servicetest.Centre, id item.ID, name, value 
 	t.Helper()
 	rec, err := c.Ledger.State().RecordByNumber(id.Record)
 	must(t, err)
-	found, err := c.Lists.Find(t.Context(), rec, id.Ordinal)
+	found, err := c.Lists.FindCurrent(t.Context(), rec, id.Ordinal)
 	must(t, err)
 	metadata := slices.DeleteFunc(found[0].Item.Metadata, func(e item.Element) bool { return e.Name == name })
 	must(t, c.Corrections.Apply(t.Context(), correction.Batch{

@@ -9,7 +9,6 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/holdings/visibility"
-	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -31,9 +30,11 @@ func (s *Service) keepInForce(records map[uint64]payload, before uint64) error {
 		if err != nil {
 			return err
 		}
-		hidden, _ := s.keys.OpenRecord(rec) // without its batch it is no conversion
-		_, converted := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch])
-		if converted || rec.GetScanOf() != nil || !registry.MayHaveItemsInForce(rec) && !registry.Blocked(rec) { // a blocked one is refused later
+		o, err := s.lists.Original(rec)
+		if err != nil {
+			return err
+		}
+		if o.Record != nil && !o.ByUnit || !registry.MayHaveItemsInForce(rec) && !registry.Blocked(rec) { // a blocked one is refused later
 			delete(records, seq)
 			continue
 		}
@@ -207,10 +208,9 @@ func rowElements(it *itemlist.Current) []*nodepb.ItemElement {
 		elements = append(elements, &nodepb.ItemElement{Name: e.Name, Value: e.Value})
 	}
 
-	given := []int64{it.Record.GetKeepUntilMillis(), registry.ItemsKeptUntil(it.Record, uint32(it.ID.Ordinal))}
-	if slices.Contains(given, registry.KeptForEver) {
+	if until := it.AppraisedUntil(); until == registry.KeptForEver {
 		elements = append(elements, &nodepb.ItemElement{Name: appraisedElement, Value: "永久"})
-	} else if until := slices.Max(given); until > 0 {
+	} else if until > 0 {
 		elements = append(elements, &nodepb.ItemElement{Name: appraisedElement, Value: strconv.Itoa(registry.Year(until - 1))})
 	}
 	return elements

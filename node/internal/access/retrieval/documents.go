@@ -51,7 +51,7 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 	}
 
 	if request != nil {
-		if err := errors.Join(c.Unread, s.checkNotReplaced(ctx, c)); err != nil {
+		if err := errors.Join(c.Unread, checkNotReplaced(c)); err != nil {
 			return nil, err
 		}
 	}

@@ -12,7 +12,6 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/item"
@@ -31,18 +30,23 @@ func (s *Service) inCustody(rec *registrypb.Record) bool {
 	if storage.NotDestroyed(rec) != nil || registry.StateOf(rec) == life.Cancelled {
 		return false
 	}
-	if x := rec.GetScanOf(); x != nil {
-		original, err := s.ledger.State().RecordBySeq(x.GetSeq())
-		return err == nil && s.inCustody(original)
-	}
-	if rec.GetTransferredAtMillis() != 0 || s.isArchive(registry.CurrentUnit(rec)) {
+	if rec.GetScanOf() == nil && (rec.GetTransferredAtMillis() != 0 || s.isArchive(registry.CurrentUnit(rec))) {
 		return true
 	}
-	hidden, _ := s.keys.OpenRecord(rec) // without its batch it is no conversion
-	id, _ := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch])
-	original, err := s.ledger.State().RecordByNumber(id.Record)
-	return err == nil && original.GetSeq() < rec.GetSeq() && original.GetRegistrant() == rec.GetRegistrant() && s.inCustody(original) &&
-		(!s.holdsOnlyLeftOut(original) || registry.ItemInForce(original, id.Ordinal))
+
+	o, err := s.lists.Original(rec)
+	if err != nil || o.Record == nil || o.ByUnit {
+		return false
+	}
+	source := o.Files
+	if o.Scans {
+		source = o.Record.GetSeq()
+	}
+	original, err := s.ledger.State().RecordBySeq(source) // with its block
+	if err != nil || !s.inCustody(original) {
+		return false
+	}
+	return o.Scans || original.GetRegistrant() == rec.GetRegistrant() && (!s.holdsOnlyLeftOut(original) || registry.ItemInForce(original, o.Ordinal(1)))
 }
 
 // holdsOnlyLeftOut reports whether a record was superseded when its unit transferred it, so that the replaced items stayed the unit's.
@@ -64,7 +68,7 @@ type labels struct {
 	gone    map[string]bool    // files of destroyed items
 	err     error              // why the list cannot be read
 
-	limited      bool  // the account's limits go by item
+	limited      bool  // the account's limits go by item, or staff may have labelled some
 	undescribed  error // why the caller may not even know the description of some item
 	takesRequest bool  // some item is open to the caller only with a second person
 }
@@ -72,7 +76,7 @@ type labels struct {
 func (s *Service) readLabels(ctx context.Context, rec *registrypb.Record) *labels {
 	l := &labels{why: map[int]error{}, closed: map[string]error{}, holding: map[string]error{}, items: map[string]item.ID{}, gone: map[string]bool{}}
 	caller, alone := s.records.Caller(ctx, visibility.Request), s.records.Caller(ctx, visibility.Look)
-	l.limited = caller.DependsOnItems(visibility.In(rec))
+	l.limited = caller.DependsOnItems(visibility.In(rec)) || s.records.InheritsLabels(rec)
 	withheld, err := s.search.Withheld(ctx, rec)
 	if l.err = err; err != nil {
 		return l

@@ -122,6 +122,7 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	if err != nil {
 		return nil, err
 	}
+	v.Retention, v.AppraisedUntilMillis = e.Description.Retention, e.AppraisedUntil()
 	for _, x := range e.Item.Metadata {
 		v.Metadata = append(v.Metadata, &nodepb.ItemElement{Name: x.Name, Value: x.Value})
 	}
@@ -171,8 +172,8 @@ func (s *Service) itemView(e *itemlist.Entry) (*nodepb.Item, error) {
 	if err == nil {
 		v.UnitName, err = s.keys.NameOf(state, unit)
 	}
-	if err == nil {
-		v.ScanOf, err = itemlist.ScannedItem(state, e.Record, e.ID.Ordinal)
+	if e.Of != nil && e.Of.Scan {
+		v.ScanOf = e.Of.ID().String()
 	}
 	if err == nil {
 		v.ConversionDiffers, err = recordinfo.ConversionDiffers(state, e.Record.GetSeq())

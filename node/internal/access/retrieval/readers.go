@@ -83,7 +83,7 @@ func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.Cu
 		case len(e.Description.Files) == 0:
 			return nil, message.New("use.no_files", "item", e.ID.String()).Wrap(rpc.ErrState)
 		}
-		if err := s.checkNotReplaced(ctx, e); err != nil {
+		if err := checkNotReplaced(e); err != nil {
 			return nil, err
 		}
 	}

@@ -106,7 +106,7 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 	for _, c := range items {
 		e := c.Entry
 		if g.use != nil {
-			if err := s.checkNotReplaced(ctx, c); err != nil {
+			if err := checkNotReplaced(c); err != nil {
 				return nil, err
 			}
 		}
@@ -139,11 +139,11 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 }
 
 // checkNotReplaced refuses a scan or a conversion that was named by its own ID, once a new scan has replaced it.
-func (s *Service) checkNotReplaced(ctx context.Context, e *itemlist.Current) error {
-	if len(e.Renditions.Scans()) > 0 || e.Unread != nil { // it is an item, whose renditions say what goes out
+func checkNotReplaced(e *itemlist.Current) error {
+	if e.Of == nil || len(e.Renditions.Scans()) > 0 { // its renditions say what goes out
 		return nil
 	}
-	replaced, err := s.lists.IsReplaced(ctx, e.Record, e.ID.Ordinal)
+	replaced, err := e.Replaced()
 	if replaced {
 		return errReplaced(e.ID)
 	}

@@ -213,7 +213,7 @@ func (s *Service) compareRecord(ctx context.Context, rec *registrypb.Record, ori
 	if err != nil {
 		return exempt, err
 	}
-	entries, err := s.c.Lists.Find(ctx, from, original.Ordinal)
+	entries, err := s.c.Lists.FindCurrent(ctx, from, original.Ordinal)
 	if err != nil {
 		return exempt, err
 	}

@@ -149,7 +149,7 @@ func (s *Service) titles(ctx context.Context, number string, ordinals []int) (ti
 	if err != nil {
 		return nil, err
 	}
-	found, err := s.c.Lists.Find(ctx, rec, ordinals...)
+	found, err := s.c.Lists.FindCurrent(ctx, rec, ordinals...)
 	for _, e := range found {
 		titles = append(titles, fmt.Sprintf("%.200s", e.Item.Title))
 	}

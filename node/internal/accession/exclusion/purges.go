@@ -9,6 +9,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/importplan"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
@@ -95,7 +96,8 @@ func (s *Service) storedTags(ctx context.Context, rec *registrypb.Record) ([]Tag
 	}
 	codes, err := bag.Codes(ctx, fournature.ArchivalCodes)
 	if err == nil && rec.GetCorrections() != 0 { // a catalogue may have the corrected codes by now
-		err = s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
+		err = s.c.Lists.EachCurrent(ctx, rec, func(now *itemlist.Current) error {
+			it := now.Item
 			if it.Correction != nil && it.Code != "" {
 				codes = append(codes, it.Code)
 			}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
@@ -116,7 +117,8 @@ func (s *Service) registeredWith(ctx context.Context, file digest.Digest) (count
 		}
 
 		paths := map[string]bool{} // the items that share a volume's document count as one
-		err = s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
+		err = s.c.Lists.EachCurrent(ctx, rec, func(now *itemlist.Current) error {
+			it := now.Item
 			if i := slices.IndexFunc(it.Files, func(f item.File) bool { return f.SHA256 == sum }); i >= 0 {
 				paths[it.Files[i].FullPath()] = true
 			}

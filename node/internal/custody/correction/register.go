@@ -29,11 +29,10 @@ type recordChanges struct {
 
 // draft is the next list of a record's corrections.
 type draft struct {
-	record   *registrypb.Record
-	entry    *registrypb.Corrections
-	content  bytes.Buffer
-	voiding  []uint32   // the items whose appraisals do not hold any more
-	narrowed []*revised // those that somebody may no longer see
+	record  *registrypb.Record
+	entry   *registrypb.Corrections
+	content bytes.Buffer
+	voiding []uint32 // the items whose appraisals do not hold any more
 }
 
 // apply returns the IDs of the appraisals that it has stopped.
@@ -150,9 +149,6 @@ func (d *draft) add(r *revised, revision item.Revision) (*item.Item, error) {
 	if extended {
 		d.entry.Extended = append(d.entry.Extended, ordinal)
 	}
-	if hasStricterLabel(r.now, known) || r.now.Fonds != known.Fonds {
-		d.narrowed = append(d.narrowed, r)
-	}
 	if takesTwo || extended {
 		d.voiding = append(d.voiding, ordinal)
 	}
@@ -178,10 +174,8 @@ func (s *Service) register(ctx context.Context, b Batch, records []recordChanges
 		return nil, nil
 	}
 
+	var changedTerms []uint64
 	for _, d := range drafts {
-		if err := s.narrowConversions(ctx, b, d); err != nil {
-			return nil, err
-		}
 		if err := s.sign(d); err != nil {
 			return nil, err
 		}
@@ -192,8 +186,10 @@ func (s *Service) register(ctx context.Context, b Batch, records []recordChanges
 		if err != nil {
 			return nil, err
 		}
-		stopped = append(stopped, ids...)
+		stopped, changedTerms = append(stopped, ids...), append(changedTerms, d.record.GetSeq())
 	}
+
+	defer s.c.Preservation.NoteEnds(ctx, changedTerms...)
 	return stopped, s.store(ctx, drafts)
 }
 

@@ -11,7 +11,6 @@ import (
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -27,7 +26,6 @@ type Config struct {
 	Ledger       *ledger.Ledger
 	Storage      *storage.Service
 	Lists        *itemlist.Lists
-	Records      *records.Service
 	Retrieval    *retrieval.Service
 	Preservation *preservation.Service
 }

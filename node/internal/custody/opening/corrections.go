@@ -1,7 +1,9 @@
 package opening
 
 import (
+	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"dengbei/node/internal/holdings/itemlist"
@@ -60,19 +62,31 @@ func (s *Service) dropClosedSince(seq uint64, last map[int]*decision) error {
 	return err
 }
 
+// dropClosedConversions ends the opening of a conversion when any item of its original gets a stricter label, since it may have that one's pages.
+func (s *Service) dropClosedConversions(seq uint64, last map[int]*decision) error {
+	rec, errRecord := s.c.Ledger.State().RecordBySeq(seq)
+	o, err := s.c.Lists.Original(rec)
+	if err = errors.Join(errRecord, err); err != nil || o.Record == nil || o.Scans {
+		return err
+	}
+
+	all, err := s.c.Ledger.State().CorrectionsOf(o.Record.GetSeq())
+	for _, list := range all {
+		maps.DeleteFunc(last, func(_ int, d *decision) bool {
+			return len(list.GetClosed()) > 0 && d.State == stateOpened && d.atMillis <= list.GetRegisteredAtMillis()
+		})
+	}
+	return err
+}
+
 // quietKey names what is noted about the due dates of a record's transfer. A correction of the record makes it another.
 func (s *Service) quietKey(h held) string {
 	rec, _ := s.c.Ledger.State().RecordBySeq(h.GetSeq()) // reading its items reports the failure
 	if x := rec.GetScanOf(); x != nil {                  // scans have the dates of their items
 		rec, _ = s.c.Ledger.State().RecordBySeq(x.GetSeq())
 	}
-
-	key := fmt.Sprintf("%x", h.transfer.GetId())
-	if rec.GetCorrections() != 0 {
-		key += fmt.Sprint(" ", rec.GetCorrections())
+	if rec.GetCorrections() == 0 {
+		return fmt.Sprintf("%x", h.transfer.GetId())
 	}
-	if len(rec.GetLeftOut()) > 0 { // the note may be from when they did not count
-		key += " left-out"
-	}
-	return key
+	return fmt.Sprintf("%x %d", h.transfer.GetId(), rec.GetCorrections())
 }

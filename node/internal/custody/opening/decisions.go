@@ -2,6 +2,7 @@ package opening
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strconv"
@@ -23,14 +24,16 @@ type decision struct {
 	Reason string `json:"reason"`
 
 	Corrections uint64 `json:"corrections,omitempty"` // position of the record's newest ones that the officers have seen
+
+	atMillis int64
 }
 
 // decisions returns the last decision on each item of a record. An event that cannot be opened may be a withdrawal, so it ends all
 // decisions before it.
 func (s *Service) decisions(seq uint64) (map[int]*decision, error) {
 	last := map[int]*decision{}
-	err := s.events.Each(seq, func(_ *registrypb.Event, d *decision, unopened error) {
-		if unopened != nil {
+	err := s.events.Each(seq, func(e *registrypb.Event, d *decision, unopened error) {
+		if d.atMillis = e.GetAtMillis(); unopened != nil {
 			clear(last)
 		}
 		for _, ordinal := range d.Items {
@@ -40,7 +43,7 @@ func (s *Service) decisions(seq uint64) (map[int]*decision, error) {
 	if err != nil || len(last) == 0 {
 		return last, err
 	}
-	return last, s.dropClosedSince(seq, last)
+	return last, errors.Join(s.dropClosedSince(seq, last), s.dropClosedConversions(seq, last))
 }
 
 // Opened returns the ordinals of a record's items that are in force, opened and not withdrawn.
@@ -55,8 +58,8 @@ func (s *Service) Opened(rec *registrypb.Record) (map[int]bool, error) {
 			opened[ordinal] = true
 		}
 	}
-	if x := rec.GetScanOf(); x != nil && err == nil {
-		err = s.closeWithItems(x, opened)
+	if len(opened) > 0 && err == nil {
+		err = s.closeWithItems(rec, opened)
 	}
 	return opened, err
 }
@@ -186,7 +189,7 @@ func (s *Service) eventsOf(ctx context.Context, byRecord map[reviewed][]int, sta
 		if state == stateOpened {
 			note = message.New("note.opening_opened", "n", strconv.Itoa(len(ordinals)))
 		}
-		d := decision{state, ordinals, strings.TrimSpace(reason), of.corrections}
+		d := decision{State: state, Items: ordinals, Reason: strings.TrimSpace(reason), Corrections: of.corrections}
 		command, err := s.events.New(of.record, d, call.AccountOf(rpc.CallerOf(ctx).Subject), note.Text)
 		if err != nil {
 			return nil, err

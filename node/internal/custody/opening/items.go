@@ -137,19 +137,14 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 		withheld, err = s.c.Search.Withheld(ctx, rec)
 	}
 	if err == nil && visibility.Exportable(visibility.In(rec).Labelled(label)) {
-		rendition, isReplaced := s.isRendition(rec, hidden), s.replacedIn(ctx, rec, hidden)
 		err = s.c.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
 			id, it := c.ID, c.Description
 			if !c.InForce() || !visibility.Exportable(visibility.Of(rec, id.Ordinal, it)) {
 				return nil
 			}
-			replaced, err := isReplaced(id)
-			if err != nil {
-				return err
-			}
 
 			e := entry{held: h, id: id, it: it, due: DueAt(it, rec), state: stateEarly, restricted: it.Restricted || label != intake.SecrecyPublic}
-			e.corrections, e.rendition = rec.GetCorrections(), rendition
+			e.corrections, e.rendition = rec.GetCorrections(), isRendition(c)
 			if d := decided[id.Ordinal]; d != nil {
 				e.state, e.reason, e.public = d.State, d.Reason, d.reviewedDescription(it)
 			} else if !e.due.After(time.Now()) {
@@ -157,7 +152,7 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 			}
 			if withheld.Has(id.Ordinal) {
 				e.state = stateWithheld
-			} else if replaced {
+			} else if isOutdated(c) {
 				e.state = stateReplaced
 			}
 

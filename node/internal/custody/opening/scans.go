@@ -1,14 +1,11 @@
 package opening
 
 import (
-	"context"
 	"maps"
-	"sync"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
-	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -43,62 +40,34 @@ func (s *Service) reviewable() (all []held, _ error) {
 	return all, nil
 }
 
-// closeWithItems takes from the opened scans of a record those whose items are not opened.
-func (s *Service) closeWithItems(x *registrypb.ScanOf, opened map[int]bool) error {
-	original, err := s.c.Ledger.State().RecordBySeq(x.GetSeq())
+// closeWithItems takes from the opened renditions of a record those whose items are not opened.
+func (s *Service) closeWithItems(rec *registrypb.Record, opened map[int]bool) error {
+	o, err := s.c.Lists.Original(rec)
+	if err != nil || o.Record == nil || o.ByUnit || !o.Scans && !holds(o.Record, o.Ordinal(1)) {
+		return err
+	}
+
+	original, err := s.c.Ledger.State().RecordBySeq(o.Record.GetSeq()) // with its block
 	if err != nil {
 		return err
 	}
 	items, err := s.Opened(original)
-	maps.DeleteFunc(opened, func(n int, _ bool) bool { return n > len(x.GetOrdinals()) || !items[int(x.GetOrdinals()[n-1])] })
+	maps.DeleteFunc(opened, func(n int, _ bool) bool { return !items[o.Ordinal(n)] })
 	return err
 }
 
-// isRendition reports whether a record has new scans or a conversion of items in the archive's custody.
-func (s *Service) isRendition(rec *registrypb.Record, hidden keyring.Hidden) bool {
-	id, converted := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch])
-	if !converted {
-		return rec.GetScanOf() != nil
-	}
-	original, err := s.c.Ledger.State().RecordByNumber(id.Record)
-	return err == nil && original.GetSeq() < rec.GetSeq() && original.GetRegistrant() == rec.GetRegistrant() &&
-		original.GetTransferredAtMillis() != 0 && registry.ItemInForce(original, id.Ordinal)
+// holds reports whether an item was transferred, and is in force.
+func holds(rec *registrypb.Record, ordinal int) bool {
+	return rec.GetTransferredAtMillis() != 0 && registry.ItemInForce(rec, ordinal)
 }
 
-// replacedIn returns a function that reports whether an entry of a record is a rendition that no reader gets any more.
-func (s *Service) replacedIn(ctx context.Context, rec *registrypb.Record, hidden keyring.Hidden) func(item.ID) (bool, error) {
-	_, converted := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch])
-	present := sync.OnceValues(func() (map[item.ID]bool, error) { return s.presentScans(ctx, rec.GetScanOf()) })
-
-	return func(id item.ID) (bool, error) {
-		switch {
-		case converted:
-			return s.c.Lists.IsReplaced(ctx, rec, id.Ordinal)
-		case rec.GetScanOf() != nil: // asking for each would read the lists up to a thousand times
-			all, err := present()
-			return !all[id], err
-		}
-		return false, nil
-	}
+// isRendition reports a new scan, or a conversion of an item in the archive's custody.
+func isRendition(c *itemlist.Current) bool {
+	return c.IsRendition() && (c.Of.Scan || holds(c.Of.Record, c.Of.Ordinal))
 }
 
-// presentScans returns the present renditions of those scanned items that are in force.
-func (s *Service) presentScans(ctx context.Context, x *registrypb.ScanOf) (map[item.ID]bool, error) {
-	original, err := s.c.Ledger.State().RecordBySeq(x.GetSeq())
-	if err != nil {
-		return nil, err
-	}
-	var ordinals []int
-	for _, ordinal := range x.GetOrdinals() {
-		ordinals = append(ordinals, int(ordinal))
-	}
-
-	items, err := s.c.Lists.FindCurrent(ctx, original, ordinals...)
-	present := map[item.ID]bool{}
-	for _, c := range items {
-		for _, part := range c.Renditions.Present() {
-			present[part.ID] = c.InForce()
-		}
-	}
-	return present, err
+// isOutdated reports a rendition that no reader gets any more.
+func isOutdated(c *itemlist.Current) bool {
+	replaced, _ := c.Replaced() // the counter waits for a scan that cannot be read
+	return c.Of != nil && (replaced || c.Of.Scan && !registry.ItemInForce(c.Of.Record, c.Of.Ordinal))
 }

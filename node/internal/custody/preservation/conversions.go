@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -86,7 +85,7 @@ func (s *Service) recentlyConverted(ctx context.Context, rec *registrypb.Record)
 		return nil, err
 	}
 
-	conversions, err := s.conversionsOf(ctx, rec)
+	conversions, err := s.records.ConversionRecords(ctx, rec)
 	for _, conversion := range conversions {
 		if time.Since(time.UnixMilli(conversion.GetRegisteredAtMillis())) > s.cfg.Current().KeepConverted {
 			continue
@@ -108,27 +107,6 @@ func (s *Service) recentlyConverted(ctx context.Context, rec *registrypb.Record)
 
 	slices.Sort(ordinals)
 	return ordinals, err
-}
-
-// conversionsOf returns those of a record and of its new scans.
-func (s *Service) conversionsOf(ctx context.Context, rec *registrypb.Record) (all []*registrypb.Record, _ error) {
-	scans, err := recordinfo.ScanRecords(s.ledger.State(), rec)
-	if err != nil {
-		return nil, err
-	}
-
-	for _, source := range append(scans, rec) {
-		rows, err := s.records.ConversionsOf(ctx, source)
-		for i := 0; i < len(rows) && err == nil; i++ {
-			var conversion *registrypb.Record
-			conversion, err = s.ledger.State().RecordBySeq(rows[i].Seq)
-			all = append(all, conversion)
-		}
-		if err != nil {
-			return nil, err
-		}
-	}
-	return all, nil
 }
 
 // isDueByItem reports whether a record that is due has to stay for a conversion, while some of its items need not.

@@ -91,12 +91,11 @@ func (d *Destruction) otherFormats(ctx context.Context, rec *registrypb.Record) 
 		if err != nil {
 			return nil, err
 		}
-		hidden, _ := s.keys.OpenRecord(conversion) // one that cannot be opened may be of any item
-		id, ofItem := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch])
+		o, _ := s.lists.Original(conversion) // one that cannot be opened may be of any item
 		cut := func(x *registrypb.AppraisedItems) bool {
-			return x.GetSeq() == rec.GetSeq() && slices.Contains(registry.ItemsToDestroy(rec, x), uint32(id.Ordinal))
+			return x.GetSeq() == rec.GetSeq() && slices.Contains(registry.ItemsToDestroy(rec, x), uint32(o.Converted))
 		}
-		if !ofItem || d.takesWhole(rec) || slices.ContainsFunc(d.Items, cut) {
+		if o.Converted == 0 || d.takesWhole(rec) || slices.ContainsFunc(d.Items, cut) {
 			numbers = append(numbers, row.Number)
 		}
 	}

@@ -161,7 +161,7 @@ func (s *Service) noteEnd(ctx context.Context, rec *registrypb.Record) error {
 
 	records := []*registrypb.Record{rec}
 	if longer {
-		conversions, err := s.conversionsOf(ctx, rec)
+		conversions, err := s.records.ConversionRecords(ctx, rec)
 		if err != nil {
 			return err
 		}

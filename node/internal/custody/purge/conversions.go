@@ -9,7 +9,6 @@ import (
 
 	"dengbei/node/internal/custody/carryover"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -59,31 +58,13 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 
 // derivedFrom returns a record's new scans, and the conversions of it and of those, as far as they are not blocked yet.
 func (s *Service) derivedFrom(ctx context.Context, rec *registrypb.Record) (derived []*registrypb.Record, _ error) {
-	scans, err := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
-	if err != nil {
-		return nil, err
-	}
+	scans, errScans := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
+	conversions, err := s.c.Records.ConversionRecords(ctx, rec)
 
-	for _, original := range append(scans, rec) {
-		if original != rec && !registry.Blocked(original) {
-			derived = append(derived, original)
-		}
-		rows, err := s.c.Records.ConversionsOf(ctx, original)
-		if err != nil {
-			return nil, err
-		}
-
-		for _, row := range rows {
-			converted, err := s.c.Ledger.State().RecordBySeq(row.Seq)
-			if err != nil {
-				return nil, err
-			}
-			if !registry.Blocked(converted) && s.c.Ledger.State().Keeps(s.c.Node.Centre, converted) {
-				derived = append(derived, converted)
-			}
-		}
-	}
-	return derived, nil
+	derived = slices.DeleteFunc(slices.Concat(scans, conversions), func(r *registrypb.Record) bool {
+		return registry.Blocked(r) || !s.c.Ledger.State().Keeps(s.c.Node.Centre, r)
+	})
+	return derived, errors.Join(errScans, err)
 }
 
 // derivedBlock is that of a record which is blocked with its original, and not purged.
@@ -104,11 +85,11 @@ func (s *Service) blockedWith(original *registrypb.Purge) (all []derivedBlock, _
 
 		rec, errRecord := state.RecordBySeq(seq)
 		behind, errBehind := state.BehindBlock(seq)
-		if err := errors.Join(errRecord, errBehind); err != nil {
+		o, err := s.c.Lists.Original(behind)
+		if err := errors.Join(errRecord, errBehind, err); err != nil {
 			return nil, err
 		}
-		_, own := recordinfo.ConvertedItem(s.field(behind.GetContent().GetSealed(), keyring.HiddenBatch))
-		all = append(all, derivedBlock{p, rec, !own && rec.GetScanOf() == nil})
+		all = append(all, derivedBlock{p, rec, o.ByUnit || o.Record == nil})
 	}
 	return all, err
 }

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
@@ -19,7 +20,6 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
-	"dengbei/registry/item"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
@@ -161,7 +161,8 @@ func (s *Service) quotingTexts(ctx context.Context, rec *registrypb.Record) ([]*
 	}
 	title, _, _ := recordinfo.TitleOf(s.c.Keys, rec)
 	names := map[string]bool{title: true}
-	unread := s.c.Lists.Each(ctx, rec, func(_ item.ID, it *item.Item) error {
+	unread := s.c.Lists.EachCurrent(ctx, rec, func(now *itemlist.Current) error {
+		it := now.Item
 		names[it.Title] = true
 		for _, f := range it.Files {
 			names[path.Base(f.Path)] = true

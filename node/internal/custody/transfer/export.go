@@ -63,12 +63,13 @@ func (s *Service) exportable(ctx context.Context, req *nodepb.ExportTransferRequ
 // export is one run of [Server.Export].
 type export struct {
 	*Service
-	x       *registrypb.Transfer
-	records []exported
-	scans   map[uint64]*registrypb.Record // with new scans of their items, by position
-	before  uint64                        // size of the log when it began
-	omitted []string
-	tree    *tree
+	x           *registrypb.Transfer
+	records     []exported
+	scans       map[uint64]*registrypb.Record // with renditions of their items, by position
+	conversions map[item.ID][]*itemlist.Current
+	before      uint64 // size of the log when it began
+	omitted     []string
+	tree        *tree
 }
 
 // exported is a record that is given out.
@@ -96,6 +97,7 @@ func (s Server) Export(req *nodepb.ExportTransferRequest, stream nodepb.Custody_
 	sum := sha256.New()
 	out := bufio.NewWriterSize(io.MultiWriter(sum, sender{stream}), storage.RestorePiece)
 	e := &export{Service: s.Service, x: x, tree: newTree(out, fmt.Sprintf("transfer-%x", x.GetId()), req.GetLayout() == layoutBag, time.Now())}
+	e.conversions = map[item.ID][]*itemlist.Current{}
 	e.scans, e.before = map[uint64]*registrypb.Record{}, s.c.Ledger.State().Size()
 	e.tree.unit, e.tree.fonds = s.summary(x).GetUnitName(), u.GetFonds()
 	_, e.tree.declared = s.Stated(x)
@@ -155,17 +157,23 @@ func (e *export) plan(ctx context.Context) (positions []uint64, _ error) {
 		if err != nil {
 			return nil, err
 		}
+		if err := e.findConversions(ctx, rec); err != nil {
+			return nil, err
+		}
 		out := exported{rec, in}
 		err = e.c.Lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
 			if out.lacks(c) || out.omits(sharing, c) {
 				return nil
 			}
-			if isEntry(c.Description) {
+			if replaced, _ := c.Replaced(); isEntry(c.Description) && (!replaced || c.Of == nil) {
 				e.tree.announce(c.ID, c.Description)
 				items++
 			}
 			for _, scan := range c.Renditions.Scans() {
 				e.scans[scan.Record.GetSeq()] = scan.Record
+			}
+			for _, conversion := range e.conversions[c.ID] {
+				e.scans[conversion.Record.GetSeq()] = conversion.Record
 			}
 			return nil
 		})
@@ -265,6 +273,9 @@ func (e *export) writeRecord(ctx context.Context, rec exported) (err error) {
 		if rec.omits(sharing, c) {
 			e.omitted = append(e.omitted, id.String())
 			return nil
+		}
+		if replaced, _ := c.Replaced(); replaced && c.Of != nil { // a conversion that was transferred as a record of its own
+			return e.writeConversion(ctx, c)
 		}
 		noteArchived(it, rec.Record)
 		if differs {

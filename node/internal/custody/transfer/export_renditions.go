@@ -10,7 +10,11 @@ import (
 
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/holdings/visibility"
+	"dengbei/registry"
 	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
 	names "dengbei/registry/transfer"
 )
 
@@ -43,7 +47,65 @@ func (e *export) writeItem(ctx context.Context, c *itemlist.Current, opening str
 			}
 		}
 	}
+	for _, conversion := range e.conversions[c.ID] {
+		if err := e.writeConversion(ctx, conversion); err != nil {
+			return err
+		}
+	}
 	return e.tree.item(c.ID, c.Description, opening, open)
+}
+
+// findConversions notes the centre's sound conversions of a record's items, unless the transfer has them as records of their own.
+func (e *export) findConversions(ctx context.Context, rec *registrypb.Record) error {
+	all, err := e.c.Records.ConversionRecords(ctx, rec)
+	for _, conversion := range all {
+		o, errOriginal := e.c.Lists.Original(conversion)
+		differs, err := recordinfo.ConversionDiffers(e.c.Ledger.State(), conversion.GetSeq())
+		if err := errors.Join(errOriginal, err); err != nil {
+			return err
+		}
+		transferred := slices.ContainsFunc(e.x.GetRecords(), func(in *registrypb.TransferredRecord) bool { return in.GetSeq() == conversion.GetSeq() })
+		if o.Converted == 0 || differs || transferred || !registry.MayHaveItemsInForce(conversion) {
+			continue
+		}
+
+		var found []*itemlist.Current
+		err = e.c.Lists.EachCurrent(ctx, conversion, func(c *itemlist.Current) error {
+			if c.InForce() && visibility.Exportable(visibility.Of(conversion, c.ID.Ordinal, c.Item)) {
+				found = append(found, c)
+			}
+			return nil
+		})
+		if err != nil || registry.Lost(conversion) { // it can be made again, and must not hold up its original
+			e.omitted = append(e.omitted, conversion.GetNumber())
+			continue
+		}
+		for _, c := range found {
+			e.conversions[c.Of.ID()] = append(e.conversions[c.Of.ID()], c)
+		}
+	}
+	return err
+}
+
+// writeConversion puts it among the other files, since it repeats its item's pages.
+func (e *export) writeConversion(ctx context.Context, c *itemlist.Current) (err error) {
+	payload, err := e.c.Lists.OpenPayload(ctx, c.Record)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, payload.Close()) }()
+
+	folder, id := "转换件-", c.Of.ID()
+	if replaced, _ := c.Replaced(); replaced { // an item with an unread scan is omitted
+		folder = "已替换-"
+	}
+	for _, f := range c.Item.Files {
+		name := e.tree.paths.File(path.Join(names.OtherFolder, id.Record, folder+id.String(), "转-"+plain(path.Base(f.Path))))
+		if err := e.tree.copy(name, c.ID.String(), f, func(f item.File) (io.ReadCloser, error) { return payload.Open(f) }); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (e *export) writeScanCertificates() error {

@@ -79,6 +79,7 @@ func (x *Index) Add(ctx context.Context, list List, read func(add func(item.ID, 
 		if err != nil {
 			return err
 		}
+		w.refreshRenditions(keyOf(list.Record, 0), keyOf(list.Record, 0)) // those that matched no item without this list
 		return w.refreshScanned(list.Record)
 	})
 }

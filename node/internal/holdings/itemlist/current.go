@@ -53,21 +53,14 @@ func unlessBlocked(err error) error {
 // Before returns the item without the renditions that were registered from a position of the log on.
 func (c *Current) Before(seq uint64) *Current {
 	earlier := slices.DeleteFunc(slices.Clone(c.Renditions.Scans()), func(r Rendition) bool { return r.Record.GetSeq() >= seq })
-	return newCurrent(c.Entry, itemScans{earlier, c.Unread})
+	before := newCurrent(c.Entry, itemScans{earlier, c.Unread})
+	before.siblings = c.siblings
+	return before
 }
 
-// Current returns the item of an entry.
-func (l *Lists) Current(ctx context.Context, e *Entry) (*Current, error) {
-	currentOf, err := l.withScans(ctx, e.Record, e.ID.Ordinal)
-	if err != nil {
-		return nil, err
-	}
-	return currentOf(e), nil
-}
-
-// FindCurrent is [Lists.Find] for the items as they are now.
+// FindCurrent returns items of a record by their ordinals, in that order, or an error matching [rpc.ErrNotFound].
 func (l *Lists) FindCurrent(ctx context.Context, rec *registrypb.Record, ordinals ...int) (all []*Current, _ error) {
-	found, err := l.Find(ctx, rec, ordinals...)
+	found, err := l.find(ctx, rec, ordinals...)
 	if err != nil {
 		return nil, err
 	}

@@ -122,8 +122,8 @@ type Entry struct {
 	corrected *corrections
 }
 
-// Find returns items of a record by their ordinals, in that order, or an error matching [rpc.ErrNotFound].
-func (l *Lists) Find(ctx context.Context, rec *registrypb.Record, ordinals ...int) ([]*Entry, error) {
+// find is [Lists.FindCurrent] without scans.
+func (l *Lists) find(ctx context.Context, rec *registrypb.Record, ordinals ...int) ([]*Entry, error) {
 	lines := map[int][]byte{}
 	for _, ordinal := range ordinals {
 		lines[ordinal] = nil

@@ -90,7 +90,7 @@ func (l *Lists) FindMember(ctx context.Context, rec *registrypb.Record, sum dige
 	if err != nil || ordinal == 0 {
 		return nil, file, err
 	}
-	found, err := l.Find(ctx, rec, ordinal)
+	found, err := l.find(ctx, rec, ordinal)
 	if err != nil {
 		return nil, file, err
 	}

@@ -62,7 +62,8 @@ func (l *Lists) readOriginals(ctx context.Context, rec *registrypb.Record) (*ori
 		return nil, err
 	}
 	if storage.NotDestroyed(o.Record) == nil {
-		if err := o.read(ctx, l, closed); !errors.Is(err, rpc.ErrLost) {
+		// Callers would take these two errors for those of the rendition's own list.
+		if err := o.read(ctx, l, closed); !errors.Is(err, rpc.ErrLost) && !errors.Is(err, rpc.ErrNotPublished) {
 			return o, err
 		}
 	}
@@ -104,7 +105,7 @@ func (o *originals) read(ctx context.Context, l *Lists, closed []int) error {
 			return err
 		}
 	} else {
-		found, err := l.Find(ctx, o.Record, o.Ordinals()...)
+		found, err := l.find(ctx, o.Record, o.Ordinals()...)
 		for i := 0; i < len(found) && err == nil; i++ {
 			err = add(found[i])
 		}

@@ -52,19 +52,16 @@ func writeLabelled(w io.Writer, line []byte, least Label) error {
 
 // EachDescribed gives visit the items of a record as they were registered and as they are corrected. It reads no scans.
 func (l *Lists) EachDescribed(ctx context.Context, rec *registrypb.Record, visit func(ordinal int, first, now *item.Item)) error {
-	return l.EachLine(ctx, rec, func(id item.ID, it *item.Item, line []byte) error {
-		first, err := parse(rec, line)
-		if err == nil {
-			visit(id.Ordinal, first, it)
-		}
-		return err
+	return l.each(ctx, rec, func(e *Entry) error {
+		visit(e.ID.Ordinal, e.WithoutCorrection().Item, e.Item)
+		return nil
 	})
 }
 
 // ScansIn returns those of a record of scans in its order, also if it was cancelled.
 func (l *Lists) ScansIn(ctx context.Context, rec *registrypb.Record) (all []Rendition, _ error) {
-	err := l.Each(ctx, rec, func(id item.ID, it *item.Item) error {
-		all = append(all, scanOf(&Entry{ID: id, Item: it, Record: rec}))
+	err := l.each(ctx, rec, func(e *Entry) error {
+		all = append(all, scanOf(e))
 		return nil
 	})
 	return all, err

@@ -8,7 +8,6 @@ import (
 
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
@@ -49,7 +48,7 @@ func (l *Lists) scans(ctx context.Context, rec *registrypb.Record, ordinals ...i
 			continue
 		}
 
-		found, err := l.Find(ctx, holder, places...)
+		found, err := l.find(ctx, holder, places...)
 		if err != nil {
 			err = fmt.Errorf("new scans of record %s: %w", rec.GetNumber(), err)
 			if !errors.Is(err, rpc.ErrLost) && !errors.Is(err, rpc.ErrNotPublished) && !errors.Is(err, registry.ErrBlocked) {
@@ -83,30 +82,6 @@ func scanOf(e *Entry) Rendition {
 		}
 	}
 	return scan
-}
-
-// ScannedItem returns the ID of the item that an item of a record is a new scan of, or "".
-func ScannedItem(state *registry.State, rec *registrypb.Record, ordinal int) (string, error) {
-	scanned := rec.GetScanOf().GetOrdinals()
-	if ordinal < 1 || ordinal > len(scanned) {
-		return "", nil
-	}
-	original, err := state.RecordBySeq(rec.GetScanOf().GetSeq())
-	return item.ID{Record: original.GetNumber(), Ordinal: int(scanned[ordinal-1])}.String(), err
-}
-
-// IsReplaced is [Current.Replaced] for an item of a record. It reads no list of a record without scans.
-func (l *Lists) IsReplaced(ctx context.Context, rec *registrypb.Record, ordinal int) (bool, error) {
-	o, err := l.Original(rec)
-	if err != nil || len(rec.GetScans())+len(o.Record.GetScans()) == 0 {
-		return false, err
-	}
-
-	found, err := l.FindCurrent(ctx, rec, ordinal)
-	if err != nil {
-		return false, err
-	}
-	return found[0].Replaced()
 }
 
 // replace reports whether one of the scans takes the place of the files of the record at a position.

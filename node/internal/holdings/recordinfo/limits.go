@@ -99,7 +99,7 @@ func (s *Reader) SubmissionWithin(ctx context.Context, id digest.Digest, keeper 
 		for i := 0; i < len(records) && err == nil; i++ {
 			err = s.WhollyWithin(ctx, records[i])
 		}
-		if !errors.Is(err, rpc.ErrNotPublished) {
+		if !errors.Is(err, rpc.ErrNotPublished) || slices.ContainsFunc(records, s.InheritsLabels) {
 			return err == nil
 		}
 	}

@@ -15,7 +15,8 @@ type Original struct {
 	ByUnit bool // a unit's conversion, which names no item
 
 	// Files is the position of the record with the files that these show. For a conversion that may be a record of scans.
-	Files uint64
+	Files     uint64
+	Converted int // the ordinal in that record of what the centre has converted
 
 	ordinals []uint32 // of the items: one for each scan, or the one that the centre has converted
 }
@@ -61,7 +62,7 @@ func OriginalOf(state *registry.State, keys *keyring.Keys, rec *registrypb.Recor
 	}
 
 	id, own := ConvertedItem(hidden.Fields[keyring.HiddenBatch])
-	o, seq := Original{ByUnit: !own, Files: source.GetSeq()}, source.GetSeq()
+	o, seq := Original{ByUnit: !own, Files: source.GetSeq(), Converted: id.Ordinal}, source.GetSeq()
 	if x := source.GetScanOf(); x != nil {
 		seq, id.Ordinal = x.GetSeq(), Original{Scans: true, ordinals: x.GetOrdinals()}.Ordinal(id.Ordinal)
 	}
@@ -77,4 +78,9 @@ func LastCorrection(state *registry.State, keys *keyring.Keys, rec *registrypb.R
 		last, rec = max(last, rec.GetCorrections()), o.Record
 	}
 	return last
+}
+
+// InheritsLabels reports whether items of a record that is not listed yet may have stricter labels than they were submitted with.
+func (s *Reader) InheritsLabels(rec *registrypb.Record) bool {
+	return rec.GetAwaitsWork() || s.LastCorrection(rec) != 0
 }

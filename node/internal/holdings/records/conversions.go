@@ -80,6 +80,27 @@ func (s *Service) ConversionsOf(ctx context.Context, rec *registrypb.Record) (al
 	}
 }
 
+// ConversionRecords returns the conversions of a record and of its new scans.
+func (s *Service) ConversionRecords(ctx context.Context, rec *registrypb.Record) (all []*registrypb.Record, _ error) {
+	scans, err := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
+	if err != nil {
+		return nil, err
+	}
+
+	for _, source := range append(scans, rec) {
+		rows, err := s.ConversionsOf(ctx, source)
+		for i := 0; i < len(rows) && err == nil; i++ {
+			var conversion *registrypb.Record
+			conversion, err = s.c.Ledger.State().RecordBySeq(rows[i].Seq)
+			all = append(all, conversion)
+		}
+		if err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}
+
 // ItemConversions returns the records in force that this centre has converted an item to.
 func (s *Service) ItemConversions(ctx context.Context, id item.ID) ([]catalogue.Row, error) {
 	rows, _, err := s.c.Catalogue.List(ctx, catalogue.Filter{Authorities: s.c.Ledger.State().Kept(s.c.Node.Centre), Batch: recordinfo.ConversionBatch(id), Ended: catalogue.InForce})

@@ -12,11 +12,9 @@ import (
 	"time"
 
 	"dengbei/node/internal/holdings/itemindex"
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/registry"
@@ -167,16 +165,25 @@ func (s *Service) Withheld(ctx context.Context, rec *registrypb.Record) (Withhel
 	if x := rec.GetScanOf(); x != nil {
 		return withheld, s.withholdScans(ctx, x, withheld)
 	}
-	hidden, _ := s.cfg.Keys.OpenHidden(rec.GetContent().GetSealed()) // without its batch it is no conversion
-	if id, converted := recordinfo.ConvertedItem(hidden.Fields[keyring.HiddenBatch]); converted {
-		if original, unknown := s.cfg.Ledger.State().RecordByNumber(id.Record); unknown == nil && original.GetSeq() < rec.GetSeq() {
-			var its Withheld
-			if its, err = s.Withheld(ctx, original); its.Has(id.Ordinal) {
-				withheld[0] = true
-			}
-		}
+	return withheld, s.withholdConversions(ctx, rec, withheld)
+}
+
+// withholdConversions withholds a whole conversion with the item or scan that it was made from. A unit's may be of any item.
+func (s *Service) withholdConversions(ctx context.Context, rec *registrypb.Record, withheld Withheld) error {
+	o, err := s.cfg.Lists.Original(rec)
+	if err != nil || o.Record == nil {
+		return err
 	}
-	return withheld, err
+	source, err := s.cfg.Ledger.State().RecordBySeq(o.Files)
+	if err != nil {
+		return err
+	}
+
+	its, err := s.Withheld(ctx, source)
+	if its.Has(o.Converted) || o.ByUnit && len(its) > 0 {
+		withheld[0] = true
+	}
+	return err
 }
 
 // withholdScans adds the scans whose items are withheld or blocked.

@@ -10,6 +10,7 @@ import (
 // question is one that the code answers in one place.
 type question struct {
 	answer string            // what to call
+	home   string            // the package that has the answer, if it is a whole one
 	raw    []string          // methods and functions from which another answer could be made
 	others map[string]string // files that may use them, with the other question that each asks
 }
@@ -54,6 +55,53 @@ func whereIsAFile() question {
 	}
 }
 
+func whatIsAnItem() question {
+	const in = "node/internal/"
+	return question{
+		answer: "itemlist.Current, or Lists.EachRegistered for what was certified",
+		home:   in + "holdings/itemlist/",
+		raw:    []string{"Lists.Each", "lists.Each", "Items.Each", "CorrectionsOf", "ScanRecords", "GetScanOf.GetOrdinals", "ConvertedItem"},
+		others: map[string]string{
+			in + "holdings/recordinfo/limits.go":     "which labels has a record; it lies below itemlist",
+			in + "holdings/recordinfo/fonds.go":      "which fonds has a record",
+			in + "holdings/recordinfo/kept_lists.go": "which labels had a destroyed record",
+
+			in + "custody/correction/register.go":      "what goes into the next list of corrections",
+			in + "custody/correction/carry.go":         "what goes into the next list of corrections",
+			in + "custody/carryover/work.go":           "what did staff do to a record that has ended",
+			in + "custody/carryover/kept.go":           "what did staff do to a record that has ended",
+			in + "custody/carryover/scans.go":          "which scans were copied",
+			in + "custody/opening/corrections.go":      "was a label changed after a decision",
+			in + "custody/preservation/corrections.go": "is a list worth reading",
+			in + "accession/importer/aliases.go":       "is a list worth reading",
+
+			in + "holdings/records/conversions.go":    "which records go with this one",
+			in + "access/retrieval/catalogued.go":     "which records go with this one",
+			in + "custody/opening/scans.go":           "which records go with this one",
+			in + "custody/preservation/scans.go":      "which records go with this one",
+			in + "custody/purge/conversions.go":       "which records go with this one",
+			in + "accession/importer/cancellation.go": "which records go with this one",
+			in + "access/retrieval/scans.go":          "which scans cannot be read",
+
+			in + "accession/rescan/submit.go":          "may a scan be added",
+			in + "accession/conversion/settle.go":      "is a submission a conversion",
+			in + "accession/conversion/recheck.go":     "which file was converted",
+			in + "accession/ingest/submissions.go":     "is a submission a conversion",
+			in + "accession/ingest/own_submissions.go": "is a submission a conversion",
+			in + "accession/ingest/secrecy.go":         "is a submission a conversion",
+			in + "access/viewer/submission.go":         "is a submission a conversion",
+		},
+	}
+}
+
+// endName is [lastName], also for the call of a method.
+func endName(x ast.Expr) string {
+	if call, ok := x.(*ast.CallExpr); ok {
+		x = call.Fun
+	}
+	return lastName(x)
+}
+
 // uses returns where a file's functions use what the answer is made from.
 func (q question) uses(s source) (positions []string) {
 	ast.Inspect(s.file, func(n ast.Node) bool {
@@ -68,8 +116,8 @@ func (q question) uses(s source) (positions []string) {
 		case *ast.CallExpr:
 			if sel, ok := n.Fun.(*ast.SelectorExpr); ok {
 				name = sel.Sel.Name
-				if from, ok := sel.X.(*ast.Ident); ok && !slices.Contains(q.raw, name) {
-					name = from.Name + "." + name
+				if !slices.Contains(q.raw, name) {
+					name = endName(sel.X) + "." + name
 				}
 			}
 		}
@@ -82,9 +130,10 @@ func (q question) uses(s source) (positions []string) {
 }
 
 func TestEachQuestionHasOneAnswer(t *testing.T) {
-	for _, q := range []question{whoHasACopy(), whereIsAFile()} {
+	for _, q := range []question{whoHasACopy(), whereIsAFile(), whatIsAnItem()} {
 		for _, s := range sources(t) {
 			switch uses := q.uses(s); {
+			case q.home != "" && strings.HasPrefix(s.path, q.home):
 			case len(uses) > 0 && q.others[s.path] == "":
 				t.Errorf("%s: ask %s instead", strings.Join(uses, ", "), q.answer)
 			case len(uses) > 0:
