@@ -49,7 +49,7 @@ func (w *world) appraise() {
 		for _, f := range w.filesOf(id) {
 			expect(f.expired, "nothing permanent is due", "%s", row)
 		}
-		if r := w.record(id); r.usable() && !r.held && !r.leftOut && today().Sub(r.converted) > keepConverted && len(a.records) < 3 && (len(a.records) == 0 || w.oneIn(2)) {
+		if r := w.record(id); r.usable() && !r.onHold() && !r.leftOut && today().Sub(r.converted) > keepConverted && len(a.records) < 3 && (len(a.records) == 0 || w.oneIn(2)) {
 			verdicts += id + ",销毁" + rest
 			a.records, r.appraised = append(a.records, r), true
 		}
@@ -74,7 +74,7 @@ func (w *world) release(a *appraisal) {
 		DestroyedAt string `json:"destroyed_at"`
 	}
 	registrar, waited := a.records[0].centre.registrar, today().Sub(a.approved)
-	waits := waited < disposalWait+time.Hour || slices.ContainsFunc(a.records, func(r *record) bool { return r.kept() && (r.held || r.blocked) })
+	waits := waited < disposalWait+time.Hour || slices.ContainsFunc(a.records, func(r *record) bool { return r.kept() && (r.onHold() || r.blocked) })
 	w.eventually(func() {
 		w.agreeToRequests()
 		_, err := registrar.try("disposal release", a.id, "--witness", "甲", "--witness", "乙")
@@ -85,7 +85,7 @@ func (w *world) release(a *appraisal) {
 		for _, v := range filter(append(shown.Records, shown.Items...), func(v verdict) bool { return v.DestroyedAt != "" }) {
 			r := w.record(v.Number)
 			for _, f := range w.filesOf(v.Number) {
-				expect(f.destroyed || r.purged || !r.held && today().Sub(a.approved) >= disposalWait, "holds and the waiting period stop a destruction", "%s", v.Number)
+				expect(f.destroyed || r.purged || !r.onHold() && today().Sub(a.approved) >= disposalWait, "holds and the waiting period stop a destruction", "%s", v.Number)
 				f.destroyed = true
 			}
 			r.destroyed = r.destroyed || v.Number == r.number

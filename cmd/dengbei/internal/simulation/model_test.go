@@ -173,6 +173,7 @@ type record struct {
 	policy             string // world.policy at that time; empty if it is not known
 	converted          time.Time
 	conversions        []*record // that its unit has submitted
+	original           *record   // of such a conversion
 	cleared            bool      // its last block came with the present one of its original, and has ended
 	code               string    // for /verify, from its first certificate
 	answered           answer    // by /verify, when it was last asked
@@ -206,6 +207,9 @@ type record struct {
 
 func (r *record) kept() bool   { return !r.destroyed && !r.purged }
 func (r *record) usable() bool { return r.kept() && !r.blocked && !r.lost }
+
+// onHold reports whether a hold keeps the record from a disposal: its own, or that of its original.
+func (r *record) onHold() bool { return r.held || r.original != nil && r.original.onHold() }
 
 // current reports whether the record can be amended, converted or transferred.
 func (r *record) current() bool { return r.usable() && !r.superseded && !r.version }

@@ -162,7 +162,8 @@ func (w *world) amend() {
 
 func (w *world) convert() {
 	old := w.follow("--converts")
-	old.converted, old.conversions = today(), append(old.conversions, w.records[len(w.records)-1])
+	r := w.records[len(w.records)-1]
+	r.original, old.converted, old.conversions = old, today(), append(old.conversions, r)
 }
 
 // request has every unit of a centre ask for a record. Only the one with the rights gets it.
