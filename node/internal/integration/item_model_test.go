@@ -33,6 +33,7 @@ type itemModel struct {
 
 	secret, held, leftOut, cancelled, purged bool
 	shared, neighbourDestroyed               bool
+	neighbourDropped                         bool // an amendment does not keep the entry of a destroyed item
 }
 
 // modelPart is the registered files or a scan. Each file has its name as its text.
@@ -222,7 +223,7 @@ func (m *modelledItem) withdraw() {
 func (m *modelledItem) amendNeighbour() {
 	if m.inForce() && !m.leftOut {
 		m.Delivered(m.t, intake.Record{Title: "更正", Form: "table", Amends: m.rec.GetNumber()}, modelTable("C,名册,19900305,永久,last.txt"))
-		m.leftOut = true
+		m.leftOut, m.neighbourDropped = true, m.neighbourDestroyed
 	}
 }
 
@@ -289,7 +290,9 @@ func itemSequences(seed uint64) []itemSequence {
 		random.Shuffle(len(pairs), func(i, j int) { pairs[i], pairs[j] = pairs[j], pairs[i] })
 		pairs, longer = pairs[:9], longer[:9]
 	}
-	return slices.Concat(pairs, longer)
+
+	// Few random sequences get this far before the record has ended.
+	return append(slices.Concat(pairs, longer), itemSequence{"plain", slices.Concat(itemActions[2:10], itemActions[:1])})
 }
 
 func TestEveryViewOfAnItemAgrees(t *testing.T) {

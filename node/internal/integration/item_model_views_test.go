@@ -14,6 +14,7 @@ import (
 
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/transfer"
+	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
@@ -91,12 +92,12 @@ func (m *modelledItem) checkPage() {
 }
 
 // hit returns A if a search finds it.
-func (m *modelledItem) hit(req *nodepb.ListItemsRequest) *nodepb.Item {
+func (m *modelledItem) hit(req *nodepb.ListItemsRequest) *nodepb.ItemHit {
 	found, err := search.Server{Service: m.search}.List(m.staff, req)
 	must(m.t, err)
 	for _, h := range found.GetHits() {
 		if h.GetItem().GetId() == m.id(1) {
-			return h.GetItem()
+			return h
 		}
 	}
 	return nil
@@ -107,11 +108,13 @@ func (m *modelledItem) checkSearch() {
 	if wantEqual(m.t, "found by its title and term", x != nil, m.inForce()); x == nil {
 		return
 	}
-	wantEqual(m.t, "the hit's label", x.GetTradeSecret(), m.secret)
+	wantEqual(m.t, "the hit's label", x.GetItem().GetTradeSecret(), m.secret)
 
 	var found []string
 	for _, text := range slices.Concat(m.files(false), m.files(true), m.converted(true)) {
-		if m.hit(&nodepb.ListItemsRequest{Text: text}) != nil {
+		if hit := m.hit(&nodepb.ListItemsRequest{Text: text}); hit != nil {
+			quoted := slices.ContainsFunc(hit.GetHighlights(), func(h *nodepb.ItemHighlight) bool { return h.GetField() == string(itemindex.FieldText) })
+			wantEqual(m.t, "the text of "+text+" is quoted", quoted, !m.secret)
 			found = append(found, text)
 		}
 	}
@@ -126,6 +129,8 @@ func (m *modelledItem) checkCounts() {
 	case m.purged:
 	case m.cancelled:
 		entries = len(m.conversions) // they match no item any more
+	case m.neighbourDropped:
+		entries = 2
 	case m.neighbourDestroyed:
 		entries, destroyed = 3, 1
 	default:
@@ -170,11 +175,11 @@ func (m *modelledItem) checkDueList() {
 	wantEqual(m.t, "the due list", strings.Join(got, " "), strings.Join(want, " "))
 }
 
-// checkDownload serves A as an opened item. Its shared file stays in, since B is not opened.
+// checkDownload serves A as an opened item. Its shared file stays in while B exists, which is not opened.
 func (m *modelledItem) checkDownload() {
 	var want []string
 	for i, p := range m.parts {
-		if i == 0 && (!p.opened || !m.inForce() || m.shared && !p.replaced) {
+		if i == 0 && (!p.opened || !m.inForce() || m.shared && !p.replaced && !m.neighbourDestroyed) {
 			break
 		}
 		if p.opened && !p.replaced {
@@ -204,7 +209,7 @@ func (m *modelledItem) checkTransfer() {
 	}
 	export := &receivedExport{receivedFile{ctx: m.staff}}
 	if err := (transfer.Server{Service: m.Transfers}).Export(&nodepb.ExportTransferRequest{Id: m.transfer, Layout: "bag"}, export); err != nil {
-		if m.inForce() {
+		if len(m.kept(false)) > 0 {
 			m.t.Errorf("the transfer's export: %v", err)
 		}
 		return
@@ -218,7 +223,11 @@ func (m *modelledItem) checkTransfer() {
 		files[replaced] = append(files[replaced], f.Name)
 	}
 	for replaced, view := range map[bool]string{false: "the transfer's files", true: "its replaced files"} {
-		m.wantFiles(view, files[replaced], m.kept(replaced))
+		want := m.kept(replaced)
+		if m.cancelled { // its conversions are items of their own, which were not transferred
+			want = slices.DeleteFunc(want, func(text string) bool { return slices.Contains(m.converted(replaced), text) })
+		}
+		m.wantFiles(view, files[replaced], want)
 	}
 }
 

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/registry"
 	"dengbei/registry/item"
+	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 	names "dengbei/registry/transfer"
 )
@@ -65,7 +66,7 @@ func (e *export) findConversions(ctx context.Context, rec *registrypb.Record) er
 			return err
 		}
 		transferred := slices.ContainsFunc(e.x.GetRecords(), func(in *registrypb.TransferredRecord) bool { return in.GetSeq() == conversion.GetSeq() })
-		if o.Converted == 0 || differs || transferred || !registry.MayHaveItemsInForce(conversion) {
+		if o.Converted == 0 || registry.StateOf(rec) == life.Cancelled || differs || transferred || !registry.MayHaveItemsInForce(conversion) {
 			continue
 		}
 
@@ -76,7 +77,7 @@ func (e *export) findConversions(ctx context.Context, rec *registrypb.Record) er
 			}
 			return nil
 		})
-		if err != nil || registry.Lost(conversion) { // it can be made again, and must not hold up its original
+		if err != nil || registry.Lost(conversion) || e.c.Retrieval.NoneWithheld(ctx, conversion) != nil { // it must not hold up its original
 			e.omitted = append(e.omitted, conversion.GetNumber())
 			continue
 		}
