@@ -10,6 +10,7 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -143,10 +144,13 @@ func (s *Service) readTermsLater(ctx context.Context, seqs ...uint64) error {
 func (s *Service) NoteEnds(ctx context.Context, seqs ...uint64) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
+	if len(seqs) == 0 || s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE) != nil {
+		return
+	}
 
 	for i := 0; i < len(seqs) && ctx.Err() == nil; i++ {
 		if rec, err := s.ledger.State().RecordBySeq(seqs[i]); err == nil {
-			_ = s.noteEnd(ctx, rec)
+			_ = s.noteAllTerms(ctx, rec)
 		}
 	}
 }

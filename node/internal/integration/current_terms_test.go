@@ -1,0 +1,62 @@
+package integration
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"dengbei/node/identity"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/search"
+	"dengbei/node/nodepb"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+)
+
+func wantUnappraised(t *testing.T, c *servicetest.ItemDisposal, when string, want int) {
+	t.Helper()
+	got, err := c.Preservation.Unappraised(t.Context(), time.Now())
+	must(t, err)
+	wantEqual(t, "records without an appraisal "+when, got, want)
+}
+
+func TestOnlyAnApprovedAppraisalOrALongerTermEndsABacklog(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewItemDisposal(t, servicetest.NewCentre(t, servicetest.Waiting(0)))
+	listed, corrected := c.Listed("table", amendedTable("J-1,招工,a.txt")), c.Listed("table", amendedTable("J-2,调资,b.txt"))
+
+	d, err := c.Server.Appraise(c.Caller(t, "registrar", identity.Registrar), &nodepb.AppraiseRequest{Report: servicetest.ReportOn(t, listed)})
+	must(t, err)
+	wantUnappraised(t, c, "before the approval", 2)
+	must(t, errorOf(c.Server.Approve(c.Caller(t, "deputy", identity.Registrar), &nodepb.DecideDisposalRequest{Id: d.GetId()})))
+	wantUnappraised(t, c, "after it", 1)
+
+	c.Transferred(t, corrected.GetNumber())
+	c.Corrected(t, servicetest.ItemID(corrected, 1), "保管期限=永久")
+	wantUnappraised(t, c, "after the correction", 0)
+}
+
+func TestUnitsConversionFollowsTheItemWithItsCode(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewItemDisposal(t, servicetest.NewCentre(t, servicetest.Waiting(0)))
+	original := c.Listed("table", amendedTable("J-1,招工,a.txt", "J-2,调资,b.txt"))
+	converted := c.Delivered(t, intake.Record{Title: "转换", Form: "table", Converts: original.GetNumber()},
+		amendedTable("J-2,调资,b2.txt", "J-1,招工,a2.txt", "J-9,汇编,all.txt"))
+	c.ListItems(t)
+	c.Catalogued(t)
+	c.Transferred(t, original.GetNumber())
+	c.Corrected(t, servicetest.ItemID(original, 1), "保管期限=永久", "密级=商业秘密")
+
+	for i, want := range []bool{false, true, true} {
+		wantEqual(t, "a trade secret", c.ShownItem(t, servicetest.ItemID(converted, i+1)).GetTradeSecret(), want)
+	}
+	wantEqual(t, "the term", c.ShownItem(t, servicetest.ItemID(converted, 2)).GetRetention(), item.Permanent)
+	if due := strings.Join(c.Due(0), " "); strings.Contains(due, "招工") || strings.Contains(due, "汇编") || !strings.Contains(due, "调资") {
+		t.Errorf("due are %q; want only 调资", due)
+	}
+
+	c.Indexed(t, c.Search)
+	found, err := search.Server{Service: c.Search}.List(c.Caller(t, "registrar", identity.Registrar), &nodepb.ListItemsRequest{})
+	must(t, err)
+	wantEqual(t, "items", found.GetCount(), 3)
+}
