@@ -129,7 +129,7 @@ func (d *Destruction) issueAgain(ctx context.Context, w *storage.Rewriter, lost 
 
 	released := slices.Clone(plan.Surplus)
 	for _, rec := range d.Records {
-		if rec.GetPurgedAtMillis() != 0 {
+		if purge := c.Terms.GetPurge(); purge != nil && purge.GetSeq() == rec.GetSeq() { // no other order may delete its report
 			released = append(released, w.ReportOf(rec)...)
 		}
 	}
