@@ -3,6 +3,7 @@ package catalogue
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -47,6 +48,52 @@ func writeFormed(ctx context.Context, tx *sql.Tx, changes map[formedKey]int64) e
 		}
 	}
 	return nil
+}
+
+// RecountFormed counts the terms of some authorities' records again, if the number of their purged records has changed. The terms of
+// such a record are erased before it ends, so they cannot be subtracted.
+func (c *Catalogue) RecountFormed(ctx context.Context, authorities []string, purged int, read func(seq uint64) (*registrypb.Record, error)) error {
+	err := c.update(ctx, func(tx *sql.Tx) error {
+		var noted int
+		if err := tx.QueryRow("SELECT ifnull(max(value), 0) FROM meta WHERE key = 'purged'").Scan(&noted); err != nil || noted == purged {
+			return err
+		}
+
+		for _, code := range authorities {
+			if err := c.recount(ctx, tx, code, read); err != nil {
+				return err
+			}
+		}
+		_, err := tx.Exec("INSERT OR REPLACE INTO meta VALUES ('purged', ?)", purged)
+		return err
+	})
+	if err != nil {
+		return fmt.Errorf("count the terms of records again: %w", err)
+	}
+	return nil
+}
+
+func (c *Catalogue) recount(ctx context.Context, tx *sql.Tx, authority string, read func(seq uint64) (*registrypb.Record, error)) error {
+	seqs, err := collect(ctx, tx, scanSeq, "SELECT seq FROM record WHERE authority = ? AND ended = 0", authority)
+	if err != nil || c.opts.Unseal == nil {
+		return err
+	}
+
+	counts := map[formedKey]int64{}
+	for _, seq := range seqs {
+		r, err := read(seq)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return err
+		}
+		if d, ok := c.opts.Unseal(r); ok && !isReport(r) {
+			counts[formedOf(r, d.Terms)]++
+		}
+	}
+
+	if _, err := tx.Exec("DELETE FROM formed WHERE authority = ?", authority); err != nil {
+		return err
+	}
+	return writeFormed(ctx, tx, counts)
 }
 
 // Formed returns what some authorities' records in force can be due for, by registrant and year. It is kept as records arrive, like the

@@ -34,6 +34,12 @@ func TestOnlyAnApprovedAppraisalOrALongerTermEndsABacklog(t *testing.T) {
 	c.Transferred(t, corrected.GetNumber())
 	c.Corrected(t, servicetest.ItemID(corrected, 1), "保管期限=永久")
 	wantUnappraised(t, c, "after the correction", 0)
+
+	c.Listed("table", amendedTable("J-3,退休,c.txt"))
+	c.FinishPurge(t, c.Block(t, c.Listed("table", amendedTable("J-4,布防,d.txt")).GetNumber()))
+	c.Catalogued(t)
+	must(t, errorOf(c.Preservation.ReadTerms(t.Context(), time.Now())))
+	wantUnappraised(t, c, "after the purge of one of two more", 1)
 }
 
 func TestUnitsConversionFollowsTheItemWithItsCode(t *testing.T) {

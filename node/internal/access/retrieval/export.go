@@ -12,11 +12,11 @@ import (
 // GiveOut registers a restore of records around send, which gives their files to the caller in a form of its own and returns how much that was.
 // Two officers must have approved the call.
 func (s *Service) GiveOut(ctx context.Context, positions []uint64, note string, send func(restore string) (files, sizeBytes uint64, err error)) error {
+	if err := s.units.Permitted(positions); err != nil {
+		return err
+	}
 	for _, seq := range positions {
 		rec, err := s.ledger.State().RecordBySeq(seq)
-		if err == nil && !s.inCustody(rec) { // a conversion is there with its item
-			err = s.units.Permitted([]uint64{seq})
-		}
 		if err == nil {
 			err = s.NoneWithheld(ctx, rec)
 		}

@@ -20,6 +20,7 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
+	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/registrypb"
 )
@@ -71,8 +72,9 @@ type Service struct {
 
 	registeredEnds sync.Map // by position of the record, so that reminders unseal each one once
 
-	disposing   sync.Mutex // held while the content of records is taken out of this centre's repositories
-	untraceable []orderKey // lost orders that were searched in vain since the start; guarded by disposing
+	disposing   sync.Mutex          // held while the content of records is taken out of this centre's repositories
+	untraceable []orderKey          // lost orders that were searched in vain since the start; guarded by disposing
+	uncounted   registry.Memo[bool] // the reminders know of the purges
 }
 
 // New returns the service. Nothing runs before its jobs are started.

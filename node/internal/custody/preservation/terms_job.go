@@ -3,6 +3,7 @@ package preservation
 import (
 	"context"
 	"errors"
+	"slices"
 	"time"
 
 	"dengbei/node/internal/holdings/records"
@@ -34,6 +35,7 @@ func (s *Service) termsJob() job.Job {
 	rulesChecked := false
 	return job.Job{
 		Name: "retention", Every: reinspectPause, Failure: job.Warn("the retention terms of some records are not read yet"),
+		Version: func() uint64 { return s.ledger.State().Revision(registry.PurgesRevision) },
 		Run: job.Batches(func(ctx context.Context) (int, error) {
 			if !rulesChecked {
 				if err := s.catalogue.ShortenLookBack(ctx, s.cfg.LookBackYears); err != nil {
@@ -52,6 +54,9 @@ func (s *Service) termsJob() job.Job {
 // ReadTerms notes the terms of some records that wait for it, and returns how many it tried.
 func (s *Service) ReadTerms(ctx context.Context, now time.Time) (int, error) {
 	if recovering, err := s.repos.Recovering(); err != nil || recovering {
+		return 0, err
+	}
+	if err := s.uncountPurged(ctx); err != nil {
 		return 0, err
 	}
 	seqs, err := s.catalogue.UnreadTerms(ctx, now, call.MaxPageSize)
@@ -73,6 +78,22 @@ func (s *Service) ReadTerms(ctx context.Context, now time.Time) (int, error) {
 		}
 	}
 	return len(seqs), nil
+}
+
+// uncountPurged takes purged records out of the reminders.
+func (s *Service) uncountPurged(ctx context.Context) error {
+	state := s.ledger.State()
+	_, err := s.uncounted.Get(state, registry.PurgesRevision, "", func() (bool, error) {
+		all, err := state.Purges()
+		own := slices.DeleteFunc(all, func(p *registrypb.Purge) bool {
+			return p.GetPurgedAtMillis() == 0 || state.CentreOf(p.GetBlock().GetAuthority()) != s.cfg.Centre
+		})
+		if err != nil || len(own) == 0 {
+			return true, err
+		}
+		return true, s.catalogue.RecountFormed(ctx, state.Kept(s.cfg.Centre), len(own), state.BehindBlock)
+	})
+	return err
 }
 
 // expected reports whether a record is unreadable only until its items are listed or its block is decided.
