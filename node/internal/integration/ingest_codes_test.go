@@ -62,6 +62,7 @@ func TestCodesAreRegisteredOnce(t *testing.T) {
 	}
 	first := c.Number(t, one("330000/unit", "J001-WS-0001", "", "first"))
 	items := c.Number(t, catalogue("items"))
+	conversion := intake.Record{Title: "converted", Converts: first, Metadata: []intake.Element{{Name: "档号", Value: "J001-WS-0001"}}}
 	if behind, err := c.FileLists.IsBehind(t.Context(), "330000/unit"); behind || err != nil {
 		t.Errorf("a moment after the registration: behind is %t, %v", behind, err)
 	}
@@ -74,6 +75,7 @@ func TestCodesAreRegisteredOnce(t *testing.T) {
 		"a code from a catalogue":            {one("330000/unit", "J001-WS-0003", "", "third"), "code_registered J001-WS-0003 " + items},
 		"a new code":                         {one("330000/unit", "J001-WS-0004", "", "fourth"), ""},
 		"an amendment":                       {one("330000/unit", "J001-WS-0001", first, "fifth"), ""},
+		"a conversion":                       {c.Hand(t, "330000/unit", conversion, "正文.txt", "converted", now), ""},
 		"another unit of the fonds":          {one("330000/office", "J001-WS-0001", "", "sixth"), "code_registered J001-WS-0001 " + first},
 		"another fonds":                      {one("330000/other", "J001-WS-0001", "", "seventh"), ""},
 		"a catalogue that is handed in anew": {catalogue("anew"), "code_registered J001-WS-0002 " + items + ", code_registered J001-WS-0003 " + items},

@@ -1,6 +1,7 @@
 package filelist
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -54,7 +55,7 @@ func (f *Lists) Registered(ctx context.Context, sub *intake.Submission) func(rec
 		if err != nil {
 			return "", err
 		}
-		number, err := f.numberOf(seqs, sub.Registrant, code, sub.Records[record].Amends, imported)
+		number, err := f.numberOf(seqs, sub.Registrant, code, cmp.Or(sub.Records[record].Amends, sub.Records[record].Converts), imported)
 		if err != nil {
 			return "", err
 		}
@@ -120,15 +121,19 @@ func (f *Lists) lacksUnitsCodes(ctx context.Context) (bool, error) {
 	return len(lacking) >= most || slices.ContainsFunc(lacking, ofUnit), nil
 }
 
-// numberOf returns the number of one of some records with an archival code: it is in force, not the amended one, and in a registrant's fonds.
-func (f *Lists) numberOf(seqs []uint64, registrant, code, amended string, anyFonds bool) (string, error) {
+// numberOf returns the number of one of some records with an archival code: it is in force, and in a registrant's fonds.
+// An amendment or a conversion keeps the codes of its original, and of that one's conversions.
+func (f *Lists) numberOf(seqs []uint64, registrant, code, original string, anyFonds bool) (string, error) {
 	state := f.ledger.State()
 	for _, seq := range seqs {
 		rec, err := state.RecordBySeq(seq)
 		if err != nil {
 			return "", err
 		}
-		if rec.GetEnded() != nil || rec.GetNumber() == amended {
+		if rec.GetEnded() != nil || rec.GetNumber() == original {
+			continue
+		}
+		if o, _ := f.lists.Original(rec); original != "" && o.Record != nil && (o.Record.GetNumber() == original || o.Record.GetEnded() != nil) {
 			continue
 		}
 		if rec.GetRegistrant() == registrant || anyFonds && state.Keeps(f.centre, rec) {
