@@ -111,7 +111,7 @@ func (s *Service) leavingOf(ctx context.Context, rec *registrypb.Record, g *gran
 			why = message.New("fonds.shared").Wrap(ErrShared)
 		}
 		l.close(e, why)
-		if !wanted || !own.Allows(visibility.Description) || !c.InForce() {
+		if !wanted || !own.Allows(visibility.Description) || !c.InForce() || c.IsRendition() {
 			return nil
 		}
 
@@ -165,6 +165,7 @@ func (s *Service) sendRows(ctx context.Context, records []uint64, g *grant, out 
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case why == nil:
+			itemlist.MarkReplacedPages(l.items)
 			for i := 0; i < len(l.items) && err == nil; i++ {
 				err = out.row(l.items[i])
 			}

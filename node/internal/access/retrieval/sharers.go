@@ -3,6 +3,7 @@ package retrieval
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync"
 
 	"dengbei/node/internal/holdings/itemlist"
@@ -56,6 +57,12 @@ func (s *sharers) mayLeave(ctx context.Context, e *itemlist.Entry, named func(it
 	sharing, err := s.service.lists.Sharing(ctx, e.Record)
 	if err != nil {
 		return err
+	}
+
+	for _, f := range files {
+		if slices.ContainsFunc(sharing[f.FullPath()], itemlist.Holder.IsReplacedElsewhere) {
+			return message.New("shared.replaced_elsewhere", "item", e.ID.String()).Wrap(ErrShared)
+		}
 	}
 
 	return sharing.MayLeave(e.ID, files, func(other item.ID, _ itemlist.Holder) error {

@@ -117,13 +117,14 @@ func (s *Service) candidates(ctx context.Context, rec *registrypb.Record) ([]*ca
 		it := now.Item
 		c := &candidate{id: now.ID, item: itemlist.Described(now.Description)}
 		hasPart := slices.ContainsFunc(it.Metadata, func(e item.Element) bool { return e.Name == item.SharedPagesElement })
+		hasReplaced := slices.ContainsFunc(it.Metadata, func(e item.Element) bool { return e.Name == itemlist.ReplacedPagesElement })
 		for _, f := range it.Files {
 			if format, ok := formats[f.FullPath()]; ok {
 				c.files, sharers[f.FullPath()] = append(c.files, source{f, format, hasPart}), append(sharers[f.FullPath()], c.item)
 			}
 		}
 
-		if replaced, _ := now.Replaced(); len(c.files) > 0 && now.InForce() && !replaced {
+		if replaced, _ := now.Replaced(); len(c.files) > 0 && now.InForce() && !replaced && !hasReplaced {
 			c.item.Title, err = now.ProvedTitle()
 			all = append(all, c)
 		}

@@ -89,7 +89,7 @@ func (s Sharing) Others(ordinal int) (others []int) {
 			continue
 		}
 		for _, h := range holders {
-			if h.Ordinal != ordinal {
+			if h.Ordinal != ordinal && !h.IsReplacedElsewhere() {
 				others = append(others, h.Ordinal)
 			}
 		}
@@ -124,9 +124,10 @@ func (l *Lists) Sharing(ctx context.Context, rec *registrypb.Record) (Sharing, e
 		return shared, nil
 	}
 
-	shared, first := Sharing{}, map[string]Holder{}
+	shared, first, replaced := Sharing{}, map[string]Holder{}, replacedPages{}
 	err := l.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 		h := holderOf(id.Ordinal, it)
+		replaced.note(it)
 		for _, f := range it.Files {
 			path := f.FullPath()
 			switch earlier, seen := first[path]; {
@@ -144,6 +145,7 @@ func (l *Lists) Sharing(ctx context.Context, rec *registrypb.Record) (Sharing, e
 		return nil, err
 	}
 
+	replaced.addTo(shared, first)
 	l.sharing.put(version, shared)
 	return shared, nil
 }
