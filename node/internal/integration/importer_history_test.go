@@ -64,6 +64,7 @@ func (h *holdings) cancel(changed bool) {
 	}
 
 	must(h.t, err, h.imports.CheckCancel(h.ctx, req))
+	h.awaitLists()
 	must(h.t, errorOf(h.imports.Cancel(call.WithApprover(h.ctx, "registrar"), req)))
 	h.planAll()
 }

@@ -128,7 +128,7 @@ func (m *modelledItem) checkCounts() {
 		entries = 1 // the amended C
 	case m.purged:
 	case m.cancelled:
-		entries = len(m.conversions) // they match no item any more
+		entries = len(m.converted(false)) // they match no item any more
 	case m.neighbourDropped:
 		entries = 2
 	case m.neighbourDestroyed:

@@ -2,6 +2,7 @@ package importer
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -150,18 +151,24 @@ func (s *Service) cancel(ctx context.Context, t *task, req *nodepb.CancelImportR
 	return nil
 }
 
-// cancelWithScans cancels a record last, so that a repeated request still finds its scans.
+// cancelWithScans cancels a record last, so that a repeated request still finds its scans and the centre's conversions.
 func (s *Service) cancelWithScans(ctx context.Context, number, reason string) error {
 	rec, err := s.c.Ledger.State().RecordByNumber(number)
 	if err != nil {
 		return err
 	}
-	scans, err := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
-	if err != nil {
+	scans, errScans := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
+	behind := s.c.Records.CatalogueCurrent(ctx)
+	conversions, err := s.c.Records.ConversionRecords(ctx, rec)
+	if err := errors.Join(errScans, behind, err); err != nil {
 		return err
 	}
+	conversions = slices.DeleteFunc(conversions, func(x *registrypb.Record) bool {
+		o, _ := s.c.Lists.Original(x) // what is not known to be the centre's stays
+		return o.Converted == 0
+	})
 
-	for _, x := range append(scans, rec) {
+	for _, x := range append(slices.Concat(conversions, scans), rec) {
 		if !recordinfo.StandingOf(x).InForce() {
 			continue
 		}

@@ -11,12 +11,14 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/registry"
+	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
 
 // What the centre has converted from a record has that record's titles and content, and nothing else. So every step of a purge is taken for
 // these conversions too, and for new scans of its items. Each has a purge of its own, whose ID follows from that of the original.
-// A unit's conversion may have other content, so it is only blocked with its original, and officers decide on its purge.
+// A unit's conversion may have other content, so it is only blocked with its original, and officers decide on its purge. The same
+// goes for a cancelled import of the same items.
 
 // blockConversions blocks those of a record that is blocked, and so gets no further ones. It may be repeated.
 func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) error {
@@ -35,6 +37,8 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 		reason := fmt.Sprintf("原件 %s 的转换件 (converted from %[1]s)", rec.GetNumber())
 		if other.GetScanOf() != nil {
 			reason = fmt.Sprintf("原件 %s 的新扫描件 (new scans of %[1]s)", rec.GetNumber())
+		} else if other.GetSeq() < rec.GetSeq() {
+			reason = fmt.Sprintf("%s 的原登记 (cancelled registration of items of %[1]s)", rec.GetNumber())
 		}
 		c, err := s.block(ctx, other, reason)
 		if err != nil {
@@ -49,29 +53,54 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 
 	blocked, err := s.blockedWith(p)
 	for _, b := range blocked {
-		if b.ofUnit { // it may have scans and conversions itself
+		if b.separate { // it may have scans and conversions itself
 			err = errors.Join(err, s.blockConversions(ctx, b.record))
 		}
 	}
 	return err
 }
 
-// derivedFrom returns a record's new scans, and the conversions of it and of those, as far as they are not blocked yet.
+// derivedFrom returns a record's new scans, conversions and cancelled imports, as far as they are not blocked yet.
 func (s *Service) derivedFrom(ctx context.Context, rec *registrypb.Record) (derived []*registrypb.Record, _ error) {
 	scans, errScans := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
 	conversions, err := s.c.Records.ConversionRecords(ctx, rec)
+	earlier, errEarlier := s.cancelledImports(ctx, rec.GetSeq())
 
-	derived = slices.DeleteFunc(slices.Concat(scans, conversions), func(r *registrypb.Record) bool {
+	derived = slices.DeleteFunc(slices.Concat(scans, conversions, earlier), func(r *registrypb.Record) bool {
 		return registry.Blocked(r) || !s.c.Ledger.State().Keeps(s.c.Node.Centre, r)
 	})
-	return derived, errors.Join(errScans, err)
+	return derived, errors.Join(errScans, errEarlier, err)
+}
+
+// cancelledImports returns the cancelled records from which an imported one has its items or files. While it still awaits their work,
+// they have to stay readable, and only its report names them.
+func (s *Service) cancelledImports(ctx context.Context, seq uint64) (all []*registrypb.Record, _ error) {
+	rec, err := s.c.Ledger.State().BehindBlock(seq)
+	if err != nil || rec.GetImport() == nil || rec.GetAwaitsWork() || rec.GetPurgedAtMillis() != 0 {
+		return nil, err
+	}
+	seqs, _ := s.c.Files.Sharing(ctx, rec, maxSharing) // nothing may hold a block up; the report says what was not compared
+	for _, p := range rec.GetPredecessors() {
+		seqs = append(seqs, p.GetSeq())
+	}
+
+	for _, earlier := range slices.Compact(slices.Sorted(slices.Values(seqs))) {
+		other, err := s.c.Ledger.State().RecordBySeq(earlier)
+		if err != nil {
+			return nil, err
+		}
+		if earlier < seq && other.GetImport() != nil && registry.StateOf(other) == life.Cancelled {
+			all = append(all, other)
+		}
+	}
+	return all, nil
 }
 
 // derivedBlock is that of a record which is blocked with its original, and not purged.
 type derivedBlock struct {
-	purge  *registrypb.Purge
-	record *registrypb.Record
-	ofUnit bool // a conversion that a unit submitted
+	purge    *registrypb.Purge
+	record   *registrypb.Record
+	separate bool // it takes an approval of its own: a unit's conversion, or a cancelled import
 }
 
 func (s *Service) blockedWith(original *registrypb.Purge) (all []derivedBlock, _ error) {
@@ -114,7 +143,7 @@ func (s *Service) decideConversions(ctx context.Context, original *registrypb.Pu
 			continue
 		}
 
-		if b.ofUnit {
+		if b.separate {
 			if err := s.decideConversions(ctx, b.purge, by, unblock); err != nil {
 				return err
 			}
@@ -128,9 +157,9 @@ func (s *Service) decideConversions(ctx context.Context, original *registrypb.Pu
 func (s *Service) follows(b derivedBlock, c *registrypb.DecidePurge) (bool, error) {
 	approved := b.purge.GetApproval() != nil
 	if c.GetUnblock() {
-		return !b.ofUnit || !approved, nil
+		return !b.separate || !approved, nil
 	}
-	apart := b.ofUnit || len(b.purge.GetClassified()) > 0 // an officer has begun a purge of its own
+	apart := b.separate || len(b.purge.GetClassified()) > 0 // an officer has begun a purge of its own
 	if approved || apart || registry.Held(b.record) || bytes.Equal(c.GetOfficer(), b.purge.GetBlock().GetBlockedBy()) {
 		return false, nil
 	}

@@ -150,6 +150,7 @@ func (s *Service) eachIndexed(ctx context.Context, rec *registrypb.Record, visit
 		row.Standing = itemindex.Standing{Rendition: c.IsRendition(), Replaced: replaced || unknown != nil, Destroyed: c.Destroyed()}
 		if c.Of != nil {
 			row.Of, row.Scan = &itemindex.Position{Record: c.Of.Record.GetSeq(), Ordinal: c.Of.Ordinal}, c.Of.Scan
+			row.Rendition = row.Rendition || replaced && len(c.Renditions.Scans()) == 0 // replaced pages never become an item
 		}
 		return visit(c.ID, row)
 	})

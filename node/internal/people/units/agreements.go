@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -86,6 +87,12 @@ func (s *Service) Permits(unit string, drill bool) (bool, error) {
 	return err == nil && registry.SignedBy(r, registry.UnitAgreementStatement(unit, a), a.GetSignature()), err
 }
 
+// convertsHoldings reports the centre's own conversion of an item that the archive has custody of.
+func (s *Service) convertsHoldings(rec *registrypb.Record) bool {
+	o, err := recordinfo.OriginalOf(s.c.Ledger.State(), s.c.Keys, rec)
+	return err == nil && o.Converted != 0 && o.Record.GetTransferredAtMillis() != 0
+}
+
 // Permitted refuses to give out records without a request for use unless the archive has custody of them, or their units permit that.
 func (s *Service) Permitted(records []uint64) error {
 	asked := map[string]bool{}
@@ -103,7 +110,7 @@ func (s *Service) Permitted(records []uint64) error {
 				return err
 			}
 		}
-		if !asked[unit] {
+		if !asked[unit] && !s.convertsHoldings(rec) {
 			return fmt.Errorf("%s, whose record %s is, has signed no agreement with its present key that permits this (`dengbei registrant agreement`); %w",
 				unit, rec.GetNumber(), ErrNoUse)
 		}
