@@ -64,7 +64,8 @@ func (h *holdings) cancel(changed bool) {
 	}
 
 	must(h.t, err, h.imports.CheckCancel(h.ctx, req))
-	h.awaitLists()
+	fixture.Until(h.t, "every record has its item list", func() bool { n, err := h.Lists.Unlisted(); return err == nil && n == 0 })
+	h.awaitLists() // no job follows the log for the catalogue here
 	must(h.t, errorOf(h.imports.Cancel(call.WithApprover(h.ctx, "registrar"), req)))
 	h.planAll()
 }

@@ -136,6 +136,10 @@ func (s *Service) cancel(ctx context.Context, t *task, req *nodepb.CancelImportR
 		}
 	}
 
+	if err := s.c.Records.CatalogueCurrent(ctx); err != nil { // it knows their conversions
+		return err
+	}
+
 	// The approval goes first: after a crash it must not bring the cancelled items in again.
 	if err := t.replan(func(st *state) { st.Approval = approval{} }); err != nil {
 		return err
@@ -158,9 +162,8 @@ func (s *Service) cancelWithScans(ctx context.Context, number, reason string) er
 		return err
 	}
 	scans, errScans := recordinfo.ScanRecords(s.c.Ledger.State(), rec)
-	behind := s.c.Records.CatalogueCurrent(ctx)
 	conversions, err := s.c.Records.ConversionRecords(ctx, rec)
-	if err := errors.Join(errScans, behind, err); err != nil {
+	if err := errors.Join(errScans, err); err != nil {
 		return err
 	}
 	conversions = slices.DeleteFunc(conversions, func(x *registrypb.Record) bool {
