@@ -128,9 +128,13 @@ func (w *world) readCountedCopies(c *centre) (counted []*nodepb.RepositorySafety
 type diskReader struct {
 	w    *world
 	open map[string]*repository.Repository // by directory
+
+	withoutDeclaration bool // bagit.txt is not read
 }
 
-func (w *world) newDiskReader() diskReader { return diskReader{w, map[string]*repository.Repository{}} }
+func (w *world) newDiskReader() diskReader {
+	return diskReader{w: w, open: map[string]*repository.Repository{}}
+}
 
 func (d diskReader) expectCopies(r *record, shown shownRecord, at []*centre) {
 	const rule = "a copy that counts can restore its records"
@@ -166,7 +170,7 @@ func (d diskReader) read(dir string, shown shownRecord) error {
 		return err
 	}
 	return restore.Walk(ctx, repo, *root.Subtree, func(_ string, n *repository.Node, err error) error {
-		if err != nil || n.Type != repository.TypeFile {
+		if err != nil || n.Type != repository.TypeFile || d.withoutDeclaration && n.Name == "bagit.txt" {
 			return err
 		}
 		return restore.Dump(ctx, repo, n, io.Discard)

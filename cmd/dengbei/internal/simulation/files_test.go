@@ -161,6 +161,7 @@ func (w *world) recordsNeeding(c *centre, id, name string) []*record {
 	must(errors.Join(os.CopyFS(dir, os.DirFS(w.repositoryAt(c, id))), os.Remove(filepath.Join(dir, name))))
 
 	disks := w.newDiskReader()
+	disks.withoutDeclaration = true // the owner writes a lost one anew
 	return filter(w.recordsOf(c), func(r *record) bool {
 		if !r.kept() || r.lost {
 			return false
