@@ -15,19 +15,44 @@ type orderHolders struct {
 	fetchers  []*registrypb.Member
 	deletions []*registrypb.Deletion
 	tooEarly  []string // server IDs of the machines that were revoked before the content was received
+	first     uint64   // see [Service.firstManifest]
 }
 
 func (s *Service) holdersAt(x *registrypb.Release, fetchers []*registrypb.Member, deletions []*registrypb.Deletion) (orderHolders, error) {
 	since, errSince := s.storedSince(x)
 	members, err := s.ledger.State().AllMembers()
 
-	holders := orderHolders{order: x, fetchers: fetchers, deletions: deletions}
+	first, errFirst := s.firstManifest(x)
+	holders := orderHolders{order: x, fetchers: fetchers, deletions: deletions, first: first}
 	for _, m := range members {
 		if !registry.Active(m) && m.GetRevokedAtMillis() < since {
 			holders.tooEarly = append(holders.tooEarly, registry.MemberID(m))
 		}
 	}
-	return holders, errors.Join(errSince, err)
+	return holders, errors.Join(errSince, errFirst, err)
+}
+
+// firstManifest returns the sequence of the backup that brought the first of an order's records, or 0 if that is not known.
+func (s *Service) firstManifest(x *registrypb.Release) (uint64, error) {
+	state, seqs := s.ledger.State(), storage.OrderedRecords(x)
+	if len(seqs) == 0 {
+		return 0, nil
+	}
+	rec, err := state.RecordBySeq(slices.Min(seqs))
+	if err != nil || rec.GetRepository() != x.GetRepository() || rec.GetRelocatedAtMillis() != 0 {
+		return 0, err
+	}
+
+	registered, err := state.Outcome(rec.GetAuthority(), rec.GetSubmission())
+	return registered.Sequence, err
+}
+
+// predates reports a receipt for a backup without the content, by a machine that has found nothing to delete. Its time would not do:
+// a holder signs again when it takes back a copy that it had given up.
+func (o orderHolders) predates(h *registrypb.Receipt) bool {
+	return h.GetManifestSequence() < o.first && slices.ContainsFunc(o.deletions, func(d *registrypb.Deletion) bool {
+		return d.GetHolder() == h.GetHolder() && d.GetHolderSerial() == h.GetHolderSerial() && d.GetFiles() == 0 && d.GetHolder() != o.order.GetAuthority()
+	})
 }
 
 // relevant returns those of a centre's receipts that may stand for a copy with the content of a destruction.
@@ -36,9 +61,11 @@ func (o orderHolders) relevant(history []*registrypb.Receipt) []*registrypb.Rece
 		return history
 	}
 
+	history = slices.DeleteFunc(slices.Clone(history), o.predates)
+
 	// A holder that meets a lost file signs for an earlier backup, without the released files. That overwrites any receipt for the same.
 	mayHaveOverwritten := len(history) > 0 && o.wasHolder(history[0].GetHolder(), history)
-	return slices.DeleteFunc(slices.Clone(history), func(h *registrypb.Receipt) bool {
+	return slices.DeleteFunc(history, func(h *registrypb.Receipt) bool {
 		later := h.GetRegisteredAtMillis() > o.order.GetReleasedAtMillis()
 		return later && !mayHaveOverwritten || slices.Contains(o.tooEarly, registry.ServerID(h.GetHolder(), h.GetHolderSerial()))
 	})

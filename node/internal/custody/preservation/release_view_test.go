@@ -29,8 +29,8 @@ func TestALaterHolderNeverHadPurgedFiles(t *testing.T) {
 	purge := &registrypb.OrderTerms{Reason: registrypb.OrderReason_ORDER_REASON_PURGE, Purge: &registrypb.PurgeTerms{}}
 	order := &registrypb.Release{ManifestSequence: 5, ReleasedAtMillis: 1000, Terms: purge}
 	fetchers := []*registrypb.Member{{Code: "330100"}, {Code: "330600"}}
-	deletions := []*registrypb.Deletion{{Holder: "330100", Files: 4, RegisteredAtMillis: 1000}, {Holder: "330600", RegisteredAtMillis: 1000}}
-	holders := orderHolders{order: order, fetchers: fetchers, deletions: deletions, tooEarly: []string{"330200-8"}}
+	deletions := []*registrypb.Deletion{{Holder: "330100", Files: 4, RegisteredAtMillis: 1000}, {Holder: "330600", HolderSerial: 8, RegisteredAtMillis: 1000}}
+	holders := orderHolders{order: order, fetchers: fetchers, deletions: deletions, tooEarly: []string{"330200-8"}, first: 2}
 
 	for _, tt := range []struct {
 		name, holder string
@@ -41,9 +41,13 @@ func TestALaterHolderNeverHadPurgedFiles(t *testing.T) {
 		{"a later holder", "330300", 1001, 0},
 		{"an earlier holder that signs again", "330100", 1001, 8},
 		{"a partner that had no file then, and holds a copy now", "330600", 1001, 0},
+		{"one that had given up an older backup", "330600", 999, 0},
 		{"a machine that was lost before the record came", "330200", 1, 0},
 	} {
 		history := []*registrypb.Receipt{{ManifestSequence: 1, Holder: tt.holder, HolderSerial: 8, RegisteredAtMillis: tt.signedAt}}
+		if tt.signedAt > order.GetReleasedAtMillis() {
+			history[0].ManifestSequence = holders.first
+		}
 		if got := lastToHold(holders.relevant(history), order); got != tt.want {
 			t.Errorf("%s: machine %d had the files; want %d", tt.name, got, tt.want)
 		}
