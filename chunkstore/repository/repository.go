@@ -219,17 +219,23 @@ func (r *Repository) LoadBlob(ctx context.Context, typ BlobType, id ID, dst []by
 	if len(locations) == 0 {
 		return nil, fmt.Errorf("%s blob %s: %w", typ, id, r.index.missing())
 	}
-	var first error
+	var causes []error
 	for _, l := range locations {
 		b, err := r.readBlob(ctx, l, dst)
 		if err == nil || ctx.Err() != nil {
 			return b, err
 		}
-		if first == nil {
-			first = err
+		causes = append(causes, err)
+	}
+
+	// An index still names a pack that is lost everywhere, beside the one into which its blobs were salvaged.
+	for i, l := range locations {
+		b, err := r.heal(ctx, l.Pack, causes[i], func() ([]byte, error) { return r.readBlob(ctx, l, dst) })
+		if causes[i] = err; err == nil || ctx.Err() != nil {
+			return b, err
 		}
 	}
-	return r.heal(ctx, locations[0].Pack, first, func() ([]byte, error) { return r.readBlob(ctx, locations[0], dst) })
+	return nil, errors.Join(causes...)
 }
 
 func (r *Repository) readBlob(ctx context.Context, l Location, dst []byte) ([]byte, error) {

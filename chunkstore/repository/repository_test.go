@@ -345,8 +345,10 @@ func TestSecondPlaceOfABlobIsTried(t *testing.T) {
 		must(t, s.Flush(t.Context()))
 		packs = append(packs, s.Added()[1].Name)
 	}
+	sound := map[chunkstore.Name][]byte{}
 	for _, p := range packs {
 		must(t, files.Verify(t.Context(), p))
+		sound[p], _ = readAll(t.Context(), files, p, 1<<20)
 	}
 	rot(t, files, packs[0], 100)
 	r, err := Open(t.Context(), files, password, Options{})
@@ -357,6 +359,16 @@ func TestSecondPlaceOfABlobIsTried(t *testing.T) {
 	b, err := r.LoadBlob(t.Context(), DataBlob, IDOf(digest.Of(content)), nil)
 	if err != nil || !bytes.Equal(b, content) {
 		t.Errorf("LoadBlob = %d bytes, %v; want the second copy", len(b), err)
+	}
+
+	// The first place is lost for good, and only the healer has the second.
+	h := &healing{Files: files, sound: sound}
+	r, err = Open(t.Context(), h, password, Options{})
+	must(t, err)
+	delete(h.sound, r.Locate(DataBlob, IDOf(digest.Of(content)))[0].Pack)
+	must(t, files.Remove(t.Context(), packs[1]))
+	if b, err := r.LoadBlob(t.Context(), DataBlob, IDOf(digest.Of(content)), nil); err != nil || !bytes.Equal(b, content) {
+		t.Errorf("LoadBlob = %d bytes, %v; want the second copy healed", len(b), err)
 	}
 }
 

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -92,7 +93,16 @@ func (k *Repositories) Present(ctx context.Context, rec *registrypb.Record) erro
 		if slices.ContainsFunc(places, isHere) {
 			return nil
 		}
-		delete(sizes, places[0].Pack)
-		return k.Healer.Heal(ctx, own.ID, places[0].Pack, fmt.Errorf("%s: %w", places[0].Pack, repository.ErrDamaged))
+
+		var failed error
+		for _, l := range places {
+			delete(sizes, l.Pack)
+			err := k.Healer.Heal(ctx, own.ID, l.Pack, fmt.Errorf("%s: %w", l.Pack, repository.ErrDamaged))
+			if err == nil {
+				return nil
+			}
+			failed = errors.Join(failed, err)
+		}
+		return failed
 	})
 }
