@@ -3,7 +3,6 @@ package fournature
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -46,9 +45,9 @@ func (in *inspection) secrecy(i *ItemResult) {
 	}
 }
 
-// search returns the files that say of something that it is classified, if the scheme asks.
+// search returns the files that say of something that it is classified.
 func (in *inspection) search(ctx context.Context) (found []fileOf, _ error) {
-	if in.p.Classified == nil || !slices.Contains(slices.Concat(in.scheme.Blocking, in.scheme.Others), "X-1") {
+	if in.p.Classified == nil || !in.runs("X-1") {
 		return nil, nil
 	}
 	for n := range in.p.Submission.Records {

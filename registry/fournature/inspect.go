@@ -42,6 +42,7 @@ type Package struct {
 	Local bool
 	// Received says that each file was compared with both of its described digests when it arrived. A file that still has its SHA-256 then has
 	// its SM3 too, which takes five times as long to compute and is computed only for the others.
+	// Such a package is checked for secrecy, signatures, archival codes and terms under any scheme.
 	Received bool
 	// Checksums are by record, in the order of its files, and count only with Received. Each was taken from bytes that had the described
 	// digests, and is compared in place of the SHA-256 unless it is zero. Nil: there are none.
@@ -58,7 +59,7 @@ type Package struct {
 	// Items visits what is described inside a record's package, in an order that the same package always gives, and ends with the error of
 	// visit. Nil, or none: the record's own metadata describe it.
 	Items func(record int, visit func(Described) error) error
-	// Classified returns the paths of a record's files that declare a classified level. It is asked if the scheme has X-1. Nil: none do.
+	// Classified returns the paths of a record's files that declare a classified level. It is asked if X-1 is checked. Nil: none do.
 	Classified func(ctx context.Context, record int) ([]string, error)
 	// SecrecyDoubts returns what Classified found in a record: the questions of X-1, and as failures the places in the files that it named.
 	// Nil: nothing.
@@ -70,13 +71,16 @@ type Package struct {
 	// KeptOut are the files that an officer is asked about because of an earlier decision.
 	KeptOut []KeptOutFile
 	// Registered returns the number of the record in force, but for one that the given record amends, that has an archival code (档号) without
-	// blanks; "" if there is none. With it may come an error matching [ErrUnread], which is a finding; any other ends the inspection. Nil: nobody
-	// here has a registry.
+	// blanks; "" if there is none. With it may come an error matching [ErrUnread] or [ErrCodeInUse], which are findings; any other ends
+	// the inspection. Nil: nobody here has a registry.
 	Registered func(record int, code string) (number string, err error)
 }
 
 // ErrUnread comes with the answer for an archival code while those of some registered records cannot be read.
 var ErrUnread = errors.New("archival codes of registered records cannot be read now")
+
+// ErrCodeInUse comes with the record of an item that has an archival code by a correction, or was left out by an amendment.
+var ErrCodeInUse = errors.New("an item has the archival code now")
 
 // Inner is a file within a container.
 type Inner struct {
@@ -151,7 +155,7 @@ func Inspect(ctx context.Context, p Package, scheme Scheme, opt Options) (*Repor
 		in.p.Readings = append(slices.Clip(in.p.Readings), last)
 	}
 	r := &Report{Schema: Schema, Scheme: scheme.Name(), Metadata: opt.Metadata.SchemeName(), Submission: p.ID, At: opt.Now.UTC(),
-		Tools: []Tool{{Name: toolName, Version: toolVersion}, opt.Formats.tool()}, Items: []ItemResult{}, Files: in.formats}
+		Tools: []Tool{{Name: toolName, Version: toolVersion}, opt.Formats.tool()}, Files: in.formats}
 	if in.engineTool.Name != "" {
 		r.Tools = append(r.Tools, in.engineTool)
 	}
@@ -159,16 +163,7 @@ func Inspect(ctx context.Context, p Package, scheme Scheme, opt Options) (*Repor
 		r.Tools = append(r.Tools, reading.Tool)
 	}
 	r.Tools = append(r.Tools, marksTool(p.OCR))
-	for _, item := range Items() {
-		blocking := slices.Contains(scheme.Blocking, item.ID)
-		if blocking || slices.Contains(scheme.Others, item.ID) {
-			r.Items = append(r.Items, in.run(item, blocking))
-		} else if item.ID == "X-2" && scheme.Link != Preservation { // no scheme lets a mark in
-			if res := in.run(item, false); res.Blocking {
-				r.Items = append(r.Items, res)
-			}
-		}
-	}
+	r.Items = in.results()
 	r.Overall = overall(r.Items)
 	return r, nil
 }

@@ -158,7 +158,7 @@ func spotOf(f Finding, what string) spot {
 func (in *inspection) markedLines() map[spot]bool {
 	lines := map[spot]bool{}
 	for _, f := range in.contained.on("X-2").Findings {
-		if f.Params["line"] != "" && in.scheme.Link != Preservation { // which may lack X-2
+		if f.Params["line"] != "" && in.runs("X-2") {
 			lines[spotOf(f, f.Params["mark"])] = true
 		}
 	}

@@ -359,6 +359,8 @@ func ArchivalCodes(elements []intake.Element) (codes []string) {
 	return codes
 }
 
+const codeInUse = "code_in_use"
+
 // elsewhere is 1-8 beyond the delivery: an archival code is not registered already.
 func (d *describing) elsewhere(o *Described) error {
 	for _, code := range ArchivalCodes(o.Elements) {
@@ -366,6 +368,10 @@ func (d *describing) elsewhere(o *Described) error {
 			return nil
 		}
 		number, err := d.registered(o.Record, code)
+		if errors.Is(err, ErrCodeInUse) {
+			d.looked("1-8").find(codeInUse, Open, o.Record, o.Path, map[string]string{"value": clip.Bytes(code), "number": number})
+			continue
+		}
 		if err != nil && !errors.Is(err, ErrUnread) {
 			return fmt.Errorf("look archival code %q up: %w", clip.Bytes(code), err)
 		}
@@ -466,6 +472,7 @@ func (d *describing) attachments(o *Described, values map[string][]string) {
 // describe visits everything that is described, before the items are looked at.
 func (in *inspection) describe() error {
 	in.described = newDescribing(in.opt.Metadata, in.opt.Now, in.p.Registered)
+	in.noteRefused()
 	for n := range in.p.Submission.Records {
 		r := &in.p.Submission.Records[n]
 		items := 0

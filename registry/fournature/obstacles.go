@@ -31,7 +31,7 @@ func (i *ItemResult) obstacles(s Scheme) (found []Finding, complete bool) {
 	listed := i.Omitted == 0
 	holds := func(f Finding) bool {
 		open := i.Blocking && f.Result == Open && (i.ID != "3-8" || !f.Unexamined()) // see packing
-		return open || i.doubted() && f.Result == Warn
+		return open || f.needsOfficer() || i.doubtsSignature() && f.Result == Warn
 	}
 	switch {
 	case i.Settled() == Fail:

@@ -118,14 +118,10 @@ func (r *Report) Confirm(item string, c Confirmation) error {
 	return nil
 }
 
-// Doubted reports whether a signature, seal or time-stamp does not hold for all of its file. An archive may have to take a record so, but
-// that is for an officer to decide.
+// Doubted reports whether a signature, seal or time-stamp does not hold for all of its file, a term is ambiguous, or a file was refused
+// before. An archive may have to take a record so, but that is for an officer to decide.
 func (r *Report) Doubted() bool {
 	return slices.ContainsFunc(r.Items, func(i ItemResult) bool { return i.doubted() })
-}
-
-func (i *ItemResult) doubted() bool {
-	return slices.Contains([]string{"1-1b", "1-1c", "1-1d"}, i.ID) && (i.Result == Warn || i.Result == Open && i.warns())
 }
 
 // OpenItems returns the IDs of the items that nobody has settled, and that no standing statement covers.
@@ -183,7 +179,7 @@ func (r Result) rank() int {
 // find notes a finding, with its text from the catalogue. Record is -1 for the submission as a whole.
 func (i *ItemResult) find(code string, result Result, record int, path string, params map[string]string) {
 	f := Finding{Code: code, Result: result, Record: record, Path: path, Params: params}
-	if len(i.Findings) < MaxFindings || f.isQuestion() || result == Fail && i.lastWarning() >= 0 {
+	if len(i.Findings) < MaxFindings || f.isQuestion() || f.outranksWarnings() && i.lastWarning() >= 0 {
 		f.Message = message(f.textKey(), params)
 	}
 	i.add(f)
@@ -212,7 +208,7 @@ func (i *ItemResult) add(f Finding) {
 	}
 	if len(i.Findings) >= MaxFindings {
 		i.Omitted++
-		if f.Result != Fail {
+		if !f.outranksWarnings() {
 			return
 		}
 		n := i.lastWarning() // warnings hide no failure
