@@ -109,6 +109,9 @@ func (x *examiner) member(f File, m unpack.Member, spool *unpack.Spool) ([]Remar
 		return nil, nil
 	}
 	defer x.enter(m.Name)()
+	if x.visitMember != nil {
+		x.visitMember(inner)
+	}
 	return x.file(inner), x.ctx.Err()
 }
 

@@ -148,7 +148,9 @@ type examiner struct {
 	inArchive bool           // the current file is one
 	finder    secrecy.Finder // of the current file
 	marks     []Mark
-	scan      func(File) // set by [Scans]
+	scan      func(File) // set by [Scans] and [Members]
+
+	visitMember func(File) // set by [Members]
 }
 
 func newExaminer(ctx context.Context, f File, text func(string)) *examiner {
