@@ -12,7 +12,17 @@ import (
 
 // Exclusions only restrict, so no command removes one, and a revert leaves them. See docs/formats/exclusions.md.
 
-const exclusionLevel = 7
+const (
+	exclusionLevel = 7
+	refusalLevel   = 8
+)
+
+func levelOfExclusions(c *registrypb.ExcludeItems) uint32 {
+	if slices.ContainsFunc(c.GetItems(), func(x *registrypb.Exclusion) bool { return x.GetReason() == registrypb.Exclusion_REFUSED }) {
+		return refusalLevel
+	}
+	return exclusionLevel
+}
 
 // exclusionBytes is the length of an exclusion's ID, of each of its digests, and of the name of their key.
 const exclusionBytes = 16
@@ -52,7 +62,7 @@ func (t *tx) excludeItems(c *registrypb.ExcludeItems) Result {
 }
 
 func (t *tx) checkExclusion(authority string, x *registrypb.Exclusion) Result {
-	known := x.GetReason() >= registrypb.Exclusion_PURGED && x.GetReason() <= registrypb.Exclusion_FILE_QUESTION
+	known := x.GetReason() >= registrypb.Exclusion_PURGED && x.GetReason() <= registrypb.Exclusion_REFUSED
 	if !known || len(x.GetId()) != exclusionBytes || len(x.GetDigests())%exclusionBytes != 0 || x.GetAtMillis() != 0 {
 		return refuse(RejectMalformed, "exclusion of %s", authority)
 	}

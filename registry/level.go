@@ -92,7 +92,7 @@ func levelOf(c *registrypb.Command) uint32 {
 	case *registrypb.Command_PutStep, *registrypb.Command_PutDoubt:
 		return 3
 	case *registrypb.Command_ExcludeItems:
-		return exclusionLevel
+		return levelOfExclusions(k.ExcludeItems)
 	case *registrypb.Command_CorrectItems:
 		return correctionLevel
 	case *registrypb.Command_ReportCopy:

@@ -75,11 +75,7 @@ func (c *Catalogue) PutFiles(ctx context.Context, lists ...FileList) error {
 func putFiles(ctx context.Context, tx *sql.Tx, lists []FileList) error {
 	added := 0
 	for _, l := range lists {
-		keys := make([]byte, 0, keyBytes*len(l.Digests))
-		for _, d := range l.Digests {
-			keys = binary.BigEndian.AppendUint64(keys, fileKey(d))
-		}
-		if _, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO fresh VALUES (?, ?)", int64(l.Seq), keys); err != nil {
+		if err := addFresh(ctx, tx, l); err != nil {
 			return err
 		}
 		if _, err := tx.ExecContext(ctx, "DELETE FROM unlisted WHERE seq = ?", int64(l.Seq)); err != nil {
@@ -90,6 +86,24 @@ func putFiles(ctx context.Context, tx *sql.Tx, lists []FileList) error {
 		}
 		added += len(l.Digests)
 	}
+	return countFresh(ctx, tx, added)
+}
+
+// addFresh keeps the keys that a record has already.
+func addFresh(ctx context.Context, tx *sql.Tx, l FileList) error {
+	var keys []byte
+	if err := tx.QueryRowContext(ctx, "SELECT keys FROM fresh WHERE seq = ?", int64(l.Seq)).Scan(&keys); err != nil && !errors.Is(err, sql.ErrNoRows) {
+		return err
+	}
+
+	for _, d := range l.Digests {
+		keys = binary.BigEndian.AppendUint64(keys, fileKey(d))
+	}
+	_, err := tx.ExecContext(ctx, "INSERT OR REPLACE INTO fresh VALUES (?, ifnull(?, x''))", int64(l.Seq), keys)
+	return err
+}
+
+func countFresh(ctx context.Context, tx *sql.Tx, added int) error {
 	var fresh int
 	if err := tx.QueryRowContext(ctx, "UPDATE meta SET value = value + ? WHERE key = 'fresh' RETURNING value", added).Scan(&fresh); err != nil {
 		return err

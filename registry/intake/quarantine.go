@@ -672,6 +672,15 @@ func (q *Quarantine) Report(id digest.Digest) ([]byte, error) {
 // maxCodesBytes bounds the archival codes of one record.
 const maxCodesBytes = 256 << 20
 
+// Codes returns what [Quarantine.PutCodes] has stored for a record, if anything.
+func (q *Quarantine) Codes(id digest.Digest, record int) ([]string, error) {
+	text, err := readBounded(q.root, filepath.Join(id.Hex(), recordsName, strconv.Itoa(record), BagCodes), maxCodesBytes)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("archival codes of submission %s: %w", id.Hex(), err)
+	}
+	return strings.Fields(string(text)), nil
+}
+
 // PutCodes stores the archival codes (档号) of the items inside a record, one a line, where [WriteBag] makes them part of its bag. They hold no
 // blanks.
 func (q *Quarantine) PutCodes(id digest.Digest, record int, codes []string) error {

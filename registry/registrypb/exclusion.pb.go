@@ -31,6 +31,7 @@ const (
 	Exclusion_CONFIRMED          Exclusion_Reason = 2 // an officer has found it classified
 	Exclusion_ROW_QUESTION       Exclusion_Reason = 3 // its description may state a secrecy level
 	Exclusion_FILE_QUESTION      Exclusion_Reason = 4 // an inspection has found a secrecy mark
+	Exclusion_REFUSED            Exclusion_Reason = 5 // an officer has refused its submission; level 8
 )
 
 // Enum value maps for Exclusion_Reason.
@@ -41,6 +42,7 @@ var (
 		2: "CONFIRMED",
 		3: "ROW_QUESTION",
 		4: "FILE_QUESTION",
+		5: "REFUSED",
 	}
 	Exclusion_Reason_value = map[string]int32{
 		"REASON_UNSPECIFIED": 0,
@@ -48,6 +50,7 @@ var (
 		"CONFIRMED":          2,
 		"ROW_QUESTION":       3,
 		"FILE_QUESTION":      4,
+		"REFUSED":            5,
 	}
 )
 
@@ -248,7 +251,7 @@ const file_registry_registrypb_exclusion_proto_rawDesc = "" +
 	"\fExcludeItems\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\fR\x03key\x124\n" +
-	"\x05items\x18\x03 \x03(\v2\x1e.dengbei.registry.v1.ExclusionR\x05items\"\xcf\x02\n" +
+	"\x05items\x18\x03 \x03(\v2\x1e.dengbei.registry.v1.ExclusionR\x05items\"\xdc\x02\n" +
 	"\tExclusion\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12=\n" +
 	"\x06reason\x18\x02 \x01(\x0e2%.dengbei.registry.v1.Exclusion.ReasonR\x06reason\x12\x18\n" +
@@ -257,14 +260,15 @@ const file_registry_registrypb_exclusion_proto_rawDesc = "" +
 	"\bcomplete\x18\x05 \x01(\bR\bcomplete\x12\x12\n" +
 	"\x04file\x18\x06 \x01(\rR\x04file\x12\x12\n" +
 	"\x04page\x18\a \x01(\rR\x04page\x12\x1b\n" +
-	"\tat_millis\x18\b \x01(\x03R\batMillis\"`\n" +
+	"\tat_millis\x18\b \x01(\x03R\batMillis\"m\n" +
 	"\x06Reason\x12\x16\n" +
 	"\x12REASON_UNSPECIFIED\x10\x00\x12\n" +
 	"\n" +
 	"\x06PURGED\x10\x01\x12\r\n" +
 	"\tCONFIRMED\x10\x02\x12\x10\n" +
 	"\fROW_QUESTION\x10\x03\x12\x11\n" +
-	"\rFILE_QUESTION\x10\x04B\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\rFILE_QUESTION\x10\x04\x12\v\n" +
+	"\aREFUSED\x10\x05B\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_exclusion_proto_rawDescOnce sync.Once
