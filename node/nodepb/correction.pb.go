@@ -29,7 +29,8 @@ type CorrectItemRequest struct {
 	Title         string                 `protobuf:"bytes,2,opt,name=title,proto3" json:"title,omitempty"`     // the beginning of the present one
 	Changes       []*ElementChange       `protobuf:"bytes,3,rep,name=changes,proto3" json:"changes,omitempty"` // at most 100
 	Reason        string                 `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
-	Effects       []string               `protobuf:"bytes,5,rep,name=effects,proto3" json:"effects,omitempty"` // that take two officers: disposal, opening, access, fonds or mark
+	Effects       []string               `protobuf:"bytes,5,rep,name=effects,proto3" json:"effects,omitempty"`             // that take two officers: disposal, opening, access, fonds, code or mark
+	CodeOf        string                 `protobuf:"bytes,6,opt,name=code_of,json=codeOf,proto3" json:"code_of,omitempty"` // with the effect code: the item, record or submission that has the new archival code
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -99,6 +100,13 @@ func (x *CorrectItemRequest) GetEffects() []string {
 	return nil
 }
 
+func (x *CorrectItemRequest) GetCodeOf() string {
+	if x != nil {
+		return x.CodeOf
+	}
+	return ""
+}
+
 type ItemCorrected struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	StoppedAppraisals []string               `protobuf:"bytes,1,rep,name=stopped_appraisals,json=stoppedAppraisals,proto3" json:"stopped_appraisals,omitempty"` // IDs of those that it has voided
@@ -147,21 +155,22 @@ var File_node_nodepb_correction_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_correction_proto_rawDesc = "" +
 	"\n" +
-	"\x1cnode/nodepb/correction.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/rule.proto\"\xa6\x01\n" +
+	"\x1cnode/nodepb/correction.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/rule.proto\"\xbf\x01\n" +
 	"\x12CorrectItemRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x128\n" +
 	"\achanges\x18\x03 \x03(\v2\x1e.dengbei.node.v1.ElementChangeR\achanges\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x18\n" +
-	"\aeffects\x18\x05 \x03(\tR\aeffects\">\n" +
+	"\aeffects\x18\x05 \x03(\tR\aeffects\x12\x17\n" +
+	"\acode_of\x18\x06 \x01(\tR\x06codeOf\">\n" +
 	"\rItemCorrected\x12-\n" +
-	"\x12stopped_appraisals\x18\x01 \x03(\tR\x11stoppedAppraisals2\xc6\x02\n" +
+	"\x12stopped_appraisals\x18\x01 \x03(\tR\x11stoppedAppraisals2\xe8\x02\n" +
 	"\vCorrections\x12e\n" +
 	"\x05Check\x12#.dengbei.node.v1.CorrectItemRequest\x1a#.dengbei.node.v1.CorrectItemRequest\"\x12\u0083\x1c\x0e\n" +
-	"\x02\x06\a\x12\x02\x04\x05\x18\x02\"\x02id\x12\xcf\x01\n" +
-	"\aCorrect\x12#.dengbei.node.v1.CorrectItemRequest\x1a\x1e.dengbei.node.v1.ItemCorrected\"\x7f\u0083\x1c{\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2l\n" +
-	"\x02\x06\a\x10\x00\x1a\x02id\"\aeffects2Wif it brings a due date forward, widens access, changes the fonds or has a secrecy markB\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x02\x06\a\x12\x02\x04\x05\x18\x02\"\x02id\x12\xf1\x01\n" +
+	"\aCorrect\x12#.dengbei.node.v1.CorrectItemRequest\x1a\x1e.dengbei.node.v1.ItemCorrected\"\xa0\x01\u0083\x1c\x9b\x01\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2\x8b\x01\n" +
+	"\x02\x06\a\x10\x00\x1a\x02id\"\aeffects2vif it brings a due date forward, widens access, changes the fonds, repeats another item's 档号 or has a secrecy markB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_correction_proto_rawDescOnce sync.Once

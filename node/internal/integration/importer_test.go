@@ -51,10 +51,10 @@ func newHoldings(t *testing.T, items int) *holdings {
 }
 
 // newHoldingsAt is newHoldings at a centre that the registry has at some level.
-func newHoldingsAt(t *testing.T, items int, level uint32) *holdings {
+func newHoldingsAt(t *testing.T, items int, level uint32, change ...func(*config.Config)) *holdings {
 	t.Helper()
 	h := &holdings{t: t, folder: filepath.Join(t.TempDir(), "旧馆藏"), rows: map[int]string{}}
-	cfg := servicetest.FoundNetwork(t, func(c *config.Config) { c.Import.Folders, c.Level = []string{h.folder}, level })
+	cfg := servicetest.FoundNetwork(t, append(change, func(c *config.Config) { c.Import.Folders, c.Level = []string{h.folder}, level })...)
 	cfg.Level = 0
 	h.Centre = servicetest.StartCentre(t, cfg)
 	h.ctx = h.Caller(t, "custodian", identity.Custodian)

@@ -132,9 +132,14 @@ func TestCodeThatManyHave(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.Accept(t, id)
+		c.Inspected(t, id, "PASS")
+		must(t, c.Pipeline.SetState(id, func(s *intake.State) error { // one unit stands for many, so no officer could accept it
+			s.Phase, s.DecidedBy = intake.Accepted, c.Officer("registrar").String()
+			return nil
+		}))
 	}
 	c.Register(t)
+	c.Catalogued(t)
 	number := c.Number(t, c.Hand(t, "330000/unit", coded("first"), "a.txt", "first", time.Now()))
 	c.Catalogued(t)
 	want := "code_registered 1 " + number

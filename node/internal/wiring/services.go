@@ -156,7 +156,7 @@ func (s *Services) BuildParts(p *Parts) error {
 func (s *Services) BuildPipeline(p *Parts) {
 	c, l := p.Core, s.Base
 	s.Lists = itemlist.New(c.Config, c.Ledger, c.Keys, l.Repos)
-	s.FileLists = filelist.New(c.Config.Centre, s.Catalogue, c.Ledger, l.Repos, s.Lists, c.Log)
+	s.FileLists = filelist.New(c.Config.Centre, s.Catalogue, c.Ledger, l.Repos, s.Lists, p.Quarantine, c.Log)
 	s.Exclusions = exclusion.New(exclusion.Config{
 		Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Repositories: l.Repos, Catalogue: s.Catalogue, Files: s.FileLists,
 		Lists: s.Lists, Quarantine: p.Quarantine,
@@ -321,7 +321,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Corrections = correction.New(correction.Config{
 		Centre: c.Config.Centre, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage, Lists: s.Lists, Retrieval: s.Retrieval,
-		Preservation: s.Preservation,
+		Preservation: s.Preservation, Files: s.FileLists,
 	})
 	s.buildCarryOver(p)
 	s.Guard = guard.New(guard.Config{Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage})

@@ -30,7 +30,7 @@ func correctCommand(a *cli.App) *cobra.Command {
 		Short: "correct the description of an item in the archive's custody (更正著录)",
 		Long: `Give elements of an item other values. NAME is one that "dengbei item show" lists, or a usual heading such as 题名, 文号 or 保管期限.
 An empty value removes the element. The item keeps its ID and files, and earlier proofs still hold.
-A second officer approves a correction that brings a due date forward, widens access, changes the fonds or has a secrecy mark.`,
+A second officer approves a correction that brings a due date forward, widens access, changes the fonds, repeats another item's 档号 or has a secrecy mark.`,
 		Args: oneID,
 	}
 	cmd.Flags().StringVar(&req.Reason, "reason", "", "`WHY` (required)")

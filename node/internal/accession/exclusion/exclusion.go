@@ -1,4 +1,4 @@
-// Package exclusion keeps out what a centre has purged, confirmed as classified or asked about. The registry has keyed digests of such
+// Package exclusion keeps out what a centre has purged, refused, confirmed as classified or asked about. The registry has keyed digests of such
 // an item's code and files, so neither a changed row nor a lost machine lets it in. docs/formats/exclusions.md has the format and the rules.
 package exclusion
 
@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/importplan"
@@ -45,13 +46,17 @@ type Config struct {
 type Service struct {
 	c Config
 
+	refusals refusals
+	revision atomic.Uint64
+
 	catchingUp sync.Mutex // guards the rest
 	purges     registry.Memo[[]uint64]
-	refusals   map[digest.Digest]bool // submissions that need no further look
 }
 
 // New returns the service.
-func New(c Config) *Service { return &Service{c: c, refusals: map[digest.Digest]bool{}} }
+func New(c Config) *Service {
+	return &Service{c: c, refusals: refusals{seen: map[digest.Digest]bool{}}}
+}
 
 // key is derived from a sealing key, and so comes back with a recovery and passes to a successor.
 type key []byte
@@ -90,8 +95,11 @@ func (s *Service) writingKey() (key, error) {
 }
 
 // Available reports whether every member's build can read exclusions.
-func (s *Service) Available() bool {
-	return s.c.Ledger.State().AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_ExcludeItems{}}) == nil
+func (s *Service) Available() bool { return s.admits() }
+
+func (s *Service) admits(items ...*registrypb.Exclusion) bool {
+	c := &registrypb.Command{Kind: &registrypb.Command_ExcludeItems{ExcludeItems: &registrypb.ExcludeItems{Items: items}}}
+	return s.c.Ledger.State().AdmitLevel(c) == nil
 }
 
 // entry is an exclusion before it is keyed.
@@ -133,6 +141,10 @@ func (s *Service) register(ctx context.Context, entries ...*entry) error {
 	k, err := s.writingKey()
 	if err != nil {
 		return err
+	}
+
+	if slices.ContainsFunc(entries, func(e *entry) bool { return !IsQuestion(e.note) }) {
+		defer s.revision.Add(1)
 	}
 
 	var commands []*registrypb.ExcludeItems
@@ -182,8 +194,9 @@ func (s *Service) Exclude(ctx context.Context, items ...Item) error {
 
 // View reads the exclusions under the keys that were in use when it was made.
 type View struct {
-	s    *Service
-	keys []key
+	s       *Service
+	keys    []key
+	refused []*entry // that the registry lacks
 
 	// MissingKeys counts those that the centre lacks, as before it has taken over a closed centre. Their exclusions cannot be found.
 	MissingKeys int
@@ -191,9 +204,10 @@ type View struct {
 
 // View returns one for a plan, a record or a delivery.
 func (s *Service) View() (*View, error) {
+	v := &View{s: s, refused: s.refusals.pending()} // first, or one that is registered meanwhile would be missed
 	names, err := s.c.Ledger.State().ExclusionKeys(s.c.Centre)
 	if err != nil || len(names) == 0 {
-		return &View{s: s}, err
+		return v, err
 	}
 
 	own := map[string]key{}
@@ -202,7 +216,6 @@ func (s *Service) View() (*View, error) {
 		own[string(k.name())] = k
 	}
 
-	v := &View{s: s}
 	for _, name := range names {
 		if k := own[string(name)]; k != nil {
 			v.keys = append(v.keys, k)
@@ -212,6 +225,8 @@ func (s *Service) View() (*View, error) {
 	}
 	return v, nil
 }
+
+func (v *View) isEmpty() bool { return len(v.keys)+len(v.refused) == 0 }
 
 // registered returns the exclusion of an entry, or nil.
 func (v *View) registered(e *entry) (*registrypb.Exclusion, error) {
@@ -241,6 +256,12 @@ func (v *View) with(t Tag) (found []*registrypb.Exclusion, _ error) {
 		}
 		found = append(found, some...)
 	}
+
+	for _, e := range v.refused {
+		if _, has := slices.BinarySearch(e.tags, t); has {
+			found = append(found, e.note)
+		}
+	}
 	return found, nil
 }
 
@@ -269,5 +290,5 @@ func Distinct(all []*registrypb.Exclusion) []*registrypb.Exclusion {
 
 // IsQuestion reports an exclusion that one officer can clear. The others take two.
 func IsQuestion(x *registrypb.Exclusion) bool {
-	return x.GetReason() == registrypb.Exclusion_ROW_QUESTION || x.GetReason() == registrypb.Exclusion_FILE_QUESTION
+	return x.GetReason() == registrypb.Exclusion_ROW_QUESTION || x.GetReason() == registrypb.Exclusion_FILE_QUESTION || IsRefusal(x)
 }

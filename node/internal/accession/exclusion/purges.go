@@ -106,6 +106,9 @@ func (s *Service) storedTags(ctx context.Context, rec *registrypb.Record) ([]Tag
 	}
 
 	tags := fileTags(files)
+	if record, open, err := itemlist.Submitted(ctx, bag); err == nil { // a purge does not wait for content that cannot be read
+		tags = append(tags, memberTags(ctx, record.Files, open)...)
+	}
 	for _, code := range codes {
 		key, _ := importplan.Identify(&item.Item{Code: code})
 		tags = append(tags, TagOf(key))
@@ -137,7 +140,7 @@ func (s *Service) Job() job.Job {
 	}
 }
 
-// CatchUp registers what only this node's files know: the items of purges that left no exclusion, and confirmed files of deliveries.
+// CatchUp registers what only this node's files know: the items of purges that left no exclusion, and the files of refused deliveries.
 func (s *Service) CatchUp(ctx context.Context) error {
 	s.catchingUp.Lock()
 	defer s.catchingUp.Unlock()
@@ -149,7 +152,7 @@ func (s *Service) CatchUp(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(v.addEarlierPurges(ctx), v.addRefusals(ctx))
+	return errors.Join(v.addEarlierPurges(ctx), s.registerRefusals(ctx))
 }
 
 func (v *View) addEarlierPurges(ctx context.Context) error {

@@ -23,6 +23,7 @@ type Screen struct {
 type sharedFile struct {
 	registered int             // in records in force, up to commonFrom
 	incoming   map[string]bool // by name, up to commonFrom; each has other content too
+	lastMillis int64           // when a record with it was last registered
 }
 
 // Match is an excluded file of an item.
@@ -54,7 +55,7 @@ func (sc *Screen) Add(ctx context.Context, v *View, name string, files []digest.
 }
 
 func (v *View) matches(files []digest.Digest) (matches []Match, all bool, _ error) {
-	if len(v.keys) == 0 {
+	if v.isEmpty() {
 		return nil, false, nil
 	}
 
@@ -76,11 +77,10 @@ func (v *View) matches(files []digest.Digest) (matches []Match, all bool, _ erro
 func (sc *Screen) count(ctx context.Context, m Match, name string) error {
 	shared := sc.files[m.File]
 	if shared == nil {
-		registered, err := sc.s.registeredWith(ctx, m.File)
-		if err != nil {
+		var err error
+		if shared, err = sc.s.sharing(ctx, m); err != nil {
 			return err
 		}
-		shared = &sharedFile{registered: registered, incoming: map[string]bool{}}
 		sc.files[m.File] = shared
 	}
 
@@ -90,22 +90,42 @@ func (sc *Screen) count(ctx context.Context, m Match, name string) error {
 	return nil
 }
 
-// Holding returns those of an item's matches whose file is not common, as far as the items that were added show.
-func (sc *Screen) Holding(matches []Match) []Match {
-	return slices.DeleteFunc(slices.Clone(matches), func(m Match) bool {
+// Holding returns those of an item's matches whose file is not common, as far as the items that were added show. A refusal lapses
+// once an officer has let the file in.
+func (sc *Screen) Holding(matches []Match) (holding []Match) {
+	for _, m := range matches {
 		shared := sc.files[m.File]
-		return shared.registered >= commonFrom || !m.alone && shared.registered+len(shared.incoming) >= commonFrom
-	})
+		common := shared.registered >= commonFrom || !m.alone && shared.registered+len(shared.incoming) >= commonFrom
+		if m.Exclusions = slices.DeleteFunc(slices.Clone(m.Exclusions), shared.overrules); !common && len(m.Exclusions) > 0 {
+			holding = append(holding, m)
+		}
+	}
+	return holding
+}
+
+func (f *sharedFile) overrules(x *registrypb.Exclusion) bool {
+	return IsRefusal(x) && f.lastMillis > x.GetAtMillis()
+}
+
+// sharing returns what the registered records say of an excluded file.
+func (s *Service) sharing(ctx context.Context, m Match) (*sharedFile, error) {
+	const maxRecords, maxRecordsRead = 1 << 16, 16
+	shared := &sharedFile{incoming: map[string]bool{}}
+	seqs, _, err := s.c.Catalogue.Holding(ctx, m.File, "", maxRecords)
+	if err != nil || len(seqs) == 0 {
+		return shared, err
+	}
+
+	last, err := s.c.Ledger.State().RecordBySeq(seqs[len(seqs)-1])
+	shared.lastMillis = last.GetRegisteredAtMillis()
+	if err == nil && !IsRefusal(m.Exclusions[0]) { // a refused version of a series would have a list read for each of its files
+		shared.registered, err = s.registeredWith(ctx, m.File, seqs[:min(len(seqs), maxRecordsRead)])
+	}
+	return shared, err
 }
 
 // registeredWith counts, up to commonFrom, the items in force that have a file. What cannot be read is not counted, which holds more.
-func (s *Service) registeredWith(ctx context.Context, file digest.Digest) (count int, _ error) {
-	const maxRecordsRead = 16
-	seqs, _, err := s.c.Catalogue.Holding(ctx, file, "", maxRecordsRead)
-	if err != nil {
-		return 0, err
-	}
-
+func (s *Service) registeredWith(ctx context.Context, file digest.Digest, seqs []uint64) (count int, _ error) {
 	sum := file.Hex()
 	for _, seq := range seqs {
 		rec, err := s.c.Ledger.State().RecordBySeq(seq)

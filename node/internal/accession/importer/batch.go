@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/store/storage"
@@ -31,15 +32,24 @@ type batch struct {
 	scans  ingest.Scans
 	rows   map[importplan.Key]ingest.Answer           // see [batch.clearedInPlan]
 	asked  map[importplan.Key][]*nodepb.ImportProblem // earlier questions that are still open
+
+	screened uint64 // see [ingest.ImportRecord]
 }
 
 type hashedFile struct {
 	intake.File
-	item importplan.Key
+	item    importplan.Key
+	members []exclusion.Member
 }
 
 // hash reads the files for their digests, which a submission states before its bytes.
 func (r *run) hash(ctx context.Context, b *batch) error {
+	view, err := r.exclusionsFor(ctx, b)
+	if err != nil {
+		return err
+	}
+	open := func(path string) (io.ReadCloser, error) { return b.source.Open(ctx, path) }
+
 	defer r.sums.Flush()
 	b.files, b.rows = map[string]*hashedFile{}, map[importplan.Key]ingest.Answer{}
 	for _, it := range b.items {
@@ -48,14 +58,17 @@ func (r *run) hash(ctx context.Context, b *batch) error {
 				continue
 			}
 			r.sums.Begin()
-			modTime, err := r.pacer.read(ctx, b.source, planned, &r.sums)
+			h := &hashedFile{File: intake.File{Path: planned.Path, SizeBytes: planned.SizeBytes}, item: it.Key}
+			if h.ModTime, err = r.pacer.read(ctx, b.source, planned, &r.sums); err == nil {
+				h.members, err = view.Members(ctx, h.File, open) // now, while the file is in the page cache
+				err = blame(ctx, h.Path, err)
+			}
 			if fault, ok := errors.AsType[*fileError](err); ok {
 				b.faulty = append(b.faulty, fault.outcome(it.Key))
 				break
 			} else if err != nil {
 				return err
 			}
-			h := &hashedFile{intake.File{Path: planned.Path, SizeBytes: planned.SizeBytes, ModTime: modTime}, it.Key}
 			b.files[h.Path] = h
 			r.sums.End(&h.SHA256, &h.SM3)
 		}
@@ -169,6 +182,7 @@ func (r *run) describe(ctx context.Context, b *batch, items []*importplan.Item) 
 	record := &ingest.ImportRecord{
 		Import: r.t.id, Mark: &registrypb.Import{Plan: plan, Group: groupOf(items[0])}, Name: r.began.Settings.GetName(),
 		ApprovedBy: r.began.Approval.Names, Class: cmp.Or(r.began.Settings.GetClass(), storage.DefaultClass), Record: d.Record, Scans: b.scans,
+		Screened: b.screened,
 		Open: func(path string) (io.ReadCloser, error) {
 			if path == d.CataloguePath {
 				return io.NopCloser(bytes.NewReader(d.Catalogue)), nil

@@ -47,6 +47,8 @@ func (s *Service) problemOf(x *registrypb.Exclusion, byFile bool) (*nodepb.Impor
 	var kind string
 	var why *message.Message
 	switch purged := x.GetReason() == registrypb.Exclusion_PURGED; {
+	case exclusion.IsRefusal(x):
+		kind, why = importplan.KindQuestion, message.New("imports.refused_file", "date", date)
 	case exclusion.IsQuestion(x) && byFile:
 		kind, why = importplan.KindQuestion, message.New("imports.asked_file", "date", date)
 	case exclusion.IsQuestion(x):

@@ -27,6 +27,32 @@ func (b *batch) digestsOf(it *importplan.Item) (sums []digest.Digest) {
 	return sums
 }
 
+func (r *run) exclusionsFor(ctx context.Context, b *batch) (_ *exclusion.View, err error) {
+	if b.screened, err = r.c.Exclusions.Revision(ctx); err != nil {
+		return nil, err
+	}
+	return r.c.Exclusions.View()
+}
+
+// matchesOf returns the excluded ones among an item's files and their members.
+func (r *run) matchesOf(ctx context.Context, view *exclusion.View, b *batch, it *importplan.Item) ([]exclusion.Match, error) {
+	var sums []digest.Digest
+	for _, f := range it.Files {
+		h := b.files[f.Path]
+		if h == nil {
+			continue
+		}
+		contents, err := view.Contents(h.SHA256, h.members)
+		if err != nil {
+			return nil, err
+		}
+		for _, c := range contents {
+			sums = append(sums, c.Sum)
+		}
+	}
+	return r.files.Add(ctx, view, sharerOf(it), sums)
+}
+
 // screen compares the hashed items of a batch with the exclusions. It defers those with an excluded file, and notes in the batch which
 // have an earlier question.
 func (r *run) screen(ctx context.Context, b *batch) error {
@@ -51,7 +77,7 @@ func (r *run) screen(ctx context.Context, b *batch) error {
 			return err
 		}
 
-		matches, err := r.files.Add(ctx, v.exclusions, sharerOf(it), b.digestsOf(it))
+		matches, err := r.matchesOf(ctx, v.exclusions, b, it)
 		if err != nil {
 			return err
 		}
@@ -127,6 +153,9 @@ func (r *run) held(b *batch, it *importplan.Item, matches []exclusion.Match) (de
 	d := deferred{item: it, matches: matches, paths: map[digest.Digest]string{}}
 	for _, f := range it.Files {
 		d.paths[b.files[f.Path].SHA256] = f.Path
+		for _, m := range b.files[f.Path].members {
+			d.paths[m.Sum] = f.Path
+		}
 	}
 	return d, true
 }

@@ -54,11 +54,14 @@ func (d *Pipeline) DecideOn(t Terms, id digest.Digest, verdict string, officer i
 	}
 	d.confirming.Lock() // the report stays as it is
 	defer d.confirming.Unlock()
+	store := func() error { return d.storeDecision(t, id, event, officer, reasons) }
 	if event == life.Accept {
-		if err := d.mayLetIn(id, officer); err != nil {
-			return err
-		}
+		return d.acceptAs(officer, id, store)
 	}
+	return store()
+}
+
+func (d *Pipeline) storeDecision(t Terms, id digest.Digest, event life.Event, officer identity.Subject, reasons []string) error {
 	before, _ := d.quarantine.Load(id) // an error comes again
 	marked := before.Inspection == string(fournature.Pending) && d.secret(id)
 	incomplete, secret := false, event != life.Accept && d.secret(id)

@@ -36,6 +36,8 @@ type ImportRecord struct {
 	// returned wrapped.
 	Open  func(path string) (io.ReadCloser, error)
 	Scans Scans // from an earlier result with some of the same files; may be nil
+
+	Screened uint64 // the [exclusion.Service.Revision] with which its files were compared
 }
 
 // ImportItem is one item of an [ImportRecord].
@@ -126,7 +128,7 @@ func (s *Service) admitImport(ctx context.Context, sub *intake.Submission, items
 	if _, err := s.ledger.State().Submitter(sub.Registrant); err != nil {
 		return err
 	}
-	return s.pipeline.files.AwaitUnitsCodes(ctx)
+	return s.pipeline.files.AwaitCodes(ctx)
 }
 
 // acceptedBefore reports whether the same submission is on its way or registered. Otherwise its bytes are needed.
@@ -195,6 +197,9 @@ func (d *Pipeline) decideImport(ctx context.Context, id digest.Digest, sub *inta
 	if faults := r.asked(); len(faults) > 0 {
 		return ImportResult{Faults: faults, Scans: d.rememberScans(id, &r.Record)}, nil
 	}
+	if err := d.stillScreened(ctx, id, sub, r.Screened); err != nil {
+		return ImportResult{}, err
+	}
 	return ImportResult{}, d.acceptImport(id, sub, r, report)
 }
 
@@ -205,7 +210,7 @@ func (d *Pipeline) inspectLast(ctx context.Context, id digest.Digest, sub *intak
 			job.Sleep(ctx, 200*time.Millisecond)
 			continue
 		}
-		if err := d.files.AwaitUnitsCodes(ctx); err != nil {
+		if err := d.files.AwaitCodes(ctx); err != nil {
 			return nil, err
 		}
 		if report, err := d.inspectReceived(ctx, id, sub); !errors.Is(err, errTurnOver) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/identity"
+	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -14,12 +14,12 @@ import (
 	"dengbei/registry/intake"
 )
 
-// keptOut returns the files of a unit's delivery that the centre has purged or confirmed as classified. An import compares its own.
+// keptOut returns the files of a unit's delivery that the centre has purged, refused or confirmed as classified. An import compares its own.
 func (d *Pipeline) keptOut(ctx context.Context, id digest.Digest, sub *intake.Submission) ([]fournature.KeptOutFile, error) {
 	if d.exclusions == nil || recordinfo.IsImport(sub.Batch) || isOwnConversion(sub) {
 		return nil, nil
 	}
-	return d.exclusions.InDelivery(ctx, sub, func(record int, path string) (io.ReadCloser, error) { return d.quarantine.Open(id, record, path) })
+	return d.exclusions.InDelivery(ctx, sub, d.opener(id))
 }
 
 func keptOutQuestions(report *fournature.Report) []fournature.Question {
@@ -29,52 +29,43 @@ func keptOutQuestions(report *fournature.Report) []fournature.Question {
 	return slices.DeleteFunc(report.Questions(), func(q fournature.Question) bool { return !q.KeptOut() })
 }
 
-// mayLetIn refuses the acceptance of a file that was kept out to the officer who has cleared it. It has a submission inspected anew
-// if one of its files was purged since its inspection.
-func (d *Pipeline) mayLetIn(id digest.Digest, officer identity.Subject) error {
-	if s, _ := d.quarantine.Summary(id); s.Phase != intake.Inspected {
-		return nil // the verdict says what is wrong
-	}
-	sub, _, err := d.quarantine.Submission(id)
-	if err != nil {
-		return err
-	}
-	if err := recordinfo.NotOwnScan(sub, officer); err != nil {
-		return err
-	}
-
-	if err := d.amendments.MayAccept(sub, officer); err != nil {
-		return err
-	}
-
-	ctx, cancel := context.WithTimeout(context.Background(), d.timeFor(sub))
-	defer cancel()
-	files, err := d.keptOut(ctx, id, sub)
+// checkKeptOut refuses the acceptance of a file that was kept out to the officer who has cleared it, and to all if the report lacks it.
+func (d *Pipeline) checkKeptOut(ctx context.Context, a *acceptance) error {
+	files, err := d.keptOut(ctx, a.id, a.sub)
 	if err != nil || len(files) == 0 {
 		return err
 	}
 
 	asked := map[fournature.KeptOutFile]bool{}
-	for _, q := range keptOutQuestions(d.storedReport(id)) {
-		if q.Answer != nil && q.Answer.Officer == officer.String() {
+	for _, q := range keptOutQuestions(a.report()) {
+		if q.Answer != nil && q.Answer.Officer == a.officer {
 			return message.New("decision.kept_out_alone").Wrap(rpc.ErrState)
 		}
 		asked[fournature.KeptOutFile{Record: q.Record, Path: q.Path}] = true
 	}
-	if !slices.ContainsFunc(files, func(f fournature.KeptOutFile) bool {
-		return !asked[fournature.KeptOutFile{Record: f.Record, Path: f.Path}]
-	}) {
-		return nil
-	}
 
-	err = d.SetState(id, func(s *intake.State) error {
-		if s.Phase == intake.Inspected {
-			s.Phase, s.Report, s.Inspection, s.OfficerOnly = intake.Received, digest.Digest{}, "", true
+	for _, f := range files {
+		named := func(found fournature.Finding) bool { return found.Code == "content_refused" && found.Path == f.Path }
+		if f.Refused && !a.wasTold(named) || !f.Refused && !asked[fournature.KeptOutFile{Record: f.Record, Path: f.Path}] {
+			return d.outdated(a.id, message.New("decision.kept_out_since"))
 		}
-		return nil
-	})
-	if err != nil {
+	}
+	return nil
+}
+
+// stillScreened refuses an imported record that may have a file which was excluded after the import compared it.
+func (d *Pipeline) stillScreened(ctx context.Context, id digest.Digest, sub *intake.Submission, screened uint64) error {
+	if now, err := d.exclusions.Revision(ctx); err != nil || now == screened {
 		return err
 	}
-	return message.New("decision.kept_out_since").Wrap(rpc.ErrState)
+
+	files, err := d.exclusions.InDelivery(ctx, sub, d.opener(id))
+	if err == nil && len(files) > 0 {
+		return message.New("decision.kept_out_since").Wrap(rpc.ErrState)
+	}
+	return err
+}
+
+func (d *Pipeline) opener(id digest.Digest) exclusion.Opener {
+	return func(record int, path string) (io.ReadCloser, error) { return d.quarantine.Open(id, record, path) }
 }

@@ -636,7 +636,19 @@ func (d *Pipeline) DecideByPolicy(id digest.Digest, sub *intake.Submission, stat
 	if err != nil || policy == nil {
 		return err
 	}
-	return d.acceptUnder(policy, id, sub, state)
+
+	if err = d.acceptUnder(policy, id, sub, state); err == nil {
+		return nil
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.left, id)                               // the policy has not decided yet
+	if errors.Is(err, filelist.ErrCodesIncomplete) { // it passes by itself, and needs no alarm
+		d.retries[id] = &retryState{why: message.Of(err), until: time.Now().Add(standBack)}
+		return nil
+	}
+	return err
 }
 
 // acceptUnder accepts an inspected submission if a policy covers it.
@@ -645,14 +657,17 @@ func (d *Pipeline) acceptUnder(policy *approval.Policy, id digest.Digest, sub *i
 	if err != nil || d.isRestricted() || !policy.Covers(sub, state.Inspection, time.Now()) {
 		return nil // it is left to an officer
 	}
-	err = d.SetState(id, func(s *intake.State) error {
-		if s.Phase != state.Phase || s.Report != state.Report {
-			return errChanged // by an officer
-		}
-		s.Phase, s.DecidedBy = next, "policy "+policy.Name
-		return nil
+
+	err = d.accept(id, sub, "", func() error {
+		return d.SetState(id, func(s *intake.State) error {
+			if s.Phase != state.Phase || s.Report != state.Report {
+				return errChanged // by an officer
+			}
+			s.Phase, s.DecidedBy = next, "policy "+policy.Name
+			return nil
+		})
 	})
-	if errors.Is(err, errChanged) {
+	if errors.Is(err, errChanged) || errors.Is(err, rpc.ErrState) {
 		return nil
 	}
 	return err

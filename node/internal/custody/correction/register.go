@@ -45,6 +45,9 @@ func (s *Service) apply(ctx context.Context, b Batch) (stopped []string, _ error
 		return nil, err
 	}
 
+	b.codes = s.newCodes(b.Changes)
+	defer b.codes.End()
+
 	// The first backup is checked when it is made.
 	for _, changes := range slices.Concat(backups[1:]...) {
 		if _, err := s.draft(ctx, b, changes); err != nil {
@@ -105,6 +108,12 @@ func (s *Service) draft(ctx context.Context, b Batch, changes recordChanges) (*d
 		if metadata, ok := changes.metadata[id.Ordinal]; ok {
 			found++
 			r, err := s.revise(rec, label, id, it, metadata, b.carried[id]...)
+			if err == nil {
+				if err := b.codes.compare(ctx, r); err != nil {
+					return err
+				}
+				err = b.mayShareCode(r)
+			}
 			if err == nil {
 				it, err = d.add(r, base)
 			} else if b.Refused != nil {

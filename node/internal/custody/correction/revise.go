@@ -24,6 +24,7 @@ type revised struct {
 	old, now *item.Item
 	changes  []item.Change
 	carried  []Carried // that it comes from; none for a new one
+	codeOf   string    // what else has its new archival code
 }
 
 func (s *Service) labelOf(rec *registrypb.Record) (string, error) {
@@ -74,6 +75,7 @@ const (
 	effectAccess   = "access"
 	effectFonds    = "fonds"
 	effectMark     = "mark"
+	effectCode     = "code"
 )
 
 func (r *revised) effects(reason string) (all []string) {
@@ -90,6 +92,9 @@ func (r *revised) effects(reason string) (all []string) {
 	}
 	if r.now.Fonds != r.old.Fonds {
 		all = append(all, effectFonds)
+	}
+	if r.codeOf != "" {
+		all = append(all, effectCode)
 	}
 
 	marked := func(c item.Change) bool { return delivery.ReadElement(c.Name, c.To).Mark != "" }

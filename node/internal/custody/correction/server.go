@@ -60,7 +60,7 @@ func (s Server) Correct(ctx context.Context, req *nodepb.CorrectItemRequest) (*n
 		officers = append(officers, approver+"@"+s.c.Centre)
 	}
 
-	stopped, err := s.apply(ctx, Batch{Reason: req.GetReason(), Officers: officers, Changes: []Change{{r.id, r.now.Metadata}}})
+	stopped, err := s.apply(ctx, Batch{Reason: req.GetReason(), Officers: officers, Changes: []Change{{r.id, r.now.Metadata}}, codeOf: r.codeOf})
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +87,7 @@ func (s *Service) readChecked(ctx context.Context, req *nodepb.CorrectItemReques
 func (r *revised) request(reason string) *nodepb.CorrectItemRequest {
 	return &nodepb.CorrectItemRequest{
 		Id: r.id.String(), Title: call.Clip(r.old.Title, titleBytes), Changes: itemlist.ViewChanges(r.changes),
-		Reason: strings.TrimSpace(reason), Effects: r.effects(reason),
+		Reason: strings.TrimSpace(reason), Effects: r.effects(reason), CodeOf: r.codeOf,
 	}
 }
 
@@ -123,7 +123,14 @@ func (s *Service) read(ctx context.Context, req *nodepb.CorrectItemRequest) (*re
 	if err != nil {
 		return nil, err
 	}
-	return s.revise(e.Record, label, id, e.Item, metadata)
+	r, err := s.revise(e.Record, label, id, e.Item, metadata)
+	if err != nil {
+		return nil, err
+	}
+
+	codes := s.newCodes(nil)
+	defer codes.End()
+	return r, codes.compare(ctx, r)
 }
 
 // edit returns metadata with typed values.

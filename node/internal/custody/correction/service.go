@@ -10,6 +10,7 @@ import (
 
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -25,6 +26,7 @@ type Config struct {
 	Keys         *keyring.Keys
 	Ledger       *ledger.Ledger
 	Storage      *storage.Service
+	Files        *filelist.Lists
 	Lists        *itemlist.Lists
 	Retrieval    *retrieval.Service
 	Preservation *preservation.Service
@@ -49,6 +51,8 @@ type Batch struct {
 	Refused func(item.ID)
 
 	carried map[item.ID][]Carried // see [Service.Carry]
+	codeOf  string                // as in the approved request
+	codes   *newCodes
 }
 
 // Change gives an item its whole new metadata.

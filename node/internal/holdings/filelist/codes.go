@@ -1,21 +1,17 @@
 package filelist
 
 import (
-	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/message"
 	"dengbei/registry"
-	"dengbei/registry/catalogue"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
-	"dengbei/registry/registrypb"
+	"dengbei/registry/typed"
 )
 
 // CodeKey is what the catalogue finds an archival code (档号) by, as it finds a file by its digest.
@@ -27,42 +23,68 @@ const maxWithCode = 1 << 16
 // CodesTime is how long the codes of one delivery are looked up, or gathered again.
 const CodesTime = 5 * time.Minute
 
-// Registered returns what looks up, for the inspection of a submission, whether an archival code is registered in the same fonds; for an import,
-// in any. Those of a record are found some seconds after its registration.
+// keysOf returns those of a code as it is written, and in upper case.
+func keysOf(code string) []digest.Digest {
+	return slices.Compact([]digest.Digest{CodeKey(typed.Code(code)), CodeKey(typed.CodeKey(code))})
+}
+
+// Assignment looks up the codes of one acceptance or correction. From its first look-up to its end, no other assigns a code.
+type Assignment struct {
+	f     *Lists
+	codes *Codes
+}
+
+// Assignment returns one, which has to be ended.
+func (f *Lists) Assignment() *Assignment { return &Assignment{f: f} }
+
+// Holder is [Codes.Holder].
+func (a *Assignment) Holder(ctx context.Context, claim Claim, code string) (Holder, error) {
+	if a.codes == nil {
+		a.f.assigning.Lock()
+		codes, err := a.f.Codes(ctx)
+		if err != nil {
+			a.f.assigning.Unlock()
+			return Holder{}, err
+		}
+		a.codes = codes
+	}
+	return a.codes.Holder(ctx, claim, code)
+}
+
+// Incomplete is [Codes.Incomplete].
+func (a *Assignment) Incomplete() bool { return a.codes != nil && a.codes.Incomplete }
+
+// End is called once the decision is stored, or given up.
+func (a *Assignment) End() {
+	if a.codes != nil {
+		a.f.assigning.Unlock()
+	}
+}
+
+// Registered returns what looks up archival codes for the inspection of a submission.
 func (f *Lists) Registered(ctx context.Context, sub *intake.Submission) func(record int, code string) (string, error) {
-	var until time.Time
-	var unread error
-	var finder *catalogue.Finder
-	imported := recordinfo.IsImport(sub.Batch)
-	return func(record int, code string) (string, error) {
-		if until.IsZero() {
-			behind, err := f.IsBehind(ctx, sub.Registrant)
-			if err != nil {
+	var codes *Codes
+	var behind bool
+	return func(record int, code string) (_ string, err error) {
+		if codes == nil {
+			if behind, err = f.IsBehind(ctx, sub.Registrant); err != nil {
 				return "", err
 			}
-			if behind {
-				unread = fournature.ErrUnread
-			}
-			if finder, err = f.catalogue.Finder(ctx); err != nil {
+			if codes, err = f.Codes(ctx); err != nil {
 				return "", err
 			}
-			until = time.Now().Add(CodesTime)
 		}
-		if time.Now().After(until) {
-			return "", fournature.ErrUnread
-		}
-		seqs, rebuilding, err := finder.Holding(ctx, CodeKey(code), maxWithCode)
-		if err != nil {
+
+		switch h, err := codes.Holder(ctx, ClaimOf(sub, record), code); {
+		case err != nil:
 			return "", err
+		case h.Record != "" && !h.asRegistered:
+			return h.Record, fournature.ErrCodeInUse
+		case behind || codes.Incomplete && h.Record == "":
+			return h.Record, fournature.ErrUnread
+		default:
+			return h.Record, nil
 		}
-		number, err := f.numberOf(seqs, sub.Registrant, code, cmp.Or(sub.Records[record].Amends, sub.Records[record].Converts), imported)
-		if err != nil {
-			return "", err
-		}
-		if number == "" && rebuilding {
-			unread = fournature.ErrUnread
-		}
-		return number, unread
 	}
 }
 
@@ -82,78 +104,15 @@ func (f *Lists) IsBehind(ctx context.Context, registrant string) (bool, error) {
 	return oldest != 0 && oldest < longAgo, err
 }
 
-// AwaitUnitsCodes waits a while until the codes of all that units have registered here can be looked up, as far as they can be read.
-func (f *Lists) AwaitUnitsCodes(ctx context.Context) error {
-	for until := time.Now().Add(30 * time.Second); ctx.Err() == nil; job.Sleep(ctx, 100*time.Millisecond) {
-		if lacking, err := f.lacksUnitsCodes(ctx); err != nil || !lacking {
+// ErrCodesIncomplete is for what has to wait while [Codes.Incomplete] is set.
+var ErrCodesIncomplete = message.New("submission.codes_incomplete").Wrap(registry.ErrRebuilding)
+
+// AwaitCodes waits a while until all codes can be looked up, as far as they can be read.
+func (f *Lists) AwaitCodes(ctx context.Context) error {
+	for until := time.Now().Add(codesWait); time.Now().Before(until); job.Sleep(ctx, 100*time.Millisecond) {
+		if codes, err := f.Codes(ctx); err != nil || !codes.Incomplete {
 			return err
 		}
-		if time.Now().After(until) {
-			return message.New("submission.import_codes").Wrap(registry.ErrRebuilding)
-		}
 	}
-	return ctx.Err()
-}
-
-func (f *Lists) lacksUnitsCodes(ctx context.Context) (bool, error) {
-	const most = 256
-	state := f.ledger.State()
-	watermark, err := f.catalogue.Watermark(ctx)
-	if err != nil {
-		return false, err
-	}
-	lacking, err := state.Records(watermark, most)
-	if err != nil {
-		return false, err
-	}
-	seqs, err := f.catalogue.Unlisted(ctx, time.Now(), most)
-	if err != nil {
-		return false, err
-	}
-	for _, seq := range seqs {
-		rec, err := state.RecordBySeq(seq)
-		if err != nil {
-			return false, err
-		}
-		lacking = append(lacking, rec)
-	}
-	ofUnit := func(rec *registrypb.Record) bool { return rec.GetImport() == nil && state.Keeps(f.centre, rec) }
-	return len(lacking) >= most || slices.ContainsFunc(lacking, ofUnit), nil
-}
-
-// numberOf returns the number of one of some records with an archival code: it is in force, and in a registrant's fonds.
-// An amendment or a conversion keeps the codes of its original, and of that one's conversions.
-func (f *Lists) numberOf(seqs []uint64, registrant, code, original string, anyFonds bool) (string, error) {
-	state := f.ledger.State()
-	for _, seq := range seqs {
-		rec, err := state.RecordBySeq(seq)
-		if err != nil {
-			return "", err
-		}
-		if rec.GetEnded() != nil || rec.GetNumber() == original {
-			continue
-		}
-		if o, _ := f.lists.Original(rec); original != "" && o.Record != nil && (o.Record.GetNumber() == original || o.Record.GetEnded() != nil) {
-			continue
-		}
-		if rec.GetRegistrant() == registrant || anyFonds && state.Keeps(f.centre, rec) {
-			return rec.GetNumber(), nil
-		}
-		own, err := state.Unit(registrant)
-		if err != nil {
-			return "", err
-		}
-		other, err := state.Unit(rec.GetRegistrant())
-		if err != nil {
-			return "", err
-		}
-		// An imported record may be of any fonds, which its codes begin with.
-		if own.GetFonds() != "" && (own.GetFonds() == other.GetFonds() || rec.GetImport() != nil && strings.HasPrefix(code, own.GetFonds()+"-")) {
-			return rec.GetNumber(), nil
-		}
-	}
-	if len(seqs) == maxWithCode {
-		return "", fournature.ErrUnread
-	}
-	return "", nil
+	return message.New("submission.import_codes").Wrap(registry.ErrRebuilding)
 }

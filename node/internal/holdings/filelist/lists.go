@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -20,6 +21,7 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )
 
@@ -32,11 +34,17 @@ type Lists struct {
 	repos     *storage.Repositories
 	lists     *itemlist.Lists
 	log       *slog.Logger
+
+	quarantine *intake.Quarantine
+	assigning  sync.Mutex // see [Assignment]
+	correcting sync.Mutex // held while corrections are entered
+	unentered  unentered
 }
 
 // New returns the file lists of a centre's records, which fill as its job runs.
-func New(centre string, c *catalogue.Catalogue, l *ledger.Ledger, repos *storage.Repositories, lists *itemlist.Lists, log *slog.Logger) *Lists {
-	return &Lists{centre: centre, catalogue: c, ledger: l, repos: repos, lists: lists, log: log}
+func New(centre string, c *catalogue.Catalogue, l *ledger.Ledger, repos *storage.Repositories, lists *itemlist.Lists, q *intake.Quarantine,
+	log *slog.Logger) *Lists {
+	return &Lists{centre: centre, catalogue: c, ledger: l, repos: repos, lists: lists, quarantine: q, log: log}
 }
 
 const (
@@ -55,6 +63,9 @@ func (f *Lists) Job() job.Job {
 			done, err := f.Some(ctx, began)
 			if err == nil && done > 0 {
 				return max(job.Now, catalogue.Rest(time.Since(began))), nil
+			}
+			if err == nil && f.correctionsRemain(ctx) {
+				f.log.Debug("corrected archival codes are entered later")
 			}
 			return 0, err
 		},
@@ -147,7 +158,7 @@ func (f *Lists) list(ctx context.Context, rec *registrypb.Record) (all []digest.
 		return nil, fmt.Errorf("files of record %s: %w", rec.GetNumber(), err)
 	}
 	for _, code := range codes {
-		all = append(all, CodeKey(code))
+		all = append(all, keysOf(code)...)
 	}
 	return all, nil
 }

@@ -97,7 +97,7 @@ func (l *Lister) list(ctx context.Context, spool *Spool, seq uint64) (*made, err
 	if err := l.repos.Whole(ctx, rec, bag.Want); err != nil {
 		return nil, err
 	}
-	record, open, err := submitted(ctx, bag)
+	record, open, err := Submitted(ctx, bag)
 	if err != nil {
 		return nil, err
 	}

@@ -53,15 +53,15 @@ func MemberDigests(ctx context.Context, rec *registrypb.Record, bag *storedbag.R
 		return all, nil
 	}
 	all = nil // the record is older than item lists, or its list is lost
-	record, open, err := submitted(ctx, bag)
+	record, open, err := Submitted(ctx, bag)
 	if err == nil {
 		err = describe(ctx, record, delivery.Tree{Files: record.Files, Open: open}, add)
 	}
 	return all, err
 }
 
-// submitted returns a stored record as it was submitted, and what opens its files.
-func submitted(ctx context.Context, bag *storedbag.RegisteredBag) (*intake.Record, func(path string) (io.ReadCloser, error), error) {
+// Submitted returns a stored record as it was submitted, and what opens its files.
+func Submitted(ctx context.Context, bag *storedbag.RegisteredBag) (*intake.Record, func(path string) (io.ReadCloser, error), error) {
 	contents, err := bag.Contents(ctx, func(node *repository.Node) io.Reader { return restore.OpenNode(ctx, bag.Check.Repo, node) })
 	if err != nil {
 		return nil, nil, err
