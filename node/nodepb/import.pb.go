@@ -32,6 +32,8 @@ type TakeOverRequest struct {
 	Items         uint64                 `protobuf:"varint,4,opt,name=items,proto3" json:"items,omitempty"` // that the plan lists as changed
 	Reason        string                 `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
 	ToConfirm     []string               `protobuf:"bytes,6,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"` // as in ImportStatus
+	Changes       *ImportChangeCounts    `protobuf:"bytes,330,opt,name=changes,proto3" json:"changes,omitempty"`                    // likewise. A client of release 0.5 sends none, which implies only_new
+	OnlyNew       bool                   `protobuf:"varint,331,opt,name=only_new,json=onlyNew,proto3" json:"only_new,omitempty"`    // leave out the values and files that an item has had before
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -108,6 +110,282 @@ func (x *TakeOverRequest) GetToConfirm() []string {
 	return nil
 }
 
+func (x *TakeOverRequest) GetChanges() *ImportChangeCounts {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+func (x *TakeOverRequest) GetOnlyNew() bool {
+	if x != nil {
+		return x.OnlyNew
+	}
+	return false
+}
+
+// ImportChangeCounts adds up the differences that a plan lists.
+type ImportChangeCounts struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Fields         uint64                 `protobuf:"varint,1,opt,name=fields,proto3" json:"fields,omitempty"`                                       // that would get another value
+	Emptied        uint64                 `protobuf:"varint,2,opt,name=emptied,proto3" json:"emptied,omitempty"`                                     // of those, the ones that would lose it
+	Corrected      uint64                 `protobuf:"varint,3,opt,name=corrected,proto3" json:"corrected,omitempty"`                                 // of those, the ones whose present value is from a correction
+	ShortenedTerms uint64                 `protobuf:"varint,4,opt,name=shortened_terms,json=shortenedTerms,proto3" json:"shortened_terms,omitempty"` // items that may be due for destruction earlier
+	NewFiles       uint64                 `protobuf:"varint,5,opt,name=new_files,json=newFiles,proto3" json:"new_files,omitempty"`                   // items whose files differ
+	ReplacedScans  uint64                 `protobuf:"varint,6,opt,name=replaced_scans,json=replacedScans,proto3" json:"replaced_scans,omitempty"`    // of those, the ones with a scan that was added since their registration
+	Digest         string                 `protobuf:"bytes,7,opt,name=digest,proto3" json:"digest,omitempty"`                                        // hex, of which fields and which versions of the items these are
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ImportChangeCounts) Reset() {
+	*x = ImportChangeCounts{}
+	mi := &file_node_nodepb_import_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportChangeCounts) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportChangeCounts) ProtoMessage() {}
+
+func (x *ImportChangeCounts) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportChangeCounts.ProtoReflect.Descriptor instead.
+func (*ImportChangeCounts) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *ImportChangeCounts) GetFields() uint64 {
+	if x != nil {
+		return x.Fields
+	}
+	return 0
+}
+
+func (x *ImportChangeCounts) GetEmptied() uint64 {
+	if x != nil {
+		return x.Emptied
+	}
+	return 0
+}
+
+func (x *ImportChangeCounts) GetCorrected() uint64 {
+	if x != nil {
+		return x.Corrected
+	}
+	return 0
+}
+
+func (x *ImportChangeCounts) GetShortenedTerms() uint64 {
+	if x != nil {
+		return x.ShortenedTerms
+	}
+	return 0
+}
+
+func (x *ImportChangeCounts) GetNewFiles() uint64 {
+	if x != nil {
+		return x.NewFiles
+	}
+	return 0
+}
+
+func (x *ImportChangeCounts) GetReplacedScans() uint64 {
+	if x != nil {
+		return x.ReplacedScans
+	}
+	return 0
+}
+
+func (x *ImportChangeCounts) GetDigest() string {
+	if x != nil {
+		return x.Digest
+	}
+	return ""
+}
+
+// ImportChange is how a row and its files differed from a registered item when the plan was made.
+type ImportChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Item          string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"` // ID
+	Fields        []*ImportFieldChange   `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`
+	ShortensTerm  bool                   `protobuf:"varint,3,opt,name=shortens_term,json=shortensTerm,proto3" json:"shortens_term,omitempty"` // the item may be due for destruction earlier
+	Files         bool                   `protobuf:"varint,4,opt,name=files,proto3" json:"files,omitempty"`                                   // they differ
+	LastScan      string                 `protobuf:"bytes,5,opt,name=last_scan,json=lastScan,proto3" json:"last_scan,omitempty"`              // ID of the item's newest scan, which other files would replace
+	Corrections   uint32                 `protobuf:"varint,6,opt,name=corrections,proto3" json:"corrections,omitempty"`                       // that the item had
+	TradeSecret   bool                   `protobuf:"varint,7,opt,name=trade_secret,json=tradeSecret,proto3" json:"trade_secret,omitempty"`    // the item is one, or would become one
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportChange) Reset() {
+	*x = ImportChange{}
+	mi := &file_node_nodepb_import_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportChange) ProtoMessage() {}
+
+func (x *ImportChange) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportChange.ProtoReflect.Descriptor instead.
+func (*ImportChange) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ImportChange) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *ImportChange) GetFields() []*ImportFieldChange {
+	if x != nil {
+		return x.Fields
+	}
+	return nil
+}
+
+func (x *ImportChange) GetShortensTerm() bool {
+	if x != nil {
+		return x.ShortensTerm
+	}
+	return false
+}
+
+func (x *ImportChange) GetFiles() bool {
+	if x != nil {
+		return x.Files
+	}
+	return false
+}
+
+func (x *ImportChange) GetLastScan() string {
+	if x != nil {
+		return x.LastScan
+	}
+	return ""
+}
+
+func (x *ImportChange) GetCorrections() uint32 {
+	if x != nil {
+		return x.Corrections
+	}
+	return 0
+}
+
+func (x *ImportChange) GetTradeSecret() bool {
+	if x != nil {
+		return x.TradeSecret
+	}
+	return false
+}
+
+type ImportFieldChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	From          string                 `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`            // empty = the item lacks it
+	To            string                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`                // empty = its cell is empty
+	Corrected     bool                   `protobuf:"varint,4,opt,name=corrected,proto3" json:"corrected,omitempty"` // from is the result of a correction, by hand or by a take-over
+	Earlier       bool                   `protobuf:"varint,5,opt,name=earlier,proto3" json:"earlier,omitempty"`     // the item has had to before
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportFieldChange) Reset() {
+	*x = ImportFieldChange{}
+	mi := &file_node_nodepb_import_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportFieldChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportFieldChange) ProtoMessage() {}
+
+func (x *ImportFieldChange) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportFieldChange.ProtoReflect.Descriptor instead.
+func (*ImportFieldChange) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ImportFieldChange) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ImportFieldChange) GetFrom() string {
+	if x != nil {
+		return x.From
+	}
+	return ""
+}
+
+func (x *ImportFieldChange) GetTo() string {
+	if x != nil {
+		return x.To
+	}
+	return ""
+}
+
+func (x *ImportFieldChange) GetCorrected() bool {
+	if x != nil {
+		return x.Corrected
+	}
+	return false
+}
+
+func (x *ImportFieldChange) GetEarlier() bool {
+	if x != nil {
+		return x.Earlier
+	}
+	return false
+}
+
 // ImportTakeOver is what came of the last take-over of changed items.
 type ImportTakeOver struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -123,7 +401,7 @@ type ImportTakeOver struct {
 
 func (x *ImportTakeOver) Reset() {
 	*x = ImportTakeOver{}
-	mi := &file_node_nodepb_import_proto_msgTypes[1]
+	mi := &file_node_nodepb_import_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -135,7 +413,7 @@ func (x *ImportTakeOver) String() string {
 func (*ImportTakeOver) ProtoMessage() {}
 
 func (x *ImportTakeOver) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[1]
+	mi := &file_node_nodepb_import_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -148,7 +426,7 @@ func (x *ImportTakeOver) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportTakeOver.ProtoReflect.Descriptor instead.
 func (*ImportTakeOver) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ImportTakeOver) GetRunning() bool {
@@ -196,14 +474,14 @@ func (x *ImportTakeOver) GetOutdated() bool {
 type ImportLeft struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Item          string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`     // ID
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // row, code, shared, description, files or desk
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // row, code, shared, description, files, desk, unseen or earlier
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportLeft) Reset() {
 	*x = ImportLeft{}
-	mi := &file_node_nodepb_import_proto_msgTypes[2]
+	mi := &file_node_nodepb_import_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -215,7 +493,7 @@ func (x *ImportLeft) String() string {
 func (*ImportLeft) ProtoMessage() {}
 
 func (x *ImportLeft) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[2]
+	mi := &file_node_nodepb_import_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -228,7 +506,7 @@ func (x *ImportLeft) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportLeft.ProtoReflect.Descriptor instead.
 func (*ImportLeft) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ImportLeft) GetItem() string {
@@ -254,7 +532,7 @@ type BrowseImportRequest struct {
 
 func (x *BrowseImportRequest) Reset() {
 	*x = BrowseImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[3]
+	mi := &file_node_nodepb_import_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -266,7 +544,7 @@ func (x *BrowseImportRequest) String() string {
 func (*BrowseImportRequest) ProtoMessage() {}
 
 func (x *BrowseImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[3]
+	mi := &file_node_nodepb_import_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -279,7 +557,7 @@ func (x *BrowseImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BrowseImportRequest.ProtoReflect.Descriptor instead.
 func (*BrowseImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *BrowseImportRequest) GetPath() string {
@@ -302,7 +580,7 @@ type ImportFolder struct {
 
 func (x *ImportFolder) Reset() {
 	*x = ImportFolder{}
-	mi := &file_node_nodepb_import_proto_msgTypes[4]
+	mi := &file_node_nodepb_import_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -314,7 +592,7 @@ func (x *ImportFolder) String() string {
 func (*ImportFolder) ProtoMessage() {}
 
 func (x *ImportFolder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[4]
+	mi := &file_node_nodepb_import_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -327,7 +605,7 @@ func (x *ImportFolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportFolder.ProtoReflect.Descriptor instead.
 func (*ImportFolder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *ImportFolder) GetPath() string {
@@ -389,7 +667,7 @@ type ImportSettings struct {
 
 func (x *ImportSettings) Reset() {
 	*x = ImportSettings{}
-	mi := &file_node_nodepb_import_proto_msgTypes[5]
+	mi := &file_node_nodepb_import_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -401,7 +679,7 @@ func (x *ImportSettings) String() string {
 func (*ImportSettings) ProtoMessage() {}
 
 func (x *ImportSettings) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[5]
+	mi := &file_node_nodepb_import_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -414,7 +692,7 @@ func (x *ImportSettings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSettings.ProtoReflect.Descriptor instead.
 func (*ImportSettings) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ImportSettings) GetName() string {
@@ -541,7 +819,7 @@ type ImportValue struct {
 
 func (x *ImportValue) Reset() {
 	*x = ImportValue{}
-	mi := &file_node_nodepb_import_proto_msgTypes[6]
+	mi := &file_node_nodepb_import_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -553,7 +831,7 @@ func (x *ImportValue) String() string {
 func (*ImportValue) ProtoMessage() {}
 
 func (x *ImportValue) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[6]
+	mi := &file_node_nodepb_import_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -566,7 +844,7 @@ func (x *ImportValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportValue.ProtoReflect.Descriptor instead.
 func (*ImportValue) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ImportValue) GetHeading() string {
@@ -602,7 +880,7 @@ type ImportReadings struct {
 
 func (x *ImportReadings) Reset() {
 	*x = ImportReadings{}
-	mi := &file_node_nodepb_import_proto_msgTypes[7]
+	mi := &file_node_nodepb_import_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -614,7 +892,7 @@ func (x *ImportReadings) String() string {
 func (*ImportReadings) ProtoMessage() {}
 
 func (x *ImportReadings) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[7]
+	mi := &file_node_nodepb_import_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -627,7 +905,7 @@ func (x *ImportReadings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReadings.ProtoReflect.Descriptor instead.
 func (*ImportReadings) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ImportReadings) GetValues() []*ImportReading {
@@ -667,7 +945,7 @@ type ImportReading struct {
 
 func (x *ImportReading) Reset() {
 	*x = ImportReading{}
-	mi := &file_node_nodepb_import_proto_msgTypes[8]
+	mi := &file_node_nodepb_import_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -679,7 +957,7 @@ func (x *ImportReading) String() string {
 func (*ImportReading) ProtoMessage() {}
 
 func (x *ImportReading) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[8]
+	mi := &file_node_nodepb_import_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -692,7 +970,7 @@ func (x *ImportReading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReading.ProtoReflect.Descriptor instead.
 func (*ImportReading) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ImportReading) GetField() string {
@@ -760,7 +1038,7 @@ type ImportExamples struct {
 
 func (x *ImportExamples) Reset() {
 	*x = ImportExamples{}
-	mi := &file_node_nodepb_import_proto_msgTypes[9]
+	mi := &file_node_nodepb_import_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -772,7 +1050,7 @@ func (x *ImportExamples) String() string {
 func (*ImportExamples) ProtoMessage() {}
 
 func (x *ImportExamples) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[9]
+	mi := &file_node_nodepb_import_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -785,7 +1063,7 @@ func (x *ImportExamples) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportExamples.ProtoReflect.Descriptor instead.
 func (*ImportExamples) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ImportExamples) GetExamples() []*ImportExample {
@@ -811,7 +1089,7 @@ type ImportExample struct {
 
 func (x *ImportExample) Reset() {
 	*x = ImportExample{}
-	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	mi := &file_node_nodepb_import_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -823,7 +1101,7 @@ func (x *ImportExample) String() string {
 func (*ImportExample) ProtoMessage() {}
 
 func (x *ImportExample) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	mi := &file_node_nodepb_import_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -836,7 +1114,7 @@ func (x *ImportExample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportExample.ProtoReflect.Descriptor instead.
 func (*ImportExample) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ImportExample) GetItem() string {
@@ -905,7 +1183,7 @@ type ImportColumn struct {
 
 func (x *ImportColumn) Reset() {
 	*x = ImportColumn{}
-	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	mi := &file_node_nodepb_import_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -917,7 +1195,7 @@ func (x *ImportColumn) String() string {
 func (*ImportColumn) ProtoMessage() {}
 
 func (x *ImportColumn) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	mi := &file_node_nodepb_import_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -930,7 +1208,7 @@ func (x *ImportColumn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportColumn.ProtoReflect.Descriptor instead.
 func (*ImportColumn) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ImportColumn) GetHeading() string {
@@ -959,7 +1237,7 @@ type ImportPreview struct {
 
 func (x *ImportPreview) Reset() {
 	*x = ImportPreview{}
-	mi := &file_node_nodepb_import_proto_msgTypes[12]
+	mi := &file_node_nodepb_import_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -971,7 +1249,7 @@ func (x *ImportPreview) String() string {
 func (*ImportPreview) ProtoMessage() {}
 
 func (x *ImportPreview) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[12]
+	mi := &file_node_nodepb_import_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -984,7 +1262,7 @@ func (x *ImportPreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportPreview.ProtoReflect.Descriptor instead.
 func (*ImportPreview) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ImportPreview) GetSheets() []*ImportSheet {
@@ -1031,7 +1309,7 @@ type ImportSheet struct {
 
 func (x *ImportSheet) Reset() {
 	*x = ImportSheet{}
-	mi := &file_node_nodepb_import_proto_msgTypes[13]
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1043,7 +1321,7 @@ func (x *ImportSheet) String() string {
 func (*ImportSheet) ProtoMessage() {}
 
 func (x *ImportSheet) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[13]
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1056,7 +1334,7 @@ func (x *ImportSheet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSheet.ProtoReflect.Descriptor instead.
 func (*ImportSheet) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ImportSheet) GetCatalogue() string {
@@ -1126,7 +1404,7 @@ type ImportSample struct {
 
 func (x *ImportSample) Reset() {
 	*x = ImportSample{}
-	mi := &file_node_nodepb_import_proto_msgTypes[14]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1138,7 +1416,7 @@ func (x *ImportSample) String() string {
 func (*ImportSample) ProtoMessage() {}
 
 func (x *ImportSample) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[14]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1151,7 +1429,7 @@ func (x *ImportSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSample.ProtoReflect.Descriptor instead.
 func (*ImportSample) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ImportSample) GetRow() uint32 {
@@ -1185,7 +1463,7 @@ type PlanImportRequest struct {
 
 func (x *PlanImportRequest) Reset() {
 	*x = PlanImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[15]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1197,7 +1475,7 @@ func (x *PlanImportRequest) String() string {
 func (*PlanImportRequest) ProtoMessage() {}
 
 func (x *PlanImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[15]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1210,7 +1488,7 @@ func (x *PlanImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanImportRequest.ProtoReflect.Descriptor instead.
 func (*PlanImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *PlanImportRequest) GetId() string {
@@ -1236,7 +1514,7 @@ type ImportRequest struct {
 
 func (x *ImportRequest) Reset() {
 	*x = ImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1248,7 +1526,7 @@ func (x *ImportRequest) String() string {
 func (*ImportRequest) ProtoMessage() {}
 
 func (x *ImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1261,7 +1539,7 @@ func (x *ImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRequest.ProtoReflect.Descriptor instead.
 func (*ImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ImportRequest) GetId() string {
@@ -1279,7 +1557,7 @@ type DiscardImportReply struct {
 
 func (x *DiscardImportReply) Reset() {
 	*x = DiscardImportReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1291,7 +1569,7 @@ func (x *DiscardImportReply) String() string {
 func (*DiscardImportReply) ProtoMessage() {}
 
 func (x *DiscardImportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1304,7 +1582,7 @@ func (x *DiscardImportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardImportReply.ProtoReflect.Descriptor instead.
 func (*DiscardImportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
 }
 
 type ImportRecords struct {
@@ -1317,7 +1595,7 @@ type ImportRecords struct {
 
 func (x *ImportRecords) Reset() {
 	*x = ImportRecords{}
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1329,7 +1607,7 @@ func (x *ImportRecords) String() string {
 func (*ImportRecords) ProtoMessage() {}
 
 func (x *ImportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1342,7 +1620,7 @@ func (x *ImportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRecords.ProtoReflect.Descriptor instead.
 func (*ImportRecords) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ImportRecords) GetInForce() uint64 {
@@ -1372,7 +1650,7 @@ type CancelImportRequest struct {
 
 func (x *CancelImportRequest) Reset() {
 	*x = CancelImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1384,7 +1662,7 @@ func (x *CancelImportRequest) String() string {
 func (*CancelImportRequest) ProtoMessage() {}
 
 func (x *CancelImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1397,7 +1675,7 @@ func (x *CancelImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelImportRequest.ProtoReflect.Descriptor instead.
 func (*CancelImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CancelImportRequest) GetId() string {
@@ -1443,7 +1721,7 @@ type ListImportsRequest struct {
 
 func (x *ListImportsRequest) Reset() {
 	*x = ListImportsRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1455,7 +1733,7 @@ func (x *ListImportsRequest) String() string {
 func (*ListImportsRequest) ProtoMessage() {}
 
 func (x *ListImportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1468,7 +1746,7 @@ func (x *ListImportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportsRequest.ProtoReflect.Descriptor instead.
 func (*ListImportsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
 }
 
 type ListImportsReply struct {
@@ -1480,7 +1758,7 @@ type ListImportsReply struct {
 
 func (x *ListImportsReply) Reset() {
 	*x = ListImportsReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1492,7 +1770,7 @@ func (x *ListImportsReply) String() string {
 func (*ListImportsReply) ProtoMessage() {}
 
 func (x *ListImportsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1505,7 +1783,7 @@ func (x *ListImportsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportsReply.ProtoReflect.Descriptor instead.
 func (*ListImportsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ListImportsReply) GetImports() []*ImportStatus {
@@ -1532,7 +1810,7 @@ type StartImportRequest struct {
 
 func (x *StartImportRequest) Reset() {
 	*x = StartImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1544,7 +1822,7 @@ func (x *StartImportRequest) String() string {
 func (*StartImportRequest) ProtoMessage() {}
 
 func (x *StartImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1557,7 +1835,7 @@ func (x *StartImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartImportRequest.ProtoReflect.Descriptor instead.
 func (*StartImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *StartImportRequest) GetId() string {
@@ -1626,7 +1904,7 @@ type LimitImportRequest struct {
 
 func (x *LimitImportRequest) Reset() {
 	*x = LimitImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1638,7 +1916,7 @@ func (x *LimitImportRequest) String() string {
 func (*LimitImportRequest) ProtoMessage() {}
 
 func (x *LimitImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1651,7 +1929,7 @@ func (x *LimitImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitImportRequest.ProtoReflect.Descriptor instead.
 func (*LimitImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *LimitImportRequest) GetId() string {
@@ -1679,7 +1957,7 @@ type ImportLimits struct {
 
 func (x *ImportLimits) Reset() {
 	*x = ImportLimits{}
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1691,7 +1969,7 @@ func (x *ImportLimits) String() string {
 func (*ImportLimits) ProtoMessage() {}
 
 func (x *ImportLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1704,7 +1982,7 @@ func (x *ImportLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportLimits.ProtoReflect.Descriptor instead.
 func (*ImportLimits) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ImportLimits) GetHours() string {
@@ -1756,6 +2034,7 @@ type ImportStatus struct {
 	Readings        *ImportReadings       `protobuf:"bytes,40,opt,name=readings,proto3" json:"readings,omitempty"`                     // likewise
 	ToConfirm       []string              `protobuf:"bytes,41,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"`  // the mappings that let rows in or open them, as HEADING:VALUE=MEANS; the second officer confirms each
 	NeedsPlan       bool                  `protobuf:"varint,50,opt,name=needs_plan,json=needsPlan,proto3" json:"needs_plan,omitempty"` // release 0.4 has made its plan, which cannot be started or run
+	Changes         *ImportChangeCounts   `protobuf:"bytes,330,opt,name=changes,proto3" json:"changes,omitempty"`                      // absent without changed items, and in a plan of release 0.5
 	TakeOver        *ImportTakeOver       `protobuf:"bytes,65,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`     // absent if there was none. While it runs, the state is planning
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
@@ -1763,7 +2042,7 @@ type ImportStatus struct {
 
 func (x *ImportStatus) Reset() {
 	*x = ImportStatus{}
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1775,7 +2054,7 @@ func (x *ImportStatus) String() string {
 func (*ImportStatus) ProtoMessage() {}
 
 func (x *ImportStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1788,7 +2067,7 @@ func (x *ImportStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportStatus.ProtoReflect.Descriptor instead.
 func (*ImportStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ImportStatus) GetId() string {
@@ -1966,6 +2245,13 @@ func (x *ImportStatus) GetNeedsPlan() bool {
 	return false
 }
 
+func (x *ImportStatus) GetChanges() *ImportChangeCounts {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
 func (x *ImportStatus) GetTakeOver() *ImportTakeOver {
 	if x != nil {
 		return x.TakeOver
@@ -1986,7 +2272,7 @@ type ImportRule struct {
 
 func (x *ImportRule) Reset() {
 	*x = ImportRule{}
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1998,7 +2284,7 @@ func (x *ImportRule) String() string {
 func (*ImportRule) ProtoMessage() {}
 
 func (x *ImportRule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2011,7 +2297,7 @@ func (x *ImportRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRule.ProtoReflect.Descriptor instead.
 func (*ImportRule) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ImportRule) GetMatch() string {
@@ -2056,7 +2342,7 @@ type ImportSums struct {
 
 func (x *ImportSums) Reset() {
 	*x = ImportSums{}
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2068,7 +2354,7 @@ func (x *ImportSums) String() string {
 func (*ImportSums) ProtoMessage() {}
 
 func (x *ImportSums) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2081,7 +2367,7 @@ func (x *ImportSums) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSums.ProtoReflect.Descriptor instead.
 func (*ImportSums) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ImportSums) GetTotal() *ImportCount {
@@ -2131,7 +2417,7 @@ type ImportCount struct {
 
 func (x *ImportCount) Reset() {
 	*x = ImportCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2143,7 +2429,7 @@ func (x *ImportCount) String() string {
 func (*ImportCount) ProtoMessage() {}
 
 func (x *ImportCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2156,7 +2442,7 @@ func (x *ImportCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportCount.ProtoReflect.Descriptor instead.
 func (*ImportCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ImportCount) GetRows() uint64 {
@@ -2202,7 +2488,7 @@ type ImportGroup struct {
 
 func (x *ImportGroup) Reset() {
 	*x = ImportGroup{}
-	mi := &file_node_nodepb_import_proto_msgTypes[29]
+	mi := &file_node_nodepb_import_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2214,7 +2500,7 @@ func (x *ImportGroup) String() string {
 func (*ImportGroup) ProtoMessage() {}
 
 func (x *ImportGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[29]
+	mi := &file_node_nodepb_import_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2227,7 +2513,7 @@ func (x *ImportGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportGroup.ProtoReflect.Descriptor instead.
 func (*ImportGroup) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{29}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ImportGroup) GetFonds() string {
@@ -2282,7 +2568,7 @@ type ImportProblemCount struct {
 
 func (x *ImportProblemCount) Reset() {
 	*x = ImportProblemCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[30]
+	mi := &file_node_nodepb_import_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2294,7 +2580,7 @@ func (x *ImportProblemCount) String() string {
 func (*ImportProblemCount) ProtoMessage() {}
 
 func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[30]
+	mi := &file_node_nodepb_import_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2307,7 +2593,7 @@ func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblemCount.ProtoReflect.Descriptor instead.
 func (*ImportProblemCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{30}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ImportProblemCount) GetKind() string {
@@ -2330,14 +2616,15 @@ type ListImportProblemsRequest struct {
 	Kind          string                 `protobuf:"bytes,2,opt,name=kind,proto3" json:"kind,omitempty"` // empty = all, kind by kind
 	Item          string                 `protobuf:"bytes,3,opt,name=item,proto3" json:"item,omitempty"` // only those of this item
 	PageToken     string                 `protobuf:"bytes,4,opt,name=page_token,json=pageToken,proto3" json:"page_token,omitempty"`
-	PageSize      uint32                 `protobuf:"varint,5,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"` // default 100, at most 2000
+	PageSize      uint32                 `protobuf:"varint,5,opt,name=page_size,json=pageSize,proto3" json:"page_size,omitempty"`            // default 100, at most 2000
+	WithChanges   bool                   `protobuf:"varint,330,opt,name=with_changes,json=withChanges,proto3" json:"with_changes,omitempty"` // give old and new values in change. Otherwise detail has them, except those of trade secrets
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListImportProblemsRequest) Reset() {
 	*x = ListImportProblemsRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[31]
+	mi := &file_node_nodepb_import_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2349,7 +2636,7 @@ func (x *ListImportProblemsRequest) String() string {
 func (*ListImportProblemsRequest) ProtoMessage() {}
 
 func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[31]
+	mi := &file_node_nodepb_import_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2362,7 +2649,7 @@ func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsRequest.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{31}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ListImportProblemsRequest) GetId() string {
@@ -2400,6 +2687,13 @@ func (x *ListImportProblemsRequest) GetPageSize() uint32 {
 	return 0
 }
 
+func (x *ListImportProblemsRequest) GetWithChanges() bool {
+	if x != nil {
+		return x.WithChanges
+	}
+	return false
+}
+
 type ListImportProblemsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Problems      []*ImportProblem       `protobuf:"bytes,1,rep,name=problems,proto3" json:"problems,omitempty"`
@@ -2410,7 +2704,7 @@ type ListImportProblemsReply struct {
 
 func (x *ListImportProblemsReply) Reset() {
 	*x = ListImportProblemsReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[32]
+	mi := &file_node_nodepb_import_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2422,7 +2716,7 @@ func (x *ListImportProblemsReply) String() string {
 func (*ListImportProblemsReply) ProtoMessage() {}
 
 func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[32]
+	mi := &file_node_nodepb_import_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2435,7 +2729,7 @@ func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsReply.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{32}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListImportProblemsReply) GetProblems() []*ImportProblem {
@@ -2468,14 +2762,17 @@ type ImportProblem struct {
 	Page          uint32         `protobuf:"varint,9,opt,name=page,proto3" json:"page,omitempty"` // of that file, for a question
 	Detail        string         `protobuf:"bytes,10,opt,name=detail,proto3" json:"detail,omitempty"`
 	DetailParts   []*MessagePart `protobuf:"bytes,11,rep,name=detail_parts,json=detailParts,proto3" json:"detail_parts,omitempty"`
-	Record        string         `protobuf:"bytes,12,opt,name=record,proto3" json:"record,omitempty"` // number of the record that has the item
+	Record        string         `protobuf:"bytes,12,opt,name=record,proto3" json:"record,omitempty"`                                  // number of the record that has the item
+	Change        *ImportChange  `protobuf:"bytes,330,opt,name=change,proto3" json:"change,omitempty"`                                 // see with_changes; absent for an item that is blocked or withheld, or whose row is in doubt
+	SealedChange  []byte         `protobuf:"bytes,331,opt,name=sealed_change,json=sealedChange,proto3" json:"sealed_change,omitempty"` // only in the node's plan, and never in a reply
+	Damaged       bool           `protobuf:"varint,332,opt,name=damaged,proto3" json:"damaged,omitempty"`                              // with inspection: two officers can take the item in as it is
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportProblem) Reset() {
 	*x = ImportProblem{}
-	mi := &file_node_nodepb_import_proto_msgTypes[33]
+	mi := &file_node_nodepb_import_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2487,7 +2784,7 @@ func (x *ImportProblem) String() string {
 func (*ImportProblem) ProtoMessage() {}
 
 func (x *ImportProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[33]
+	mi := &file_node_nodepb_import_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2500,7 +2797,7 @@ func (x *ImportProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblem.ProtoReflect.Descriptor instead.
 func (*ImportProblem) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{33}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ImportProblem) GetKind() string {
@@ -2587,6 +2884,27 @@ func (x *ImportProblem) GetRecord() string {
 	return ""
 }
 
+func (x *ImportProblem) GetChange() *ImportChange {
+	if x != nil {
+		return x.Change
+	}
+	return nil
+}
+
+func (x *ImportProblem) GetSealedChange() []byte {
+	if x != nil {
+		return x.SealedChange
+	}
+	return nil
+}
+
+func (x *ImportProblem) GetDamaged() bool {
+	if x != nil {
+		return x.Damaged
+	}
+	return false
+}
+
 type ImportPageRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
@@ -2600,7 +2918,7 @@ type ImportPageRequest struct {
 
 func (x *ImportPageRequest) Reset() {
 	*x = ImportPageRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[34]
+	mi := &file_node_nodepb_import_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2612,7 +2930,7 @@ func (x *ImportPageRequest) String() string {
 func (*ImportPageRequest) ProtoMessage() {}
 
 func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[34]
+	mi := &file_node_nodepb_import_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2625,7 +2943,7 @@ func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportPageRequest.ProtoReflect.Descriptor instead.
 func (*ImportPageRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{34}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ImportPageRequest) GetId() string {
@@ -2676,7 +2994,7 @@ type AnswerImportRequest struct {
 
 func (x *AnswerImportRequest) Reset() {
 	*x = AnswerImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[35]
+	mi := &file_node_nodepb_import_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2688,7 +3006,7 @@ func (x *AnswerImportRequest) String() string {
 func (*AnswerImportRequest) ProtoMessage() {}
 
 func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[35]
+	mi := &file_node_nodepb_import_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2701,7 +3019,7 @@ func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerImportRequest.ProtoReflect.Descriptor instead.
 func (*AnswerImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{35}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *AnswerImportRequest) GetId() string {
@@ -2749,7 +3067,7 @@ type KeptOutRequest struct {
 
 func (x *KeptOutRequest) Reset() {
 	*x = KeptOutRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[36]
+	mi := &file_node_nodepb_import_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2761,7 +3079,7 @@ func (x *KeptOutRequest) String() string {
 func (*KeptOutRequest) ProtoMessage() {}
 
 func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[36]
+	mi := &file_node_nodepb_import_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2774,7 +3092,7 @@ func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutRequest.ProtoReflect.Descriptor instead.
 func (*KeptOutRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{36}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *KeptOutRequest) GetId() string {
@@ -2800,7 +3118,7 @@ type KeptOutReply struct {
 
 func (x *KeptOutReply) Reset() {
 	*x = KeptOutReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[37]
+	mi := &file_node_nodepb_import_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2812,7 +3130,7 @@ func (x *KeptOutReply) String() string {
 func (*KeptOutReply) ProtoMessage() {}
 
 func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[37]
+	mi := &file_node_nodepb_import_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2825,7 +3143,7 @@ func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutReply.ProtoReflect.Descriptor instead.
 func (*KeptOutReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{37}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *KeptOutReply) GetKeptOut() []*KeptOut {
@@ -2841,13 +3159,14 @@ type KeptOut struct {
 	Record        string                 `protobuf:"bytes,1,opt,name=record,proto3" json:"record,omitempty"`     // number of the record that was purged; empty = an officer has confirmed them as classified
 	Date          string                 `protobuf:"bytes,2,opt,name=date,proto3" json:"date,omitempty"`         // of that decision, in UTC+8
 	Rows          []uint32               `protobuf:"varint,3,rep,packed,name=rows,proto3" json:"rows,omitempty"` // of the items in their catalogues, from 1
+	Damage        string                 `protobuf:"bytes,330,opt,name=damage,proto3" json:"damage,omitempty"`   // in place of record and date: they have damaged files. Digest of the findings and the files, hex
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *KeptOut) Reset() {
 	*x = KeptOut{}
-	mi := &file_node_nodepb_import_proto_msgTypes[38]
+	mi := &file_node_nodepb_import_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2859,7 +3178,7 @@ func (x *KeptOut) String() string {
 func (*KeptOut) ProtoMessage() {}
 
 func (x *KeptOut) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[38]
+	mi := &file_node_nodepb_import_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2872,7 +3191,7 @@ func (x *KeptOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOut.ProtoReflect.Descriptor instead.
 func (*KeptOut) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{38}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *KeptOut) GetRecord() string {
@@ -2896,6 +3215,13 @@ func (x *KeptOut) GetRows() []uint32 {
 	return nil
 }
 
+func (x *KeptOut) GetDamage() string {
+	if x != nil {
+		return x.Damage
+	}
+	return ""
+}
+
 type ImportReport struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Signed        []byte                 `protobuf:"bytes,1,opt,name=signed,proto3" json:"signed,omitempty"` // JSON with the authority's signature
@@ -2905,7 +3231,7 @@ type ImportReport struct {
 
 func (x *ImportReport) Reset() {
 	*x = ImportReport{}
-	mi := &file_node_nodepb_import_proto_msgTypes[39]
+	mi := &file_node_nodepb_import_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2917,7 +3243,7 @@ func (x *ImportReport) String() string {
 func (*ImportReport) ProtoMessage() {}
 
 func (x *ImportReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[39]
+	mi := &file_node_nodepb_import_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2930,7 +3256,7 @@ func (x *ImportReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReport.ProtoReflect.Descriptor instead.
 func (*ImportReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{39}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *ImportReport) GetSigned() []byte {
@@ -2944,7 +3270,7 @@ var File_node_nodepb_import_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
-	"\x18node/nodepb/import.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\x1a\x18node/nodepb/viewer.proto\"\x96\x01\n" +
+	"\x18node/nodepb/import.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x16node/nodepb/rule.proto\x1a\x18node/nodepb/viewer.proto\"\xf2\x01\n" +
 	"\x0fTakeOverRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
@@ -2952,7 +3278,31 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x05items\x18\x04 \x01(\x04R\x05items\x12\x16\n" +
 	"\x06reason\x18\x05 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
-	"to_confirm\x18\x06 \x03(\tR\ttoConfirm\"\xce\x01\n" +
+	"to_confirm\x18\x06 \x03(\tR\ttoConfirm\x12>\n" +
+	"\achanges\x18\xca\x02 \x01(\v2#.dengbei.node.v1.ImportChangeCountsR\achanges\x12\x1a\n" +
+	"\bonly_new\x18\xcb\x02 \x01(\bR\aonlyNew\"\xe9\x01\n" +
+	"\x12ImportChangeCounts\x12\x16\n" +
+	"\x06fields\x18\x01 \x01(\x04R\x06fields\x12\x18\n" +
+	"\aemptied\x18\x02 \x01(\x04R\aemptied\x12\x1c\n" +
+	"\tcorrected\x18\x03 \x01(\x04R\tcorrected\x12'\n" +
+	"\x0fshortened_terms\x18\x04 \x01(\x04R\x0eshortenedTerms\x12\x1b\n" +
+	"\tnew_files\x18\x05 \x01(\x04R\bnewFiles\x12%\n" +
+	"\x0ereplaced_scans\x18\x06 \x01(\x04R\rreplacedScans\x12\x16\n" +
+	"\x06digest\x18\a \x01(\tR\x06digest\"\xfb\x01\n" +
+	"\fImportChange\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x12:\n" +
+	"\x06fields\x18\x02 \x03(\v2\".dengbei.node.v1.ImportFieldChangeR\x06fields\x12#\n" +
+	"\rshortens_term\x18\x03 \x01(\bR\fshortensTerm\x12\x14\n" +
+	"\x05files\x18\x04 \x01(\bR\x05files\x12\x1b\n" +
+	"\tlast_scan\x18\x05 \x01(\tR\blastScan\x12 \n" +
+	"\vcorrections\x18\x06 \x01(\rR\vcorrections\x12!\n" +
+	"\ftrade_secret\x18\a \x01(\bR\vtradeSecret\"\x83\x01\n" +
+	"\x11ImportFieldChange\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
+	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\x12\x1c\n" +
+	"\tcorrected\x18\x04 \x01(\bR\tcorrected\x12\x18\n" +
+	"\aearlier\x18\x05 \x01(\bR\aearlier\"\xce\x01\n" +
 	"\x0eImportTakeOver\x12\x18\n" +
 	"\arunning\x18\x01 \x01(\bR\arunning\x12\x1c\n" +
 	"\tcorrected\x18\x02 \x01(\x04R\tcorrected\x12\x18\n" +
@@ -3081,7 +3431,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\fImportLimits\x12\x14\n" +
 	"\x05hours\x18\x01 \x01(\tR\x05hours\x12(\n" +
 	"\x10bytes_per_second\x18\x02 \x01(\x03R\x0ebytesPerSecond\x12\x16\n" +
-	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xa5\b\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xe5\b\n" +
 	"\fImportStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12;\n" +
@@ -3112,7 +3462,8 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
 	"to_confirm\x18) \x03(\tR\ttoConfirm\x12\x1d\n" +
 	"\n" +
-	"needs_plan\x182 \x01(\bR\tneedsPlan\x12<\n" +
+	"needs_plan\x182 \x01(\bR\tneedsPlan\x12>\n" +
+	"\achanges\x18\xca\x02 \x01(\v2#.dengbei.node.v1.ImportChangeCountsR\achanges\x12<\n" +
 	"\ttake_over\x18A \x01(\v2\x1f.dengbei.node.v1.ImportTakeOverR\btakeOver\"\x8d\x01\n" +
 	"\n" +
 	"ImportRule\x12\x14\n" +
@@ -3144,17 +3495,18 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x10registered_items\x18\x06 \x01(\x04R\x0fregisteredItems\">\n" +
 	"\x12ImportProblemCount\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x14\n" +
-	"\x05count\x18\x02 \x01(\x04R\x05count\"\x8f\x01\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\"\xb3\x01\n" +
 	"\x19ListImportProblemsRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04item\x18\x03 \x01(\tR\x04item\x12\x1d\n" +
 	"\n" +
 	"page_token\x18\x04 \x01(\tR\tpageToken\x12\x1b\n" +
-	"\tpage_size\x18\x05 \x01(\rR\bpageSize\"}\n" +
+	"\tpage_size\x18\x05 \x01(\rR\bpageSize\x12\"\n" +
+	"\fwith_changes\x18\xca\x02 \x01(\bR\vwithChanges\"}\n" +
 	"\x17ListImportProblemsReply\x12:\n" +
 	"\bproblems\x18\x01 \x03(\v2\x1e.dengbei.node.v1.ImportProblemR\bproblems\x12&\n" +
-	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xc0\x02\n" +
+	"\x0fnext_page_token\x18\x02 \x01(\tR\rnextPageToken\"\xb9\x03\n" +
 	"\rImportProblem\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04item\x18\x02 \x01(\tR\x04item\x12\x1c\n" +
@@ -3168,7 +3520,10 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x06detail\x18\n" +
 	" \x01(\tR\x06detail\x12?\n" +
 	"\fdetail_parts\x18\v \x03(\v2\x1c.dengbei.node.v1.MessagePartR\vdetailParts\x12\x16\n" +
-	"\x06record\x18\f \x01(\tR\x06record\"u\n" +
+	"\x06record\x18\f \x01(\tR\x06record\x126\n" +
+	"\x06change\x18\xca\x02 \x01(\v2\x1d.dengbei.node.v1.ImportChangeR\x06change\x12$\n" +
+	"\rsealed_change\x18\xcb\x02 \x01(\fR\fsealedChange\x12\x19\n" +
+	"\adamaged\x18\xcc\x02 \x01(\bR\adamaged\"u\n" +
 	"\x11ImportPageRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04item\x18\x02 \x01(\tR\x04item\x12\x12\n" +
@@ -3185,13 +3540,15 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05items\x18\x02 \x03(\tR\x05items\"C\n" +
 	"\fKeptOutReply\x123\n" +
-	"\bkept_out\x18\x01 \x03(\v2\x18.dengbei.node.v1.KeptOutR\akeptOut\"I\n" +
+	"\bkept_out\x18\x01 \x03(\v2\x18.dengbei.node.v1.KeptOutR\akeptOut\"b\n" +
 	"\aKeptOut\x12\x16\n" +
 	"\x06record\x18\x01 \x01(\tR\x06record\x12\x12\n" +
 	"\x04date\x18\x02 \x01(\tR\x04date\x12\x12\n" +
-	"\x04rows\x18\x03 \x03(\rR\x04rows\"&\n" +
+	"\x04rows\x18\x03 \x03(\rR\x04rows\x12\x17\n" +
+	"\x06damage\x18\xca\x02 \x01(\tR\x06damage\"&\n" +
 	"\fImportReport\x12\x16\n" +
-	"\x06signed\x18\x01 \x01(\fR\x06signed2\xf2\t\n" +
+	"\x06signed\x18\x01 \x01(\fR\x06signed2\x81\n" +
+	"\n" +
 	"\aImports\x12^\n" +
 	"\x06Browse\x12$.dengbei.node.v1.BrowseImportRequest\x1a\x1d.dengbei.node.v1.ImportFolder\"\x0f\u0083\x1c\b\n" +
 	"\x01\a\x12\x01\x04\x18\x02\x90\x02\x01\x12Y\n" +
@@ -3213,10 +3570,10 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
 	"\x02\x06\a\x18\x03\"\x02id\x12]\n" +
 	"\x04Page\x12\".dengbei.node.v1.ImportPageRequest\x1a\x1e.dengbei.node.v1.FilePageReply\"\x11\u0083\x1c\r\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x12\xb4\x01\n" +
-	"\x06Answer\x12$.dengbei.node.v1.AnswerImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"e\u0083\x1ca\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2R\n" +
-	"\x02\x06\a\x10\x00\"\bkept_out2@if it lets in an item that was purged or confirmed as classified\x12Z\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x12\xc3\x01\n" +
+	"\x06Answer\x12$.dengbei.node.v1.AnswerImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"t\u0083\x1cp\n" +
+	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2a\n" +
+	"\x02\x06\a\x10\x00\"\bkept_out2Oif it lets in an item that was purged, confirmed as classified or found damaged\x12Z\n" +
 	"\x06Report\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1d.dengbei.node.v1.ImportReport\"\x11\u0083\x1c\r\n" +
 	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id\x12`\n" +
 	"\aDiscard\x12\x1e.dengbei.node.v1.ImportRequest\x1a#.dengbei.node.v1.DiscardImportReply\"\x10\u0083\x1c\f\n" +
@@ -3248,126 +3605,133 @@ func file_node_nodepb_import_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_import_proto_rawDescData
 }
 
-var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
 var file_node_nodepb_import_proto_goTypes = []any{
 	(*TakeOverRequest)(nil),           // 0: dengbei.node.v1.TakeOverRequest
-	(*ImportTakeOver)(nil),            // 1: dengbei.node.v1.ImportTakeOver
-	(*ImportLeft)(nil),                // 2: dengbei.node.v1.ImportLeft
-	(*BrowseImportRequest)(nil),       // 3: dengbei.node.v1.BrowseImportRequest
-	(*ImportFolder)(nil),              // 4: dengbei.node.v1.ImportFolder
-	(*ImportSettings)(nil),            // 5: dengbei.node.v1.ImportSettings
-	(*ImportValue)(nil),               // 6: dengbei.node.v1.ImportValue
-	(*ImportReadings)(nil),            // 7: dengbei.node.v1.ImportReadings
-	(*ImportReading)(nil),             // 8: dengbei.node.v1.ImportReading
-	(*ImportExamples)(nil),            // 9: dengbei.node.v1.ImportExamples
-	(*ImportExample)(nil),             // 10: dengbei.node.v1.ImportExample
-	(*ImportColumn)(nil),              // 11: dengbei.node.v1.ImportColumn
-	(*ImportPreview)(nil),             // 12: dengbei.node.v1.ImportPreview
-	(*ImportSheet)(nil),               // 13: dengbei.node.v1.ImportSheet
-	(*ImportSample)(nil),              // 14: dengbei.node.v1.ImportSample
-	(*PlanImportRequest)(nil),         // 15: dengbei.node.v1.PlanImportRequest
-	(*ImportRequest)(nil),             // 16: dengbei.node.v1.ImportRequest
-	(*DiscardImportReply)(nil),        // 17: dengbei.node.v1.DiscardImportReply
-	(*ImportRecords)(nil),             // 18: dengbei.node.v1.ImportRecords
-	(*CancelImportRequest)(nil),       // 19: dengbei.node.v1.CancelImportRequest
-	(*ListImportsRequest)(nil),        // 20: dengbei.node.v1.ListImportsRequest
-	(*ListImportsReply)(nil),          // 21: dengbei.node.v1.ListImportsReply
-	(*StartImportRequest)(nil),        // 22: dengbei.node.v1.StartImportRequest
-	(*LimitImportRequest)(nil),        // 23: dengbei.node.v1.LimitImportRequest
-	(*ImportLimits)(nil),              // 24: dengbei.node.v1.ImportLimits
-	(*ImportStatus)(nil),              // 25: dengbei.node.v1.ImportStatus
-	(*ImportRule)(nil),                // 26: dengbei.node.v1.ImportRule
-	(*ImportSums)(nil),                // 27: dengbei.node.v1.ImportSums
-	(*ImportCount)(nil),               // 28: dengbei.node.v1.ImportCount
-	(*ImportGroup)(nil),               // 29: dengbei.node.v1.ImportGroup
-	(*ImportProblemCount)(nil),        // 30: dengbei.node.v1.ImportProblemCount
-	(*ListImportProblemsRequest)(nil), // 31: dengbei.node.v1.ListImportProblemsRequest
-	(*ListImportProblemsReply)(nil),   // 32: dengbei.node.v1.ListImportProblemsReply
-	(*ImportProblem)(nil),             // 33: dengbei.node.v1.ImportProblem
-	(*ImportPageRequest)(nil),         // 34: dengbei.node.v1.ImportPageRequest
-	(*AnswerImportRequest)(nil),       // 35: dengbei.node.v1.AnswerImportRequest
-	(*KeptOutRequest)(nil),            // 36: dengbei.node.v1.KeptOutRequest
-	(*KeptOutReply)(nil),              // 37: dengbei.node.v1.KeptOutReply
-	(*KeptOut)(nil),                   // 38: dengbei.node.v1.KeptOut
-	(*ImportReport)(nil),              // 39: dengbei.node.v1.ImportReport
-	(*MessagePart)(nil),               // 40: dengbei.node.v1.MessagePart
-	(*FilePageReply)(nil),             // 41: dengbei.node.v1.FilePageReply
+	(*ImportChangeCounts)(nil),        // 1: dengbei.node.v1.ImportChangeCounts
+	(*ImportChange)(nil),              // 2: dengbei.node.v1.ImportChange
+	(*ImportFieldChange)(nil),         // 3: dengbei.node.v1.ImportFieldChange
+	(*ImportTakeOver)(nil),            // 4: dengbei.node.v1.ImportTakeOver
+	(*ImportLeft)(nil),                // 5: dengbei.node.v1.ImportLeft
+	(*BrowseImportRequest)(nil),       // 6: dengbei.node.v1.BrowseImportRequest
+	(*ImportFolder)(nil),              // 7: dengbei.node.v1.ImportFolder
+	(*ImportSettings)(nil),            // 8: dengbei.node.v1.ImportSettings
+	(*ImportValue)(nil),               // 9: dengbei.node.v1.ImportValue
+	(*ImportReadings)(nil),            // 10: dengbei.node.v1.ImportReadings
+	(*ImportReading)(nil),             // 11: dengbei.node.v1.ImportReading
+	(*ImportExamples)(nil),            // 12: dengbei.node.v1.ImportExamples
+	(*ImportExample)(nil),             // 13: dengbei.node.v1.ImportExample
+	(*ImportColumn)(nil),              // 14: dengbei.node.v1.ImportColumn
+	(*ImportPreview)(nil),             // 15: dengbei.node.v1.ImportPreview
+	(*ImportSheet)(nil),               // 16: dengbei.node.v1.ImportSheet
+	(*ImportSample)(nil),              // 17: dengbei.node.v1.ImportSample
+	(*PlanImportRequest)(nil),         // 18: dengbei.node.v1.PlanImportRequest
+	(*ImportRequest)(nil),             // 19: dengbei.node.v1.ImportRequest
+	(*DiscardImportReply)(nil),        // 20: dengbei.node.v1.DiscardImportReply
+	(*ImportRecords)(nil),             // 21: dengbei.node.v1.ImportRecords
+	(*CancelImportRequest)(nil),       // 22: dengbei.node.v1.CancelImportRequest
+	(*ListImportsRequest)(nil),        // 23: dengbei.node.v1.ListImportsRequest
+	(*ListImportsReply)(nil),          // 24: dengbei.node.v1.ListImportsReply
+	(*StartImportRequest)(nil),        // 25: dengbei.node.v1.StartImportRequest
+	(*LimitImportRequest)(nil),        // 26: dengbei.node.v1.LimitImportRequest
+	(*ImportLimits)(nil),              // 27: dengbei.node.v1.ImportLimits
+	(*ImportStatus)(nil),              // 28: dengbei.node.v1.ImportStatus
+	(*ImportRule)(nil),                // 29: dengbei.node.v1.ImportRule
+	(*ImportSums)(nil),                // 30: dengbei.node.v1.ImportSums
+	(*ImportCount)(nil),               // 31: dengbei.node.v1.ImportCount
+	(*ImportGroup)(nil),               // 32: dengbei.node.v1.ImportGroup
+	(*ImportProblemCount)(nil),        // 33: dengbei.node.v1.ImportProblemCount
+	(*ListImportProblemsRequest)(nil), // 34: dengbei.node.v1.ListImportProblemsRequest
+	(*ListImportProblemsReply)(nil),   // 35: dengbei.node.v1.ListImportProblemsReply
+	(*ImportProblem)(nil),             // 36: dengbei.node.v1.ImportProblem
+	(*ImportPageRequest)(nil),         // 37: dengbei.node.v1.ImportPageRequest
+	(*AnswerImportRequest)(nil),       // 38: dengbei.node.v1.AnswerImportRequest
+	(*KeptOutRequest)(nil),            // 39: dengbei.node.v1.KeptOutRequest
+	(*KeptOutReply)(nil),              // 40: dengbei.node.v1.KeptOutReply
+	(*KeptOut)(nil),                   // 41: dengbei.node.v1.KeptOut
+	(*ImportReport)(nil),              // 42: dengbei.node.v1.ImportReport
+	(*MessagePart)(nil),               // 43: dengbei.node.v1.MessagePart
+	(*FilePageReply)(nil),             // 44: dengbei.node.v1.FilePageReply
 }
 var file_node_nodepb_import_proto_depIdxs = []int32{
-	2,  // 0: dengbei.node.v1.ImportTakeOver.first_left:type_name -> dengbei.node.v1.ImportLeft
-	11, // 1: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
-	6,  // 2: dengbei.node.v1.ImportSettings.values:type_name -> dengbei.node.v1.ImportValue
-	8,  // 3: dengbei.node.v1.ImportReadings.values:type_name -> dengbei.node.v1.ImportReading
-	10, // 4: dengbei.node.v1.ImportExamples.examples:type_name -> dengbei.node.v1.ImportExample
-	13, // 5: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
-	7,  // 6: dengbei.node.v1.ImportPreview.readings:type_name -> dengbei.node.v1.ImportReadings
-	11, // 7: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
-	14, // 8: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
-	40, // 9: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
-	5,  // 10: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
-	25, // 11: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
-	24, // 12: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	27, // 13: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
-	7,  // 14: dengbei.node.v1.StartImportRequest.readings:type_name -> dengbei.node.v1.ImportReadings
-	24, // 15: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	5,  // 16: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
-	24, // 17: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
-	27, // 18: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
-	29, // 19: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
-	30, // 20: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
-	40, // 21: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
-	26, // 22: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
-	7,  // 23: dengbei.node.v1.ImportStatus.readings:type_name -> dengbei.node.v1.ImportReadings
-	1,  // 24: dengbei.node.v1.ImportStatus.take_over:type_name -> dengbei.node.v1.ImportTakeOver
-	28, // 25: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
-	28, // 26: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
-	28, // 27: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
-	28, // 28: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
-	28, // 29: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
-	28, // 30: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
-	33, // 31: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
-	40, // 32: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
-	38, // 33: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
-	38, // 34: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
-	3,  // 35: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
-	5,  // 36: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
-	15, // 37: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
-	20, // 38: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
-	16, // 39: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
-	31, // 40: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
-	22, // 41: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
-	23, // 42: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
-	34, // 43: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
-	35, // 44: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
-	16, // 45: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
-	16, // 46: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
-	16, // 47: dengbei.node.v1.ImportChecks.Examples:input_type -> dengbei.node.v1.ImportRequest
-	36, // 48: dengbei.node.v1.ImportChecks.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
-	16, // 49: dengbei.node.v1.ImportChecks.Records:input_type -> dengbei.node.v1.ImportRequest
-	19, // 50: dengbei.node.v1.ImportChecks.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
-	0,  // 51: dengbei.node.v1.ImportChanges.TakeOver:input_type -> dengbei.node.v1.TakeOverRequest
-	4,  // 52: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
-	12, // 53: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
-	25, // 54: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
-	21, // 55: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
-	25, // 56: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
-	32, // 57: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
-	25, // 58: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
-	25, // 59: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
-	41, // 60: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
-	25, // 61: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
-	39, // 62: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
-	17, // 63: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
-	9,  // 64: dengbei.node.v1.ImportChecks.Examples:output_type -> dengbei.node.v1.ImportExamples
-	37, // 65: dengbei.node.v1.ImportChecks.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
-	18, // 66: dengbei.node.v1.ImportChecks.Records:output_type -> dengbei.node.v1.ImportRecords
-	25, // 67: dengbei.node.v1.ImportChecks.Cancel:output_type -> dengbei.node.v1.ImportStatus
-	25, // 68: dengbei.node.v1.ImportChanges.TakeOver:output_type -> dengbei.node.v1.ImportStatus
-	52, // [52:69] is the sub-list for method output_type
-	35, // [35:52] is the sub-list for method input_type
-	35, // [35:35] is the sub-list for extension type_name
-	35, // [35:35] is the sub-list for extension extendee
-	0,  // [0:35] is the sub-list for field type_name
+	1,  // 0: dengbei.node.v1.TakeOverRequest.changes:type_name -> dengbei.node.v1.ImportChangeCounts
+	3,  // 1: dengbei.node.v1.ImportChange.fields:type_name -> dengbei.node.v1.ImportFieldChange
+	5,  // 2: dengbei.node.v1.ImportTakeOver.first_left:type_name -> dengbei.node.v1.ImportLeft
+	14, // 3: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
+	9,  // 4: dengbei.node.v1.ImportSettings.values:type_name -> dengbei.node.v1.ImportValue
+	11, // 5: dengbei.node.v1.ImportReadings.values:type_name -> dengbei.node.v1.ImportReading
+	13, // 6: dengbei.node.v1.ImportExamples.examples:type_name -> dengbei.node.v1.ImportExample
+	16, // 7: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
+	10, // 8: dengbei.node.v1.ImportPreview.readings:type_name -> dengbei.node.v1.ImportReadings
+	14, // 9: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
+	17, // 10: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
+	43, // 11: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
+	8,  // 12: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
+	28, // 13: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
+	27, // 14: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	30, // 15: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
+	10, // 16: dengbei.node.v1.StartImportRequest.readings:type_name -> dengbei.node.v1.ImportReadings
+	27, // 17: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	8,  // 18: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
+	27, // 19: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
+	30, // 20: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
+	32, // 21: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
+	33, // 22: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
+	43, // 23: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
+	29, // 24: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
+	10, // 25: dengbei.node.v1.ImportStatus.readings:type_name -> dengbei.node.v1.ImportReadings
+	1,  // 26: dengbei.node.v1.ImportStatus.changes:type_name -> dengbei.node.v1.ImportChangeCounts
+	4,  // 27: dengbei.node.v1.ImportStatus.take_over:type_name -> dengbei.node.v1.ImportTakeOver
+	31, // 28: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
+	31, // 29: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
+	31, // 30: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
+	31, // 31: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
+	31, // 32: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
+	31, // 33: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
+	36, // 34: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
+	43, // 35: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
+	2,  // 36: dengbei.node.v1.ImportProblem.change:type_name -> dengbei.node.v1.ImportChange
+	41, // 37: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
+	41, // 38: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
+	6,  // 39: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
+	8,  // 40: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
+	18, // 41: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
+	23, // 42: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
+	19, // 43: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
+	34, // 44: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
+	25, // 45: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
+	26, // 46: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
+	37, // 47: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
+	38, // 48: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
+	19, // 49: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
+	19, // 50: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	19, // 51: dengbei.node.v1.ImportChecks.Examples:input_type -> dengbei.node.v1.ImportRequest
+	39, // 52: dengbei.node.v1.ImportChecks.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
+	19, // 53: dengbei.node.v1.ImportChecks.Records:input_type -> dengbei.node.v1.ImportRequest
+	22, // 54: dengbei.node.v1.ImportChecks.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
+	0,  // 55: dengbei.node.v1.ImportChanges.TakeOver:input_type -> dengbei.node.v1.TakeOverRequest
+	7,  // 56: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
+	15, // 57: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
+	28, // 58: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
+	24, // 59: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
+	28, // 60: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
+	35, // 61: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
+	28, // 62: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
+	28, // 63: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
+	44, // 64: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
+	28, // 65: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
+	42, // 66: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
+	20, // 67: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	12, // 68: dengbei.node.v1.ImportChecks.Examples:output_type -> dengbei.node.v1.ImportExamples
+	40, // 69: dengbei.node.v1.ImportChecks.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
+	21, // 70: dengbei.node.v1.ImportChecks.Records:output_type -> dengbei.node.v1.ImportRecords
+	28, // 71: dengbei.node.v1.ImportChecks.Cancel:output_type -> dengbei.node.v1.ImportStatus
+	28, // 72: dengbei.node.v1.ImportChanges.TakeOver:output_type -> dengbei.node.v1.ImportStatus
+	56, // [56:73] is the sub-list for method output_type
+	39, // [39:56] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_import_proto_init() }
@@ -3384,7 +3748,7 @@ func file_node_nodepb_import_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_import_proto_rawDesc), len(file_node_nodepb_import_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   40,
+			NumMessages:   43,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

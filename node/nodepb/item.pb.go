@@ -58,6 +58,7 @@ type Item struct {
 	Closed               string                 `protobuf:"bytes,22,opt,name=closed,proto3" json:"closed,omitempty"`                                                         // Show only: why the caller cannot view all its files now, as in ListedFile
 	Opened               bool                   `protobuf:"varint,23,opt,name=opened,proto3" json:"opened,omitempty"`                                                        // Show and Readers.Check only: the opening review has opened it
 	NotDigitised         bool                   `protobuf:"varint,24,opt,name=not_digitised,json=notDigitised,proto3" json:"not_digitised,omitempty"`                        // 未数字化: an import has registered its catalogue entry without files
+	Damaged              bool                   `protobuf:"varint,330,opt,name=damaged,proto3" json:"damaged,omitempty"`                                                     // Show only: two officers have had it imported although some of files are damaged
 	Revisions            []*ItemRevision        `protobuf:"bytes,60,rep,name=revisions,proto3" json:"revisions,omitempty"`                                                   // Show only: the corrections of its description, oldest first
 	Correctable          bool                   `protobuf:"varint,61,opt,name=correctable,proto3" json:"correctable,omitempty"`                                              // Show only: it is in force, and in the custody of the caller's archive
 	SharesWith           []string               `protobuf:"bytes,25,rep,name=shares_with,json=sharesWith,proto3" json:"shares_with,omitempty"`                               // Show only: IDs of the other items that have one of its files
@@ -324,6 +325,13 @@ func (x *Item) GetOpened() bool {
 func (x *Item) GetNotDigitised() bool {
 	if x != nil {
 		return x.NotDigitised
+	}
+	return false
+}
+
+func (x *Item) GetDamaged() bool {
+	if x != nil {
+		return x.Damaged
 	}
 	return false
 }
@@ -1351,7 +1359,8 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xf2\t\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\x8d\n" +
+	"\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06record\x18\x02 \x01(\tR\x06record\x12\x12\n" +
@@ -1388,7 +1397,8 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12\x16\n" +
 	"\x06closed\x18\x16 \x01(\tR\x06closed\x12\x16\n" +
 	"\x06opened\x18\x17 \x01(\bR\x06opened\x12#\n" +
-	"\rnot_digitised\x18\x18 \x01(\bR\fnotDigitised\x12;\n" +
+	"\rnot_digitised\x18\x18 \x01(\bR\fnotDigitised\x12\x19\n" +
+	"\adamaged\x18\xca\x02 \x01(\bR\adamaged\x12;\n" +
 	"\trevisions\x18< \x03(\v2\x1d.dengbei.node.v1.ItemRevisionR\trevisions\x12 \n" +
 	"\vcorrectable\x18= \x01(\bR\vcorrectable\x12\x1f\n" +
 	"\vshares_with\x18\x19 \x03(\tR\n" +
