@@ -108,10 +108,10 @@ func (c Carried) applyTo(rec *registrypb.Record, it *item.Item, metadata []item.
 		return metadata
 	}
 	least := &item.Item{Retention: c.Term.Retention, Year: c.Term.Year}
-	if now := itemlist.Redescribe(rec, it, metadata); mayEndEarlier(now, least) && now.Year < least.Year && least.Retention != item.Permanent {
+	if now := itemlist.Redescribe(rec, it, metadata); itemlist.MayEndEarlier(now, least) && now.Year < least.Year && least.Retention != item.Permanent {
 		set("年度", strconv.Itoa(least.Year))
 	}
-	if mayEndEarlier(itemlist.Redescribe(rec, it, metadata), least) {
+	if itemlist.MayEndEarlier(itemlist.Redescribe(rec, it, metadata), least) {
 		set(termElement, least.Field(termElement))
 	}
 	return metadata

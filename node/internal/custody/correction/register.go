@@ -149,7 +149,7 @@ func (d *draft) add(r *revised, revision item.Revision) (*item.Item, error) {
 
 	// The precautions for a lost correction are no measure: the list before it may come into use again.
 	ordinal, known := uint32(r.id.Ordinal), itemlist.LastKnown(r.old)
-	extended := mayEndEarlier(known, r.now)
+	extended := itemlist.MayEndEarlier(known, r.now)
 	d.entry.Items = append(d.entry.Items, ordinal)
 	// The item list has a carried label already, but not once it is made again.
 	if hasStricterLabel(r.now, known) || slices.ContainsFunc(r.carried, func(c Carried) bool { return c.Label.Restricted }) {
@@ -162,7 +162,7 @@ func (d *draft) add(r *revised, revision item.Revision) (*item.Item, error) {
 		d.voiding = append(d.voiding, ordinal)
 	}
 
-	revision.Changes, revision.Before, revision.ShortensTerm = r.changes, known, mayEndEarlier(r.now, known)
+	revision.Changes, revision.Before, revision.ShortensTerm = r.changes, known, itemlist.MayEndEarlier(r.now, known)
 	r.now.Correction = &item.Correction{Ordinal: r.id.Ordinal, Revisions: append(slices.Clone(r.old.Revisions()), revision)}
 	return r.now, nil
 }

@@ -3,7 +3,6 @@ package correction
 import (
 	"cmp"
 	"slices"
-	"strconv"
 	"strings"
 
 	"dengbei/node/internal/custody/opening"
@@ -79,7 +78,7 @@ const (
 )
 
 func (r *revised) effects(reason string) (all []string) {
-	if mayEndEarlier(r.now, r.old) {
+	if itemlist.MayEndEarlier(r.now, r.old) {
 		all = append(all, effectDisposal)
 	}
 	if opening.DueAt(r.now, r.record).Before(opening.DueAt(r.old, r.record)) {
@@ -106,21 +105,6 @@ func (r *revised) effects(reason string) (all []string) {
 
 func hasStricterLabel(a, b *item.Item) bool {
 	return a.TradeSecret && !b.TradeSecret || a.Restricted && !b.Restricted
-}
-
-// mayEndEarlier reports whether the retention term of a may end before that of b. An appraisal can give any end to one that has none.
-func mayEndEarlier(a, b *item.Item) bool {
-	if a.Retention == item.Permanent || a.Retention == b.Retention && a.Year == b.Year {
-		return false
-	}
-	yearsA, errA := strconv.Atoi(a.Retention)
-	yearsB, errB := strconv.Atoi(b.Retention)
-	if errA != nil || errB != nil || a.Year == 0 || b.Year == 0 {
-		return true
-	}
-
-	// The year counts by itself too: the look-back period and the record's own term run from it.
-	return a.Year < b.Year || a.Year+yearsA < b.Year+yearsB
 }
 
 // valueOf joins the values of an element, which may come several times.

@@ -52,3 +52,18 @@ func isLonger(term, than string) bool {
 	other, errOther := strconv.Atoi(than)
 	return term == item.Permanent || err == nil && errOther == nil && years > other
 }
+
+// MayEndEarlier reports whether the retention term of a may end before that of b. An appraisal can give any end to one that has none.
+func MayEndEarlier(a, b *item.Item) bool {
+	if a.Retention == item.Permanent || a.Retention == b.Retention && a.Year == b.Year {
+		return false
+	}
+	yearsA, errA := strconv.Atoi(a.Retention)
+	yearsB, errB := strconv.Atoi(b.Retention)
+	if errA != nil || errB != nil || a.Year == 0 || b.Year == 0 {
+		return true
+	}
+
+	// The year counts by itself too: the look-back period and the record's own term run from it.
+	return a.Year < b.Year || a.Year+yearsA < b.Year+yearsB
+}

@@ -12,6 +12,7 @@ type Versions struct {
 	First, Now *item.Item    // as it was registered, and as it is corrected
 	Files      [][]item.File // its own, then those of each scan in force that has replaced them
 	Scanned    bool
+	LastScan   string // ID of the newest in force
 }
 
 // Versions returns those of each item of a record, in order.
@@ -19,7 +20,7 @@ func (l *Lists) Versions(ctx context.Context, rec *registrypb.Record) (all []*Ve
 	err := l.EachCurrent(ctx, rec, func(c *Current) error {
 		v := &Versions{First: c.Item, Now: c.Item, Files: [][]item.File{c.Item.Files}}
 		for _, scan := range c.Renditions.Scans() {
-			if v.Scanned = true; scan.Replaces {
+			if v.Scanned, v.LastScan = true, scan.ID.String(); scan.Replaces {
 				v.Files = append(v.Files, scan.Item.Files)
 			}
 		}
@@ -32,6 +33,9 @@ func (l *Lists) Versions(ctx context.Context, rec *registrypb.Record) (all []*Ve
 	})
 	return all, err
 }
+
+// NewestFiles returns the last of Files.
+func (v *Versions) NewestFiles() []item.File { return v.Files[len(v.Files)-1] }
 
 // IsRevised reports whether there is more than the first.
 func (v *Versions) IsRevised() bool { return v.Now != v.First || v.Scanned }
