@@ -1,7 +1,6 @@
 package importer
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,7 +13,6 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/alarm"
 	"dengbei/node/internal/accession/importplan"
-	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -123,6 +121,9 @@ func (s *Service) build(ctx context.Context, t *task) (o outcome, err error) {
 	if err := s.compareNewer(ctx, t, plan, source); err != nil {
 		return o, err
 	}
+	if o.Changes, err = s.countChanges(plan); err != nil {
+		return o, err
+	}
 	if err := s.noteVerified(t, plan); err != nil {
 		return o, err
 	}
@@ -184,7 +185,7 @@ func (s *Service) compareNewer(ctx context.Context, t *task, plan *importplan.Pl
 		}
 
 		for number, items := range byRecord {
-			outcomes, err := s.compareInRecord(ctx, t, source, number, items)
+			outcomes, err := s.compareInRecord(ctx, t, plan, source, number, items)
 			if err != nil {
 				return err
 			}
@@ -195,50 +196,43 @@ func (s *Service) compareNewer(ctx context.Context, t *task, plan *importplan.Pl
 	}
 }
 
-func (s *Service) compareInRecord(ctx context.Context, t *task, source *importplan.Source, number string,
+func (s *Service) compareInRecord(ctx context.Context, t *task, plan *importplan.Plan, source *importplan.Source, number string,
 	items []*importplan.Item) (outcomes []importplan.Outcome, _ error) {
 	list, err := s.readList(ctx, number)
 	if err != nil {
 		return nil, err
 	}
-	versions := map[importplan.Key]*itemlist.Versions{}
-	for _, v := range list.All() {
+	ordinals := map[importplan.Key]int{}
+	for i, v := range list.All() {
 		key, _ := importplan.Identify(v.First)
-		versions[key] = v
+		ordinals[key] = i + 1
 	}
 
 	var same []comparison
 	for _, it := range items {
 		key := it.Key
-		if versions[key] == nil { // its record was blocked or lost since the build
+		if ordinals[key] == 0 { // its record was blocked or lost since the build
 			return nil, errOutdated
 		}
 		c := comparison{key: key, at: time.Now().Add(-time.Second)} // the clock of a file system lags
-		differing, err := differsFromAll(ctx, t, source, it.FilesLike(versions[key]), &c.times)
-		switch {
-		case err != nil:
+		differing, err := firstDiffering(ctx, t, source, list.VersionsAt(ordinals[key]).NewestFiles(), &c.times)
+		if err != nil {
 			return nil, err
-		case differing > 0:
-			why := message.New("imports.file_differs", "file", strconv.Itoa(differing))
-			outcomes = append(outcomes, setAsideFor(key, importplan.KindChanged, number, why))
-		default:
-			same, outcomes = append(same, c), append(outcomes, importplan.Outcome{Key: key, State: importplan.Done, Record: number})
 		}
+
+		var why *message.Message
+		if differing > 0 {
+			why = message.New("imports.file_differs", "file", strconv.Itoa(differing))
+		} else {
+			same = append(same, c)
+		}
+		o, err := plan.Compared(it, list, ordinals[key], why)
+		if err != nil {
+			return nil, err
+		}
+		outcomes = append(outcomes, o)
 	}
 	return outcomes, s.index.putComparisons(same)
-}
-
-// differsFromAll is [firstDiffering] for the first of some versions, or 0 if the source has any of them.
-func differsFromAll(ctx context.Context, t *task, source *importplan.Source, versions [][]item.File, times *importplan.Times) (place int, _ error) {
-	for _, files := range versions {
-		*times = 0
-		differing, err := firstDiffering(ctx, t, source, files, times)
-		if err != nil || differing == 0 {
-			return 0, err
-		}
-		place = cmp.Or(place, differing)
-	}
-	return place, nil
 }
 
 // firstDiffering reads files at the import's rate, and adds them to times. It returns the place of the first that differs or cannot be

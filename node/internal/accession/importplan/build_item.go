@@ -33,6 +33,8 @@ type draft struct {
 	problems []*nodepb.ImportProblem
 	accepted []*nodepb.ImportProblem
 
+	toCompare bool // see [Plan.Newer]
+
 	// Of items that share files:
 	together int    // in the first: how many they are
 	beside   *draft // in the others: the first
@@ -341,6 +343,5 @@ func (b *builder) store(d *draft, count *nodepb.ImportCount) (err error) {
 			return err
 		}
 	}
-	newer := d.state == Done && d.mayBeReplaced()
-	return b.exec(insertItem, d.id, d.key, d.fingerprint[:], int(d.state), id, d.sheet.id, d.line(), int64(count.Rows), int64(count.Files), count.SizeBytes, record, newer)
+	return b.exec(insertItem, d.id, d.key, d.fingerprint[:], int(d.state), id, d.sheet.id, d.line(), int64(count.Rows), int64(count.Files), count.SizeBytes, record, d.toCompare)
 }

@@ -122,6 +122,7 @@ type Known struct {
 	Ordinal    int       // in its record
 	At         time.Time // when its files were last known to be the registered ones
 	Times      Times     // that they had then; 0 = not known
+	Revised    bool      // some item of its record has a correction or a new scan
 	Unverified bool      // release 0.4 has registered it
 	Unasked    bool      // likewise, and no officer is known to have cleared its row
 

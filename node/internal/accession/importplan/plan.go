@@ -169,8 +169,8 @@ func (p *Plan) Next(skip func(Key) bool) (next []*Item, _ error) {
 	return next, nil
 }
 
-// Newer returns registered items whose files may have been replaced, as their times show. Each stays until it is settled: as [Done] if its
-// digests are the registered ones, and else as [SetAside] with a problem of [KindChanged].
+// Newer returns registered items whose files may have been replaced, as their times show. Each stays until it is settled as
+// [Plan.Compared] says.
 func (p *Plan) Newer(limit int) ([]*Item, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -66,6 +66,7 @@ const (
 	defaultPageSize = 100
 	maxPageSize     = 2000
 	maxPageBytes    = 2 << 20 // half of what a gRPC message takes
+	sealedGrowth    = 4       // a detail has the values of a change several times
 )
 
 // Problems returns a page of problems, kind by kind. Those of an item that is or was registered have no code, title or path.
@@ -107,7 +108,7 @@ func (p *Plan) Problems(request *nodepb.ListImportProblemsRequest) (*nodepb.List
 				return nil
 			}
 			problem, err := scanProblem(rows, &after)
-			reply.Problems, room = append(reply.Problems, problem), room-proto.Size(problem)
+			reply.Problems, room = append(reply.Problems, problem), room-proto.Size(problem)-sealedGrowth*len(problem.GetSealedChange())
 			return err
 		})
 		if err != nil {
