@@ -183,6 +183,9 @@ func (d *Pipeline) decideImport(ctx context.Context, id digest.Digest, sub *inta
 	}
 	obstacles := []fournature.Question{tooSlow}
 	if report != nil {
+		if err := r.acceptDamage(ctx, report, scheme); err != nil {
+			return ImportResult{}, err
+		}
 		obstacles = report.Obstacles(scheme)
 	} else if s, _ := d.quarantine.Summary(id); wasAccepted(s.Phase) { // it was registered and lost
 		return ImportResult{}, nil

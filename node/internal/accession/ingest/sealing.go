@@ -79,6 +79,12 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 	if digest.Of(report) != a.State.Report {
 		return nil, errReport
 	}
+	var damaged damagedFiles
+	if recordinfo.IsImport(a.Sub.Batch) {
+		if damaged, err = damagedIn(report); err != nil {
+			return nil, err
+		}
+	}
 	if a.keys, err = d.keys.Signing(); err != nil {
 		return nil, err
 	}
@@ -105,7 +111,7 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 		return nil, err
 	}
 	for i := range a.Sub.Records {
-		n, bag, err := d.prepareRecord(ctx, a, i, own.Class, name, recipients)
+		n, bag, err := d.prepareRecord(ctx, a, i, own.Class, name, recipients, damaged)
 		if err != nil {
 			return nil, message.New("about.record", "record", fmt.Sprint(i)).Wrap(err)
 		}
@@ -140,7 +146,8 @@ func (d *Pipeline) writeBag(a *Accepted, ordinal int, receivedAt time.Time, repo
 	})
 }
 
-func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, class, registrantName string, recipients []age.Recipient) (*registrypb.NewRecord, intake.BagDigests, error) {
+func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, class, registrantName string, recipients []age.Recipient,
+	damaged damagedFiles) (*registrypb.NewRecord, intake.BagDigests, error) {
 	rec := &a.Sub.Records[ordinal]
 	openSeed, hiddenSeed := make([]byte, tlog.SeedSize), make([]byte, tlog.SeedSize)
 	rand.Read(openSeed)
@@ -181,9 +188,13 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 	hidden.SealTerms(rec, terms)
 	contents, imported := &item.Contents{}, recordinfo.IsImport(a.Sub.Batch)
 	var tags []byte
+	surveyed := 0
 	err = d.survey(ctx, a.ID, a.Sub, ordinal, func(it *item.Item) {
 		if contents.Add(it); imported {
 			tags = exclusion.AppendTag(tags, it)
+		}
+		if surveyed++; damaged.concern(it) {
+			recordinfo.SealDamaged(hidden, surveyed)
 		}
 	})
 	switch {
