@@ -6,8 +6,8 @@ import (
 )
 
 // Obstacles returns the findings that keep a policy from accepting what was inspected under a scheme: failures, what is open in an item
-// that blocks, and what [Report.Doubted] reports. Damaged files are among them, since nobody reads the warnings of an import. A finding with
-// record -1 stands in where an item names no finding, or not all.
+// that blocks, and what [Report.Doubted] reports. Damaged files are among them until [Report.AcceptDamage], since nobody reads the warnings
+// of an import. A finding with record -1 stands in where an item names no finding, or not all.
 func (r *Report) Obstacles(s Scheme) (all []Question) {
 	for n := range r.Items {
 		i := &r.Items[n]
@@ -36,8 +36,9 @@ func (i *ItemResult) obstacles(s Scheme) (found []Finding, complete bool) {
 	switch {
 	case i.Settled() == Fail:
 		holds, listed = func(f Finding) bool { return f.Result == Fail }, true
-	case i.Settled() != Pass && slices.ContainsFunc(i.Findings, Finding.Damaged):
-		holds = Finding.Damaged
+	case i.Settled() != Pass && slices.ContainsFunc(i.Findings, Finding.openDamage):
+		holds = Finding.openDamage
+	case i.Settled() != Pass && !listed && slices.ContainsFunc(i.Findings, Finding.AcceptedDamage): // more files may be damaged
 	case i.Settled() == Pass || !i.doubted() && !(i.Blocking && i.Settled() == Open):
 		return nil, true
 	case i.blocksByQuestions(s):

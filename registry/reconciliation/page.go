@@ -49,6 +49,11 @@ func (v view) Summary() []string {
 	}
 	add("lead.difference", difference(r.Source, r.Registry, r.Outdated))
 	add("lead.outdated", r.Outdated)
+	for _, p := range r.Problems {
+		if p.Kind == KindDamaged {
+			lines = append(lines, v.T("lead.damaged", "n", p.Count))
+		}
+	}
 	add("lead.unaccounted", r.Source.unaccounted())
 	add("lead.waiting", r.Source.Waiting)
 	add("lead.set_aside", r.Source.SetAside)
@@ -109,7 +114,9 @@ func (v view) Named(p Problem) string {
 		if x.Number > 0 {
 			name += v.T("row", "n", x.Number)
 		}
-		if x.Record != "" {
+		if x.Kind == KindDamaged {
+			name = x.Record
+		} else if x.Record != "" {
 			name += v.T("in_record", "number", x.Record)
 		}
 		if name = strings.TrimSpace(name); name != "" {

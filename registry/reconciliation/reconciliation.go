@@ -69,6 +69,10 @@ type Problem struct {
 	Count uint64 `json:"count"`
 }
 
+// KindDamaged is that of the registered items which two officers have taken in with a damaged file. The Record of such a [Row] is the
+// ID of the item.
+const KindDamaged = "damaged"
+
 // Row names a row or an item that is classified, or has changed since its registration. A classified row has no record.
 type Row struct {
 	Kind      string `json:"kind"`

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemlist"
@@ -126,6 +127,11 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	for _, x := range e.Item.Metadata {
 		v.Metadata = append(v.Metadata, &nodepb.ItemElement{Name: x.Name, Value: x.Value})
 	}
+	damaged, err := recordinfo.DamagedItems(s.keys, e.Record)
+	if err != nil {
+		return nil, err
+	}
+	v.Damaged = slices.Contains(damaged, e.ID.Ordinal)
 	v.Revisions = itemlist.ViewRevisions(e.Item, !rpc.CallerOf(ctx).Subject.Has(identity.Registrant))
 	if err := s.records.AddConversions(ctx, e.Record, e.ID, v); err != nil {
 		return nil, err

@@ -12,9 +12,11 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"dengbei/node/identity"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
@@ -24,7 +26,7 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// ActionAnswer is the audit log's action for an answer about one item. Its reason is CLEARED or CONFIRMED.
+// ActionAnswer is the audit log's action for an answer about one item. Its reason is CLEARED, CONFIRMED or DAMAGED.
 const ActionAnswer = "import-answer"
 
 const (
@@ -116,6 +118,8 @@ type question struct {
 	earlier  []string // IDs of the exclusions that ask about it
 	deleted  []string // numbers of cancelled or destroyed records
 	keptOut  []keptOut
+	damage   []string // findings, as [damageOf] names them
+	row      uint32   // with damage
 }
 
 func errNoQuestion(key string) error {
@@ -138,7 +142,7 @@ func (s *Service) openQuestion(plan *importplan.Plan, name string) (q question, 
 	for _, p := range problems {
 		err = errors.Join(err, s.addProblem(&q, p))
 	}
-	if err == nil && !q.asked() && len(q.deleted)+len(q.keptOut) == 0 {
+	if err == nil && !q.asked() && len(q.deleted)+len(q.keptOut)+len(q.damage) == 0 {
 		err = errNoQuestion(name)
 	}
 	return q, err
@@ -150,6 +154,8 @@ func (s *Service) addProblem(q *question, p *nodepb.ImportProblem) error {
 		return s.addDeleted(q, p)
 	case p.GetKind() == importplan.KindClassified && id != "":
 		q.keptOut = append(q.keptOut, keptOut{release: id, date: paramOf(p, "date"), row: p.GetRow()})
+	case damageOf(p) != "":
+		q.damage, q.row = append(q.damage, damageOf(p)), p.GetRow()
 	case p.GetKind() != importplan.KindQuestion:
 	case id != "":
 		q.earlier = append(q.earlier, id)
@@ -192,6 +198,9 @@ func (q question) cleared(a answer, word ingest.Answer) answer {
 	}
 	if word.Questions = q.findings; len(q.findings) > 0 {
 		a.Words, a.Cleared = append(slices.Clip(a.Words), word), append(a.Cleared, ownFindings)
+	}
+	if word.Questions = q.damage; len(q.damage) > 0 {
+		a.Words = append(slices.Clip(a.Words), word)
 	}
 	return a
 }
@@ -256,6 +265,13 @@ func (s *Service) openQuestions(plan *importplan.Plan, names []string) (map[impo
 func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, questions map[importplan.Key]question, next importplan.State,
 	reason string) error {
 	officer := rpc.CallerOf(ctx).Subject
+	word := ingest.NewAnswer(nil, officer, reason, time.Now())
+	if approver := call.Approver(ctx); approver != "" {
+		word.Approver = call.AccountOf(identity.Subject{Account: approver, Code: officer.Code})
+	} else if damageIn(questions) != nil {
+		return fmt.Errorf("take in damaged items of import %s without a second officer: %w", t.id, rpc.ErrDenied)
+	}
+
 	var outcomes []importplan.Outcome
 	forgotten := false // a plan keeps nothing of an item that was registered or is classified
 	for key, q := range questions {
@@ -264,6 +280,8 @@ func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, qu
 		e := logbook.Entry{Action: ActionAnswer, Outcome: logbook.Done, Actor: officer.String(), Object: t.id + " " + key.String(), Reason: "CLEARED"}
 		if next == importplan.Classified {
 			e.Reason = "CONFIRMED"
+		} else if len(q.damage) > 0 {
+			e.Reason = "DAMAGED"
 		}
 		if err := s.c.Audit(e); err != nil {
 			return err
@@ -282,7 +300,7 @@ func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, qu
 			if next == importplan.Classified {
 				answers[key.String()] = answer{Confirmed: true}
 			} else {
-				answers[key.String()] = q.cleared(answers[key.String()], ingest.NewAnswer(nil, officer, reason, time.Now()))
+				answers[key.String()] = q.cleared(answers[key.String()], word)
 			}
 		}
 		st.Answers = answers

@@ -5,9 +5,11 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -48,6 +50,9 @@ func decisionsOf(questions map[importplan.Key]question) []*nodepb.KeptOut {
 		}
 	}
 
+	if damage := damageIn(questions); damage != nil {
+		decisions[keptOut{}] = damage
+	}
 	for _, d := range decisions {
 		slices.Sort(d.Rows)
 	}
@@ -56,11 +61,38 @@ func decisionsOf(questions map[importplan.Key]question) []*nodepb.KeptOut {
 	})
 }
 
+// damageOf returns the question that two officers answer to take a damaged file in, or "" for any other problem.
+func damageOf(p *nodepb.ImportProblem) string {
+	if p.GetKind() != importplan.KindInspection {
+		return ""
+	}
+	return paramOf(p, questionParam)
+}
+
+// damageIn returns nil if no item is damaged. The digest makes an approval void for other bytes.
+func damageIn(questions map[importplan.Key]question) *nodepb.KeptOut {
+	var findings []string
+	var rows []uint32
+	for _, q := range questions {
+		if len(q.damage) > 0 {
+			findings, rows = append(findings, q.damage...), append(rows, q.row)
+		}
+	}
+	if len(rows) == 0 {
+		return nil
+	}
+
+	slices.Sort(findings)
+	return &nodepb.KeptOut{Rows: rows, Damage: digest.Of([]byte(strings.Join(findings, " "))).Hex()}
+}
+
 // checkKeptOut refuses an answer that lets items in without stating why they were out. One that states it waits for a second officer.
 func checkKeptOut(stated []*nodepb.KeptOut, questions map[importplan.Key]question, next importplan.State) error {
 	var want []*nodepb.KeptOut
 	if next == importplan.Waiting {
 		want = decisionsOf(questions)
+	} else if damageIn(questions) != nil {
+		return message.New("imports.only_damaged").Wrap(rpc.ErrState)
 	}
 
 	if !slices.EqualFunc(stated, want, func(a, b *nodepb.KeptOut) bool { return proto.Equal(a, b) }) {

@@ -160,6 +160,9 @@ func (s Signer) countRegistry(ctx context.Context, r *reconciliation.Report, f F
 			}
 		}
 		counts, err := s.countItems(ctx, rec, f, outdated)
+		if err == nil {
+			err = s.nameDamaged(r, rec)
+		}
 		if ctx.Err() != nil {
 			return ctx.Err()
 		} else if err != nil {

@@ -47,7 +47,7 @@ type ItemFinding struct {
 	Page     int    // of that file, from 1; 0 = not known
 	Why      *message.Message
 	Record   string // with [FaultRegistered], the record's number
-	Question string // with [FaultQuestion], a digest of the finding and of the item's files, which an [Answer] names
+	Question string // with [FaultQuestion], or if damage is all that has failed: a digest of the finding and of the item's files, which an [Answer] names
 	Suspects bool   // the question is about a secrecy mark or level that was found
 }
 
@@ -55,11 +55,12 @@ type ItemFinding struct {
 type Answer struct {
 	Questions []string                `json:"questions"`
 	Word      fournature.Confirmation `json:"word"`
+	Approver  string                  `json:"approver,omitempty"` // the second officer, without whom no damage is accepted
 }
 
 // NewAnswer returns an officer's answer to some [ItemFinding.Question]s. It counts only with a reason.
 func NewAnswer(questions []string, officer identity.Subject, reason string, at time.Time) Answer {
-	return Answer{questions, fournature.Confirmation{
+	return Answer{Questions: questions, Word: fournature.Confirmation{
 		Result: fournature.Pass, Officer: officer.String(), Role: deskOf(officer), Reason: reason, At: at.UTC(),
 	}}
 }
@@ -124,6 +125,10 @@ func (r *ImportRecord) judge(ctx context.Context, obstacles []fournature.Questio
 		switch kind {
 		case FaultRegistered:
 			f.Record = q.Params["number"]
+		case FaultInspection:
+			if q.Damaged() && file != "" {
+				f.Question = questionOf(q, file, places.contents[n])
+			}
 		case FaultQuestion:
 			f.Question, f.Suspects = questionOf(q, file, places.contents[n]), q.Suspects()
 			word, answered = r.Items[n].answerTo(f.Question)
@@ -137,6 +142,9 @@ func (r *ImportRecord) judge(ctx context.Context, obstacles []fournature.Questio
 		}
 	}
 	faults = slices.DeleteFunc(faults, func(f ItemFault) bool { return f.Kind == 0 || !unanswered[f.Item] })
+	for _, f := range faults {
+		f.dropUselessQuestions()
+	}
 	if len(faults) > 0 {
 		return ImportResult{Faults: faults}, nil, nil
 	}
