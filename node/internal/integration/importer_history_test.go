@@ -92,7 +92,7 @@ func TestANewPlanSaysWhatHasChanged(t *testing.T) {
 	must(t, os.Rename(filepath.Dir(h.file(6)), filepath.Dir(h.file(8))))
 	catalogue, err := os.ReadFile(filepath.Join(h.folder, "目录.csv"))
 	must(t, err)
-	h.put("目录.csv", strings.NewReplacer("密级\n", "密级,备注\n", "无\n", "无,已核对\n").Replace(string(catalogue)))
+	h.put("目录.csv", strings.NewReplacer("密级\n", "密级,备注\n", "无\n", "无,\n").Replace(string(catalogue)))
 
 	h.plan(h.id)
 	h.want("planned 2/0/5/0 changed:2 changed:4 changed:5 changed:6 changed:8")

@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"os"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
@@ -31,13 +33,28 @@ func importedHoldings(t *testing.T, items int) *holdings {
 
 func (h *holdings) takeOverRequest() *nodepb.TakeOverRequest {
 	v := h.show()
-	return &nodepb.TakeOverRequest{Id: h.id, Name: v.GetSettings().GetName(), Plan: v.GetPlan(), Items: uint64(len(h.problems("changed"))), Reason: "复核"}
+	return &nodepb.TakeOverRequest{
+		Id: h.id, Name: v.GetSettings().GetName(), Plan: v.GetPlan(), Items: uint64(len(h.problems("changed"))), Reason: "复核", Changes: v.GetChanges(),
+	}
 }
 
 // takeOver compares the items that are corrected and scanned, and why the others are left.
 func (h *holdings) takeOver(want string) {
 	h.t.Helper()
-	must(h.t, errorOf(h.imports.TakeOver(call.WithApprover(h.ctx, "registrar"), h.takeOverRequest())))
+	h.takeOverAs(h.takeOverRequest(), want)
+}
+
+// takeOverNew is takeOver by a client of release 0.5.
+func (h *holdings) takeOverNew(want string) {
+	h.t.Helper()
+	req := h.takeOverRequest()
+	req.Changes = nil
+	h.takeOverAs(req, want)
+}
+
+func (h *holdings) takeOverAs(req *nodepb.TakeOverRequest, want string) {
+	h.t.Helper()
+	must(h.t, errorOf(h.imports.TakeOver(call.WithApprover(h.ctx, "registrar"), req)))
 	h.restart()
 	fixture.Until(h.t, "the take-over ends", func() bool {
 		err := h.imports.RunAll(h.ctx)
@@ -134,7 +151,7 @@ func TestChangedItemsAreTakenOverInOneStep(t *testing.T) {
 	h.takeOver("0/0 description")
 }
 
-func TestAnOldRowUndoesNoCorrection(t *testing.T) {
+func TestAnOldRowUndoesACorrectionOnlyIfOfficersSeeThat(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	h := importedHoldings(t, 3)
@@ -148,13 +165,14 @@ func TestAnOldRowUndoesNoCorrection(t *testing.T) {
 	correct(2, "保管期限", "30年")
 	correct(3, "档号", holdingCode(9))
 	h.plan(h.id)
-	h.want("planned 3/0/0/0")
+	h.want("planned 0/0/3/0 changed:2 changed:3 changed:4")
+	h.wantCause(2, "“手工更正” → “目录更正”", "replaces the correction of 题名")
 	h.wantAgreement()
 
 	h.rows[1] = strings.Replace(h.rows[1], "示例县人民政府", "示例县档案局", 1)
 	h.row(3, "占用旧档号的另一件", "无")
 	h.plan(h.id)
-	h.takeOver("1/0 code")
+	h.takeOverNew("1/0 earlier earlier code")
 	h.wantTitle(1, "手工更正")
 	h.wantTitle(3, "题名3号")
 
@@ -165,8 +183,77 @@ func TestAnOldRowUndoesNoCorrection(t *testing.T) {
 	h.row(2, "题名2号", "无")
 	h.forget("")
 	h.plan("")
-	h.want("planned 2/0/1/0 changed:4")
-	h.takeOver("1/1")
+	h.takeOver("3/1")
+	h.wantTitle(1, "目录更正")
 	h.want("planned 3/0/0/0")
 	h.wantOnce(1, 2, 9)
+}
+
+// wantChanges compares the fields that differ, are emptied and were corrected, the shortened terms, and the new and replaced scans.
+func (h *holdings) wantChanges(want string) {
+	h.t.Helper()
+	c := h.show().GetChanges()
+	if got := fmt.Sprint(c.GetFields(), c.GetEmptied(), c.GetCorrected(), c.GetShortenedTerms(), c.GetNewFiles(), c.GetReplacedScans()); got != want {
+		h.t.Fatalf("the plan counts %q in %v; want %q", got, h.problems("changed"), want)
+	}
+}
+
+func TestATakeOverChangesOnlyWhatTheTableSays(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := importedHoldings(t, 1)
+	planRow := func(headings, cells string) {
+		h.put("目录.csv", "档号,题名"+headings+"\n"+holdingCode(1)+",题名1号"+cells+"\n")
+		h.plan(h.id)
+	}
+	planRow("", "")
+	h.want("planned 1/0/0/0")
+	h.wantAgreement()
+
+	h.write(1, "正文0") // of the same size
+	planRow(",人名,责任者,保管期限", ",欧阳某,,10年")
+	h.wantChanges("3 1 0 1 1 0")
+	h.wantCause(2, "人名 “” → “欧阳某”", "责任者 “示例县人民政府” → “”", "due for destruction earlier", "the content of file 1")
+	h.wantNowhere("欧阳某", "示例县人民政府")
+	untrue := h.takeOverRequest()
+	untrue.Changes = &nodepb.ImportChangeCounts{Fields: 3}
+	wantErrors(t, []refusal{{"what is emptied is concealed", h.imports.CheckTakeOver(h.ctx, untrue), rpc.ErrState}})
+	h.takeOver("1/1")
+
+	// The first catalogue and the first file bring back what was lost. 日期 has stayed, and 人名 stays.
+	h.write(1, "正文1")
+	h.row(1, "题名1号", "无")
+	h.plan(h.id)
+	h.wantChanges("2 0 2 0 1 1")
+	h.takeOverNew("0/0 earlier")
+	correctByHand(t, h.Centre, item.ID{Record: h.recordOfFirst().GetNumber(), Ordinal: 1}, "题名", "方案之后的更正")
+	h.takeOver("0/0 unseen")
+	h.wantChanges("3 0 3 0 1 1")
+	h.takeOver("1/1")
+	planRow(",人名,保管期限", ",欧阳某,永久")
+	h.want("planned 1/0/0/0")
+}
+
+func TestValuesOfATakeOverReachOnlyThoseWhoMayKnowThem(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := importedHoldings(t, 1)
+	h.row(1, "配方", "商业秘密")
+	h.plan(h.id)
+	req := h.takeOverRequest()
+	inReview := func(ctx context.Context) bool {
+		_, first := h.imports.DescribeTakeOver(ctx, req)
+		return strings.Contains(fmt.Sprint(first), "配方")
+	}
+
+	if !inReview(h.ctx) || inReview(h.Caller(t, "auditor", identity.Auditor)) {
+		t.Error("want the values in the review for the custodian, and not for the auditor")
+	}
+	if p := h.problems("changed")[0]; strings.Contains(p.GetDetail(), "配方") || p.GetChange() != nil || p.GetSealedChange() != nil {
+		t.Errorf("the workbook gets %v; want no values of a trade secret", p)
+	}
+	if h.Block(t, h.recordOfFirst().GetNumber()); inReview(h.ctx) {
+		t.Error("the review has values of a blocked record")
+	}
+	h.wantNowhere("配方", "题名1号")
 }

@@ -76,7 +76,7 @@ func (s *Service) readList(ctx context.Context, number string) (*importplan.List
 	if err != nil {
 		return nil, errBehind(rec, err)
 	}
-	return importplan.NewList(items), nil
+	return importplan.NewList(items, s.index.hiddenOf(rec).Seed), nil
 }
 
 // alikeItem is a registered item with some trait.
@@ -220,7 +220,7 @@ func (v *standings) shownItem(key importplan.Key) (*item.Item, error) {
 		return nil, err
 	}
 	shown := *versions.Now
-	shown.Files = versions.Files[len(versions.Files)-1]
+	shown.Files = versions.NewestFiles()
 	return &shown, nil
 }
 

@@ -1,16 +1,20 @@
 package importer
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"slices"
+
+	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )
@@ -54,8 +58,8 @@ func (r *revision) correctAll(ctx context.Context, byRecord [][]*importplan.Chan
 			return err
 		}
 		for _, c := range ofRecord {
-			if v := list.VersionsAt(c.ID.Ordinal); v != nil && len(c.Fields) > 0 {
-				changes, corrections = append(changes, c), append(corrections, Correction{c.ID, withChange(v.Now.Metadata, c)})
+			if v := list.VersionsAt(c.ID.Ordinal); v != nil && r.chooseFields(c, v) {
+				changes, corrections = append(changes, c), append(corrections, Correction{c.ID, c.AppliedTo(v.Now.Metadata)})
 			}
 		}
 		if len(changes) == 0 || len(changes) < maxCorrections && i < len(byRecord)-1 {
@@ -80,6 +84,26 @@ func (r *revision) correctAll(ctx context.Context, byRecord [][]*importplan.Chan
 	return nil
 }
 
+// chooseFields leaves in a change those that the officers have approved, and reports whether there are any.
+func (r *revision) chooseFields(c *importplan.Change, v *itemlist.Versions) bool {
+	if isEarlier := (*nodepb.ImportFieldChange).GetEarlier; !r.word.Earlier && slices.ContainsFunc(c.Fields, isEarlier) {
+		c.Kept, c.Fields = importplan.LeftEarlier, slices.DeleteFunc(c.Fields, isEarlier)
+	}
+	if c.Left != "" || len(c.Fields) == 0 {
+		return false
+	}
+
+	unlisted := func(f *nodepb.ImportFieldChange) bool {
+		return !slices.ContainsFunc(c.Listed.GetFields(), func(listed *nodepb.ImportFieldChange) bool { return proto.Equal(f, listed) })
+	}
+	if int(c.Listed.GetCorrections()) != len(v.Now.Revisions()) || slices.ContainsFunc(c.Fields, unlisted) {
+		c.Left = importplan.LeftUnseen
+	} else if c.LiftsLabel(v.Now) {
+		c.Left = importplan.LeftDescription
+	}
+	return c.Left == ""
+}
+
 // scanAll registers the new files of one record's items, and notes the changes that are left.
 func (r *revision) scanAll(ctx context.Context, changes []*importplan.Change) error {
 	number := changes[0].ID.Record
@@ -95,9 +119,11 @@ func (r *revision) scanAll(ctx context.Context, changes []*importplan.Change) er
 		found, err := r.newFiles(ctx, c, list.VersionsAt(c.ID.Ordinal))
 		if err != nil {
 			return err
-		} else if c.Left != "" {
-			r.word.leave(c.ID, c.Left)
-		} else if len(found) > 0 {
+		}
+		if why := cmp.Or(c.Left, c.Kept); why != "" {
+			r.word.leave(c.ID, why)
+		}
+		if len(found) > 0 {
 			scans = append(scans, rescan.Scan{Ordinal: c.ID.Ordinal, Replaces: true, Files: found})
 		}
 		for _, f := range found {
@@ -114,10 +140,10 @@ func (r *revision) scanAll(ctx context.Context, changes []*importplan.Change) er
 	return ctx.Err()
 }
 
-// newFiles returns the hashed files of a change, unless the item has had them or the change is left. Unchanged files are among them, so
+// newFiles returns the hashed files of a change, unless the item has them or the change is left. Unchanged files are among them, so
 // that the scan is the whole item; a repository stores their bytes once.
 func (r *revision) newFiles(ctx context.Context, c *importplan.Change, v *itemlist.Versions) (files []intake.File, _ error) {
-	if c.Left != "" || len(c.Files) == 0 || v == nil {
+	if c.Left != "" || !c.Listed.GetFiles() || len(c.Files) == 0 || v == nil {
 		return nil, nil
 	}
 	for _, planned := range c.Files {
@@ -136,14 +162,19 @@ func (r *revision) newFiles(ctx context.Context, c *importplan.Change, v *itemli
 	}
 
 	same := func(a intake.File, b item.File) bool { return a.Path == b.Path && a.SHA256.Hex() == b.SHA256 }
-	if slices.ContainsFunc(v.Files, func(had []item.File) bool { return slices.EqualFunc(files, had, same) }) {
-		return nil, nil
-	}
-	if slices.ContainsFunc(v.First.Metadata, func(e item.Element) bool { return e.Name == item.SharedPagesElement }) {
+	areThese := func(had []item.File) bool { return slices.EqualFunc(files, had, same) }
+	switch {
+	case areThese(v.NewestFiles()):
+	case !r.word.Earlier && slices.ContainsFunc(v.Files, areThese):
+		c.Left = importplan.LeftEarlier
+	case v.LastScan != c.Listed.GetLastScan():
+		c.Left = importplan.LeftUnseen
+	case slices.ContainsFunc(v.First.Metadata, func(e item.Element) bool { return e.Name == item.SharedPagesElement }):
 		c.Left = importplan.LeftShared // its scan would show the other items
-		return nil, nil
+	default:
+		return files, nil
 	}
-	return files, nil
+	return nil, nil
 }
 
 func (r *revision) register(ctx context.Context, number string, scans []rescan.Scan) error {
@@ -169,18 +200,4 @@ func (r *revision) register(ctx context.Context, number string, scans []rescan.S
 		}
 	}
 	return errors.Join(err, r.save(ctx))
-}
-
-// withChange returns an item's metadata with a change. Elements keep their places.
-func withChange(metadata []item.Element, c *importplan.Change) (changed []item.Element) {
-	rest := slices.Clone(c.Elements)
-	for _, e := range metadata {
-		if !slices.Contains(c.Fields, e.Name) {
-			changed = append(changed, e)
-		} else if i := slices.IndexFunc(rest, func(x item.Element) bool { return x.Name == e.Name }); i >= 0 {
-			changed = append(changed, rest[i])
-			rest = slices.Delete(rest, i, i+1)
-		}
-	}
-	return append(changed, rest...)
 }

@@ -177,6 +177,12 @@ func (s Server) Problems(ctx context.Context, req *nodepb.ListImportProblemsRequ
 	if err := s.nameRegistered(ctx, t, reply.GetProblems()); err != nil { // their rows and records still say which they are
 		s.c.Log.Warn("changed items of an import are listed without their titles", "import", t.id, "err", err)
 	}
+	if err := s.addValues(ctx, t, reply.GetProblems(), req.GetWithChanges()); err != nil {
+		s.c.Log.Warn("changed items of an import are listed without their values", "import", t.id, "err", err)
+	}
+	for _, problem := range reply.GetProblems() {
+		problem.Damaged, problem.SealedChange = damageOf(problem) != "", nil
+	}
 	return reply, nil
 }
 

@@ -86,6 +86,7 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 			st.Known = importplan.Known{
 				Standing: importplan.Imported, Key: own, Record: rec.GetNumber(), Ordinal: e.ordinal, Unverified: isOldRecord(rec),
 				At: time.UnixMilli(max(rec.GetReceivedAtMillis(), e.comparedAtMillis)), Times: importplan.Times(e.times),
+				Revised: rec.GetCorrections() != 0 || len(rec.GetScans()) > 0,
 			}
 			st.Unasked = st.Unverified && len(v.answers[key.String()].Fingerprint) == 0
 			st.listed = copy(st.Fingerprint[:], e.fingerprint) > 0

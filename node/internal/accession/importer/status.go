@@ -29,7 +29,7 @@ func (s *Service) status(t *task) *nodepb.ImportStatus {
 		v.ApprovedBy, v.StartedAtMillis = p.Approval.Names, call.MillisOf(p.Approval.At)
 	}
 	v.Id, v.Settings, v.Limits, v.FreeBytes = t.id, p.Settings, p.Limits, -1
-	v.TakeOver = p.TakeOver.view()
+	v.TakeOver, v.Changes = p.TakeOver.view(), p.Outcome.Changes
 	if free, err := s.c.RoomBytes(); err == nil {
 		v.FreeBytes = free
 	}

@@ -10,6 +10,8 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/host/call"
@@ -25,6 +27,8 @@ type takeOver struct {
 	Reason string           `json:"reason,omitempty"`
 	By     identity.Subject `json:"by"`
 	Second identity.Subject `json:"second"`
+
+	Earlier bool `json:"earlier,omitempty"` // also the values and files that an item has had before
 
 	Corrected int        `json:"corrected,omitempty"`
 	Scanned   int        `json:"scanned,omitempty"`
@@ -92,6 +96,10 @@ func (s *Service) toTakeOver(ctx context.Context, req *nodepb.TakeOverRequest) (
 		return nil, errOldPlan
 	case changed == 0:
 		return nil, message.New("imports.nothing_to_take_over").Wrap(rpc.ErrState)
+	case now.Outcome.Changes == nil:
+		return nil, message.New("imports.no_values").Wrap(rpc.ErrState)
+	case req.GetChanges() != nil && !proto.Equal(req.GetChanges(), now.Outcome.Changes):
+		return nil, errPlanChanged
 	case now.takingOver(), req.GetPlan() != plan.Digest(), req.GetName() != now.Settings.GetName(), req.GetItems() != changed,
 		!slices.Equal(req.GetToConfirm(), summary.GetToConfirm()):
 		return nil, errPlanChanged
@@ -110,6 +118,7 @@ func (s Server) TakeOver(ctx context.Context, req *nodepb.TakeOverRequest) (*nod
 	}
 	caller := rpc.CallerOf(ctx).Subject
 	word := takeOver{Plan: req.GetPlan(), Reason: strings.TrimSpace(req.GetReason()), By: caller, Second: caller}
+	word.Earlier = req.GetChanges() != nil && !req.GetOnlyNew()
 	if word.Second.Account = call.Approver(ctx); word.Second.Account == "" {
 		return nil, fmt.Errorf("take over the changes of import %s without a second officer: %w", t.id, rpc.ErrDenied)
 	}
@@ -160,17 +169,17 @@ func (s *Service) takeOverAll(ctx context.Context, t *task) error {
 }
 
 // readChanges returns those that the officers have approved, record by record and in the order of the items. There are none if the
-// source is no longer that of their plan.
+// source is no longer that of their plan, or if release 0.5 has made that and shown them no values.
 func (s *Service) readChanges(ctx context.Context, t *task, source *importplan.Source) (byRecord [][]*importplan.Change, outdated bool, _ error) {
 	now, cfg := t.current(), s.c.Node.Current()
-	if _, outdated := errors.AsType[importplan.OutdatedError](new(importplan.CatalogueWatch).Check(ctx, &cfg, now.plan, 0)); outdated {
+	if _, outdated := errors.AsType[importplan.OutdatedError](new(importplan.CatalogueWatch).Check(ctx, &cfg, now.plan, 0)); outdated || now.Outcome.Changes == nil {
 		return nil, true, nil
 	}
 
-	keys := map[importplan.Key]bool{}
-	err := eachProblem(now.plan, &nodepb.ListImportProblemsRequest{Kind: importplan.KindChanged}, func(p *nodepb.ImportProblem) {
+	keys, listed, reader := map[importplan.Key]bool{}, map[importplan.Key]*nodepb.ImportChange{}, s.newChangeReader()
+	err := eachProblem(now.plan, changedProblems(), func(p *nodepb.ImportProblem) {
 		if key, err := importplan.ParseKey(p.GetItem()); err == nil {
-			keys[key] = true
+			keys[key], listed[key] = true, reader.open(p)
 		}
 	})
 	if err != nil {
@@ -185,10 +194,19 @@ func (s *Service) readChanges(ctx context.Context, t *task, source *importplan.S
 		return nil, err == nil, err
 	}
 
+	for key, c := range changes {
+		c.Listed = listed[key]
+	}
 	all := slices.SortedFunc(maps.Values(changes), func(a, b *importplan.Change) int {
 		return cmp.Or(cmp.Compare(a.ID.Record, b.ID.Record), cmp.Compare(a.ID.Ordinal, b.ID.Ordinal))
 	})
 	for i, c := range all {
+		if shown, err := registered.changedItem(c.Listed); err != nil {
+			return nil, false, err
+		} else if shown == nil {
+			c.Left = cmp.Or(c.Left, importplan.LeftUnseen)
+		}
+
 		if i == 0 || c.ID.Record != all[i-1].ID.Record {
 			byRecord = append(byRecord, nil)
 		}

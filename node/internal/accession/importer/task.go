@@ -56,6 +56,8 @@ type outcome struct {
 	Outdated   *message.Message `json:"outdated,omitempty"`   // a catalogue has changed, so the approval no longer holds
 	Classified []string         `json:"classified,omitempty"` // numbers of the records that have an item or a file of a classified row
 
+	Changes *nodepb.ImportChangeCounts `json:"changes,omitempty"`
+
 	Reinstated bool `json:"reinstated,omitempty"` // from a lost node, and not planned here yet
 
 	Final *final `json:"final,omitempty"` // of one that had ended on a lost node, until it has a plan again

@@ -9,7 +9,6 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/nodepb"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
 )
 
 // Why a change is not taken over; see nodepb.ImportLeft.
@@ -20,16 +19,21 @@ const (
 	LeftDescription = "description"
 	LeftFiles       = "files"
 	LeftDesk        = "desk"
+	LeftUnseen      = "unseen"
+	LeftEarlier     = "earlier"
 )
 
 // Change is what the source has of a registered item.
 type Change struct {
 	ID   item.ID
 	Left string // why it cannot be taken over
+	Kept string // why a part of it is not
 
-	Fields   []string       // that have new values, or have lost theirs
-	Elements []item.Element // those values
-	Files    []File         // all of them, if they may differ
+	Fields   []*nodepb.ImportFieldChange // that have new values, or have lost theirs
+	Elements []item.Element              // the values of those and other fields
+	Files    []File                      // all of them
+
+	Listed *nodepb.ImportChange // for the caller: what the officers were shown
 }
 
 // ReadChanges reads a source as [Build] does, since a plan keeps no text of registered items. It returns the changes of those with some
@@ -67,42 +71,73 @@ func (b *builder) noteChange(d *draft) error {
 	case v == nil || asNew.state != Waiting:
 		c.Left = LeftRow
 	default:
-		return b.describeChange(c, d, v, list)
+		return b.describeChange(c, d, v)
 	}
 	return nil
 }
 
-func (b *builder) describeChange(c *Change, d *draft, v *itemlist.Versions, list *List) error {
-	fields, sameFiles := d.newFields(v, list), d.hasFilesOf(v)
-	lifts := v.Now.Restricted && !d.fields.Restricted || v.Now.TradeSecret && !d.fields.TradeSecret
+func (b *builder) describeChange(c *Change, d *draft, v *itemlist.Versions) error {
+	metadata, sameFiles := d.merged(v), d.keepsFiles(v)
+	fields := slices.DeleteFunc(fieldChanges(v, metadata), followsFiles)
+	field := func(name string) *nodepb.ImportFieldChange { return fieldNamed(fields, name) }
+	mayBeAnother := slices.ContainsFunc(fields, func(f *nodepb.ImportFieldChange) bool { return !f.GetEarlier() }) || !slices.ContainsFunc(v.Files, d.hasFiles)
 	switch {
-	case !slices.Contains(fields, fieldCode) && typed.CodeKey(d.fields.Code) != typed.CodeKey(v.Now.Code): // another item may have its old code now
+	case field(fieldCode).GetEarlier() && mayBeAnother: // the catalogue may have given its old code to another item
 		c.Left = LeftCode
-	case slices.Contains(fields, item.SharedPagesElement), d.shares && !sameFiles:
+	case field(item.SharedPagesElement) != nil, d.shares && !sameFiles:
 		c.Left = LeftShared
 	case d.files == 0 && !sameFiles:
 		c.Left = LeftRow
 	case itemlist.HasLostCorrection(v.Now):
-		c.Left = LeftDescription
-	case lifts && (slices.Contains(fields, fieldLevel) || slices.Contains(fields, "商业秘密")): // as when an export lacks the column
 		c.Left = LeftDescription
 	}
 	if c.Left != "" {
 		return nil
 	}
 
-	c.Fields = slices.DeleteFunc(fields, func(name string) bool { return name == item.DigitisationElement })
-	for _, e := range d.metadata {
-		if slices.Contains(c.Fields, e.Name) {
-			c.Elements = append(c.Elements, item.Element(e))
-		}
+	c.Fields = fields
+	for _, e := range metadata {
+		c.Elements = append(c.Elements, item.Element(e))
 	}
-	if sameFiles && !d.mayBeReplaced() {
-		return nil
+
+	// No take-over lifts a label. A row that only lags behind the correction of one still gives the rest.
+	if c.LiftsLabel(v.Now) {
+		c.Kept, c.Fields = LeftDescription, slices.DeleteFunc(fields, func(f *nodepb.ImportFieldChange) bool {
+			return f.GetEarlier() && (f.GetName() == fieldLevel || f.GetName() == fieldTradeSecret)
+		})
 	}
 
 	var own Item
 	err := readContent(b.writer, d.id, &own)
 	c.Files = own.Files
 	return err
+}
+
+// fieldNamed returns the change of a field, or nil.
+func fieldNamed(fields []*nodepb.ImportFieldChange, name string) *nodepb.ImportFieldChange {
+	if at := slices.IndexFunc(fields, func(f *nodepb.ImportFieldChange) bool { return f.GetName() == name }); at >= 0 {
+		return fields[at]
+	}
+	return nil
+}
+
+// AppliedTo returns an item's metadata with the change. Elements keep their places.
+func (c *Change) AppliedTo(metadata []item.Element) (changed []item.Element) {
+	stays := func(e item.Element) bool { return fieldNamed(c.Fields, e.Name) == nil }
+	rest := slices.DeleteFunc(slices.Clone(c.Elements), stays)
+	for _, e := range metadata {
+		if stays(e) {
+			changed = append(changed, e)
+		} else if i := slices.IndexFunc(rest, func(x item.Element) bool { return x.Name == e.Name }); i >= 0 {
+			changed = append(changed, rest[i])
+			rest = slices.Delete(rest, i, i+1)
+		}
+	}
+	return append(changed, rest...)
+}
+
+// LiftsLabel reports whether the change would open an item to more readers.
+func (c *Change) LiftsLabel(it *item.Item) bool {
+	next := itemlist.Redescribe(nil, it, c.AppliedTo(it.Metadata))
+	return it.Restricted && !next.Restricted || it.TradeSecret && !next.TradeSecret
 }

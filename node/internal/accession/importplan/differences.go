@@ -8,24 +8,44 @@ import (
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/message"
+	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )
 
-// A plan keeps no text of a registered item. So it says what has changed by the names of fields, and by the places of files in the item.
+// A plan keeps no text of a registered item in the clear. A problem says what has changed by the names of fields, and by the places of
+// files in the item; see [RecordSeed] for the values.
 
 // FileParam is the parameter of a problem's detail that has the place of a file in its registered item, from 1.
 const FileParam = "file"
 
 // judgeRegistered gives its state to a row whose item is in force.
 func (b *builder) judgeRegistered(d *draft) error {
-	changes, changed, err := b.differences(d)
-	switch {
-	case err != nil:
+	list, err := b.listToCompare(d)
+	if err != nil {
 		return err
-	case changed:
-		d.note(KindChanged, joined(changes))
+	}
+	v := list.VersionsAt(d.known.Ordinal)
+	change, causes, err := b.differences(d, v)
+	if err != nil {
+		return err
+	}
+
+	changed := len(causes) > 0 || v == nil && d.fingerprint != d.known.Fingerprint
+	if changed && (v == nil || d.marked) { // the values of such a row may be classified
+		d.note(KindChanged, joined(causes))
 		return nil
+	}
+	if v != nil && !changed { // it counts under its own fonds, year and term, which the table may lack
+		whole, _ := d.sheet.Item(int(d.entry))
+		whole.Metadata = d.merged(v)
+		d.fields = whole.Fields()
+	}
+
+	d.toCompare = d.files > 0 && !change.GetFiles() && (d.mayBeReplaced() || v != nil && slices.ContainsFunc(v.Files[:len(v.Files)-1], d.hasFiles))
+	if changed {
+		d.note(KindChanged, joined(causes))
+		return list.seed.seal(d.problems[len(d.problems)-1], change)
 	}
 
 	if d.state, d.placed = Done, true; b.settings.GetAcceptPageDifferences() {
@@ -45,38 +65,60 @@ func joined(all []*message.Message) *message.Message {
 	return message.Of(whole)
 }
 
-// differences compares a row and its files with the registered item. Without the item list it only knows whether they differ.
-func (b *builder) differences(d *draft) (changes []*message.Message, changed bool, _ error) {
+// listToCompare returns the list that has a row's item, or nil if the row is as it was registered and the item is so too.
+func (b *builder) listToCompare(d *draft) (*List, error) {
+	record := d.known.Record
+	revised, read := b.revised[record]
+	if b.history == nil || d.fingerprint == d.known.Fingerprint && (!d.known.Revised || read && !revised[d.known.Ordinal]) {
+		return nil, nil
+	}
+
+	list, err := b.history.List(record)
+	if err == nil && !read {
+		b.revised[record] = map[int]bool{}
+		for i, v := range list.All() {
+			if v.IsRevised() {
+				b.revised[record][i+1] = true
+			}
+		}
+	}
+	return list, err
+}
+
+// differences compares a row and its files with the item as it is now. Without v it returns only what is in doubt about the row.
+func (b *builder) differences(d *draft, v *itemlist.Versions) (change *nodepb.ImportChange, causes []*message.Message, _ error) {
 	var fields []string
 	for _, f := range d.faults { // release 0.4 may have guessed at the value
 		fields = append(fields, f.Params["column"])
 	}
-	changes = b.doubts(d)
+	causes = b.doubts(d)
 	if d.marked && d.known.Unasked {
-		changes = append(changes, message.New("import_plan.now_marked"))
+		causes = append(causes, message.New("import_plan.now_marked"))
 	}
 
-	if changed = d.fingerprint != d.known.Fingerprint; changed && b.history != nil {
-		list, err := b.history.List(d.known.Record)
+	if v != nil {
+		files, err := b.differingFiles(d, v)
 		if err != nil {
-			return nil, false, err
+			return nil, nil, err
 		}
-		if was := list.VersionsAt(d.known.Ordinal); was != nil {
-			files, err := b.differingFiles(d, was)
-			if err != nil {
-				return nil, false, err
-			}
-			fields, changes, changed = append(fields, d.newFields(was, list)...), append(changes, files...), false
+		change = changeOf(item.ID{Record: d.known.Record, Ordinal: d.known.Ordinal}, v, d.merged(v))
+		for _, f := range change.GetFields() {
+			fields = append(fields, f.GetName())
 		}
+		change.Fields = slices.DeleteFunc(change.Fields, followsFiles)
+		change.Files, causes = len(files) > 0, append(causes, files...)
 	}
 
 	if fields = slices.Compact(slices.Sorted(slices.Values(fields))); len(fields) > 0 {
-		changes = slices.Insert(changes, 0, message.New("import_plan.fields_differ", "value", short(strings.Join(fields, "、"))))
+		causes = slices.Insert(causes, 0, message.New("import_plan.fields_differ", "value", short(strings.Join(fields, "、"))))
 	}
-	return changes, changed || len(changes) > 0, nil
+	return change, causes, nil
 }
 
-// differingFields returns the names of those in which a row differs from an item of a list.
+// followsFiles reports the field that a scan changes, and no correction.
+func followsFiles(f *nodepb.ImportFieldChange) bool { return f.GetName() == item.DigitisationElement }
+
+// differingFields returns the names of those in which a row differs from an item of a list, as far as they tell items apart.
 func differingFields(d *draft, was *item.Item, list *List) (fields []string) {
 	now, then := valuesByName(d.metadata), valuesByName(elementsOf(was))
 	for name := range then {
@@ -135,11 +177,11 @@ func (c *fileCount) add(index int) {
 
 // differingFiles looks for the files of a registered item in the source. The plan has only the sums of the row's files.
 func (b *builder) differingFiles(d *draft, v *itemlist.Versions) (changes []*message.Message, _ error) {
-	if d.hasFilesOf(v) {
+	if d.keepsFiles(v) {
 		return nil, nil
 	}
 
-	newest := v.Files[len(v.Files)-1]
+	newest := v.NewestFiles()
 	var absent, elsewhere, resized fileCount
 	for i, old := range newest {
 		f, err := b.source.Open(b.ctx, old.Path)

@@ -40,11 +40,12 @@ type Registration struct {
 type List struct {
 	items   []*itemlist.Versions
 	columns map[string]bool // the names of their elements
+	seed    RecordSeed
 }
 
 // NewList returns that of some items.
-func NewList(items []*itemlist.Versions) *List {
-	l := &List{items: items, columns: map[string]bool{}}
+func NewList(items []*itemlist.Versions, seed RecordSeed) *List {
+	l := &List{items: items, columns: map[string]bool{}, seed: seed}
 	for _, v := range items {
 		for _, e := range v.First.Metadata {
 			l.columns[e.Name] = true
@@ -122,11 +123,13 @@ type past struct {
 	claimed map[Key]bool       // the keys of the rows; made when it is first needed
 	partly  map[Key]bool       // taken by a row that differs, so another row may be that item too
 	exposed map[int32][]string // by classified row, the records that have one of its files
+
+	revised map[string]map[int]bool // by record, the ordinals with a correction or a scan
 }
 
 func newPast(registered Registered) past {
 	if history, ok := registered.(History); ok && !history.IsEmpty() {
-		return past{history: history, partly: map[Key]bool{}, exposed: map[int32][]string{}}
+		return past{history: history, partly: map[Key]bool{}, exposed: map[int32][]string{}, revised: map[string]map[int]bool{}}
 	}
 	return past{}
 }

@@ -3,6 +3,7 @@ package dualcontrol
 import (
 	"context"
 
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/review"
 	"dengbei/registry/item"
@@ -20,7 +21,7 @@ func (s *Service) viewFor(ctx context.Context, r review.Review) *nodepb.Review {
 		}
 	}
 
-	request, _ := decode(r.Call) // a review without its call is of neither kind
+	request, _ := decode(r.Call) // a review without its call is of none of these kinds
 	switch req := request.(type) {
 	case *nodepb.DecideOpeningRequest:
 		for _, x := range req.GetItems() {
@@ -32,6 +33,10 @@ func (s *Service) viewFor(ctx context.Context, r review.Review) *nodepb.Review {
 			values = append(values, &c.From, &c.To)
 		}
 		hide(req.GetId(), values...)
+	case *nodepb.TakeOverRequest:
+		if r.State == review.Waiting {
+			s.addChanges(ctx, v, req)
+		}
 	}
 
 	if hidden {
@@ -40,4 +45,17 @@ func (s *Service) viewFor(ctx context.Context, r review.Review) *nodepb.Review {
 		v.SentenceEn = Sentence("en", r.Method, request, s.cfg.Centre, s.cfg.Name)
 	}
 	return v
+}
+
+// addChanges gives the sentences about a take-over a line for each of its first changes.
+func (s *Service) addChanges(ctx context.Context, v *nodepb.Review, req *nodepb.TakeOverRequest) {
+	req, changes := s.cfg.DescribeTakeOver(ctx, req)
+	v.SentenceZh = Sentence("zh-CN", v.GetMethod(), req, s.cfg.Centre, s.cfg.Name)
+	v.SentenceEn = Sentence("en", v.GetMethod(), req, s.cfg.Centre, s.cfg.Name)
+
+	for _, c := range changes {
+		chinese, _ := message.Translator{}.Detail(c)
+		v.SentenceZh += "\n" + chinese
+		v.SentenceEn += "\n" + c.Text
+	}
 }

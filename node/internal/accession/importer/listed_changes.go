@@ -1,0 +1,193 @@
+package importer
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
+	"dengbei/node/internal/accession/importplan"
+	"dengbei/node/internal/holdings/visibility"
+	"dengbei/node/internal/host/clip"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry/certificate"
+	"dengbei/registry/item"
+)
+
+// changeReader opens the changes in the problems of a plan.
+type changeReader struct {
+	*Service
+	seeds map[string]importplan.RecordSeed // by record
+}
+
+func (s *Service) newChangeReader() changeReader {
+	return changeReader{s, map[string]importplan.RecordSeed{}}
+}
+
+// open returns nil if a problem has no change, or its record is purged.
+func (r changeReader) open(p *nodepb.ImportProblem) *nodepb.ImportChange {
+	if len(p.GetSealedChange()) == 0 {
+		return nil
+	}
+	if _, known := r.seeds[p.GetRecord()]; !known {
+		if rec, err := r.c.Ledger.State().RecordByNumber(p.GetRecord()); err == nil {
+			r.seeds[p.GetRecord()] = r.index.hiddenOf(rec).Seed
+		}
+	}
+	return r.seeds[p.GetRecord()].Open(p)
+}
+
+func changedProblems() *nodepb.ListImportProblemsRequest {
+	return &nodepb.ListImportProblemsRequest{Kind: importplan.KindChanged}
+}
+
+// countChanges returns nil for a plan without changed items. The digest has no values: the plan's own digest covers the new ones, and
+// the number of an item's corrections stands for the old ones.
+func (s *Service) countChanges(plan *importplan.Plan) (*nodepb.ImportChangeCounts, error) {
+	n, sum, reader, found := &nodepb.ImportChangeCounts{}, sha256.New(), s.newChangeReader(), false
+	count := func(total *uint64, is bool) {
+		if is {
+			*total++
+		}
+	}
+
+	err := eachProblem(plan, changedProblems(), func(p *nodepb.ImportProblem) {
+		c := reader.open(p)
+		found = true
+		fmt.Fprintln(sum, p.GetItem(), c.GetItem(), c.GetCorrections(), c.GetLastScan(), c.GetFiles())
+		count(&n.ShortenedTerms, c.GetShortensTerm())
+		count(&n.NewFiles, c.GetFiles())
+		count(&n.ReplacedScans, c.GetFiles() && c.GetLastScan() != "")
+
+		for _, f := range c.GetFields() {
+			fmt.Fprintf(sum, "%q\n", f.GetName())
+			n.Fields++
+			count(&n.Emptied, f.GetTo() == "")
+			count(&n.Corrected, f.GetCorrected())
+		}
+	})
+	if err != nil || !found {
+		return nil, err
+	}
+	n.Digest = fmt.Sprintf("%x", sum.Sum(nil)[:16])
+	return n, nil
+}
+
+// changedItem returns the item of a change as it is now, or nil if it is gone, blocked or withheld.
+func (v *standings) changedItem(c *nodepb.ImportChange) (*visibility.Item, error) {
+	if c == nil {
+		return nil, nil
+	}
+	id, err := item.ParseID(c.GetItem())
+	if err != nil {
+		return nil, err
+	}
+	rec, err := v.c.Ledger.State().RecordByNumber(id.Record)
+	if err != nil {
+		return nil, err
+	}
+
+	list, err := v.List(id.Record)
+	if err != nil || list.VersionsAt(id.Ordinal) == nil {
+		return nil, err
+	}
+	if withheld, err := v.isWithheld(rec, id.Ordinal); err != nil || withheld {
+		return nil, err
+	}
+	it := visibility.Of(rec, id.Ordinal, list.VersionsAt(id.Ordinal).Now)
+	it.TradeSecret = it.TradeSecret || c.GetTradeSecret()
+	return &it, nil
+}
+
+// addValues gives problems what the caller may know of their sealed changes: apart, or else in their details. Those go into
+// the workbook, which changes hands.
+func (s *Service) addValues(ctx context.Context, t *task, problems []*nodepb.ImportProblem, apart bool) (err error) {
+	reader, caller := s.newChangeReader(), visibility.CallerOf(ctx, s.c.Ledger.State(), visibility.Look)
+	var v *standings
+	for _, p := range problems {
+		c := reader.open(p)
+		if c == nil || !rpc.CallerOf(ctx).Limits.None() { // the new values may lie beyond the limits
+			continue
+		}
+		if v == nil {
+			if v, err = s.standingsOf(ctx, t); err != nil {
+				return err
+			}
+		}
+
+		switch it, err := v.changedItem(c); {
+		case err != nil:
+			return err
+		case it == nil, !caller.Decide(*it).Allows(visibility.Description):
+		case apart:
+			p.Change = c
+		case visibility.Anybody(visibility.Paper).Decide(*it).Allows(visibility.Description):
+			detail := withValues(rpc.MessageOf(p.GetDetail(), p.GetDetailParts()), c)
+			p.Detail, p.DetailParts = detail.Text, rpc.PartsOf(detail)
+		}
+	}
+	return nil
+}
+
+// maxValueBytes is how much of a value stands in a sentence.
+const maxValueBytes = 600
+
+// withValues returns a message, and after it a change in words.
+func withValues(first *message.Message, c *nodepb.ImportChange) *message.Message {
+	shown := func(value string) string { return certificate.Printable(clip.Bytes(value, maxValueBytes)) }
+	var values, corrected []string
+	for _, f := range c.GetFields() {
+		values = append(values, fmt.Sprintf("%s “%s” → “%s”", shown(f.GetName()), shown(f.GetFrom()), shown(f.GetTo())))
+		if f.GetCorrected() {
+			corrected = append(corrected, shown(f.GetName()))
+		}
+	}
+
+	var whole error = first
+	note := func(is bool, m *message.Message) {
+		if is {
+			whole = fmt.Errorf("%w; %w", whole, m)
+		}
+	}
+	note(len(values) > 0, message.New("imports.change_values", "value", strings.Join(values, "、")))
+	note(len(corrected) > 0, message.New("imports.change_corrected", "value", strings.Join(corrected, "、")))
+	note(c.GetShortensTerm(), message.New("imports.change_term"))
+	note(c.GetFiles() && c.GetLastScan() != "", message.New("imports.change_scan", "item", c.GetLastScan()))
+	return message.Of(whole)
+}
+
+// reviewedItems is how many changes the review of a take-over shows.
+const reviewedItems = 5
+
+// DescribeTakeOver returns a waiting request as it would be carried out, and those of its first changes that the caller may know. A
+// review shows them without storing them.
+func (s *Service) DescribeTakeOver(ctx context.Context, req *nodepb.TakeOverRequest) (_ *nodepb.TakeOverRequest, first []*message.Message) {
+	t, plan, err := s.planned(ctx, req.GetId())
+	if err != nil || plan.Digest() != req.GetPlan() { // its approval fails
+		return req, nil
+	}
+	if req.GetChanges() == nil {
+		req = proto.CloneOf(req)
+		req.Changes, req.OnlyNew = t.current().Outcome.Changes, true
+	}
+
+	page, err := plan.Problems(&nodepb.ListImportProblemsRequest{Kind: importplan.KindChanged, PageSize: reviewedItems})
+	if err == nil {
+		err = s.addValues(ctx, t, page.GetProblems(), true)
+	}
+	if err != nil {
+		s.c.Log.Warn("the review of a take-over is shown without values", "import", t.id, "err", err)
+	}
+	for _, p := range page.GetProblems() {
+		if c := p.GetChange(); c.GetFiles() {
+			first = append(first, withValues(message.New("imports.change_of_files", "item", c.GetItem(), "n", fmt.Sprint(p.GetRow())), c))
+		} else if c != nil {
+			first = append(first, withValues(message.New("imports.change_of", "item", c.GetItem(), "n", fmt.Sprint(p.GetRow())), c))
+		}
+	}
+	return req, first
+}
