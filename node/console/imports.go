@@ -17,6 +17,9 @@ func importPages() (pages []Page) {
 // Import returns the ID of the import that the entry's review would start, or "".
 func (e inboxEntry) Import() string { return imports.StartedBy(e.Review) }
 
+// ImportProblems returns the address of the items of an import that its review is about, or "".
+func (e inboxEntry) ImportProblems() string { return imports.ProblemsOf(e.Review) }
+
 func (c *console) serveImport(v *visit, route imports.Route) error {
 	reply, err := route.Serve(&imports.Request{
 		Client: c.Client, Console: jobConsole{c, v}, Ctx: v.ctx, Lang: v.l.lang, ID: v.part("id"), Post: v.r.Method == http.MethodPost,

@@ -38,6 +38,9 @@ type problemView struct {
 	Page      uint32 `json:"page,omitempty"`
 	Detail    string `json:"detail,omitempty"`
 	Record    string `json:"record,omitempty"`
+
+	Damaged bool        `json:"damaged,omitempty"` // two officers can take the item in as it is
+	Change  *changeView `json:"change,omitempty"`
 }
 
 func (v problemsView) text(w io.Writer) {
@@ -49,10 +52,13 @@ func (v problemsView) text(w io.Writer) {
 		if p.Row > 0 {
 			words[0] = fmt.Sprintf("%s row %d", strings.TrimSpace(filepath.Base(p.Catalogue)+" "+p.Sheet), p.Row)
 		}
-		if p.Item != "" && (p.Kind == "question" || p.Kind == "after_deletion" || p.Kind == "classified") { // these take an answer
+		if p.Item != "" && (p.Damaged || p.Kind == "question" || p.Kind == "after_deletion" || p.Kind == "classified") { // these take an answer
 			words = append(words, "item "+p.Item)
 		}
 		fmt.Fprintf(w, "  %s\n", term.Safe(strings.Join(slices.DeleteFunc(words, func(s string) bool { return s == "" }), " | ")))
+		if p.Change != nil {
+			p.Change.text(w)
+		}
 	}
 	if v.More {
 		fmt.Fprintln(w, "there are more: give --limit 0, or -o FILE.xlsx")
@@ -63,6 +69,24 @@ func (v problemsView) text(w io.Writer) {
 
 // errEnough ends a list at its limit.
 var errEnough = errors.New("enough problems")
+
+func listProblems(ctx context.Context, c *rpc.Client, id, kind string, limit int) (problemsView, error) {
+	v := problemsView{Problems: []problemView{}}
+	err := sheet.EachImportProblem(ctx, c.Imports, &nodepb.ListImportProblemsRequest{Id: id, Kind: kind, WithChanges: true}, func(p *nodepb.ImportProblem) error {
+		if v.More = limit > 0 && len(v.Problems) == limit; v.More {
+			return errEnough
+		}
+		v.Problems = append(v.Problems, problemView{
+			p.GetKind(), p.GetItem(), p.GetCatalogue(), p.GetSheet(), p.GetRow(), p.GetCode(), p.GetTitle(), p.GetPath(), p.GetPage(), p.GetDetail(), p.GetRecord(),
+			p.GetDamaged(), changeOf(p.GetChange()),
+		})
+		return nil
+	})
+	if err != nil && !v.More {
+		return v, err
+	}
+	return v, nil
+}
 
 func problemsCommand(a *cli.App) *cobra.Command {
 	var kind, out, lang string
@@ -79,17 +103,8 @@ func problemsCommand(a *cli.App) *cobra.Command {
 				return err
 			})
 		}
-		v := problemsView{Problems: []problemView{}}
-		err := sheet.EachImportProblem(ctx, c.Imports, &nodepb.ListImportProblemsRequest{Id: args[0], Kind: kind}, func(p *nodepb.ImportProblem) error {
-			if v.More = limit > 0 && len(v.Problems) == limit; v.More {
-				return errEnough
-			}
-			v.Problems = append(v.Problems, problemView{
-				p.GetKind(), p.GetItem(), p.GetCatalogue(), p.GetSheet(), p.GetRow(), p.GetCode(), p.GetTitle(), p.GetPath(), p.GetPage(), p.GetDetail(), p.GetRecord(),
-			})
-			return nil
-		})
-		if err != nil && !v.More {
+		v, err := listProblems(ctx, c, args[0], kind, limit)
+		if err != nil {
 			return err
 		}
 		return a.Print(v, v.text)
@@ -106,9 +121,10 @@ func answerCommand(a *cli.App) *cobra.Command {
 	var req nodepb.AnswerImportRequest
 	var cleared, confirmed bool
 	cmd := a.WithClient(cli.AsCustodian, &cobra.Command{
-		Use: "answer ID ITEM...", Short: "answer the secrecy question of items that are set aside", Args: cobra.MinimumNArgs(2),
+		Use: "answer ID ITEM...", Short: "answer the secrecy question of items that are set aside, or take damaged ones in", Args: cobra.MinimumNArgs(2),
 		Long: `Answer for items as "dengbei import problems" names them. Look at the page in question first: the console shows it from the source.
-Letting in an item that was purged or confirmed as classified needs a second officer.`,
+Letting in an item that was purged or confirmed as classified needs a second officer. So does taking a damaged item in as it is,
+with --cleared; its secrecy question follows, since what is damaged cannot be searched for marks.`,
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
 		if cleared == confirmed {
 			return term.Usage(message.New("usage.import_answer"))
@@ -127,7 +143,7 @@ Letting in an item that was purged or confirmed as classified needs a second off
 		return printStatus(ctx, a, c, s, false)
 	})
 	f := cmd.Flags()
-	f.BoolVar(&cleared, "cleared", false, "they are not classified, and are to be imported")
+	f.BoolVar(&cleared, "cleared", false, "they are to be imported: they are not classified, or their damage is accepted")
 	f.BoolVar(&confirmed, "confirmed", false, "they are classified, and stay out")
 	f.StringVar(&req.Reason, "reason", "", "the `REASON` (required)")
 	return cmd

@@ -47,7 +47,8 @@ type statusView struct {
 	DueItems  uint64       `json:"due_items"`
 	ToConfirm []string     `json:"to_confirm"`
 
-	TakeOver *takeOverView `json:"take_over,omitempty"`
+	TakeOver *takeOverView     `json:"take_over,omitempty"`
+	Changes  *changeCountsView `json:"changes,omitempty"`
 }
 
 type groupView struct {
@@ -77,7 +78,7 @@ func statusOf(s *nodepb.ImportStatus) statusView {
 		Problems: []reconciliation.Problem{}, Records: s.GetRecords(), WaitingRecords: s.GetWaitingRecords(), NeededBytes: s.GetNeededBytes(),
 		WorkingBytes: s.GetWorkingBytes(), FreeBytes: s.GetFreeBytes(), SecondsLeft: s.GetSecondsLeft(), Measured: s.GetMeasured(),
 		Rule: ruleOf(s), Readings: readingsOf(s.GetReadings()), DueItems: s.GetReadings().GetDueItems(), ToConfirm: term.OrEmpty(s.GetToConfirm()),
-		TakeOver: takeOverOf(s.GetTakeOver()),
+		TakeOver: takeOverOf(s.GetTakeOver()), Changes: changeCountsOf(s.GetChanges()),
 	}
 	for _, g := range s.GetGroups() {
 		v.Groups = append(v.Groups, groupView{g.GetFonds(), g.GetYear(), g.GetRetention(), g.GetRecords(), countOf(g.GetCount()), g.GetRegisteredItems()})
@@ -94,6 +95,9 @@ func (v statusView) text(w io.Writer) {
 	fmt.Fprintf(w, "import %s of %s: %s\n", v.ID, term.Safe(v.Folder), v.State)
 	if v.Why != "" {
 		fmt.Fprintln(w, term.Safe(v.Why))
+	}
+	if v.Changes != nil {
+		v.Changes.text(w)
 	}
 	if v.TakeOver != nil {
 		v.TakeOver.text(w)

@@ -15,12 +15,16 @@ import (
 
 func takeOverCommand(a *cli.App) *cobra.Command {
 	var reason string
+	var onlyNew bool
 	cmd := onImport(a, &cobra.Command{
 		Use: "take-over ID", Short: "take over the items that have changed in the source; needs a second officer",
 		Long: `Register what the plan lists as changed, once a second officer has approved: rows as corrections (更正著录), and files as new scans.
+A column that the catalogue lacks changes nothing, and an empty cell empties its field. "dengbei import problems ID --kind changed" has all
+old and new values, and marks those that would undo a correction.
 The items keep their IDs and their old files. This runs in the background, and a new plan follows; "dengbei import show ID" has the result.`,
 	}, func(ctx context.Context, c *rpc.Client, s *nodepb.ImportStatus) (err error) {
 		req := &nodepb.TakeOverRequest{Id: s.GetId(), Name: s.GetSettings().GetName(), Plan: s.GetPlan(), Reason: reason, ToConfirm: s.GetToConfirm()}
+		req.Changes, req.OnlyNew = s.GetChanges(), onlyNew
 		for _, p := range s.GetProblems() {
 			if p.GetKind() == "changed" {
 				req.Items = p.GetCount()
@@ -29,13 +33,38 @@ The items keep their IDs and their old files. This runs in the background, and a
 
 		if last := s.GetTakeOver(); last.GetRunning() || last != nil && req.GetItems() == 0 { // as when it is repeated after its approval
 			a.Note("nothing new was asked for; this is the last take-over")
-		} else if s, err = c.ImportChanges.TakeOver(ctx, req); err != nil {
+			return printStatus(ctx, a, c, s, false)
+		}
+
+		if err := showChanges(ctx, a, c, s); err != nil {
+			return err
+		}
+		if s, err = c.ImportChanges.TakeOver(ctx, req); err != nil {
 			return err
 		}
 		return printStatus(ctx, a, c, s, false)
 	})
 	cmd.Flags().StringVar(&reason, "reason", "", "the `REASON` (required)")
+	cmd.Flags().BoolVar(&onlyNew, "only-new", false, "leave out values and files that an item has had before, so that an old catalogue undoes no correction")
 	return cmd
+}
+
+// showChanges tells the first officer what is being asked for.
+func showChanges(ctx context.Context, a *cli.App, c *rpc.Client, s *nodepb.ImportStatus) error {
+	const shownItems = 20
+	if s.GetChanges() == nil {
+		return nil
+	}
+	first, err := listProblems(ctx, c, s.GetId(), "changed", shownItems)
+	if err != nil {
+		return err
+	}
+
+	if (problemsView{Problems: first.Problems}).text(a.Err); first.More {
+		a.Note("there are more: dengbei import problems %s --kind changed --limit 0", s.GetId())
+	}
+	changeCountsOf(s.GetChanges()).text(a.Err)
+	return nil
 }
 
 type takeOverView struct {

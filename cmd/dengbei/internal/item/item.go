@@ -54,6 +54,7 @@ type itemView struct {
 	Scans          []scanView     `json:"scans,omitempty"`
 	ScanOf         string         `json:"scan_of,omitempty"` // ID of the item that it is a new scan of
 	NotDigitised   bool           `json:"not_digitised,omitempty"`
+	Damaged        bool           `json:"damaged,omitempty"`
 	SharesWith     []string       `json:"shares_with,omitempty"` // IDs of the items that have one of its files too
 }
 
@@ -73,7 +74,7 @@ func viewOf(x *nodepb.Item) itemView {
 	}
 	v.Converts, v.Differs = x.GetConverts(), x.GetConversionDiffers()
 	v.Scans, v.ScanOf = scansOf(x), x.GetScanOf()
-	v.NotDigitised, v.SharesWith = x.GetNotDigitised(), x.GetSharesWith()
+	v.NotDigitised, v.SharesWith, v.Damaged = x.GetNotDigitised(), x.GetSharesWith(), x.GetDamaged()
 	v.Corrections = revisionViews(x.GetRevisions())
 	for _, c := range x.GetConversions() {
 		v.Conversions = append(v.Conversions, c.GetRecord())
@@ -104,6 +105,9 @@ func (v itemView) text(w io.Writer) {
 	}
 	if v.NotDigitised {
 		fmt.Fprintln(w, "files\tnot digitised (未数字化)")
+	}
+	if v.Damaged {
+		fmt.Fprintln(w, "files\tdamaged, and taken in as they were by two officers (原件受损，按现状导入); the inspection report of the record names them")
 	}
 	if v.TradeSecret {
 		fmt.Fprintln(w, "label\ttrade secret (商业秘密)")

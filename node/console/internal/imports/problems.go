@@ -25,7 +25,13 @@ type problemsPage struct {
 // Answerable reports whether the person can answer problems of this kind.
 func (p problemsPage) Answerable() bool {
 	confirmed := p.Kind == "classified" && strings.TrimSpace(p.All()) != "" // a row with a secrecy level has no key
-	return (p.Kind == "question" || p.Kind == "after_deletion" || confirmed) && p.r.May("Imports/Answer")
+	damaged := slices.ContainsFunc(p.Rows, (*nodepb.ImportProblem).GetDamaged)
+	return (p.Kind == "question" || p.Kind == "after_deletion" || confirmed || damaged) && p.r.May("Imports/Answer")
+}
+
+// TakesAnswer reports whether a problem of an answerable kind has a check box.
+func (problemsPage) TakesAnswer(x *nodepb.ImportProblem) bool {
+	return x.GetItem() != "" && (x.GetKind() != "inspection" || x.GetDamaged())
 }
 
 // Ticked reports whether an item was ticked in the form that was refused.
@@ -34,7 +40,9 @@ func (p problemsPage) Ticked(item string) bool { return slices.Contains(p.r.Valu
 // All is the value of the check box for all items of the page.
 func (p problemsPage) All() (keys string) {
 	for _, x := range p.Rows {
-		keys += x.GetItem() + " "
+		if p.TakesAnswer(x) {
+			keys += x.GetItem() + " "
+		}
 	}
 	return keys
 }
@@ -91,7 +99,7 @@ func (r *Request) problems(kind, item, after string) (p problemsPage, err error)
 	if p.Kind = kind; kind == "" && len(p.Import.GetProblems()) > 0 {
 		p.Kind = p.Import.GetProblems()[0].GetKind()
 	}
-	found, err := r.Imports.Problems(r.Ctx, &nodepb.ListImportProblemsRequest{Id: r.ID, Kind: p.Kind, Item: item, PageToken: after})
+	found, err := r.Imports.Problems(r.Ctx, &nodepb.ListImportProblemsRequest{Id: r.ID, Kind: p.Kind, Item: item, PageToken: after, WithChanges: true})
 	p.Frame, p.Rows, p.Next = r.frame(0), found.GetProblems(), found.GetNextPageToken()
 	return p, err
 }

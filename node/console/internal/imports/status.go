@@ -18,6 +18,8 @@ type statusPage struct {
 	Review *nodepb.Review // of its start, while that waits for the second officer
 
 	Cancellation, TakeOverReview *nodepb.Review // likewise
+
+	FirstChanges []*nodepb.ImportProblem
 }
 
 // status shows an import. A failure stands above the page's buttons.
@@ -29,7 +31,11 @@ func (r *Request) status(failed error) (Reply, error) {
 	if err != nil {
 		return Reply{}, err
 	}
-	p := statusPage{Frame: r.frame(stepRun), ImportStatus: s}
+	changes, err := r.firstChanges(s)
+	if err != nil {
+		return Reply{}, err
+	}
+	p := statusPage{Frame: r.frame(stepRun), ImportStatus: s, FirstChanges: changes}
 	switch s.GetState() {
 	case "planning", "failed", "planned":
 		p.Step = stepPlan

@@ -1,6 +1,10 @@
 package imports
 
 import (
+	"strings"
+
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 )
@@ -20,6 +24,29 @@ func (p statusPage) WhyLeft(reason string) string {
 	return message.Code("left." + reason).Label(p.r.Lang)
 }
 
+// firstChanges returns the changed items that stand above the form of a take-over.
+func (r *Request) firstChanges(s *nodepb.ImportStatus) ([]*nodepb.ImportProblem, error) {
+	const shownItems = 5
+	reloads := s.GetState() != "planned" && s.GetState() != "done" // and would read the item lists each time
+	if s.GetChanges() == nil || reloads || !r.May("ImportChanges/TakeOver") {
+		return nil, nil
+	}
+	found, err := r.Imports.Problems(r.Ctx, &nodepb.ListImportProblemsRequest{Id: r.ID, Kind: "changed", PageSize: shownItems, WithChanges: true})
+	return found.GetProblems(), r.blame("action", err)
+}
+
+// ProblemsOf returns the address of the changed or damaged items that a review is about, or "".
+func ProblemsOf(review *nodepb.Review) string {
+	switch m := idInRequest.FindStringSubmatch(review.GetRequest()); {
+	case m == nil:
+	case review.GetMethod() == "ImportChanges/TakeOver":
+		return address(m[1]) + "/problems?kind=changed"
+	case review.GetMethod() == "Imports/Answer" && strings.Contains(review.GetRequest(), "damage:"):
+		return address(m[1]) + "/problems?kind=inspection"
+	}
+	return ""
+}
+
 // askedToTakeOver is like [asked].
 const askedToTakeOver = "take-over"
 
@@ -34,9 +61,13 @@ func takeOver(r *Request) (Reply, error) {
 		return Reply{}, err
 	}
 
+	seen := proto.CloneOf(s.GetChanges())
+	if seen != nil { // the node refuses the form of an earlier plan
+		seen.Digest = r.value("changes")
+	}
 	_, err = r.ImportChanges.TakeOver(r.Ctx, &nodepb.TakeOverRequest{
 		Id: r.ID, Name: s.GetSettings().GetName(), Plan: r.value("plan"), Items: statusPage{ImportStatus: s}.Changed(), Reason: r.value(field),
-		ToConfirm: s.GetToConfirm(),
+		ToConfirm: s.GetToConfirm(), Changes: seen, OnlyNew: r.value("only_new") != "",
 	})
 	reply, err := r.then(err)
 	if reply.Redirect != "" {

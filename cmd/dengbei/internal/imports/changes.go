@@ -1,0 +1,83 @@
+package imports
+
+import (
+	"fmt"
+	"io"
+
+	"dengbei/cmd/dengbei/term"
+	"dengbei/node/nodepb"
+)
+
+type changeCountsView struct {
+	Fields         uint64 `json:"fields"`
+	Emptied        uint64 `json:"emptied"`
+	Corrected      uint64 `json:"corrected"`
+	ShortenedTerms uint64 `json:"shortened_terms"`
+	NewFiles       uint64 `json:"new_files"`
+	ReplacedScans  uint64 `json:"replaced_scans"`
+}
+
+func changeCountsOf(x *nodepb.ImportChangeCounts) *changeCountsView {
+	if x == nil {
+		return nil
+	}
+	return &changeCountsView{x.GetFields(), x.GetEmptied(), x.GetCorrected(), x.GetShortenedTerms(), x.GetNewFiles(), x.GetReplacedScans()}
+}
+
+func (v *changeCountsView) text(w io.Writer) {
+	fmt.Fprintf(w, "fields that differ from the registered items: %d; a take-over would empty %d, replace %d corrected ones and shorten %d terms\n",
+		v.Fields, v.Emptied, v.Corrected, v.ShortenedTerms)
+	if v.NewFiles > 0 {
+		fmt.Fprintf(w, "items with other files: %d; in %d these would replace a scan that was added later\n", v.NewFiles, v.ReplacedScans)
+	}
+}
+
+type changeView struct {
+	Item         string            `json:"item"`
+	Fields       []fieldChangeView `json:"fields"`
+	ShortensTerm bool              `json:"shortens_term"`
+	Files        bool              `json:"files"`
+	ReplacedScan string            `json:"replaced_scan,omitempty"`
+}
+
+type fieldChangeView struct {
+	Name      string `json:"name"`
+	From      string `json:"from"`
+	To        string `json:"to"`
+	Corrected bool   `json:"corrected"`
+	Earlier   bool   `json:"earlier"`
+}
+
+func changeOf(x *nodepb.ImportChange) *changeView {
+	if x == nil {
+		return nil
+	}
+
+	v := &changeView{Item: x.GetItem(), Fields: []fieldChangeView{}, ShortensTerm: x.GetShortensTerm(), Files: x.GetFiles()}
+	for _, f := range x.GetFields() {
+		v.Fields = append(v.Fields, fieldChangeView{f.GetName(), f.GetFrom(), f.GetTo(), f.GetCorrected(), f.GetEarlier()})
+	}
+	if v.Files {
+		v.ReplacedScan = x.GetLastScan()
+	}
+	return v
+}
+
+func (v *changeView) text(w io.Writer) {
+	for _, f := range v.Fields {
+		note := ""
+		if f.Earlier {
+			note = " (undoes a correction)"
+		} else if f.Corrected {
+			note = " (replaces a correction)"
+		}
+		fmt.Fprintf(w, "    %s: “%s” → “%s”%s\n", term.Safe(f.Name), term.Safe(f.From), term.Safe(f.To), note)
+	}
+
+	if v.ShortensTerm {
+		fmt.Fprintln(w, "    it may be due for destruction earlier")
+	}
+	if v.ReplacedScan != "" {
+		fmt.Fprintf(w, "    its files would replace the later scan %s\n", v.ReplacedScan)
+	}
+}
