@@ -182,7 +182,7 @@ func arrows() map[string][]string {
 		"cmd/dengbei/repo":     {"registry/intake", "registry/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
 		// The office's side: no node, no network.
 		"cmd/dengbei/packing": {"registry/typed", "registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
-		"cmd/dengbei/clerk":   {"registry/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/form"},
+		"cmd/dengbei/clerk":   {"registry/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/delivery", "registry/form"},
 		"cmd/dengbei-signer":  {"registry/typed"},
 		"cmd/dengbei-pack":    {"cmd/dengbei/clerk", "cmd/dengbei/term"},
 
@@ -254,7 +254,7 @@ func arrows() map[string][]string {
 	maps.Copy(table, nodeArrows())
 	// These import nothing of ours, and are open to their whole tree.
 	leaves := []string{"registry/internal/beijing", "registry/internal/checkbox", "registry/internal/clip", "node/internal/host/beijing", "node/internal/host/clip",
-		"node/internal/host/stall",
+		"node/internal/host/stall", "registry/internal/codepage",
 		"node/internal/host/weburl"}
 	for name, allowed := range table {
 		table[name] = slices.Concat(allowed, leaves)

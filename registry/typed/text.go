@@ -7,9 +7,10 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding"
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/traditionalchinese"
 	textunicode "golang.org/x/text/encoding/unicode"
+
+	"dengbei/registry/internal/codepage"
 )
 
 // sampleBytes is how much of a text the guesses between UTF-16, Big5 and GB18030 look at.
@@ -28,13 +29,19 @@ func Encoding(b []byte) encoding.Encoding {
 		return textunicode.UTF16(textunicode.LittleEndian, textunicode.IgnoreBOM)
 	case big > 2*little+1, len(b) >= 2 && b[0] == 0 && b[1] != 0:
 		return textunicode.UTF16(textunicode.BigEndian, textunicode.IgnoreBOM)
-	case utf8.Valid(b[:len(b)-cutOff(b)]):
+	case utf8.Valid(b[:len(b)-cutOff(b)]), isMostlyUTF8(b):
 		return textunicode.UTF8
 	case isBig5(b[:min(len(b), sampleBytes)]):
 		return traditionalchinese.Big5
 	default:
-		return simplifiedchinese.GB18030
+		return codepage.GB18030
 	}
+}
+
+func isMostlyUTF8(b []byte) bool {
+	var s codepage.Survey
+	s.Add(b)
+	return s.MostlyUTF8()
 }
 
 // utf16Votes counts the digits, separators and line ends that b has in each byte order. Letters do not count: 一 in one order is N in the other.
@@ -55,7 +62,7 @@ func utf16Votes(b []byte) (little, big int) {
 
 // isBig5 tells Big5 from GBK: two fifths of its characters end in a byte below 0x7F, and it uses no byte from 0x80 to 0xA0.
 func isBig5(b []byte) bool {
-	pairs, low := 0, 0
+	pairs, low, userDefined := 0, 0, 0
 	for i := 0; i+1 < len(b); i++ {
 		if b[i] < 0x80 {
 			continue
@@ -67,9 +74,12 @@ func isBig5(b []byte) bool {
 		if pairs++; trail < 0x7F {
 			low++
 		}
+		if trail < 0x7F && lead <= 0xA7 { // in GBK
+			userDefined++
+		}
 		i++
 	}
-	return low >= 3 && low*5 >= pairs
+	return low >= 3 && low*5 >= pairs && low > userDefined
 }
 
 // cutOff returns how many bytes at the end of b are the beginning of a character in UTF-8.
@@ -89,14 +99,14 @@ func cutOff(b []byte) int {
 // bytes that are not.
 func Decode(b []byte) ([]byte, bool) {
 	e := Encoding(b)
-	if e == textunicode.UTF8 && cutOff(b) == 0 {
+	if e == textunicode.UTF8 && utf8.Valid(b) {
 		return b, true
 	}
 	if e == textunicode.UTF8 {
-		return bytes.ToValidUTF8(b, []byte("\uFFFD")), true
+		return bytes.ToValidUTF8(b, []byte("\uFFFD")), utf8.Valid(b[:len(b)-cutOff(b)])
 	}
 	out, err := e.NewDecoder().Bytes(b)
-	guessed := e == simplifiedchinese.GB18030 || e == traditionalchinese.Big5
+	guessed := e == codepage.GB18030 || e == traditionalchinese.Big5
 	return bytes.TrimPrefix(out, []byte("\uFEFF")), err == nil && !(guessed && bytes.Contains(out, []byte("\uFFFD")))
 }
 
