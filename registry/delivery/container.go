@@ -25,8 +25,6 @@ import (
 
 // Limits of a container. Its directory is held in memory, a ZIP's several times over; what it unpacks to never is.
 const (
-	maxZipEntries    = 250_000
-	maxZipDirectory  = 128 << 20
 	maxTarNames      = 128 << 20
 	maxEntryBytes    = 256 << 20 // above it, and above maxRatio, an entry counts as a bomb
 	maxUnpackedBytes = 1 << 30   // above it, and above maxRatio, the whole container does
@@ -188,12 +186,12 @@ func (r *reading) keep(name string, mode fs.FileMode, empty bool) bool {
 
 // zip lists a ZIP file. Entries that cannot or must not be read are faults and left out.
 func (r *reading) zip(outer string, at io.ReaderAt, size int64) ([]packed, error) {
-	z, err := unpack.OpenLargeZip(at, size, maxZipEntries, maxZipDirectory)
+	z, err := unpack.OpenZip(at, size)
 	switch _, disk := errors.AsType[*fs.PathError](err); {
 	case disk, errors.Is(err, unpack.ErrRead):
 		return nil, err
 	case errors.Is(err, unpack.ErrLimit):
-		r.fail("container_many", outer, "limit", strconv.Itoa(maxZipEntries))
+		r.fail("container_many", outer, "limit", strconv.Itoa(unpack.MaxMembers))
 		return nil, nil
 	case err != nil:
 		r.fail("container_damaged", outer)

@@ -57,7 +57,7 @@ func TestContainers(t *testing.T) {
 	end := bytes.LastIndex(manyHeaders, []byte("PK\x05\x06"))
 	header := manyHeaders[bytes.Index(manyHeaders, []byte("PK\x01\x02")):end]
 	long := append([]byte(nil), manyHeaders[:end]...)
-	long = append(long, bytes.Repeat(header, (unpack.MaxZipDirectoryBytes+1<<17)/len(header))...)
+	long = append(long, bytes.Repeat(header, unpack.MaxMembers+5_000)...)
 	long = append(long, manyHeaders[end:]...)
 	huge := bytes.Clone(manyHeaders)
 	binary.LittleEndian.PutUint32(huge[end+12:], 0xFFFFFFF0) // a directory larger than the file

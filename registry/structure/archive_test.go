@@ -235,3 +235,11 @@ func FuzzArchive(f *testing.F) {
 		x.archive(file, kind)
 	}, append(seeds, header)...)
 }
+
+func TestZipWithALongDirectory(t *testing.T) {
+	var entries []string
+	for i := range 150 { // 9 MB
+		entries = append(entries, strings.Repeat("a", 60_000+i), "")
+	}
+	verdicts{"long names": {zipped(t, entries...), ""}}.check(t)
+}

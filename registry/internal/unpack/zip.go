@@ -28,11 +28,8 @@ func HasMethod(method uint16) bool {
 	return method == zip.Store || method == zip.Deflate || method == zipDeflate64 || method == zipBzip2
 }
 
-const (
-	// MaxZipDirectoryBytes bounds the directory for [OpenZip]. It takes several times that in memory.
-	MaxZipDirectoryBytes = maxDirectoryBytes / 4
-	zipHeaderBytes       = 46 // of an entry in the directory, at least
-)
+// maxZipDirectoryBytes bounds the directory of a ZIP file, which is held in memory.
+const maxZipDirectoryBytes = 128 << 20
 
 // ErrNoDirectory is returned for a ZIP file that lacks its end.
 var ErrNoDirectory = fmt.Errorf("%w", zip.ErrFormat)
@@ -40,26 +37,21 @@ var ErrNoDirectory = fmt.Errorf("%w", zip.ErrFormat)
 // ErrRead is returned when the end of a ZIP file cannot be read, which says nothing about its content.
 var ErrRead = errors.New("read the ZIP file")
 
-// OpenZip reads the directory of a ZIP file, which may have other bytes before it.
+// OpenZip reads the directory of a ZIP file, which may have other bytes before it. Beyond its limits it returns [ErrLimit].
 func OpenZip(at io.ReaderAt, size int64) (*zip.Reader, error) {
-	return OpenLargeZip(at, size, MaxZipDirectoryBytes/zipHeaderBytes, MaxZipDirectoryBytes+1<<17) // with the search for its end
-}
-
-// OpenLargeZip is [OpenZip] with the caller's bounds on the directory. Beyond them it returns [ErrLimit].
-func OpenLargeZip(at io.ReaderAt, size int64, maxEntries int, directoryBytes int64) (*zip.Reader, error) {
 	at = io.NewSectionReader(at, 0, size) // an offset outside the file is damage, not a failing disk
 	switch entries, found, err := zipEntries(at, size); {
 	case err != nil:
 		return nil, fmt.Errorf("%w: %w", ErrRead, err)
 	case !found:
 		return nil, ErrNoDirectory
-	case entries > uint64(maxEntries):
+	case entries > MaxMembers:
 		return nil, ErrLimit
 	}
 	// A reader goes on as long as headers follow each other, whatever the file says of their number.
-	limited := &Limited{At: at, Left: directoryBytes}
+	limited := &zipDirectory{Limited: Limited{At: at, Left: maxZipDirectoryBytes}}
 	z, err := zip.NewReader(limited, size)
-	if limited.Left < 0 || z != nil && len(z.File) > maxEntries {
+	if limited.Left < 0 || z != nil && len(z.File) > MaxMembers {
 		return nil, ErrLimit
 	}
 	if err != nil && !errors.Is(err, zip.ErrInsecurePath) { // callers check names
@@ -68,6 +60,24 @@ func OpenLargeZip(at io.ReaderAt, size int64, maxEntries int, directoryBytes int
 	limited.Left = math.MaxInt64
 	RegisterMethods(z)
 	return z, nil
+}
+
+// zipDirectory also ends the reading at too many headers, each of which takes several times its size in memory.
+type zipDirectory struct {
+	Limited
+	headers int
+}
+
+// ReadAt implements [io.ReaderAt].
+func (d *zipDirectory) ReadAt(b []byte, off int64) (int, error) {
+	const readTwice = 2_000 // in the search for the directory's end
+	n, err := d.Limited.ReadAt(b, off)
+	if d.Left != math.MaxInt64 {
+		if d.headers += bytes.Count(b[:n], []byte("PK\x01\x02")); d.headers > MaxMembers+readTwice {
+			d.Left = -1
+		}
+	}
+	return n, err
 }
 
 // zipEntries returns how many entries a ZIP file claims to have (APPNOTE 4.3.14-16), because a reader may make room for them before it has
