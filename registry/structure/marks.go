@@ -128,6 +128,7 @@ func (x *examiner) markedXML(r io.Reader, at secrecy.Position) (hasText bool, er
 	var kept bytes.Buffer
 	before := x.text.mentions
 	hasText, err = x.readXML(io.MultiReader(io.TeeReader(io.LimitReader(r, maxLayoutBytes), &kept), r))
+	x.textLeft = x.textLeft || at.Part != "" && hasInlinePicture(kept.Bytes())
 	hasSign := func(sign string) bool { return bytes.Contains(kept.Bytes(), []byte(sign)) }
 	if x.text.mentions > before || slices.ContainsFunc(markSigns, hasSign) {
 		x.textLeft = x.textLeft || kept.Len() == maxLayoutBytes

@@ -64,6 +64,8 @@ func (x *examiner) findScans(f File, head []byte) []Remark {
 		if x.scan(f); f.Size <= maxPDFBytes && (x.visitMember == nil || mayHaveAttachments(f)) {
 			return x.pdf(f, head) // its attachments
 		}
+	case isMarkup(head):
+		x.inlineFiles(f, head)
 	}
 	return nil
 }

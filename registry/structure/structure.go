@@ -212,7 +212,10 @@ func (x *examiner) byFormat(f File, head []byte) []Remark {
 	}
 	before := x.text.mentions
 	isText := x.plainText(f, head)
-	if x.textMarks(f, head, x.text.mentions > before); isText {
+	if x.textMarks(f, head, x.text.mentions > before); isMarkup(head) {
+		x.inlineFiles(f, head)
+	}
+	if isText {
 		return checkTextDrawing(f, head)
 	}
 	if isCutDrawing(f, head) {

@@ -7,8 +7,9 @@ import (
 	"sync"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
+
+	"dengbei/registry/internal/codepage"
 )
 
 // Limits of text.
@@ -150,6 +151,6 @@ func decodeText(b []byte) ([]byte, bool) {
 	if valid := bytes.ToValidUTF8(b, nil); (len(b)-len(valid))*10 < len(valid)-utf8.RuneCount(valid) { // UTF-8 with a few stray bytes
 		return valid, true
 	}
-	decoded, err := simplifiedchinese.GB18030.NewDecoder().Bytes(b)
+	decoded, err := codepage.GB18030.NewDecoder().Bytes(b)
 	return decoded, err == nil && bytes.Count(decoded, []byte("\uFFFD"))*100 <= len(decoded)
 }

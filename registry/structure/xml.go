@@ -14,10 +14,10 @@ import (
 	"sync"
 
 	"golang.org/x/text/encoding/ianaindex"
-	"golang.org/x/text/encoding/simplifiedchinese"
 	"golang.org/x/text/encoding/unicode"
 
 	"dengbei/registry/internal/clip"
+	"dengbei/registry/internal/codepage"
 	"dengbei/registry/internal/secrecy"
 	"dengbei/registry/plainxml"
 )
@@ -42,7 +42,7 @@ func isUTF16(head []byte) bool { return hasPrefix(head, "\xff\xfe", "\xfe\xff") 
 func charset(label string, r io.Reader) (io.Reader, error) {
 	switch strings.ToLower(label) {
 	case "gbk", "gb2312", "gb18030":
-		return simplifiedchinese.GB18030.NewDecoder().Reader(r), nil
+		return codepage.GB18030.NewDecoder().Reader(r), nil
 	case "utf8", "utf-16", "utf-16le", "utf-16be", "unicode": // a declaration that could be read is no longer in UTF-16
 		return r, nil
 	}
@@ -72,6 +72,7 @@ func (x *examiner) xml(f File, head []byte) []Remark {
 	if err != nil {
 		x.plainText(f, head) // a person sees what the parser did not get to
 	}
+	x.inlineFiles(f, head)
 	return xmlRemarks(err)
 }
 
