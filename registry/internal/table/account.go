@@ -18,9 +18,12 @@ const (
 	TooLong     Cause = "too_long"     // a memo beyond the limit of a cell
 	Broken      Cause = "broken"       // no value of its type, or a memo that its file does not have
 	UnknownType Cause = "unknown_type"
+
+	Undecodable Cause = "undecodable" // bytes that are not in the encoding of the table
+	HasNUL      Cause = "nul"         // within its text
 )
 
-// Unread is the cells of a column that cannot be read for one cause. They are empty in [Sheet.Rows].
+// Unread is the cells of a column that cannot be read for one cause. [Sheet.Rows] has what could be read of them.
 type Unread struct {
 	Column int
 	Cause  Cause
@@ -50,6 +53,42 @@ type gaps struct {
 // UnreadOf returns the cells of a sheet that cannot be read.
 func UnreadOf(s *Sheet) []Unread { return s.unread }
 
+// setRead is set for a value that may have a cause.
+func (b *builder) setRead(row, column int, value string, cause Cause) error {
+	if err := b.set(row, column, value); err != nil || cause == "" {
+		return err
+	}
+	return b.markUnread(row, column, cause)
+}
+
+// legible returns a value without NUL characters, and why it is not what its file has. NUL characters around a text only fill its field.
+func (b *builder) legible(value string) (_ string, cause Cause) {
+	if strings.IndexByte(value, 0) >= 0 {
+		if value = strings.Trim(value, " \x00"); strings.IndexByte(value, 0) >= 0 {
+			value, cause = strings.ReplaceAll(value, "\x00", ""), HasNUL
+		}
+	}
+	if b.transcoded && strings.Contains(value, replacement) {
+		cause = Undecodable
+	}
+	return value, cause
+}
+
+// repeatUnread notes that a cell has taken its value from another, which may be unread.
+func (s *Sheet) repeatUnread(from, to, column int) {
+	for i := range s.unread {
+		if u := &s.unread[i]; u.Column == column && u.Has(from) {
+			u.add(to)
+		}
+	}
+}
+
+func (u *Unread) add(row int) {
+	if at, found := slices.BinarySearch(u.Rows, row); !found {
+		u.Rows = slices.Insert(u.Rows, at, row)
+	}
+}
+
 func (b *builder) markUnread(row, column int, cause Cause) error {
 	all := &b.sheet.unread
 	key := unreadKey{column, cause}
@@ -60,7 +99,7 @@ func (b *builder) markUnread(row, column int, cause Cause) error {
 		}
 		at, b.unreadAt[key], *all = len(*all), len(*all), append(*all, Unread{Column: column, Cause: cause})
 	}
-	(*all)[at].Rows = append((*all)[at].Rows, row)
+	(*all)[at].add(row)
 	return b.budget.Spend(cellHeader)
 }
 

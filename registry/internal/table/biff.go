@@ -1,15 +1,11 @@
 package table
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"io"
 	"math"
 	"unicode/utf16"
-	"unicode/utf8"
-
-	"golang.org/x/text/encoding/simplifiedchinese"
 )
 
 // Records of a workbook stream (MS-XLS 2.3).
@@ -19,6 +15,7 @@ const (
 	recDate1904   = 0x0022
 	recFilePass   = 0x002F
 	recContinue   = 0x003C
+	recCodePage   = 0x0042
 	recBoundSheet = 0x0085
 	recMulRK      = 0x00BD
 	recRString    = 0x00D6
@@ -107,6 +104,7 @@ func (r *record) unicode(n int) string {
 type workbook struct {
 	*builder
 	biff8    bool
+	charset  charset // before BIFF8
 	from1904 bool
 	shared   []string
 	custom   map[int]numberFormat
@@ -121,6 +119,10 @@ func (b *builder) biff(stream []byte) error {
 		return ErrUnsupported
 	}
 	w := &workbook{builder: b, biff8: binary.LittleEndian.Uint16(stream[4:]) == 0x0600, custom: map[int]numberFormat{}, bound: map[uint32]Sheet{}}
+	if !w.biff8 {
+		w.charset = biffCharset(stream)
+	}
+
 	depth := 0
 	for at := 0; depth > 0 || at == 0 || len(w.bound) > 0; {
 		kind, r, end := recordAt(stream, at)
@@ -172,27 +174,6 @@ func recordAt(stream []byte, at int) (kind int, r record, end int) {
 	}
 }
 
-// text reads a string of n characters, or before Excel 97 of n bytes in the system's code page.
-func (w *workbook) text(r *record, n int) string {
-	if w.biff8 {
-		return r.unicode(n)
-	}
-	var raw []byte
-	for len(raw) < n && !r.short {
-		raw = append(raw, byte(r.u8()))
-	}
-	return legacyText(raw)
-}
-
-// legacyText decodes a field that has no more than a code page. A short text in GBK, such as 通知, can be valid UTF-8, but not one with Chinese in it.
-func legacyText(raw []byte) string {
-	if utf8.Valid(raw) && bytes.ContainsFunc(raw, func(c rune) bool { return c >= 0x800 }) {
-		return string(raw)
-	}
-	text, _ := simplifiedchinese.GB18030.NewDecoder().Bytes(raw) // it replaces what it cannot decode
-	return string(text)
-}
-
 // global reads the records that hold for all sheets.
 func (w *workbook) global(kind int, r *record) error {
 	switch kind {
@@ -200,7 +181,7 @@ func (w *workbook) global(kind int, r *record) error {
 		w.from1904 = r.u16() == 1
 	case recBoundSheet:
 		at, state, sheetType := r.u32(), r.u8(), r.u8()
-		if name := w.text(r, r.u8()); sheetType == 0 {
+		if name, _ := w.text(r, r.u8()); sheetType == 0 {
 			w.bound[at] = Sheet{Name: name, Hidden: state&3 != 0}
 		}
 		return w.budget.Spend(leastRow)
@@ -209,7 +190,8 @@ func (w *workbook) global(kind int, r *record) error {
 		if w.biff8 {
 			n |= r.u8() << 8
 		}
-		w.custom[id] = formatOf(id, w.text(r, min(n, maxFormatBytes)))
+		code, _ := w.text(r, min(n, maxFormatBytes))
+		w.custom[id] = formatOf(id, code)
 	case recXF:
 		r.skip(2)
 		w.styles = append(w.styles, r.u16())
@@ -230,7 +212,7 @@ func (w *workbook) global(kind int, r *record) error {
 func (w *workbook) cell(kind int, r *record) error {
 	switch kind {
 	case recString:
-		return w.set(w.formula[0], w.formula[1], w.text(r, r.u16()))
+		return w.label(w.formula[0], w.formula[1], r)
 	case recMergeCells:
 		for n := r.u16(); n > 0 && !r.short; n-- {
 			m := merge{row: r.u16(), lastRow: r.u16(), column: r.u16()}
@@ -253,7 +235,7 @@ func (w *workbook) cell(kind int, r *record) error {
 		}
 		return w.set(row, column, w.shared[i])
 	case recLabel, recRString:
-		return w.set(row, column, w.text(r, r.u16()))
+		return w.label(row, column, r)
 	case recNumber:
 		return w.number(row, column, style, math.Float64frombits(r.u64()))
 	case recBoolErr:

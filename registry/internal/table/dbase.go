@@ -143,9 +143,11 @@ func (b *builder) dbase(content []byte) error {
 	if err != nil {
 		return err
 	}
-	r := &dbaseReader{dbaseTable: t, memos: newMemoFile(t.version, b.memo), decode: t.decoder(content[29])}
+	r := &dbaseReader{dbaseTable: t, memos: newMemoFile(t.version, b.memo)}
+	r.charset = fieldCharset(dbasePage(content[29]), t.survey(r.memos))
 	for column, f := range t.fields {
-		if err := b.set(0, column, r.decode(f.name)); err != nil {
+		name, cause := r.charset.field(f.name)
+		if err := b.setRead(0, column, name, cause); err != nil {
 			return err
 		}
 		if !isOneOf(f.kind, textKinds) {
@@ -176,11 +178,8 @@ func (b *builder) dbaseRecord(r *dbaseReader, n int) error {
 
 	for column := range r.fields {
 		text, cause := r.cell(&r.fields[column], r.bytesOf(record, &r.fields[column]))
-		err := b.set(row, column, text)
-		if err == nil && cause != "" {
-			someUnread, err = true, b.markUnread(row, column, cause)
-		}
-		if err != nil {
+		someUnread = someUnread || cause != ""
+		if err := b.setRead(row, column, text, cause); err != nil {
 			return err
 		}
 	}
@@ -198,11 +197,11 @@ func (b *builder) dbaseRecord(r *dbaseReader, n int) error {
 // dbaseReader turns fields into text.
 type dbaseReader struct {
 	*dbaseTable
-	memos  *memoFile
-	decode func([]byte) string
+	memos   *memoFile
+	charset charset
 }
 
-// cell returns the text of a field, or why it has none although it is not empty.
+// cell returns the text of a field, and why that is not all that the field holds.
 func (r *dbaseReader) cell(f *dbaseField, raw []byte) (string, Cause) {
 	trimmed := bytes.Trim(raw, " \x00")
 	switch kind := f.kind; {
@@ -211,7 +210,7 @@ func (r *dbaseReader) cell(f *dbaseField, raw []byte) (string, Cause) {
 	case kind == 'D' && (isZeros(trimmed) || string(trimmed) == "18991230"), kind == 'L' && string(trimmed) == "?":
 		return "", ""
 	case isOneOf(kind, textKinds), kind == 'V' && isOneOf(r.version, visualFoxPro):
-		return r.decode(trimmed), ""
+		return r.charset.field(trimmed)
 	case kind == 'I' && len(raw) == 4:
 		return strconv.Itoa(int(int32(binary.LittleEndian.Uint32(raw)))), ""
 	case kind == 'Y' && len(raw) == 8:
@@ -222,7 +221,10 @@ func (r *dbaseReader) cell(f *dbaseField, raw []byte) (string, Cause) {
 		return dateTime(binary.LittleEndian.Uint32(raw), binary.LittleEndian.Uint32(raw[4:]))
 	case kind == 'M':
 		text, cause := r.memos.text(raw)
-		return r.decode(text), cause
+		if cause != "" {
+			return "", cause
+		}
+		return r.charset.field(text)
 	case len(trimmed) == 0, isOneOf(kind, "GPWB") && len(raw) != 4 && isZeros(trimmed):
 		return "", ""
 	case isOneOf(kind, "GPWBQ"):

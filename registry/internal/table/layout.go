@@ -185,6 +185,7 @@ func (l *Layout) fillDittos(s *Sheet) {
 		if isDitto(cell) && column < len(e.Columns) && e.Columns[column].Element != Code {
 			e.Cells[column] = cellAt(above.Cells, above.Index(e.Columns[column].Element))
 			s.setRow(e.Row, e.Cells)
+			s.repeatUnread(above.Row, e.Row, column)
 		}
 	}
 }

@@ -97,7 +97,7 @@ func (b *builder) openDocument(z *zip.Reader) error {
 			if err != nil {
 				return err
 			}
-			return b.xmlSheets(content)
+			return b.xmlSheets(bytes.NewReader(content))
 		}
 	}
 	return damaged(io.ErrUnexpectedEOF)
@@ -115,8 +115,8 @@ type xmlCell struct {
 }
 
 // xmlSheets reads XML Spreadsheet 2003, whose elements begin with a capital, and OpenDocument.
-func (b *builder) xmlSheets(text []byte) error {
-	d := xml.NewDecoder(bytes.NewReader(text))
+func (b *builder) xmlSheets(text io.Reader) error {
+	d := xml.NewDecoder(text)
 	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // it is UTF-8 by now
 	var (
 		row, column, rows, depth int
@@ -171,7 +171,9 @@ func (b *builder) xmlSheets(text []byte) error {
 				err = damaged(err)
 			}
 		case xml.CharData:
-			cell.add(string(t))
+			if cell.add(string(t)); b.large && cell != nil && len(cell.text) > maxTokenBytes {
+				return errLongToken
+			}
 		case xml.EndElement:
 			switch depth--; t.Name.Local {
 			case "Row", "table-row":

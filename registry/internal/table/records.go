@@ -1,239 +1,177 @@
 package table
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/xml"
+	"errors"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 
 	"dengbei/registry/typed"
 )
 
-// The entries of 文件目录.XML and 案卷目录.XML.
-const (
-	itemEntry   = "文件"
-	volumeEntry = "案卷"
-)
+// records reads XML that has an element for each entry, and one in that for each cell. Each kind of entry gives a sheet. What holds for
+// all entries may stand behind them, so the text is opened once to find that, and again for the rows.
+func (b *builder) records(open func() io.Reader) error {
+	var o outline
+	switch err := walkXML(b.ctx, open(), &o); {
+	case err == nil && o.entryDepth == 0:
+		return ErrNotTable
+	case err != nil && !errors.Is(err, errNamedEntries):
+		return err
+	}
 
-// node is an element of a list of records in XML, or an attribute.
-type node struct {
-	name, text string
-	children   []*node // its attributes first
-	isEntry    bool
-	hasEntries bool // within it
-}
-
-// nodeBytes is what a node takes beside its text.
-const nodeBytes = 96
-
-// field is a cell with the name of its column.
-type field struct{ name, value string }
-
-// recordSheet is the entries of one name.
-type recordSheet struct {
-	name    string
-	entries []recordEntry
-}
-
-type recordEntry struct {
-	*node
-	around []field // what the elements around it say of it
-}
-
-// records reads XML that has an element for each entry, and one in that for each cell. Each kind of entry gives a sheet.
-func (b *builder) records(text []byte) error {
-	left := *b.budget // the tree is not kept, but has to fit beside the cells
-	root, err := b.parseNodes(text)
+	l := &recordList{sheets: map[string]*recordSheet{}, shared: map[int][]field{}}
+	if err := walkXML(b.ctx, open(), &recordTree{entryDepth: o.entryDepth, visit: l.survey}); err != nil {
+		return err
+	}
+	sheets, err := l.beginSheets(b)
 	if err != nil {
 		return err
 	}
-	treeBytes := left - *b.budget
-	defer func() { *b.budget += treeBytes }()
-
-	if !root.findNamedEntries(false) && !root.takeChildren() {
-		return ErrNotTable
+	if err := walkXML(b.ctx, open(), &recordTree{entryDepth: o.entryDepth, visit: l.addRow}); err != nil {
+		return err
 	}
-	list := &recordList{byName: map[string]*recordSheet{}}
-	list.collect(root, nil)
-	for _, s := range list.sheets {
-		if err := b.recordSheet(s, list.remarks); err != nil {
-			return err
+
+	for _, s := range sheets {
+		if RowCount(&s.sheet) > 0 {
+			b.sheets = append(b.sheets, s.sheet)
 		}
-		list.remarks = slices.DeleteFunc(list.remarks, func(remark string) bool { return !strings.Contains(remark, "密") }) // a mark holds for all
 	}
 	return nil
 }
 
-func (b *builder) parseNodes(text []byte) (*node, error) {
-	d := xml.NewDecoder(bytes.NewReader(text))
-	d.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil } // it is UTF-8 by now
-	open := []*node{{}}
-	var texts [maxDepth + 1][]byte // of the open elements
-
-	for b.ctx.Err() == nil {
-		t, err := d.Token()
-		if err == io.EOF && len(open[0].children) == 1 {
-			return open[0].children[0], nil
-		} else if err != nil {
-			return nil, damaged(err)
-		}
-
-		depth, size := len(open)-1, 0
-		switch t := t.(type) {
-		case xml.StartElement:
-			if depth == maxDepth {
-				return nil, LimitError{LimitDepth, maxDepth}
-			}
-			n := &node{name: t.Name.Local}
-			for _, a := range t.Attr {
-				if a.Name.Space == "" && a.Name.Local != "xmlns" {
-					n.children = append(n.children, &node{name: a.Name.Local, text: strings.TrimSpace(a.Value)})
-				}
-			}
-			open[depth].children = append(open[depth].children, n)
-			open, texts[depth+1], size = append(open, n), texts[depth+1][:0], nodeBytes*(1+len(n.children))
-		case xml.CharData:
-			if len(texts[depth]) > 0 || len(bytes.TrimSpace(t)) > 0 {
-				texts[depth] = append(texts[depth], t...)
-			}
-		case xml.EndElement:
-			open[depth].text, open = string(bytes.TrimSpace(texts[depth])), open[:depth]
-		}
-		if err := b.budget.Spend(size); err != nil {
-			return nil, err
-		}
-	}
-	return nil, b.ctx.Err()
-}
-
-// findNamedEntries marks the volumes and the items below n, and reports whether there are any. What lies in an item is a part of it.
-func (n *node) findNamedEntries(inVolume bool) bool {
-	for _, c := range n.children {
-		c.isEntry = len(c.children) > 0 && (c.name == itemEntry || c.name == volumeEntry && !inVolume)
-		if c.isEntry && c.name == itemEntry {
-			n.hasEntries = true
-		} else if c.findNamedEntries(inVolume || c.isEntry) || c.isEntry {
-			n.hasEntries = true
-		}
-	}
-	return n.hasEntries
-}
-
-// takeChildren marks the children of n as entries, as databases export them, or those of a lone element that only holds the list.
-func (n *node) takeChildren() bool {
-	hasChildren := func(c *node) bool { return len(c.children) > 0 }
-	groups := slices.DeleteFunc(slices.Clone(n.children), func(c *node) bool { return !hasChildren(c) })
-	if n.hasEntries = len(groups) > 0; len(groups) == 1 && !groups[0].describes() && groups[0].takeChildren() {
-		return true
-	}
-
-	for _, c := range groups {
-		c.isEntry = true
-	}
-	return n.hasEntries
-}
-
-func (n *node) describes() bool {
-	return slices.ContainsFunc(n.children, func(c *node) bool {
-		element := Names(nil).Element(c.name)
-		return element == Code || element == Title
-	})
-}
-
-// fields appends the cells within n, without those of the entries in it.
-func (n *node) fields(all []field, prefix string) []field {
-	for _, c := range n.children {
-		if c.isEntry || c.hasEntries {
-			continue
-		}
-		if c.text != "" || len(c.children) == 0 {
-			all = append(all, field{prefix + c.name, c.text})
-		}
-
-		within := prefix
-		if len(c.children) > 0 && (c.text != "" || typed.NamesLevel(c.name)) { // the 代码 of a 密级 is a level too
-			within = prefix + c.name
-		}
-		all = c.fields(all, within)
-	}
-	return all
-}
-
-// recordList is the entries of a document.
+// recordList is what the rows of a document need to know of the rest of it.
 type recordList struct {
-	sheets  []*recordSheet
-	byName  map[string]*recordSheet
-	remarks []string // cells that are part of no entry
+	sheets  map[string]*recordSheet // by the name of their entries
+	remarks []remark
+
+	shared      map[int][]field // what an element says of the entries within it, by its ordinal
+	sharedBytes int
+}
+
+// maxSharedBytes is enough for half a million volumes.
+const maxSharedBytes = 128 << 20
+
+// remark is a cell that is part of no entry.
+type remark struct {
+	ordinal int // of the element that it lies in
+	text    string
+}
+
+// recordSheet is the entries of one name. Each has its own builder, since volumes and items alternate.
+type recordSheet struct {
+	builder
+	name    string
+	first   int // ordinal
+	entries int
+
+	top, last int // rows: of the headings, and the one that was written last
+	columns   map[string]int
 }
 
 // inherited are the elements that hold for all entries within the element that has them.
 var inherited = []string{Fonds, Year, Retention, VolumeCode, "目录号", "案卷号"}
 
-func (l *recordList) collect(n *node, around []field) {
+func (l *recordList) survey(n *node, _ []node) error {
 	if n.isEntry {
-		s := l.byName[n.name]
-		if s == nil {
-			s = &recordSheet{name: n.name}
-			l.sheets, l.byName[n.name] = append(l.sheets, s), s
+		if l.sheets[n.name] == nil {
+			l.sheets[n.name] = &recordSheet{name: n.name, first: n.ordinal, columns: map[string]int{}}
 		}
-		s.entries = append(s.entries, recordEntry{n, around})
+		l.sheets[n.name].entries++
 	}
-	if !n.hasEntries {
-		return
+	if n.hasEntries {
+		l.keepShared(n)
 	}
 
-	var own []field
-	for _, f := range n.fields(nil, "") {
+	switch {
+	case n.isEntry && l.sheets[n.name].entries >= MaxRows:
+		return LimitError{LimitRows, MaxRows}
+	case len(l.sheets) > MaxSheets:
+		return LimitError{LimitSheets, MaxSheets}
+	case len(l.remarks) > MaxColumns, len(l.shared[n.ordinal]) > MaxColumns:
+		return LimitError{LimitColumns, MaxColumns}
+	case l.sharedBytes > maxSharedBytes:
+		return LimitError{LimitElements, int64(n.ordinal)}
+	}
+	return nil
+}
+
+func (l *recordList) keepShared(n *node) {
+	for _, f := range n.fields {
 		switch element := Names(nil).Element(f.name); {
 		case f.value == "":
+			continue
 		case n.isEntry && element == Code:
-			own = append(own, field{VolumeCode, f.value})
+			l.shared[n.ordinal] = append(l.shared[n.ordinal], field{VolumeCode, f.value})
 		case typed.NamesLevel(f.name), slices.Contains(inherited, element) && (!n.isEntry || element != Year && element != Retention):
-			own = append(own, f) // an item takes the year and the term of its volume from that row
-		case !n.isEntry && len(l.remarks) <= MaxColumns:
-			l.remarks = append(l.remarks, f.name+"="+f.value)
+			l.shared[n.ordinal] = append(l.shared[n.ordinal], f) // an item takes the year and the term of its volume from that row
+		case n.isEntry:
+			continue
+		default:
+			l.remarks = append(l.remarks, remark{n.ordinal, f.name + "=" + f.value})
 		}
-	}
-	around = append(own, around...)
-	around = around[:min(len(around), MaxColumns+1)] // a row with so many is refused
-	for _, c := range n.children {
-		l.collect(c, around)
+		l.sharedBytes += f.sizeBytes()
 	}
 }
 
-// recordSheet writes the remarks, if there are any, the names of the columns, and a row for each entry.
-func (b *builder) recordSheet(s *recordSheet, remarks []string) error {
-	if err := b.beginSheet(s.name, false); err != nil {
-		return err
-	}
-	if err := b.setRow(0, remarks); err != nil {
-		return err
+// beginSheets writes the remarks, if there are any, and returns the sheets in the order of their first entries.
+func (l *recordList) beginSheets(b *builder) ([]*recordSheet, error) {
+	slices.SortStableFunc(l.remarks, func(a, b remark) int { return a.ordinal - b.ordinal })
+	var remarks []string
+	for _, r := range l.remarks {
+		remarks = append(remarks, r.text)
 	}
 
-	top, columns := min(len(remarks), 1), map[string]int{}
-	for i, e := range s.entries {
-		for _, f := range e.cells() {
-			if _, ok := columns[f.name]; !ok {
-				columns[f.name] = len(columns)
-				if err := b.set(top, columns[f.name], f.name); err != nil {
-					return err
-				}
-			}
-			if err := b.set(top+1+i, columns[f.name], f.value); err != nil {
+	sheets := slices.SortedFunc(maps.Values(l.sheets), func(a, b *recordSheet) int { return a.first - b.first })
+	for _, s := range sheets {
+		s.builder, s.top, s.last = *b, min(len(remarks), 1), min(len(remarks), 1)
+		if err := s.beginSheet(s.name, false); err != nil {
+			return nil, err
+		}
+		if err := s.setRow(0, remarks); err != nil {
+			return nil, err
+		}
+		remarks = slices.DeleteFunc(remarks, func(remark string) bool { return !strings.Contains(remark, "密") }) // a mark holds for all
+	}
+	return sheets, nil
+}
+
+// addRow writes an entry, and the names of the columns that are new with it.
+func (l *recordList) addRow(n *node, around []node) error {
+	if !n.isEntry {
+		return nil
+	}
+	s := l.sheets[n.name]
+	if s == nil {
+		return damaged(errors.New("it changed while it was read"))
+	}
+
+	var shared []field
+	for _, outer := range slices.Backward(around) {
+		shared = append(shared, l.shared[outer.ordinal]...)
+	}
+
+	s.last++
+	for _, f := range entryCells(n.fields, shared) {
+		if _, ok := s.columns[f.name]; !ok {
+			s.columns[f.name] = len(s.columns)
+			if err := s.set(s.top, s.columns[f.name], f.name); err != nil {
 				return err
 			}
+		}
+		if err := s.set(s.last, s.columns[f.name], f.value); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// cells returns one field for each name. Several values stand on lines of their own, but a second secrecy level gets a second column.
-func (e recordEntry) cells() (cells []field) {
-	own := e.fields(nil, "")
+// entryCells returns one field for each name. Several values stand on lines of their own, but a second secrecy level gets a second column.
+func entryCells(own, around []field) (cells []field) {
 	place, values, seen := map[string]int{}, map[string][]string{}, map[field]bool{}
-	for i, f := range slices.Concat(own, e.around) {
+	for i, f := range slices.Concat(own, around) {
 		if seen[f] {
 			continue
 		}

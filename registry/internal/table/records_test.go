@@ -3,6 +3,7 @@ package table
 import (
 	"errors"
 	"fmt"
+	"io"
 	"strings"
 	"testing"
 )
@@ -37,10 +38,32 @@ func TestListsOfRecords(t *testing.T) {
 	}
 }
 
+func TestStreamedLists(t *testing.T) {
+	const rows = 10_000 // more than one buffer
+	sheets, err := readXML(t, `<!DOCTYPE l [<!ELEMENT l ANY>]><l><!-- > -->`+
+		strings.Repeat(`<r TH='a>b' x:type="t"><TM><![CDATA[<]]>`+wang+`&#33;</TM></r>`, rows)+"<MJ>4</MJ></l>")
+	if err != nil || len(sheets[0].Rows) != 1+rows || len(sheets[0].unread) > 0 || fmt.Sprint(sheets[0].Rows[rows]) != "[a>b <王! 4]" {
+		t.Errorf("ReadXML: %v; want all rows, with the level that stands behind them", err)
+	}
+
+	// None of these ends, so a reader that checks its limits afterwards calls them damaged.
+	for text, want := range map[string]Limit{
+		"<l><文件" + strings.Repeat(` a="1"`, 3*MaxColumns):                                                              LimitColumns,
+		"<l><文件>" + strings.Repeat("<a/>", maxEntryBytes/32):                                                           LimitColumns,
+		"<l><文件><a>" + strings.Repeat("a ", maxTokenBytes):                                                             LimitCell,
+		`<Workbook xmlns="urn:schemas-microsoft-com:office:spreadsheet"><Row` + strings.Repeat(` a="1"`, 3*MaxColumns): LimitColumns,
+	} {
+		_, err := readXML(t, text)
+		if got, _ := errors.AsType[LimitError](err); got.Limit != want {
+			t.Errorf("ReadXML(%.30s…): %v; want the limit of %s", text, err, want)
+		}
+	}
+}
+
 func FuzzRecords(f *testing.F) {
 	f.Add(volumeList)
 	f.Fuzz(func(t *testing.T, text string) {
-		err := (&builder{ctx: t.Context(), budget: new(Budget(1 << 20))}).records([]byte(text))
+		err := (&builder{ctx: t.Context(), budget: new(Budget(1 << 20))}).records(func() io.Reader { return strings.NewReader(text) })
 		if err != nil && !errors.Is(err, ErrDamaged) && !errors.Is(err, ErrTooLarge) && !errors.Is(err, ErrNotTable) {
 			t.Errorf("records: %v", err)
 		}

@@ -252,6 +252,7 @@ func IsKnownText(content []byte) bool {
 
 // HasHeadings tells a table in a text file from prose: one of its first rows names two elements, or the secrecy level beside other columns.
 func (s *Sheet) HasHeadings(names Names) bool {
+	names = names.InAnyCase(*s)
 	for _, cells := range s.Rows[:min(len(s.Rows), 2*maxHeadingRow)] {
 		if known(cells, names) > 1 || filled(cells) > 1 && slices.ContainsFunc(cells, func(cell string) bool { return names.Element(cell) == Level }) {
 			return true

@@ -201,7 +201,8 @@ type builder struct {
 	begun  int // sheets
 	cells  int
 
-	unreadAt map[unreadKey]int // the place among the unread cells of the sheet
+	transcoded bool              // the file is text, and no valid UTF-8: each [replacement] shows bytes that did not decode
+	unreadAt   map[unreadKey]int // the place among the unread cells of the sheet
 }
 
 func (b *builder) beginSheet(name string, hidden bool) error {
@@ -231,13 +232,14 @@ func (b *builder) endSheet() error {
 				if err := b.set(row, m.column, RowAt(s, m.row)[m.column]); err != nil {
 					return err
 				}
+				s.repeatUnread(m.row, row, m.column)
 			}
 		}
 	}
 	if RowCount(s) > 0 {
 		b.sheets = append(b.sheets, b.sheet)
 	}
-	b.sheet, b.merges = Sheet{}, nil
+	b.sheet, b.merges, b.unreadAt = Sheet{}, nil, nil
 	return nil
 }
 
@@ -254,6 +256,7 @@ func (b *builder) set(row, column int, value string) error {
 	if b.cells++; b.cells%4096 == 1 && b.ctx.Err() != nil {
 		return b.ctx.Err()
 	}
+	value, cause := b.legible(value)
 	if strings.TrimSpace(value) == "" {
 		return nil
 	}
@@ -287,6 +290,9 @@ func (b *builder) set(row, column int, value string) error {
 	cells = append(cells, make([]string, more)...)
 	cells[column] = value
 	s.setRow(row, cells)
+	if cause != "" {
+		return b.markUnread(row, column, cause)
+	}
 	return nil
 }
 

@@ -13,25 +13,30 @@ import (
 
 // text reads separated values, or the markup that programs save under the name of a workbook.
 func (b *builder) text(content []byte) error {
-	text, known := typed.Decode(content)
+	text := b.decodeText(content)
 	var err error
 	switch head := bytes.ToLower(bytes.TrimSpace(text[:min(len(text), HeadBytes)])); {
 	case bytes.HasPrefix(head, []byte("mime-version:")) && bytes.Contains(head, []byte("x-document-type: workbook")):
 		err = ErrUnsupported
 	case !bytes.HasPrefix(head, []byte("<")) || !markupStart.Match(head):
 		err = b.separated(text)
-	case bytes.Contains(head, []byte("urn:schemas-microsoft-com:office:spreadsheet")) && bytes.Contains(head, []byte("workbook ")) && !bytes.Contains(head, []byte("<html")),
-		bytes.Contains(head, []byte("opendocument.spreadsheet")):
-		err = b.xmlSheets(text)
+	case isXMLSpreadsheet(head):
+		err = b.xmlSheets(bytes.NewReader(text))
 	default:
 		if err = b.html(text); err == ErrNotTable && b.large {
-			err = b.records(text)
+			err = b.records(func() io.Reader { return bytes.NewReader(text) })
 		}
 	}
-	if err == nil && !known {
-		return ErrEncoding
+	if err == nil && !b.large && b.transcoded && bytes.Contains(text, []byte(replacement)) && !IsKnownText(content) { // an import judges each row
+		return b.encodingError()
 	}
 	return err
+}
+
+// isXMLSpreadsheet takes the beginning of a text in lower case.
+func isXMLSpreadsheet(head []byte) bool {
+	has := func(text string) bool { return bytes.Contains(head, []byte(text)) }
+	return has("urn:schemas-microsoft-com:office:spreadsheet") && has("workbook ") && !has("<html") || has("opendocument.spreadsheet")
 }
 
 // MayBeSpreadsheet is false for XML that is no table to [Read].
@@ -112,7 +117,7 @@ func swallowsRows(cell string, comma rune) bool {
 
 // unquoted reads the text again with one row on each line, so that a stray quotation mark hides no rows.
 func (b *builder) unquoted(text *separatedText, comma rune) error {
-	b.sheet.Rows, b.sheet.packed, b.sheet.widths = nil, nil, nil
+	b.sheet, b.unreadAt = Sheet{}, nil
 	row := 0
 	for line := range text.lines() {
 		line = strings.TrimSuffix(line, "\n")
