@@ -251,6 +251,9 @@ func (r *reading) openCatalogue(c *catalogue, budget *table.Budget) error {
 		return nil
 	}
 	c.misnamed = strings.EqualFold(path.Ext(c.path), ".xlsx") && table.Sniff(content) != table.Zip
+	if r.opt.AnyCase {
+		r.opt.Columns = names.InAnyCase(sheets...)
+	}
 	r.takeSheets(c, sheets)
 	for _, sheet := range c.sheets {
 		for n := range sheet.Entries {

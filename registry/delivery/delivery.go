@@ -49,6 +49,9 @@ type Options struct {
 	// Columns says for headings of a catalogue which element of DA/T 46 they stand for, beyond those in use everywhere. [Delivery.Metadata] keeps it,
 	// so that another reader can be given the same by [Columns].
 	Columns map[string]string
+	// AnyCase is for a sender. Columns then match in any case, and [Delivery.Metadata] has them as the catalogues spell them too. Other readers
+	// leave it unset, so that a registered record keeps its items.
+	AnyCase bool
 	// Item, if set, is told every item (件) in the order of the package. Its error ends the reading and is returned.
 	Item func(*Item) error
 	// Listed has Item told the entries of a [FormCatalogue] too, which have no files.
@@ -127,9 +130,20 @@ func newReading(ctx context.Context, t Tree, opt Options) *reading {
 // Read reads the package in t. Whatever is wrong with the package stands in [Delivery.Faults]; an error means that it could not be read,
 // as with a disk that fails, or that ctx has ended.
 func Read(ctx context.Context, t Tree, opt Options) (*Delivery, error) {
+	return newReading(ctx, t, opt).run()
+}
+
+// ReadAsRelease05 is [Read] with a mapping as releases up to 0.5 described it: only in [FormTable] and [FormCatalogue], and as it is spelled.
+// That gives the ID under which they registered the package.
+func ReadAsRelease05(ctx context.Context, t Tree, opt Options) (*Delivery, error) {
 	r := newReading(ctx, t, opt)
-	form, _, _ := strings.Cut(opt.Form, "+")
-	if kind := containerOf(t, form); kind != "" {
+	r.opt.AnyCase, r.asRelease05 = false, true
+	return r.run()
+}
+
+func (r *reading) run() (*Delivery, error) {
+	form, _, _ := strings.Cut(r.opt.Form, "+")
+	if kind := containerOf(r.tree, form); kind != "" {
 		inside, err := r.unpack(kind)
 		if err != nil {
 			return nil, err
@@ -146,6 +160,8 @@ func Read(ctx context.Context, t Tree, opt Options) (*Delivery, error) {
 	if err := r.read(form); err != nil {
 		return nil, err
 	}
+	r.nameUnusedColumns(form)
+	r.describeColumns(form)
 	if err := r.verify(); err != nil {
 		return nil, err
 	}

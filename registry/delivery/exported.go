@@ -40,6 +40,10 @@ func WriteExported(items []Item) []byte {
 
 // sheets reads the cells of a file. A catalogue as [WriteExported] has made it is read without guessing its separator.
 func (f HoldingsFile) sheets(ctx context.Context, budget *table.Budget) ([]Sheet, error) {
+	if f.Stream != nil {
+		return table.ReadXML(ctx, f.Stream, budget)
+	}
+
 	text, hasMark := bytes.CutPrefix(f.Content, []byte("\uFEFF"))
 	if !hasMark || !bytes.HasPrefix(text, []byte(exportedID+",")) || !bytes.HasSuffix(text, []byte("\n")) {
 		if f.Packed {

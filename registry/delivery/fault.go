@@ -28,7 +28,7 @@ type Fault struct {
 	Params map[string]string
 }
 
-// places are the parameters that say where in its file a fault of X-1 is, from the innermost.
+// places are the parameters that say where in its file a fault of X-1 or of the encoding is, from the innermost.
 var places = []string{"element", "cell", "sheet", "member"}
 
 // Text says in a language what is wrong and what the sender can do, without path and clause.
@@ -39,7 +39,7 @@ func (f *Fault) Text(lang string) string {
 	}
 	text := texts()[lang][f.Code]
 	for _, where := range places {
-		if f.Rule == string(intake.RuleSecrecy) && f.Params[where] != "" {
+		if (f.Rule == string(intake.RuleSecrecy) || f.Code == "document_encoding") && f.Params[where] != "" {
 			text = texts()[lang]["at_"+where] + text
 		}
 	}
@@ -126,6 +126,10 @@ var rules = map[string]rule{
 	"column_too_long":     {"1-12", ""},
 	"column_broken":       {"1-12", ""},
 	"column_unknown_type": {"1-12", ""},
+	"column_undecodable":  {"1-12", ""},
+	"column_nul":          {"1-12", ""},
+	"column_no_heading":   {"1-12", ""},
+	"mapping_unused":      {"1-12", ""},
 	"row_overlong":        {"1-12", ""},
 	"row_read":            {"1-12", ""},
 	"rows_caption":        {"1-12", ""},

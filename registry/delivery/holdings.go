@@ -22,8 +22,8 @@ func Elements() []string { return table.Elements() }
 type Holdings struct {
 	Name    string // "" in a text file
 	Volumes bool   // it is a 案卷目录
-	// Taken is false for a sheet that a submission would not read: a hidden one, or one with too few known headings. If no heading is
-	// known, Guessed is set, and the first of the widest rows stands for them.
+	// Taken is false for a sheet that a submission would not read: a hidden one, one named like notes, or one with too few known headings.
+	// If no heading is known, Guessed is set, and the first of the widest rows stands for them.
 	Taken, Guessed bool
 	Headings       *table.Headings // the first: Row, and Columns with Heading and Element
 	Entries        []table.Entry   // each has its Row from 0, its Cells, and the Value of an element; nil if it was read Packed
@@ -63,7 +63,7 @@ func (f HoldingsFile) Read(ctx context.Context, columns map[string]string, memor
 		h := &Holdings{Name: s.Name, listing: l, row: row{catalogue: c}, levels: map[string]bool{}}
 		if at := slices.IndexFunc(c.sheets, func(taken *catalogueSheet) bool { return taken.name == s.Name }); at >= 0 && !s.Hidden {
 			h.row.sheet, h.Taken = c.sheets[at], true
-		} else if guideSheets.MatchString(s.Name) || l.isCustodyList(s.Name) {
+		} else if (guideSheets.MatchString(s.Name) || l.isCustodyList(s.Name)) && !mayHaveSecrets(s, names) {
 			passed = append(passed, skippedSheet(s))
 			continue
 		} else if h.row.sheet = (&catalogueSheet{Layout: s.Layout(names), name: s.Name}); len(h.row.sheet.Headings) == 0 {
@@ -145,7 +145,9 @@ func (h *Holdings) Secrecy(n int) (declared bool, mark string) {
 	if it, _ := h.Item(n); declares(cells) || declares(it.Metadata) {
 		return true, ""
 	}
-	if i := slices.IndexFunc(cells, mentionsLevel); i >= 0 {
+	if i := slices.IndexFunc(cells, mentionsLevel); i >= 0 && !h.Taken && !h.Guessed { // nobody is asked about such a sheet
+		return true, ""
+	} else if i >= 0 {
 		return false, secrecy.Quote(cells[i].Name, cells[i].Value)
 	}
 	return false, cmp.Or(h.firstMark([][]string{r.Cells}), h.markBeside(r.Entry), remarkedLevel(r.Entry), h.doubtedLevel(n))

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"cmp"
+	"io"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,6 +21,15 @@ type HoldingsFile struct {
 
 	// Packed keeps the cells compressed, for a catalogue of a million rows. Its entries are read with [Holdings.Entry].
 	Packed bool
+
+	// Stream takes the place of Content for a file that [StreamsHoldings]. It is read Packed.
+	Stream *io.SectionReader
+}
+
+// StreamsHoldings reports whether a catalogue is XML, and so need not be held in memory.
+func StreamsHoldings(file io.ReaderAt) (bool, error) {
+	head, err := io.ReadAll(io.NewSectionReader(file, 0, table.StreamHeadBytes))
+	return err == nil && table.IsXML(head), err
 }
 
 // MemoExtension returns ".dbt" or ".fpt" for a dBASE table with memo fields, and else "".
@@ -39,6 +49,20 @@ func skippedSheet(s *Sheet) SkippedSheet {
 		}
 	}
 	return skipped
+}
+
+// mayHaveSecrets reports a sheet with an entry whose secrecy level is classified, or a code that may be mapped to such a level.
+func mayHaveSecrets(s *Sheet, names table.Names) bool {
+	layout := s.Layout(names)
+	for n := range layout.Len() {
+		e := layout.Entry(n)
+		for _, cell := range append((&row{Entry: e}).cells(), intake.Element{Name: table.Level, Value: e.Stated[table.Level]}) {
+			if mentionsLevel(cell) || hasUnknownLevel(cell) {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // SkippedRows are rows next to each other that are no entries, for one reason.

@@ -61,6 +61,7 @@ func hold(all []intake.Element, e intake.Element, most int) []intake.Element {
 
 // item passes on an item that has metadata of its own, and refuses it if they declare a level.
 func (r *reading) item(it *Item) error {
+	r.mapElements(it)
 	if declares(it.Metadata) {
 		r.fail("item_classified", it.Path, "element", it.Metadata[slices.IndexFunc(it.Metadata, isClassified)].Name)
 	}

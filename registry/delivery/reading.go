@@ -47,6 +47,9 @@ type reading struct {
 	memos map[string][]intake.File // the memo files of the tree, by folded path; see memoOf
 
 	unknownLevels []intake.Element // that an officer is asked about
+
+	usedColumns map[string]bool // the headings of [Options.Columns] that were found, folded
+	asRelease05 bool            // see [ReadAsRelease05]
 }
 
 // withSum returns the index of the first file with a SHA-256, or -1.

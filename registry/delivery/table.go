@@ -65,9 +65,6 @@ func (r *reading) table(alone bool) error {
 	if !alone && !found.taken[0].imported { // codes stay with the items, where officers can correct them
 		elements = slices.DeleteFunc(elements, isCode)
 	}
-	for _, column := range slices.Sorted(maps.Keys(r.opt.Columns)) {
-		elements = append(elements, intake.Element{Name: elementColumn, Value: column + "=" + r.opt.Columns[column]})
-	}
 	r.describe(elements)
 	r.out.Title = value(r.common, elementTitle)
 	return nil
@@ -99,6 +96,7 @@ func (r *reading) bagCatalogue() error {
 	base, files, first := r.base, r.files, r.first
 	defer func() { r.base, r.files, r.first = base, files, first }()
 	r.enter(base + bagPayload)
+	r.addStatedColumns()
 	found := r.findCatalogues(false)
 	if found.err != nil {
 		return found.err

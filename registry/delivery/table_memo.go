@@ -3,6 +3,7 @@ package delivery
 import (
 	"fmt"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"strings"
@@ -86,19 +87,38 @@ func (r *reading) warnOfMisread(c *catalogue, s *catalogueSheet) {
 		f := unreadFault(s.Headings[0], &s.Unread[i], s.Unread[i].Rows)
 		r.warn(f.Code, c.place(s.name), "letter", f.Params["letter"], "heading", f.Params["heading"], "rows", f.Params["rows"])
 	}
+	r.warnOfUnheaded(c, s)
 	if len(s.Overlong) > 0 {
 		r.warn("row_overlong", c.place(s.name), "rows", someRows(s.Overlong))
+	}
+}
+
+// warnOfUnheaded names the cells that no item gets, since their column has no heading.
+func (r *reading) warnOfUnheaded(c *catalogue, s *catalogueSheet) {
+	rows := map[int][]int{} // by column
+	for _, e := range s.Entries {
+		if _, named := slices.BinarySearch(s.Overlong, e.Row); named {
+			continue
+		}
+		for column, cell := range e.Cells {
+			if (column >= len(e.Columns) || e.Columns[column].Element == "") && !typed.IsPlaceholder(cell) {
+				rows[column] = append(rows[column], e.Row)
+			}
+		}
+	}
+
+	for _, column := range slices.Sorted(maps.Keys(rows)) {
+		r.warn("column_no_heading", c.place(s.name), "letter", table.ColumnName(column), "rows", someRows(rows[column]))
 	}
 }
 
 // unreadLevel returns the heading of a column for the secrecy level that has cells which cannot be read, or "".
 func unreadLevel(s *Sheet, names table.Names) string {
 	for _, u := range table.UnreadOf(s) {
-		if u.Column >= len(s.Rows[0]) {
-			continue
-		}
-		if heading := s.Rows[0][u.Column]; typed.NamesLevel(heading) || names.Element(heading) == table.Level {
-			return heading
+		for _, cells := range s.Rows[:min(u.Rows[0], len(s.Rows))] {
+			if u.Column < len(cells) && (typed.NamesLevel(cells[u.Column]) || names.Element(cells[u.Column]) == table.Level) {
+				return cells[u.Column]
+			}
 		}
 	}
 	return ""

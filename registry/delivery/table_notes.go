@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,7 +22,10 @@ const (
 func (r *reading) examine(c *catalogue) {
 	r.look("1-12", 1, r.files[c.file].SizeBytes)
 	r.look("3-1", 1, r.files[c.file].SizeBytes)
-	switch {
+	switch undecoded, inCell := errors.AsType[table.EncodingError](c.problem); {
+	case inCell:
+		r.fail("document_encoding", c.path, "problem", c.problem.Error(), "cell", undecoded.Cell)
+		return
 	case c.problem != nil:
 		r.fail(tableProblem(c.problem), c.path, "problem", c.problem.Error())
 		return
@@ -49,6 +53,7 @@ func (r *reading) examine(c *catalogue) {
 		}
 		for _, h := range s.Headings {
 			for column, col := range h.Columns {
+				r.useHeading(col.Heading)
 				like := table.Resembles(col.Heading)
 				if like == table.Date && (h.Index("起止日期") >= 0 || h.Index("年") >= 0) {
 					continue

@@ -40,6 +40,7 @@ func (r *reading) searchTable(i int, at nesting) error {
 	if err != nil && tableProblem(err) == "" {
 		return err
 	}
+	names = names.InAnyCase(sheets...)
 	var found secrecy.List
 	for j := range sheets {
 		if s := &sheets[j]; !isText || named || s.HasHeadings(names) { // else it is prose, which item X-2 reads

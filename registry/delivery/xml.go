@@ -8,8 +8,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/simplifiedchinese"
-
+	"dengbei/registry/internal/codepage"
 	"dengbei/registry/plainxml"
 	"dengbei/registry/typed"
 )
@@ -27,7 +26,7 @@ var declaredEncoding = regexp.MustCompile(`(?i)^\s*<\?xml[^>]*encoding\s*=\s*["'
 // anew and left the first line as it was.
 func xmlText(b []byte) ([]byte, bool) {
 	if declaredEncoding.Match(b[:min(len(b), 256)]) && utf8.Valid(b) && !bytes.ContainsFunc(b, func(c rune) bool { return c >= 0x800 }) {
-		s, err := simplifiedchinese.GB18030.NewDecoder().Bytes(b)
+		s, err := codepage.GB18030.NewDecoder().Bytes(b)
 		return s, err == nil
 	}
 	return typed.Decode(b)
