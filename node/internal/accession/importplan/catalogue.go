@@ -4,9 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"path"
 	"path/filepath"
@@ -70,22 +68,20 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 	}
 	c, columns, memory, hash := &catalogues{settings: settings}, maps.Clone(oldHeadings), int64(maxCellMemory), sha256.New()
 	for _, column := range settings.GetColumns() {
+		delete(columns, strings.ToLower(column.GetHeading())) // or the old abbreviation would match first
+	}
+	for _, column := range settings.GetColumns() {
 		columns[strings.Join(strings.Fields(column.GetHeading()), "")] = column.GetField()
 	}
 	for _, composition := range compositions(settings) {
 		composition.Name(columns)
 	}
 	for _, file := range settings.GetCatalogues() {
-		content, err := source.readCatalogue(ctx, file)
+		sheets, sum, err := c.readFile(ctx, source, file, columns, &memory)
 		if err != nil {
 			return nil, err
 		}
-		sum := sha256.Sum256(content)
 		hash.Write(sum[:])
-		sheets, err := c.readSheets(ctx, source, file, content, columns, &memory)
-		if err != nil {
-			return nil, err
-		}
 		dir := ""
 		if rel, ok := importfolder.Below(source.folder, file); ok {
 			dir, _ = delivery.NameKey(path.Dir(rel))
@@ -104,31 +100,6 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 	}
 	c.digest, c.match = hash.Sum(nil), cmp.Or(settings.GetMatch(), c.propose())
 	return c, nil
-}
-
-func (s *Source) readCatalogue(ctx context.Context, file string) ([]byte, error) {
-	dir, err := openFolder(ctx, s.cfg, filepath.Dir(file))
-	if err != nil {
-		return nil, err
-	}
-	defer dir.Close()
-	if dir.isProtected(filepath.Base(file)) {
-		return nil, invalid(message.New("import_plan.protected", "path", file))
-	}
-	var content []byte
-	f, err := dir.Open(ctx, filepath.Base(file))
-	if err == nil {
-		defer f.Close()
-		if f.Size() > delivery.MaxHoldingsBytes {
-			return nil, invalid(whyUnreadable(file, delivery.TableLimitError{Limit: "file", Most: delivery.MaxHoldingsBytes}))
-		}
-		content = make([]byte, f.Size())
-		_, err = io.ReadFull(f, content)
-	}
-	if err != nil && !errors.Is(err, ErrAway) && ctx.Err() == nil {
-		return nil, invalid(message.New("import_plan.not_there", "path", file))
-	}
-	return content, err
 }
 
 func (c *catalogues) propose() string {
@@ -197,10 +168,10 @@ func (c *catalogues) keyField() string {
 // check returns an error if a catalogue has no sheet that can be imported, or a correction names no column.
 func (c *catalogues) check() error {
 	for _, column := range c.settings.GetColumns() {
-		heading := typed.Heading(column.GetHeading())
+		heading := strings.ToLower(typed.Compact(column.GetHeading()))
 		if !slices.ContainsFunc(c.sheets, func(s *sheet) bool {
 			for _, has := range s.Headings.Columns {
-				if typed.Heading(has.Heading) == heading {
+				if typed.Heading(has.Heading) == heading || strings.ToLower(typed.Compact(has.Heading)) == heading {
 					return true
 				}
 			}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"errors"
+	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -27,16 +28,86 @@ type skippedSheet struct {
 	catalogue string
 }
 
+// openCatalogue opens a catalogue or its memo file.
+func (s *Source) openCatalogue(ctx context.Context, file string, read func(*SourceFile) error) error {
+	dir, err := openFolder(ctx, s.cfg, filepath.Dir(file))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	if dir.isProtected(filepath.Base(file)) {
+		return invalid(message.New("import_plan.protected", "path", file))
+	}
+
+	f, err := dir.Open(ctx, filepath.Base(file))
+	if err != nil {
+		return notThere(ctx, file, err)
+	}
+	defer f.Close()
+	if f.Size() > delivery.MaxHoldingsBytes {
+		return invalid(whyUnreadable(file, delivery.TableLimitError{Limit: "file", Most: delivery.MaxHoldingsBytes}))
+	}
+	return read(f)
+}
+
+// notThere words an error of opening or reading a catalogue, which may be nil.
+func notThere(ctx context.Context, file string, err error) error {
+	if err == nil || errors.Is(err, ErrAway) || ctx.Err() != nil {
+		return err
+	}
+	return invalid(message.New("import_plan.not_there", "path", file))
+}
+
+func (s *Source) readMemo(ctx context.Context, file string) (content []byte, err error) {
+	err = s.openCatalogue(ctx, file, func(f *SourceFile) error {
+		content = make([]byte, f.Size())
+		_, err := io.ReadFull(f, content)
+		return notThere(ctx, file, err)
+	})
+	return content, err
+}
+
+// readFile returns the sheets of a catalogue and its digest.
+func (c *catalogues) readFile(ctx context.Context, source *Source, file string, columns map[string]string,
+	memoryBytes *int64) (sheets []*delivery.Holdings, sum [sha256.Size]byte, err error) {
+	err = source.openCatalogue(ctx, file, func(opened *SourceFile) (err error) {
+		f := delivery.HoldingsFile{Name: filepath.Base(file), Packed: true}
+		if sum, err = loadContent(&f, opened); err != nil {
+			return notThere(ctx, file, err)
+		}
+		sheets, err = c.readSheets(ctx, source, file, f, columns, memoryBytes)
+		return err
+	})
+	return sheets, sum, err
+}
+
+// loadContent gives f its content or its stream. A stream is hashed first, so [CatalogueWatch] also finds a change while it is read.
+func loadContent(f *delivery.HoldingsFile, from *SourceFile) (sum [sha256.Size]byte, _ error) {
+	streams, err := delivery.StreamsHoldings(from)
+	if err != nil {
+		return sum, err
+	}
+	if !streams {
+		f.Content = make([]byte, from.Size())
+		_, err = io.ReadFull(from, f.Content)
+		return sha256.Sum256(f.Content), err
+	}
+
+	f.Stream = from.SectionReader
+	hash := sha256.New()
+	_, err = io.CopyBuffer(hash, from, make([]byte, 256<<10))
+	return [sha256.Size]byte(hash.Sum(nil)), err
+}
+
 // readSheets reads the content of a catalogue, with its memo file if it has one.
-func (c *catalogues) readSheets(ctx context.Context, source *Source, file string, content []byte, columns map[string]string,
+func (c *catalogues) readSheets(ctx context.Context, source *Source, file string, f delivery.HoldingsFile, columns map[string]string,
 	memoryBytes *int64) ([]*delivery.Holdings, error) {
-	f := delivery.HoldingsFile{Name: filepath.Base(file), Content: content, Packed: true}
 	memo, err := c.findMemo(ctx, source, file, f.MemoExtension())
 	if err != nil {
 		return nil, err
 	}
 	if memo != "" {
-		if f.Memo, err = source.readCatalogue(ctx, memo); err != nil {
+		if f.Memo, err = source.readMemo(ctx, memo); err != nil {
 			return nil, err
 		}
 		c.memos = append(c.memos, memoFile{memo, sha256.Sum256(f.Memo)})
@@ -50,6 +121,8 @@ func (c *catalogues) readSheets(ctx context.Context, source *Source, file string
 	sheets, skipped, err := f.Read(ctx, columns, memoryBytes)
 	if ctx.Err() != nil {
 		return nil, ctx.Err()
+	} else if errors.Is(err, ErrAway) {
+		return nil, err
 	} else if err != nil || len(sheets) == 0 {
 		return nil, invalid(whyUnreadable(file, err))
 	}
