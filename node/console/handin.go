@@ -10,6 +10,7 @@ import (
 
 	"google.golang.org/grpc/status"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/console/internal/handin"
 	"dengbei/node/gateway"
 	"dengbei/node/message"
@@ -89,7 +90,12 @@ func (c *console) read(v *visit, f handin.Folder, parts map[string]part) (d hand
 	for name, p := range parts {
 		contents[name] = p.content
 	}
-	d, err = handin.Reader{Unit: c.unit(), Centre: c.me.GetCode(), Columns: me.GetColumns(), Lang: v.l.lang}.Read(ctx, f, contents)
+	reader := handin.Reader{Unit: c.unit(), Centre: c.me.GetCode(), Columns: me.GetColumns(), Lang: v.l.lang}
+	reader.IsRegistered = func(id digest.Digest) bool {
+		known, err := c.Submissions.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id.Hex()})
+		return err == nil && len(known.GetNumbers()) > 0
+	}
+	d, err = reader.Read(ctx, f, contents)
 	if more := len(d.Questions) - shownRows; more > 0 {
 		d.Questions = append(d.Questions[:shownRows], v.l.text("handin.more", more))
 	}

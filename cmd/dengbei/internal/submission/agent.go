@@ -261,9 +261,11 @@ func (c *agentCentre) Pack(ctx context.Context, r agent.Request) (*agent.Parcel,
 	if r.Series != "" {
 		d.Series = c.series(ctx, r.Series)
 	}
-	p, err := upload.Prepare(ctx, d, upload.Sender{Registrant: c.client.Subject, Signing: signing, Warn: func(item string, w intake.PathWarning) {
+	sender := upload.Sender{Registrant: c.client.Subject, Signing: signing, Centre: c.client.Submissions}
+	sender.Warn = func(item string, w intake.PathWarning) {
 		c.log.Warn("a name may give trouble elsewhere", "file", item, "why", w)
-	}})
+	}
+	p, err := upload.Prepare(ctx, d, sender)
 	if err != nil {
 		return nil, err
 	}

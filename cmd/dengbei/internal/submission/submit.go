@@ -357,7 +357,7 @@ func (o Options) submitOne(ctx context.Context, a *cli.App, c *rpc.Client, d upl
 	}
 	reading := a.NewProgress("reading", 0, true)
 	p, err := upload.Prepare(ctx, d, upload.Sender{
-		Registrant: c.Subject, Signing: signing, Note: a.Note,
+		Registrant: c.Subject, Signing: signing, Note: a.Note, Centre: c.Submissions,
 		Progress: func(p intake.FolderProgress) { reading.Set(p.Bytes, p.BytesTotal) },
 		Warn:     func(item string, w intake.PathWarning) { a.Note("warning: %s: %s", term.Safe(item), w) },
 	})

@@ -14,6 +14,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/identity"
+	"dengbei/node/nodepb"
 	"dengbei/registry"
 	reader "dengbei/registry/delivery"
 	"dengbei/registry/intake"
@@ -66,6 +67,8 @@ type Sender struct {
 	Progress   func(intake.FolderProgress)
 	Warn       func(item string, w intake.PathWarning)
 	Note       func(format string, args ...any) // told what the packages are and what is odd about them; nil if nobody listens
+
+	Centre nodepb.SubmissionsClient // is asked what an earlier release has registered; may be nil
 }
 
 // Prepare reads every folder of d, describes it and signs the description. Nothing is sent.
@@ -113,7 +116,10 @@ func Prepare(ctx context.Context, d Request, k Sender) (*Prepared, error) {
 	if p.ID, err = intake.ID(s); err != nil {
 		return nil, err
 	}
-	if p.Encoded, err = intake.Encode(s); err != nil {
+	if err := p.keepRegisteredID(ctx, d, k); err != nil {
+		return nil, err
+	}
+	if p.Encoded, err = intake.Encode(p.Submission); err != nil {
 		return nil, err
 	}
 	return p, p.sign(k.Signing)
@@ -157,6 +163,10 @@ func (d Request) record(ctx context.Context, i int, from *Source, k Sender) (*in
 			k.Note("warning: %s", faultLine(&found.Faults[j]))
 		}
 	}
+	return d.describe(i, from, found)
+}
+
+func (d Request) describe(i int, from *Source, found *reader.Delivery) (*intake.Record, error) {
 	r, err := from.Record(found, d.Metadata)
 	if err != nil {
 		return nil, err

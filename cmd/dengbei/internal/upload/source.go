@@ -63,10 +63,11 @@ func (s *Source) Open(path string) (io.ReadCloser, error) { return intake.OpenIn
 // Examine reads the package.
 func (s *Source) Examine(ctx context.Context, opt reader.Options) (*reader.Delivery, error) {
 	tree := reader.Tree{Files: s.Files, Open: s.Open, Searched: &s.searched}
+	opt.AnyCase = true
 	found, err := reader.Read(ctx, tree, opt)
 	if err == nil && !opt.Skim && !found.Failed() { // who skims has the inspection look for them
 		var secrets []reader.Fault
-		secrets, err = reader.Classified(ctx, tree, opt.Columns)
+		secrets, err = reader.Classified(ctx, tree, reader.Columns(found.Metadata))
 		found.Faults = append(found.Faults, secrets...)
 	}
 	if err != nil {

@@ -58,6 +58,8 @@ type Reader struct {
 	Unit, Centre string
 	Columns      map[string]string // what the headings of the unit's catalogues stand for
 	Lang         string
+
+	IsRegistered func(submission digest.Digest) bool // may be nil
 }
 
 // Read has the content of the n-th file in the part of that name, if it has come.
@@ -88,7 +90,7 @@ func (rd Reader) Read(ctx context.Context, f Folder, parts map[string][]byte) (d
 	if len(r.Files) == 1 && r.Files[0].SizeBytes > wholeBytes && strings.EqualFold(path.Ext(r.Files[0].Path), ".zip") {
 		large = newPartialFile(r.Files[0].SizeBytes, parts)
 	}
-	found, err := delivery.Read(ctx, delivery.Tree{Files: r.Files, Open: func(path string) (io.ReadCloser, error) {
+	tree := delivery.Tree{Files: r.Files, Open: func(path string) (io.ReadCloser, error) {
 		if large != nil {
 			return large.open(), nil
 		}
@@ -97,7 +99,10 @@ func (rd Reader) Read(ctx context.Context, f Folder, parts map[string][]byte) (d
 		}
 		needed.CompareAndSwap(nil, path)
 		return nil, errNotSent
-	}}, delivery.Options{Form: f.Form, Columns: rd.Columns, Remote: true, Skim: large != nil}) // the inspection reads every byte later
+	}}
+	options := delivery.Options{Form: f.Form, Columns: rd.Columns, AnyCase: true, Remote: true, Skim: large != nil} // the inspection reads every byte later
+	found, err := delivery.Read(ctx, tree, options)
+	former := rd.asRelease05(ctx, tree, options)
 	if large != nil {
 		if d.Pieces = large.wanted(); len(d.Pieces) > 0 {
 			return d, nil
@@ -108,6 +113,16 @@ func (rd Reader) Read(ctx context.Context, f Folder, parts map[string][]byte) (d
 	} else if err != nil {
 		return d, err
 	}
+	statement, err := intake.Statement(f.Statement)
+	if err != nil {
+		return d, err
+	}
+	if former != nil {
+		s.Records[0] = f.describe(r, former, statement)
+		if id, err := intake.ID(s); err == nil && rd.IsRegistered(id) {
+			found = former
+		}
+	}
 	for _, fault := range found.Faults {
 		if fault.Fail {
 			d.Faults = append(d.Faults, certificate.Printable(strings.TrimSpace(fournature.Finding{Path: fault.Path}.Place(rd.Lang)+" "+fournature.PlainText(fault.Text(rd.Lang)))))
@@ -116,13 +131,7 @@ func (rd Reader) Read(ctx context.Context, f Folder, parts map[string][]byte) (d
 	if found.Failed() {
 		return d, nil
 	}
-	statement, err := intake.Statement(f.Statement)
-	if err != nil {
-		return d, err
-	}
-	if r.Title, r.Metadata = cmp.Or(f.Title, found.Title, f.Name), append(statement, found.Metadata...); found.Form != delivery.FormFolder {
-		r.Form = found.Form
-	}
+	r = f.describe(r, found, statement)
 	s.Records[0] = r
 	text, err := intake.Canonical(s)
 	if err != nil {
@@ -138,6 +147,27 @@ func (rd Reader) Read(ctx context.Context, f Folder, parts map[string][]byte) (d
 		d.Description = string(text)
 	}
 	return d, nil
+}
+
+// describe completes a record by what its package says.
+func (f Folder) describe(r intake.Record, found *delivery.Delivery, statement []intake.Element) intake.Record {
+	if r.Title, r.Metadata = cmp.Or(f.Title, found.Title, f.Name), slices.Concat(statement, found.Metadata); found.Form != delivery.FormFolder {
+		r.Form = found.Form
+	}
+	return r
+}
+
+// asRelease05 returns the package as releases up to 0.5 read it with the unit's mapping, or nil. Only the same description repeats a
+// submission or brings a lost record back.
+func (rd Reader) asRelease05(ctx context.Context, tree delivery.Tree, options delivery.Options) *delivery.Delivery {
+	if len(rd.Columns) == 0 || rd.IsRegistered == nil {
+		return nil
+	}
+	found, err := delivery.ReadAsRelease05(ctx, tree, options)
+	if err != nil || found.Failed() {
+		return nil
+	}
+	return found
 }
 
 // foresee returns the secrecy questions that names and the files sent for describing raise. No file is fetched for it: that would be

@@ -1,0 +1,64 @@
+package upload
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"dengbei/node/nodepb"
+	reader "dengbei/registry/delivery"
+	"dengbei/registry/intake"
+)
+
+const lookupTimeout = 30 * time.Second
+
+// keepRegisteredID describes p as releases up to 0.5 did, if it is registered so. They left the mapping of most forms out, and only the same
+// description repeats a submission or brings a lost record back.
+func (p *Prepared) keepRegisteredID(ctx context.Context, d Request, k Sender) error {
+	if len(d.Columns) == 0 || k.Centre == nil {
+		return nil
+	}
+	former, err := p.asRelease05(ctx, d)
+	if err != nil || former == nil {
+		return err
+	}
+	id, err := intake.ID(former)
+	if err != nil || id == p.ID {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	known, _ := k.Centre.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id.Hex()}) // sending reports a centre that is out of reach
+	if len(known.GetNumbers()) == 0 {
+		return nil
+	}
+
+	p.Submission, p.ID = former, id
+	if k.Note != nil {
+		k.Note("warning: this is registered already without the mapping of --columns; to apply that, submit it with --amends %q", known.GetNumbers()[0])
+	}
+	return nil
+}
+
+// asRelease05 returns nil for what those releases have refused.
+func (p *Prepared) asRelease05(ctx context.Context, d Request) (*intake.Submission, error) {
+	former := *p.Submission
+	former.Records = nil
+	for i, from := range p.sources {
+		tree := reader.Tree{Files: from.Files, Open: from.Open}
+		found, err := reader.ReadAsRelease05(ctx, tree, reader.Options{Form: d.Form, Columns: d.Columns, Skim: true})
+		if err != nil {
+			return nil, fmt.Errorf("read %s: %w", from.Path, err)
+		} else if found.Failed() {
+			return nil, nil
+		}
+
+		r, err := d.describe(i, from, found)
+		if err != nil {
+			return nil, err
+		}
+		former.Records = append(former.Records, *r)
+	}
+	return &former, d.Series.place(&former)
+}
