@@ -18,6 +18,7 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/durable"
 	"dengbei/node/message"
+	"dengbei/registry/delivery"
 	"dengbei/registry/form"
 )
 
@@ -29,6 +30,8 @@ type packOptions struct {
 	order packing.Order
 	slip  string // file
 	given packing.Slip
+
+	columns string // file
 }
 
 // Command returns the command pack, which works without any node.
@@ -74,6 +77,7 @@ With --ui all of it is done on pages in a browser, which this machine serves to 
 	f.Float64Var(&discGB, "disc-gb", 0, "make a catalogue, and a folder for each disc (载体) that holds so many `GB`, in place of one package")
 	f.StringVar((*string)(&o.order.Layout), "layout", string(packing.Bag), "`LAYOUT`: bag (BagIt 1.0) or tree (DA/T 93, a folder for each archival code; needs fonds, year and retention)")
 	f.StringVar(&o.slip, "slip", "", "`FILE` with the packing slip (移交说明单)")
+	f.StringVar(&o.columns, "columns", "", "`FILE` that says what columns of your catalogue stand for, as 文件标题=题名 on each line; it goes into the package")
 	f.StringVar(&o.order.Statement, "statement", "", "`TEXT` on why files that seem classified are not (保密审查说明); it goes into the package")
 	f.StringVar(&o.order.Lang, "lang", "zh-CN", "`LANGUAGE` of advice and forms: zh-CN or en")
 	f.BoolVar(&o.order.AllForms, "all-forms", false, "print the backup form, the inspection form and the full lists too")
@@ -82,6 +86,7 @@ With --ui all of it is done on pages in a browser, which this machine serves to 
 	for _, field := range packing.Fields() {
 		f.StringVar(field.Value(&o.given), field.Key, "", field.Name+": "+field.Hint.En)
 	}
+	cmd.MarkFlagsMutuallyExclusive("ui", "columns")
 	cmd.AddCommand(a.formCommand())
 	return cmd
 }
@@ -136,6 +141,9 @@ type packedAdvice struct {
 func (a *command) pack(ctx context.Context, o packOptions) error {
 	if l := o.order.Layout; l != packing.Bag && l != packing.Tree {
 		return term.Usage(message.New("usage.layout", "value", fmt.Sprintf("%q", l)))
+	}
+	if err := o.readColumns(); err != nil {
+		return err
 	}
 	if err := a.fillIn(&o); err != nil {
 		return err
@@ -277,4 +285,21 @@ func (a *command) pages(ctx context.Context, lang string, browser bool) error {
 		}
 	}
 	return errors.Join(err, s.Serve(ctx))
+}
+
+func (o *packOptions) readColumns() error {
+	if o.columns == "" {
+		return nil
+	}
+	text, err := os.ReadFile(o.columns)
+	if err != nil {
+		return fmt.Errorf("columns: %w", err)
+	}
+
+	columns, line, ok := delivery.ParseColumns(text)
+	if !ok {
+		return term.Usage(message.New("usage.columns", "file", o.columns, "line", fmt.Sprint(line)))
+	}
+	o.order.Columns = columns
+	return nil
 }

@@ -29,7 +29,7 @@ func (o *Order) planByCatalogue(ctx context.Context, listed []intake.File) (*pla
 	var items, volumes []delivery.Item
 	found, err := delivery.Read(ctx, delivery.Tree{Files: listed, Open: func(name string) (io.ReadCloser, error) {
 		return os.Open(filepath.Join(o.Folder, filepath.FromSlash(name)))
-	}}, delivery.Options{Skim: true, Item: func(it *delivery.Item) error {
+	}}, delivery.Options{Columns: o.Columns, AnyCase: true, Skim: true, Item: func(it *delivery.Item) error {
 		if it.Fields().IsVolume {
 			volumes = append(volumes, *it)
 		} else {
@@ -39,6 +39,9 @@ func (o *Order) planByCatalogue(ctx context.Context, listed []intake.File) (*pla
 	}})
 	if err != nil {
 		return nil, nil, fmt.Errorf("read the catalogue: %w", err)
+	}
+	if len(o.Columns) > 0 {
+		o.Columns = delivery.Columns(found.Metadata) // also as the catalogue spells them
 	}
 	if found.Form != delivery.FormTable {
 		return nil, nil, nil

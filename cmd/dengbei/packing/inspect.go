@@ -43,7 +43,7 @@ func (o *Order) inspect(ctx context.Context, w *workshop, p *plan) (*fournature.
 // noAuthority stands in a description that is not handed in: who decides is known then.
 const noAuthority = "000000"
 
-// metadata is what the slip says, by the names of DA/T 46.
+// metadata is what the slip says, by the names of DA/T 46, and the mapping of columns.
 func (o *Order) metadata() []intake.Element {
 	s, out := &o.Slip, []intake.Element{{Name: "题名", Value: o.title()}}
 	for _, e := range []intake.Element{{Name: "立档单位名称", Value: s.Unit}, {Name: "全宗号", Value: s.Fonds}, {Name: "年度", Value: s.Year}, {Name: "保管期限", Value: s.Retention}, {Name: "密级", Value: s.Secrecy}} {
@@ -51,7 +51,7 @@ func (o *Order) metadata() []intake.Element {
 			out = append(out, e)
 		}
 	}
-	return out
+	return append(out, delivery.ColumnElements(o.Columns)...)
 }
 
 func openingCode(word string) string {

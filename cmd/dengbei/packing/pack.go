@@ -44,6 +44,9 @@ type Order struct {
 	Now       time.Time
 	Progress  func(Progress) // may be nil; calls never overlap
 
+	// Columns says what the headings of the catalogue stand for. The package states it, so that no sender needs it again.
+	Columns map[string]string
+
 	statement []intake.Element // that carry Statement
 }
 

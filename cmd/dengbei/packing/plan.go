@@ -133,5 +133,5 @@ func (p *plan) bagDocuments() []intake.TagFile {
 			info = append(info, intake.Element{Name: f.Name, Value: v})
 		}
 	}
-	return intake.TagFiles(p.payload, append(info, o.statement...))
+	return intake.TagFiles(p.payload, slices.Concat(info, o.statement, delivery.ColumnElements(o.Columns)))
 }

@@ -6,9 +6,11 @@ import (
 	"encoding/xml"
 	"fmt"
 	"path"
+	"slices"
 	"strconv"
 	"strings"
 
+	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/transfer"
 	"dengbei/registry/typed"
@@ -80,11 +82,11 @@ func (p *plan) treeDocuments() []intake.TagFile {
 	}
 	catalogue.end(transfer.CatalogueElement)
 	var explanation strings.Builder
-	for _, e := range append([]intake.Element{
+	for _, e := range slices.Concat([]intake.Element{
 		{Name: transfer.FromUnit, Value: slip.Unit}, {Name: transfer.Description, Value: cmp.Or(slip.Content, p.order.title())},
 		{Name: transfer.Count, Value: strconv.Itoa(len(p.items))}, {Name: transfer.Range, Value: p.items[0].code + " 至 " + p.items[len(p.items)-1].code},
 		{Name: transfer.Carrier, Value: slip.Carriers}, {Name: transfer.SizeBytes, Value: strconv.FormatInt(size, 10)}, {Name: transfer.MadeBy, Value: slip.Unit},
-	}, p.order.statement...) {
+	}, p.order.statement, delivery.ColumnElements(p.order.Columns)) {
 		if e.Value != "" {
 			fmt.Fprintf(&explanation, "%s：%s\r\n", e.Name, e.Value)
 		}
