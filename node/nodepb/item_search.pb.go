@@ -96,6 +96,7 @@ type ListItemsRequest struct {
 	Order         string                 `protobuf:"bytes,16,opt,name=order,proto3" json:"order,omitempty"`                      // code, title, document_number, author, date or retention
 	Descending    bool                   `protobuf:"varint,17,opt,name=descending,proto3" json:"descending,omitempty"`           // with order
 	Tree          bool                   `protobuf:"varint,18,opt,name=tree,proto3" json:"tree,omitempty"`                       // also count the items by fonds, year and retention term
+	Duplicates    bool                   `protobuf:"varint,300,opt,name=duplicates,proto3" json:"duplicates,omitempty"`          // only items that share their archival code within a fonds, or without one within a unit; ordered by code
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -256,6 +257,13 @@ func (x *ListItemsRequest) GetTree() bool {
 	return false
 }
 
+func (x *ListItemsRequest) GetDuplicates() bool {
+	if x != nil {
+		return x.Duplicates
+	}
+	return false
+}
+
 type ListItemsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Hits          []*ItemHit             `protobuf:"bytes,1,rep,name=hits,proto3" json:"hits,omitempty"`
@@ -263,8 +271,9 @@ type ListItemsReply struct {
 	Count         uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"`                                // of the hits on all pages, up to 1000
 	CountCapped   bool                   `protobuf:"varint,4,opt,name=count_capped,json=countCapped,proto3" json:"count_capped,omitempty"` // there are more than count
 	Coverage      *ItemCoverage          `protobuf:"bytes,5,opt,name=coverage,proto3" json:"coverage,omitempty"`
-	Sorted        bool                   `protobuf:"varint,6,opt,name=sorted,proto3" json:"sorted,omitempty"` // the order was applied; it is not to a search with too many hits, or while the index is renewed
-	Tree          []*ItemGroup           `protobuf:"bytes,7,rep,name=tree,proto3" json:"tree,omitempty"`      // the first 1000 fonds, with the years of the request's fonds and the terms of its year
+	Sorted        bool                   `protobuf:"varint,6,opt,name=sorted,proto3" json:"sorted,omitempty"`           // the order was applied; it is not to a search with too many hits, or while the index is renewed
+	Tree          []*ItemGroup           `protobuf:"bytes,7,rep,name=tree,proto3" json:"tree,omitempty"`                // the first 1000 fonds, with the years of the request's fonds and the terms of its year
+	Duplicates    bool                   `protobuf:"varint,300,opt,name=duplicates,proto3" json:"duplicates,omitempty"` // that filter was applied; releases up to 0.5 ignore it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -346,6 +355,13 @@ func (x *ListItemsReply) GetTree() []*ItemGroup {
 		return x.Tree
 	}
 	return nil
+}
+
+func (x *ListItemsReply) GetDuplicates() bool {
+	if x != nil {
+		return x.Duplicates
+	}
+	return false
 }
 
 type ItemHit struct {
@@ -858,7 +874,7 @@ const file_node_nodepb_item_search_proto_rawDesc = "" +
 	"\x1dnode/nodepb/item_search.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/account.proto\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/rule.proto\"5\n" +
 	"\tFondsName\x12\x14\n" +
 	"\x05fonds\x18\x01 \x01(\tR\x05fonds\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"\x86\x04\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"\xa7\x04\n" +
 	"\x10ListItemsRequest\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x12\x12\n" +
 	"\x04unit\x18\x02 \x01(\tR\x04unit\x12\x19\n" +
@@ -880,10 +896,13 @@ const file_node_nodepb_item_search_proto_rawDesc = "" +
 	"\n" +
 	"descending\x18\x11 \x01(\bR\n" +
 	"descending\x12\x12\n" +
-	"\x04tree\x18\x12 \x01(\bR\x04treeB\b\n" +
+	"\x04tree\x18\x12 \x01(\bR\x04tree\x12\x1f\n" +
+	"\n" +
+	"duplicates\x18\xac\x02 \x01(\bR\n" +
+	"duplicatesB\b\n" +
 	"\x06_fondsB\a\n" +
 	"\x05_yearB\t\n" +
-	"\a_volume\"\x8e\x02\n" +
+	"\a_volume\"\xaf\x02\n" +
 	"\x0eListItemsReply\x12,\n" +
 	"\x04hits\x18\x01 \x03(\v2\x18.dengbei.node.v1.ItemHitR\x04hits\x12\x12\n" +
 	"\x04next\x18\x02 \x01(\tR\x04next\x12\x14\n" +
@@ -891,7 +910,10 @@ const file_node_nodepb_item_search_proto_rawDesc = "" +
 	"\fcount_capped\x18\x04 \x01(\bR\vcountCapped\x129\n" +
 	"\bcoverage\x18\x05 \x01(\v2\x1d.dengbei.node.v1.ItemCoverageR\bcoverage\x12\x16\n" +
 	"\x06sorted\x18\x06 \x01(\bR\x06sorted\x12.\n" +
-	"\x04tree\x18\a \x03(\v2\x1a.dengbei.node.v1.ItemGroupR\x04tree\"\xa0\x01\n" +
+	"\x04tree\x18\a \x03(\v2\x1a.dengbei.node.v1.ItemGroupR\x04tree\x12\x1f\n" +
+	"\n" +
+	"duplicates\x18\xac\x02 \x01(\bR\n" +
+	"duplicates\"\xa0\x01\n" +
 	"\aItemHit\x12)\n" +
 	"\x04item\x18\x01 \x01(\v2\x15.dengbei.node.v1.ItemR\x04item\x12\x14\n" +
 	"\x05files\x18\x02 \x01(\rR\x05files\x12>\n" +
