@@ -18,7 +18,7 @@ import (
 // treeLevels are the parameters that choose a node of the tree, and itemFilters the others that select items.
 var (
 	treeLevels  = []string{"fonds", "year", "retention"}
-	itemFilters = []string{"volume", "from", "to", "opening", "format", "record", "unit"}
+	itemFilters = []string{"volume", "from", "to", "opening", "format", "record", "unit", "duplicates"}
 )
 
 // holdingsPage is the tree, the list and the preview.

@@ -39,7 +39,7 @@ func (v *visit) itemRequest() (*nodepb.ListItemsRequest, map[string]string) {
 	req, faults := &nodepb.ListItemsRequest{
 		Text: v.value("text"), Unit: v.value("unit"), Fonds: v.level("fonds"), Volume: v.level("volume"), DateFrom: v.value("from"),
 		DateTo: v.value("to"), Retention: v.value("retention"), Opening: v.value("opening"), Format: v.value("format"), Record: v.value("record"),
-		Centre: v.value("centre"),
+		Centre: v.value("centre"), Duplicates: v.value("duplicates") != "",
 	}, map[string]string{}
 	req.Order, req.Descending = strings.CutPrefix(v.value("sort"), "-")
 	if text := v.level("year"); text != nil {

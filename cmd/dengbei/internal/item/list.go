@@ -78,6 +78,9 @@ except those that an amendment has left out.`,
 			return exportItems(ctx, a, c, req)
 		}
 		r, err := c.ItemSearch.List(ctx, req)
+		if err == nil {
+			err = checkFilters(req, r)
+		}
 		if err != nil {
 			return fmt.Errorf("list items: %w", err)
 		}
@@ -96,11 +99,20 @@ except those that an amendment has left out.`,
 	flags.StringVar(&req.Opening, "opening", "", "only those with this opening `STATUS`: open or controlled")
 	flags.StringVar(&req.Format, "format", "", "only those with a file of this `EXTENSION`, such as pdf")
 	flags.StringVar(&req.Record, "record", "", "only those of the record with this `NUMBER`")
+	flags.BoolVar(&req.Duplicates, "duplicates", false, "only those that share their archival code within a fonds, or without one within a unit; ordered by code")
 	flags.StringVar(&req.Centre, "centre", "", "search the metadata at the lower centre with this `CODE` instead")
 	flags.Uint32Var(&req.Limit, "limit", 0, "at most `N` items on a page (default 100, at most 1000)")
 	flags.StringVar(&req.After, "after", "", "continue behind the page that gave this `TOKEN`")
 	flags.BoolVar(&csv, "csv", false, "write all pages to standard output as CSV")
 	return cmd
+}
+
+// checkFilters refuses the answer of a centre that does not know a filter, and so has listed everything.
+func checkFilters(req *nodepb.ListItemsRequest, reply *nodepb.ListItemsReply) error {
+	if req.GetDuplicates() && !reply.GetDuplicates() {
+		return term.Usage(message.New("usage.duplicates"))
+	}
+	return nil
 }
 
 const incomplete = "the items of some records are not indexed yet, and may be missing"
@@ -109,7 +121,7 @@ func exportItems(ctx context.Context, a *cli.App, c *rpc.Client, req *nodepb.Lis
 	missing := false
 	_, err := sheet.Items(ctx, c.ItemSearch, req, func(page *nodepb.ListItemsReply) error {
 		missing = missing || page.GetCoverage().GetIncomplete()
-		return nil
+		return checkFilters(req, page)
 	}).CSV(a.Out)
 	if err != nil {
 		return fmt.Errorf("export items: %w", err)

@@ -34,6 +34,9 @@ type Query struct {
 	Format    string  // file name extension of one of its files
 	Record    *uint64 // position of its record, which may then be cancelled or superseded
 
+	// Duplicates keeps to the items that share their archival code with another in the scope. They are ordered by code.
+	Duplicates bool
+
 	Order      string // one of [orders]; empty: newest record first
 	Descending bool
 

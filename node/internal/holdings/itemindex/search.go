@@ -62,7 +62,12 @@ func (x *Index) Search(ctx context.Context, scope Scope, q Query) (Result, error
 		if err != nil {
 			return out, err
 		}
-		page, err := m.page(ctx, tx, q, exact, &out)
+		var page []key
+		if q.Duplicates {
+			page, err = x.duplicates(ctx, tx, m, q, &out)
+		} else {
+			page, err = m.page(ctx, tx, q, exact, &out)
+		}
 		if err != nil {
 			return out, err
 		}
@@ -73,6 +78,9 @@ func (x *Index) Search(ctx context.Context, scope Scope, q Query) (Result, error
 			out.Hits[i].Exact = slices.Contains(exact, k)
 		}
 		out.Status, err = x.status(ctx, tx, v)
+		if err == nil && q.Duplicates && !out.Status.Behind { // some items may lack their sort keys
+			out.Status.Behind, err = renewing(tx)
+		}
 		return out, err
 	})
 }

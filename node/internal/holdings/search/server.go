@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -39,9 +40,13 @@ func (s Server) List(ctx context.Context, req *nodepb.ListItemsRequest) (*nodepb
 	if centre != s.cfg.Centre {
 		req = proto.CloneOf(req)
 		req.Limits = forwardedLimits(ctx, req.GetLimits())
-		return forward(ctx, s.Service, centre, func(ctx context.Context, c nodepb.ItemSearchClient) (*nodepb.ListItemsReply, error) {
+		reply, err := forward(ctx, s.Service, centre, func(ctx context.Context, c nodepb.ItemSearchClient) (*nodepb.ListItemsReply, error) {
 			return c.List(ctx, req)
 		})
+		if err == nil && req.GetDuplicates() && !reply.GetDuplicates() {
+			return nil, message.New("usage.duplicates").Wrap(rpc.ErrInvalid)
+		}
+		return reply, err
 	}
 	scope := s.scope(ctx, req.GetLimits())
 	q, err := s.query(req)
@@ -64,7 +69,7 @@ func (s Server) List(ctx context.Context, req *nodepb.ListItemsRequest) (*nodepb
 
 func (s *Service) page(ctx context.Context, caller visibility.Caller, scope itemindex.Scope, q itemindex.Query,
 	result itemindex.Result) (*nodepb.ListItemsReply, error) {
-	reply := &nodepb.ListItemsReply{Count: uint32(result.Count), CountCapped: result.Capped, Sorted: result.Sorted}
+	reply := &nodepb.ListItemsReply{Count: uint32(result.Count), CountCapped: result.Capped, Sorted: result.Sorted, Duplicates: q.Duplicates}
 	reply.Coverage = coverage(scope, result.Status)
 	sizeBytes := 0
 	for i, hit := range result.Hits {
@@ -154,7 +159,7 @@ func (s *Service) query(req *nodepb.ListItemsRequest) (q itemindex.Query, err er
 	q = itemindex.Query{
 		Words: req.GetText(), Unit: typed(req.GetUnit()), Fonds: req.Fonds, Year: yearOf(req.Year), Volume: req.Volume,
 		From: typed(req.GetDateFrom()), To: typed(req.GetDateTo()), Opening: strings.ToUpper(typed(req.GetOpening())), Format: typed(req.GetFormat()),
-		Order: req.GetOrder(), Descending: req.GetDescending(),
+		Order: req.GetOrder(), Descending: req.GetDescending(), Duplicates: req.GetDuplicates(),
 	}
 	if q.Unit != "" && !strings.Contains(q.Unit, "/") {
 		q.Unit = s.cfg.Centre + "/" + q.Unit
