@@ -1,6 +1,6 @@
 // Command holdings measures the import of existing holdings.
 //
-//	go run ./deploy/bench/holdings [--quick] [--json] [--rows 1000000] [--items 20000,200000] [--dengbei PROGRAM] [--dir DIRECTORY]
+//	go run ./deploy/bench/holdings [--quick] [--json] [--rows 1000000] [--xml] [--items 20000,200000] [--dengbei PROGRAM] [--dir DIRECTORY]
 //
 // An item is a folder with one text file of 1 KB, and a row of nine columns in one CSV catalogue. Each measurement has a new centre, which
 // runs as a real process, alone and without OCR.
@@ -27,6 +27,7 @@ import (
 type flags struct {
 	report.Flags
 	rows                int
+	xml                 bool
 	sizes               []int
 	dengbei, dir, given string
 }
@@ -35,6 +36,7 @@ func main() {
 	var f flags
 	f.Register(flag.CommandLine)
 	flag.IntVar(&f.rows, "rows", -1, "how many `rows` are planned; by default 1000000, with --quick 10000")
+	flag.BoolVar(&f.xml, "xml", false, "plan the rows from a catalogue in XML")
 	flag.StringVar(&f.given, "items", "", "`numbers` of items that are imported; by default 20000,200000, with --quick 500,5000; 0 for none")
 	flag.StringVar(&f.dengbei, "dengbei", "", "the `program`; by default it is built")
 	flag.StringVar(&f.dir, "dir", "", "`directory` for the data; by default a temporary one")
@@ -72,7 +74,7 @@ func run(ctx context.Context, f *flags, dir string) error {
 	b := &bench{program: program, dir: dir, report: report.New("holdings")}
 	b.report.SetQuick(f.Quick)
 	if err = b.imports(ctx, f.sizes); err == nil && f.rows > 0 {
-		err = b.plan(ctx, f.rows)
+		err = b.plan(ctx, f.rows, f.xml)
 	}
 	return errors.Join(err, b.report.Print(os.Stdout, f.JSON)) // a run that is interrupted still prints what it has measured
 }
@@ -110,8 +112,11 @@ func (b *bench) imports(ctx context.Context, sizes []int) error {
 	return nil
 }
 
-func (b *bench) plan(ctx context.Context, rows int) error {
+func (b *bench) plan(ctx context.Context, rows int, inXML bool) error {
 	source, err := writeSource(b.dir, rows, false)
+	if err == nil && inXML {
+		err = source.convertToXML()
+	}
 	if err != nil {
 		return err
 	}
