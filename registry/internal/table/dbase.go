@@ -144,7 +144,7 @@ func (b *builder) dbase(content []byte) error {
 		return err
 	}
 	r := &dbaseReader{dbaseTable: t, memos: newMemoFile(t.version, b.memo)}
-	r.charset = fieldCharset(dbasePage(content[29]), t.survey(r.memos))
+	r.charset, r.memoCharset = t.charsets(dbasePage(content[29]), r.memos)
 	for column, f := range t.fields {
 		name, cause := r.charset.field(f.name)
 		if err := b.setRead(0, column, name, cause); err != nil {
@@ -197,8 +197,8 @@ func (b *builder) dbaseRecord(r *dbaseReader, n int) error {
 // dbaseReader turns fields into text.
 type dbaseReader struct {
 	*dbaseTable
-	memos   *memoFile
-	charset charset
+	memos                *memoFile
+	charset, memoCharset charset
 }
 
 // cell returns the text of a field, and why that is not all that the field holds.
@@ -224,7 +224,7 @@ func (r *dbaseReader) cell(f *dbaseField, raw []byte) (string, Cause) {
 		if cause != "" {
 			return "", cause
 		}
-		return r.charset.field(text)
+		return r.memoCharset.field(text)
 	case len(trimmed) == 0, isOneOf(kind, "GPWB") && len(raw) != 4 && isZeros(trimmed):
 		return "", ""
 	case isOneOf(kind, "GPWBQ"):

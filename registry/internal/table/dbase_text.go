@@ -31,11 +31,15 @@ func dbasePage(mark byte) encoding.Encoding {
 	return nil
 }
 
-// survey counts the names of the fields, the texts and the memos.
-func (t *dbaseTable) survey(memos *memoFile) *codepage.Survey {
-	s := new(codepage.Survey)
+// charsets chooses the encoding by the names of the fields, the texts and the memos. Only a memo file that is all UTF-8 has its own.
+func (t *dbaseTable) charsets(marked encoding.Encoding, memos *memoFile) (ofFields, ofMemos charset) {
+	var all, inFields, inMemos codepage.Survey
+	add := func(s *codepage.Survey, text []byte) {
+		s.Add(text)
+		all.Add(text)
+	}
 	for _, f := range t.fields {
-		s.Add(f.name)
+		add(&inFields, f.name)
 	}
 
 	room := len(memos.content) // many records may lead to one long memo
@@ -44,13 +48,18 @@ func (t *dbaseTable) survey(memos *memoFile) *codepage.Survey {
 		for i := 0; i < len(t.fields) && record[0] != '*'; i++ {
 			switch f := &t.fields[i]; {
 			case f.kind == 'C', f.kind == 'V':
-				s.Add(t.bytesOf(record, f))
+				add(&inFields, t.bytesOf(record, f))
 			case f.kind == 'M' && room > 0:
 				text, _ := memos.text(t.bytesOf(record, f))
-				s.Add(text)
+				add(&inMemos, text)
 				room -= len(text) + memos.takeWasted()
 			}
 		}
 	}
-	return s
+
+	if inMemos.Certain > 0 && inMemos.Invalid == 0 && inFields.Invalid > 0 {
+		return fieldCharset(marked, &inFields), fieldCharset(marked, &inMemos)
+	}
+	both := fieldCharset(marked, &all)
+	return both, both
 }
