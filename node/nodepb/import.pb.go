@@ -661,6 +661,8 @@ type ImportSettings struct {
 	Values                []*ImportValue         `protobuf:"bytes,40,rep,name=values,proto3" json:"values,omitempty"`                                                              // what the codes of the catalogues stand for
 	TitleFrom             string                 `protobuf:"bytes,41,opt,name=title_from,json=titleFrom,proto3" json:"title_from,omitempty"`                                       // makes the title of columns in braces, such as {男方}与{女方}结婚登记
 	PathFrom              string                 `protobuf:"bytes,42,opt,name=path_from,json=pathFrom,proto3" json:"path_from,omitempty"`                                          // likewise the path of a row's files, such as {文件夹}/{文件名}
+	CodeFrom              string                 `protobuf:"bytes,310,opt,name=code_from,json=codeFrom,proto3" json:"code_from,omitempty"`                                         // likewise the 档号, such as {全宗号}-{目录号}-{案卷号}-{件号:3}; "-" = none is made; empty = as proposed
+	Leaves                []*ImportLeaves        `protobuf:"bytes,311,rep,name=leaves,proto3" json:"leaves,omitempty"`
 	unknownFields         protoimpl.UnknownFields
 	sizeCache             protoimpl.SizeCache
 }
@@ -807,6 +809,81 @@ func (x *ImportSettings) GetPathFrom() string {
 	return ""
 }
 
+func (x *ImportSettings) GetCodeFrom() string {
+	if x != nil {
+		return x.CodeFrom
+	}
+	return ""
+}
+
+func (x *ImportSettings) GetLeaves() []*ImportLeaves {
+	if x != nil {
+		return x.Leaves
+	}
+	return nil
+}
+
+// ImportLeaves counts the scans of a volume that have no page number, such as its cover, its contents and its 备考表.
+type ImportLeaves struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Volume        string                 `protobuf:"bytes,1,opt,name=volume,proto3" json:"volume,omitempty"` // its code, or what its files are found by; this confirms its pages. Empty = all other volumes
+	Before        uint32                 `protobuf:"varint,2,opt,name=before,proto3" json:"before,omitempty"`
+	After         uint32                 `protobuf:"varint,3,opt,name=after,proto3" json:"after,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ImportLeaves) Reset() {
+	*x = ImportLeaves{}
+	mi := &file_node_nodepb_import_proto_msgTypes[9]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ImportLeaves) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ImportLeaves) ProtoMessage() {}
+
+func (x *ImportLeaves) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_import_proto_msgTypes[9]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ImportLeaves.ProtoReflect.Descriptor instead.
+func (*ImportLeaves) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{9}
+}
+
+func (x *ImportLeaves) GetVolume() string {
+	if x != nil {
+		return x.Volume
+	}
+	return ""
+}
+
+func (x *ImportLeaves) GetBefore() uint32 {
+	if x != nil {
+		return x.Before
+	}
+	return 0
+}
+
+func (x *ImportLeaves) GetAfter() uint32 {
+	if x != nil {
+		return x.After
+	}
+	return 0
+}
+
 // ImportValue maps a value of a column for the retention term, the secrecy level, the opening opinion or a trade secret.
 type ImportValue struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -819,7 +896,7 @@ type ImportValue struct {
 
 func (x *ImportValue) Reset() {
 	*x = ImportValue{}
-	mi := &file_node_nodepb_import_proto_msgTypes[9]
+	mi := &file_node_nodepb_import_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -831,7 +908,7 @@ func (x *ImportValue) String() string {
 func (*ImportValue) ProtoMessage() {}
 
 func (x *ImportValue) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[9]
+	mi := &file_node_nodepb_import_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -844,7 +921,7 @@ func (x *ImportValue) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportValue.ProtoReflect.Descriptor instead.
 func (*ImportValue) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ImportValue) GetHeading() string {
@@ -880,7 +957,7 @@ type ImportReadings struct {
 
 func (x *ImportReadings) Reset() {
 	*x = ImportReadings{}
-	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	mi := &file_node_nodepb_import_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -892,7 +969,7 @@ func (x *ImportReadings) String() string {
 func (*ImportReadings) ProtoMessage() {}
 
 func (x *ImportReadings) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[10]
+	mi := &file_node_nodepb_import_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -905,7 +982,7 @@ func (x *ImportReadings) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReadings.ProtoReflect.Descriptor instead.
 func (*ImportReadings) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ImportReadings) GetValues() []*ImportReading {
@@ -945,7 +1022,7 @@ type ImportReading struct {
 
 func (x *ImportReading) Reset() {
 	*x = ImportReading{}
-	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	mi := &file_node_nodepb_import_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -957,7 +1034,7 @@ func (x *ImportReading) String() string {
 func (*ImportReading) ProtoMessage() {}
 
 func (x *ImportReading) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[11]
+	mi := &file_node_nodepb_import_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -970,7 +1047,7 @@ func (x *ImportReading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReading.ProtoReflect.Descriptor instead.
 func (*ImportReading) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ImportReading) GetField() string {
@@ -1038,7 +1115,7 @@ type ImportExamples struct {
 
 func (x *ImportExamples) Reset() {
 	*x = ImportExamples{}
-	mi := &file_node_nodepb_import_proto_msgTypes[12]
+	mi := &file_node_nodepb_import_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1050,7 +1127,7 @@ func (x *ImportExamples) String() string {
 func (*ImportExamples) ProtoMessage() {}
 
 func (x *ImportExamples) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[12]
+	mi := &file_node_nodepb_import_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1063,7 +1140,7 @@ func (x *ImportExamples) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportExamples.ProtoReflect.Descriptor instead.
 func (*ImportExamples) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ImportExamples) GetExamples() []*ImportExample {
@@ -1089,7 +1166,7 @@ type ImportExample struct {
 
 func (x *ImportExample) Reset() {
 	*x = ImportExample{}
-	mi := &file_node_nodepb_import_proto_msgTypes[13]
+	mi := &file_node_nodepb_import_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1101,7 +1178,7 @@ func (x *ImportExample) String() string {
 func (*ImportExample) ProtoMessage() {}
 
 func (x *ImportExample) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[13]
+	mi := &file_node_nodepb_import_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1114,7 +1191,7 @@ func (x *ImportExample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportExample.ProtoReflect.Descriptor instead.
 func (*ImportExample) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ImportExample) GetItem() string {
@@ -1183,7 +1260,7 @@ type ImportColumn struct {
 
 func (x *ImportColumn) Reset() {
 	*x = ImportColumn{}
-	mi := &file_node_nodepb_import_proto_msgTypes[14]
+	mi := &file_node_nodepb_import_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1195,7 +1272,7 @@ func (x *ImportColumn) String() string {
 func (*ImportColumn) ProtoMessage() {}
 
 func (x *ImportColumn) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[14]
+	mi := &file_node_nodepb_import_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1208,7 +1285,7 @@ func (x *ImportColumn) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportColumn.ProtoReflect.Descriptor instead.
 func (*ImportColumn) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ImportColumn) GetHeading() string {
@@ -1228,16 +1305,18 @@ func (x *ImportColumn) GetField() string {
 type ImportPreview struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Sheets        []*ImportSheet         `protobuf:"bytes,1,rep,name=sheets,proto3" json:"sheets,omitempty"`
-	Fields        []string               `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`      // that a column can be mapped to
-	Match         string                 `protobuf:"bytes,3,opt,name=match,proto3" json:"match,omitempty"`        // the chosen one, or else the proposal
-	Readings      *ImportReadings        `protobuf:"bytes,40,opt,name=readings,proto3" json:"readings,omitempty"` // without due_items
+	Fields        []string               `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`                       // that a column can be mapped to
+	Match         string                 `protobuf:"bytes,3,opt,name=match,proto3" json:"match,omitempty"`                         // the chosen one, or else the proposal
+	Readings      *ImportReadings        `protobuf:"bytes,40,opt,name=readings,proto3" json:"readings,omitempty"`                  // without due_items
+	Pattern       string                 `protobuf:"bytes,310,opt,name=pattern,proto3" json:"pattern,omitempty"`                   // as in ImportRule
+	CodeFrom      []string               `protobuf:"bytes,311,rep,name=code_from,json=codeFrom,proto3" json:"code_from,omitempty"` // likewise
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportPreview) Reset() {
 	*x = ImportPreview{}
-	mi := &file_node_nodepb_import_proto_msgTypes[15]
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1249,7 +1328,7 @@ func (x *ImportPreview) String() string {
 func (*ImportPreview) ProtoMessage() {}
 
 func (x *ImportPreview) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[15]
+	mi := &file_node_nodepb_import_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1262,7 +1341,7 @@ func (x *ImportPreview) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportPreview.ProtoReflect.Descriptor instead.
 func (*ImportPreview) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ImportPreview) GetSheets() []*ImportSheet {
@@ -1293,6 +1372,20 @@ func (x *ImportPreview) GetReadings() *ImportReadings {
 	return nil
 }
 
+func (x *ImportPreview) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *ImportPreview) GetCodeFrom() []string {
+	if x != nil {
+		return x.CodeFrom
+	}
+	return nil
+}
+
 type ImportSheet struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Catalogue     string                 `protobuf:"bytes,1,opt,name=catalogue,proto3" json:"catalogue,omitempty"`
@@ -1309,7 +1402,7 @@ type ImportSheet struct {
 
 func (x *ImportSheet) Reset() {
 	*x = ImportSheet{}
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1321,7 +1414,7 @@ func (x *ImportSheet) String() string {
 func (*ImportSheet) ProtoMessage() {}
 
 func (x *ImportSheet) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[16]
+	mi := &file_node_nodepb_import_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1334,7 +1427,7 @@ func (x *ImportSheet) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSheet.ProtoReflect.Descriptor instead.
 func (*ImportSheet) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ImportSheet) GetCatalogue() string {
@@ -1397,14 +1490,15 @@ type ImportSample struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Row           uint32                 `protobuf:"varint,1,opt,name=row,proto3" json:"row,omitempty"` // from 1
 	Cells         []string               `protobuf:"bytes,2,rep,name=cells,proto3" json:"cells,omitempty"`
-	Files         []string               `protobuf:"bytes,3,rep,name=files,proto3" json:"files,omitempty"` // the first that a short search has found
+	Files         []string               `protobuf:"bytes,3,rep,name=files,proto3" json:"files,omitempty"`                         // the first that a short search has found
+	MadeCode      string                 `protobuf:"bytes,310,opt,name=made_code,json=madeCode,proto3" json:"made_code,omitempty"` // the 档号 that is made of its columns
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportSample) Reset() {
 	*x = ImportSample{}
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1416,7 +1510,7 @@ func (x *ImportSample) String() string {
 func (*ImportSample) ProtoMessage() {}
 
 func (x *ImportSample) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[17]
+	mi := &file_node_nodepb_import_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1429,7 +1523,7 @@ func (x *ImportSample) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSample.ProtoReflect.Descriptor instead.
 func (*ImportSample) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *ImportSample) GetRow() uint32 {
@@ -1453,6 +1547,13 @@ func (x *ImportSample) GetFiles() []string {
 	return nil
 }
 
+func (x *ImportSample) GetMadeCode() string {
+	if x != nil {
+		return x.MadeCode
+	}
+	return ""
+}
+
 type PlanImportRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`             // empty = a new import
@@ -1463,7 +1564,7 @@ type PlanImportRequest struct {
 
 func (x *PlanImportRequest) Reset() {
 	*x = PlanImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1475,7 +1576,7 @@ func (x *PlanImportRequest) String() string {
 func (*PlanImportRequest) ProtoMessage() {}
 
 func (x *PlanImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[18]
+	mi := &file_node_nodepb_import_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1488,7 +1589,7 @@ func (x *PlanImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PlanImportRequest.ProtoReflect.Descriptor instead.
 func (*PlanImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *PlanImportRequest) GetId() string {
@@ -1514,7 +1615,7 @@ type ImportRequest struct {
 
 func (x *ImportRequest) Reset() {
 	*x = ImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1526,7 +1627,7 @@ func (x *ImportRequest) String() string {
 func (*ImportRequest) ProtoMessage() {}
 
 func (x *ImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[19]
+	mi := &file_node_nodepb_import_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1539,7 +1640,7 @@ func (x *ImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRequest.ProtoReflect.Descriptor instead.
 func (*ImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ImportRequest) GetId() string {
@@ -1557,7 +1658,7 @@ type DiscardImportReply struct {
 
 func (x *DiscardImportReply) Reset() {
 	*x = DiscardImportReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1569,7 +1670,7 @@ func (x *DiscardImportReply) String() string {
 func (*DiscardImportReply) ProtoMessage() {}
 
 func (x *DiscardImportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[20]
+	mi := &file_node_nodepb_import_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1582,7 +1683,7 @@ func (x *DiscardImportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DiscardImportReply.ProtoReflect.Descriptor instead.
 func (*DiscardImportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
 }
 
 type ImportRecords struct {
@@ -1595,7 +1696,7 @@ type ImportRecords struct {
 
 func (x *ImportRecords) Reset() {
 	*x = ImportRecords{}
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1607,7 +1708,7 @@ func (x *ImportRecords) String() string {
 func (*ImportRecords) ProtoMessage() {}
 
 func (x *ImportRecords) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[21]
+	mi := &file_node_nodepb_import_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1620,7 +1721,7 @@ func (x *ImportRecords) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRecords.ProtoReflect.Descriptor instead.
 func (*ImportRecords) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ImportRecords) GetInForce() uint64 {
@@ -1650,7 +1751,7 @@ type CancelImportRequest struct {
 
 func (x *CancelImportRequest) Reset() {
 	*x = CancelImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1662,7 +1763,7 @@ func (x *CancelImportRequest) String() string {
 func (*CancelImportRequest) ProtoMessage() {}
 
 func (x *CancelImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[22]
+	mi := &file_node_nodepb_import_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1675,7 +1776,7 @@ func (x *CancelImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelImportRequest.ProtoReflect.Descriptor instead.
 func (*CancelImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *CancelImportRequest) GetId() string {
@@ -1721,7 +1822,7 @@ type ListImportsRequest struct {
 
 func (x *ListImportsRequest) Reset() {
 	*x = ListImportsRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1733,7 +1834,7 @@ func (x *ListImportsRequest) String() string {
 func (*ListImportsRequest) ProtoMessage() {}
 
 func (x *ListImportsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[23]
+	mi := &file_node_nodepb_import_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1746,7 +1847,7 @@ func (x *ListImportsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportsRequest.ProtoReflect.Descriptor instead.
 func (*ListImportsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
 }
 
 type ListImportsReply struct {
@@ -1758,7 +1859,7 @@ type ListImportsReply struct {
 
 func (x *ListImportsReply) Reset() {
 	*x = ListImportsReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1770,7 +1871,7 @@ func (x *ListImportsReply) String() string {
 func (*ListImportsReply) ProtoMessage() {}
 
 func (x *ListImportsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[24]
+	mi := &file_node_nodepb_import_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1783,7 +1884,7 @@ func (x *ListImportsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportsReply.ProtoReflect.Descriptor instead.
 func (*ListImportsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ListImportsReply) GetImports() []*ImportStatus {
@@ -1810,7 +1911,7 @@ type StartImportRequest struct {
 
 func (x *StartImportRequest) Reset() {
 	*x = StartImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1822,7 +1923,7 @@ func (x *StartImportRequest) String() string {
 func (*StartImportRequest) ProtoMessage() {}
 
 func (x *StartImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[25]
+	mi := &file_node_nodepb_import_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1835,7 +1936,7 @@ func (x *StartImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StartImportRequest.ProtoReflect.Descriptor instead.
 func (*StartImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *StartImportRequest) GetId() string {
@@ -1904,7 +2005,7 @@ type LimitImportRequest struct {
 
 func (x *LimitImportRequest) Reset() {
 	*x = LimitImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1916,7 +2017,7 @@ func (x *LimitImportRequest) String() string {
 func (*LimitImportRequest) ProtoMessage() {}
 
 func (x *LimitImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[26]
+	mi := &file_node_nodepb_import_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1929,7 +2030,7 @@ func (x *LimitImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LimitImportRequest.ProtoReflect.Descriptor instead.
 func (*LimitImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{26}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *LimitImportRequest) GetId() string {
@@ -1957,7 +2058,7 @@ type ImportLimits struct {
 
 func (x *ImportLimits) Reset() {
 	*x = ImportLimits{}
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1969,7 +2070,7 @@ func (x *ImportLimits) String() string {
 func (*ImportLimits) ProtoMessage() {}
 
 func (x *ImportLimits) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[27]
+	mi := &file_node_nodepb_import_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1982,7 +2083,7 @@ func (x *ImportLimits) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportLimits.ProtoReflect.Descriptor instead.
 func (*ImportLimits) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{27}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *ImportLimits) GetHours() string {
@@ -2032,8 +2133,8 @@ type ImportStatus struct {
 	WhyParts        []*MessagePart        `protobuf:"bytes,21,rep,name=why_parts,json=whyParts,proto3" json:"why_parts,omitempty"`
 	Rule            *ImportRule           `protobuf:"bytes,22,opt,name=rule,proto3" json:"rule,omitempty"`                             // absent in a plan of release 0.4
 	Readings        *ImportReadings       `protobuf:"bytes,40,opt,name=readings,proto3" json:"readings,omitempty"`                     // likewise
-	ToConfirm       []string              `protobuf:"bytes,41,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"`  // the mappings that let rows in or open them, as HEADING:VALUE=MEANS; the second officer confirms each
-	NeedsPlan       bool                  `protobuf:"varint,50,opt,name=needs_plan,json=needsPlan,proto3" json:"needs_plan,omitempty"` // release 0.4 has made its plan, which cannot be started or run
+	ToConfirm       []string              `protobuf:"bytes,41,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"`  // what lets rows in or opens them, as HEADING:VALUE=MEANS or VOLUME=LEAVES; the second officer confirms each
+	NeedsPlan       bool                  `protobuf:"varint,50,opt,name=needs_plan,json=needsPlan,proto3" json:"needs_plan,omitempty"` // an earlier release has made its plan, which cannot be started or run
 	Changes         *ImportChangeCounts   `protobuf:"bytes,330,opt,name=changes,proto3" json:"changes,omitempty"`                      // absent without changed items, and in a plan of release 0.5
 	TakeOver        *ImportTakeOver       `protobuf:"bytes,65,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`     // absent if there was none. While it runs, the state is planning
 	unknownFields   protoimpl.UnknownFields
@@ -2042,7 +2143,7 @@ type ImportStatus struct {
 
 func (x *ImportStatus) Reset() {
 	*x = ImportStatus{}
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2054,7 +2155,7 @@ func (x *ImportStatus) String() string {
 func (*ImportStatus) ProtoMessage() {}
 
 func (x *ImportStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[28]
+	mi := &file_node_nodepb_import_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2067,7 +2168,7 @@ func (x *ImportStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportStatus.ProtoReflect.Descriptor instead.
 func (*ImportStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{28}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *ImportStatus) GetId() string {
@@ -2262,17 +2363,20 @@ func (x *ImportStatus) GetTakeOver() *ImportTakeOver {
 // ImportRule says how a plan has found the files of all rows. The formats are image, tiff, pdf, document and text.
 type ImportRule struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Match         string                 `protobuf:"bytes,1,opt,name=match,proto3" json:"match,omitempty"`                                   // code, path or pattern
-	PageFormats   []string               `protobuf:"bytes,2,rep,name=page_formats,json=pageFormats,proto3" json:"page_formats,omitempty"`    // whose numbered files below a volume are its pages
-	ItemFormats   []string               `protobuf:"bytes,3,rep,name=item_formats,json=itemFormats,proto3" json:"item_formats,omitempty"`    // whose numbered files below a volume are its items
-	VolumeTables  []string               `protobuf:"bytes,4,rep,name=volume_tables,json=volumeTables,proto3" json:"volume_tables,omitempty"` // names of the catalogues or sheets that were read as volumes
+	Match         string                 `protobuf:"bytes,1,opt,name=match,proto3" json:"match,omitempty"`                                         // code, path or pattern
+	PageFormats   []string               `protobuf:"bytes,2,rep,name=page_formats,json=pageFormats,proto3" json:"page_formats,omitempty"`          // whose numbered files below a volume are its pages
+	ItemFormats   []string               `protobuf:"bytes,3,rep,name=item_formats,json=itemFormats,proto3" json:"item_formats,omitempty"`          // whose numbered files below a volume are its items
+	VolumeTables  []string               `protobuf:"bytes,4,rep,name=volume_tables,json=volumeTables,proto3" json:"volume_tables,omitempty"`       // names of the catalogues or sheets that were read as volumes
+	Pattern       string                 `protobuf:"bytes,310,opt,name=pattern,proto3" json:"pattern,omitempty"`                                   // as set, or else as proposed
+	CodeFrom      []string               `protobuf:"bytes,311,rep,name=code_from,json=codeFrom,proto3" json:"code_from,omitempty"`                 // the forms in which codes were made of columns
+	ChecksVolumes bool                   `protobuf:"varint,312,opt,name=checks_volumes,json=checksVolumes,proto3" json:"checks_volumes,omitempty"` // false in a plan of release 0.5, which lists no unchecked volumes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ImportRule) Reset() {
 	*x = ImportRule{}
-	mi := &file_node_nodepb_import_proto_msgTypes[29]
+	mi := &file_node_nodepb_import_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2284,7 +2388,7 @@ func (x *ImportRule) String() string {
 func (*ImportRule) ProtoMessage() {}
 
 func (x *ImportRule) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[29]
+	mi := &file_node_nodepb_import_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2297,7 +2401,7 @@ func (x *ImportRule) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportRule.ProtoReflect.Descriptor instead.
 func (*ImportRule) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{29}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *ImportRule) GetMatch() string {
@@ -2328,6 +2432,27 @@ func (x *ImportRule) GetVolumeTables() []string {
 	return nil
 }
 
+func (x *ImportRule) GetPattern() string {
+	if x != nil {
+		return x.Pattern
+	}
+	return ""
+}
+
+func (x *ImportRule) GetCodeFrom() []string {
+	if x != nil {
+		return x.CodeFrom
+	}
+	return nil
+}
+
+func (x *ImportRule) GetChecksVolumes() bool {
+	if x != nil {
+		return x.ChecksVolumes
+	}
+	return false
+}
+
 // ImportSums divides the source: total is the sum of the next four.
 type ImportSums struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2342,7 +2467,7 @@ type ImportSums struct {
 
 func (x *ImportSums) Reset() {
 	*x = ImportSums{}
-	mi := &file_node_nodepb_import_proto_msgTypes[30]
+	mi := &file_node_nodepb_import_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2354,7 +2479,7 @@ func (x *ImportSums) String() string {
 func (*ImportSums) ProtoMessage() {}
 
 func (x *ImportSums) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[30]
+	mi := &file_node_nodepb_import_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2367,7 +2492,7 @@ func (x *ImportSums) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportSums.ProtoReflect.Descriptor instead.
 func (*ImportSums) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{30}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *ImportSums) GetTotal() *ImportCount {
@@ -2417,7 +2542,7 @@ type ImportCount struct {
 
 func (x *ImportCount) Reset() {
 	*x = ImportCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[31]
+	mi := &file_node_nodepb_import_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2429,7 +2554,7 @@ func (x *ImportCount) String() string {
 func (*ImportCount) ProtoMessage() {}
 
 func (x *ImportCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[31]
+	mi := &file_node_nodepb_import_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2442,7 +2567,7 @@ func (x *ImportCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportCount.ProtoReflect.Descriptor instead.
 func (*ImportCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{31}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *ImportCount) GetRows() uint64 {
@@ -2488,7 +2613,7 @@ type ImportGroup struct {
 
 func (x *ImportGroup) Reset() {
 	*x = ImportGroup{}
-	mi := &file_node_nodepb_import_proto_msgTypes[32]
+	mi := &file_node_nodepb_import_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2500,7 +2625,7 @@ func (x *ImportGroup) String() string {
 func (*ImportGroup) ProtoMessage() {}
 
 func (x *ImportGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[32]
+	mi := &file_node_nodepb_import_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2513,7 +2638,7 @@ func (x *ImportGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportGroup.ProtoReflect.Descriptor instead.
 func (*ImportGroup) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{32}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *ImportGroup) GetFonds() string {
@@ -2568,7 +2693,7 @@ type ImportProblemCount struct {
 
 func (x *ImportProblemCount) Reset() {
 	*x = ImportProblemCount{}
-	mi := &file_node_nodepb_import_proto_msgTypes[33]
+	mi := &file_node_nodepb_import_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2580,7 +2705,7 @@ func (x *ImportProblemCount) String() string {
 func (*ImportProblemCount) ProtoMessage() {}
 
 func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[33]
+	mi := &file_node_nodepb_import_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2593,7 +2718,7 @@ func (x *ImportProblemCount) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblemCount.ProtoReflect.Descriptor instead.
 func (*ImportProblemCount) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{33}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *ImportProblemCount) GetKind() string {
@@ -2624,7 +2749,7 @@ type ListImportProblemsRequest struct {
 
 func (x *ListImportProblemsRequest) Reset() {
 	*x = ListImportProblemsRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[34]
+	mi := &file_node_nodepb_import_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2636,7 +2761,7 @@ func (x *ListImportProblemsRequest) String() string {
 func (*ListImportProblemsRequest) ProtoMessage() {}
 
 func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[34]
+	mi := &file_node_nodepb_import_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2649,7 +2774,7 @@ func (x *ListImportProblemsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsRequest.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{34}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *ListImportProblemsRequest) GetId() string {
@@ -2704,7 +2829,7 @@ type ListImportProblemsReply struct {
 
 func (x *ListImportProblemsReply) Reset() {
 	*x = ListImportProblemsReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[35]
+	mi := &file_node_nodepb_import_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2716,7 +2841,7 @@ func (x *ListImportProblemsReply) String() string {
 func (*ListImportProblemsReply) ProtoMessage() {}
 
 func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[35]
+	mi := &file_node_nodepb_import_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2729,7 +2854,7 @@ func (x *ListImportProblemsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListImportProblemsReply.ProtoReflect.Descriptor instead.
 func (*ListImportProblemsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{35}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *ListImportProblemsReply) GetProblems() []*ImportProblem {
@@ -2750,7 +2875,7 @@ func (x *ListImportProblemsReply) GetNextPageToken() string {
 type ImportProblem struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// classified, question, after_deletion, no_files, no_row, repeated_code, shared_file, page_count, bad_value, bad_file, link, unreadable,
-	// inspection, already_registered, changed, gone, volume or skipped
+	// inspection, already_registered, changed, gone, volume, skipped or unchecked
 	Kind          string         `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	Item          string         `protobuf:"bytes,2,opt,name=item,proto3" json:"item,omitempty"` // key, hex; empty if it is about no item
 	Catalogue     string         `protobuf:"bytes,3,opt,name=catalogue,proto3" json:"catalogue,omitempty"`
@@ -2772,7 +2897,7 @@ type ImportProblem struct {
 
 func (x *ImportProblem) Reset() {
 	*x = ImportProblem{}
-	mi := &file_node_nodepb_import_proto_msgTypes[36]
+	mi := &file_node_nodepb_import_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2784,7 +2909,7 @@ func (x *ImportProblem) String() string {
 func (*ImportProblem) ProtoMessage() {}
 
 func (x *ImportProblem) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[36]
+	mi := &file_node_nodepb_import_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2797,7 +2922,7 @@ func (x *ImportProblem) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportProblem.ProtoReflect.Descriptor instead.
 func (*ImportProblem) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{36}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ImportProblem) GetKind() string {
@@ -2918,7 +3043,7 @@ type ImportPageRequest struct {
 
 func (x *ImportPageRequest) Reset() {
 	*x = ImportPageRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[37]
+	mi := &file_node_nodepb_import_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2930,7 +3055,7 @@ func (x *ImportPageRequest) String() string {
 func (*ImportPageRequest) ProtoMessage() {}
 
 func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[37]
+	mi := &file_node_nodepb_import_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2943,7 +3068,7 @@ func (x *ImportPageRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportPageRequest.ProtoReflect.Descriptor instead.
 func (*ImportPageRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{37}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *ImportPageRequest) GetId() string {
@@ -2994,7 +3119,7 @@ type AnswerImportRequest struct {
 
 func (x *AnswerImportRequest) Reset() {
 	*x = AnswerImportRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[38]
+	mi := &file_node_nodepb_import_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3006,7 +3131,7 @@ func (x *AnswerImportRequest) String() string {
 func (*AnswerImportRequest) ProtoMessage() {}
 
 func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[38]
+	mi := &file_node_nodepb_import_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3019,7 +3144,7 @@ func (x *AnswerImportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AnswerImportRequest.ProtoReflect.Descriptor instead.
 func (*AnswerImportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{38}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *AnswerImportRequest) GetId() string {
@@ -3067,7 +3192,7 @@ type KeptOutRequest struct {
 
 func (x *KeptOutRequest) Reset() {
 	*x = KeptOutRequest{}
-	mi := &file_node_nodepb_import_proto_msgTypes[39]
+	mi := &file_node_nodepb_import_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3079,7 +3204,7 @@ func (x *KeptOutRequest) String() string {
 func (*KeptOutRequest) ProtoMessage() {}
 
 func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[39]
+	mi := &file_node_nodepb_import_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3092,7 +3217,7 @@ func (x *KeptOutRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutRequest.ProtoReflect.Descriptor instead.
 func (*KeptOutRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{39}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *KeptOutRequest) GetId() string {
@@ -3118,7 +3243,7 @@ type KeptOutReply struct {
 
 func (x *KeptOutReply) Reset() {
 	*x = KeptOutReply{}
-	mi := &file_node_nodepb_import_proto_msgTypes[40]
+	mi := &file_node_nodepb_import_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3130,7 +3255,7 @@ func (x *KeptOutReply) String() string {
 func (*KeptOutReply) ProtoMessage() {}
 
 func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[40]
+	mi := &file_node_nodepb_import_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3143,7 +3268,7 @@ func (x *KeptOutReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOutReply.ProtoReflect.Descriptor instead.
 func (*KeptOutReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{40}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *KeptOutReply) GetKeptOut() []*KeptOut {
@@ -3166,7 +3291,7 @@ type KeptOut struct {
 
 func (x *KeptOut) Reset() {
 	*x = KeptOut{}
-	mi := &file_node_nodepb_import_proto_msgTypes[41]
+	mi := &file_node_nodepb_import_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3178,7 +3303,7 @@ func (x *KeptOut) String() string {
 func (*KeptOut) ProtoMessage() {}
 
 func (x *KeptOut) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[41]
+	mi := &file_node_nodepb_import_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3191,7 +3316,7 @@ func (x *KeptOut) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeptOut.ProtoReflect.Descriptor instead.
 func (*KeptOut) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{41}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *KeptOut) GetRecord() string {
@@ -3231,7 +3356,7 @@ type ImportReport struct {
 
 func (x *ImportReport) Reset() {
 	*x = ImportReport{}
-	mi := &file_node_nodepb_import_proto_msgTypes[42]
+	mi := &file_node_nodepb_import_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3243,7 +3368,7 @@ func (x *ImportReport) String() string {
 func (*ImportReport) ProtoMessage() {}
 
 func (x *ImportReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_import_proto_msgTypes[42]
+	mi := &file_node_nodepb_import_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3256,7 +3381,7 @@ func (x *ImportReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ImportReport.ProtoReflect.Descriptor instead.
 func (*ImportReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_import_proto_rawDescGZIP(), []int{42}
+	return file_node_nodepb_import_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *ImportReport) GetSigned() []byte {
@@ -3322,7 +3447,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x06parent\x18\x02 \x01(\tR\x06parent\x12\x18\n" +
 	"\afolders\x18\x03 \x03(\tR\afolders\x12\x16\n" +
 	"\x06tables\x18\x04 \x03(\tR\x06tables\x12\x1c\n" +
-	"\ttruncated\x18\x05 \x01(\bR\ttruncated\"\xbd\x04\n" +
+	"\ttruncated\x18\x05 \x01(\bR\ttruncated\"\x93\x05\n" +
 	"\x0eImportSettings\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06folder\x18\x02 \x01(\tR\x06folder\x12\x1e\n" +
@@ -3343,7 +3468,13 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x06values\x18( \x03(\v2\x1c.dengbei.node.v1.ImportValueR\x06values\x12\x1d\n" +
 	"\n" +
 	"title_from\x18) \x01(\tR\ttitleFrom\x12\x1b\n" +
-	"\tpath_from\x18* \x01(\tR\bpathFrom\"S\n" +
+	"\tpath_from\x18* \x01(\tR\bpathFrom\x12\x1c\n" +
+	"\tcode_from\x18\xb6\x02 \x01(\tR\bcodeFrom\x126\n" +
+	"\x06leaves\x18\xb7\x02 \x03(\v2\x1d.dengbei.node.v1.ImportLeavesR\x06leaves\"T\n" +
+	"\fImportLeaves\x12\x16\n" +
+	"\x06volume\x18\x01 \x01(\tR\x06volume\x12\x16\n" +
+	"\x06before\x18\x02 \x01(\rR\x06before\x12\x14\n" +
+	"\x05after\x18\x03 \x01(\rR\x05after\"S\n" +
 	"\vImportValue\x12\x18\n" +
 	"\aheading\x18\x01 \x01(\tR\aheading\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\x12\x14\n" +
@@ -3377,12 +3508,14 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\tlast_page\x18\b \x01(\rR\blastPage\">\n" +
 	"\fImportColumn\x12\x18\n" +
 	"\aheading\x18\x01 \x01(\tR\aheading\x12\x14\n" +
-	"\x05field\x18\x02 \x01(\tR\x05field\"\xb0\x01\n" +
+	"\x05field\x18\x02 \x01(\tR\x05field\"\xe9\x01\n" +
 	"\rImportPreview\x124\n" +
 	"\x06sheets\x18\x01 \x03(\v2\x1c.dengbei.node.v1.ImportSheetR\x06sheets\x12\x16\n" +
 	"\x06fields\x18\x02 \x03(\tR\x06fields\x12\x14\n" +
 	"\x05match\x18\x03 \x01(\tR\x05match\x12;\n" +
-	"\breadings\x18( \x01(\v2\x1f.dengbei.node.v1.ImportReadingsR\breadings\"\xb6\x02\n" +
+	"\breadings\x18( \x01(\v2\x1f.dengbei.node.v1.ImportReadingsR\breadings\x12\x19\n" +
+	"\apattern\x18\xb6\x02 \x01(\tR\apattern\x12\x1c\n" +
+	"\tcode_from\x18\xb7\x02 \x03(\tR\bcodeFrom\"\xb6\x02\n" +
 	"\vImportSheet\x12\x1c\n" +
 	"\tcatalogue\x18\x01 \x01(\tR\tcatalogue\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x1f\n" +
@@ -3392,11 +3525,12 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\acolumns\x18\x05 \x03(\v2\x1d.dengbei.node.v1.ImportColumnR\acolumns\x127\n" +
 	"\asamples\x18\x06 \x03(\v2\x1d.dengbei.node.v1.ImportSampleR\asamples\x124\n" +
 	"\x06unread\x18\a \x03(\v2\x1c.dengbei.node.v1.MessagePartR\x06unread\x12\x18\n" +
-	"\avolumes\x18\b \x01(\bR\avolumes\"L\n" +
+	"\avolumes\x18\b \x01(\bR\avolumes\"j\n" +
 	"\fImportSample\x12\x10\n" +
 	"\x03row\x18\x01 \x01(\rR\x03row\x12\x14\n" +
 	"\x05cells\x18\x02 \x03(\tR\x05cells\x12\x14\n" +
-	"\x05files\x18\x03 \x03(\tR\x05files\"`\n" +
+	"\x05files\x18\x03 \x03(\tR\x05files\x12\x1c\n" +
+	"\tmade_code\x18\xb6\x02 \x01(\tR\bmadeCode\"`\n" +
 	"\x11PlanImportRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12;\n" +
 	"\bsettings\x18\x02 \x01(\v2\x1f.dengbei.node.v1.ImportSettingsR\bsettings\"\x1f\n" +
@@ -3464,13 +3598,16 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
 	"needs_plan\x182 \x01(\bR\tneedsPlan\x12>\n" +
 	"\achanges\x18\xca\x02 \x01(\v2#.dengbei.node.v1.ImportChangeCountsR\achanges\x12<\n" +
-	"\ttake_over\x18A \x01(\v2\x1f.dengbei.node.v1.ImportTakeOverR\btakeOver\"\x8d\x01\n" +
+	"\ttake_over\x18A \x01(\v2\x1f.dengbei.node.v1.ImportTakeOverR\btakeOver\"\xee\x01\n" +
 	"\n" +
 	"ImportRule\x12\x14\n" +
 	"\x05match\x18\x01 \x01(\tR\x05match\x12!\n" +
 	"\fpage_formats\x18\x02 \x03(\tR\vpageFormats\x12!\n" +
 	"\fitem_formats\x18\x03 \x03(\tR\vitemFormats\x12#\n" +
-	"\rvolume_tables\x18\x04 \x03(\tR\fvolumeTables\"\xa9\x02\n" +
+	"\rvolume_tables\x18\x04 \x03(\tR\fvolumeTables\x12\x19\n" +
+	"\apattern\x18\xb6\x02 \x01(\tR\apattern\x12\x1c\n" +
+	"\tcode_from\x18\xb7\x02 \x03(\tR\bcodeFrom\x12&\n" +
+	"\x0echecks_volumes\x18\xb8\x02 \x01(\bR\rchecksVolumes\"\xa9\x02\n" +
 	"\n" +
 	"ImportSums\x122\n" +
 	"\x05total\x18\x01 \x01(\v2\x1c.dengbei.node.v1.ImportCountR\x05total\x12<\n" +
@@ -3605,7 +3742,7 @@ func file_node_nodepb_import_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_import_proto_rawDescData
 }
 
-var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_node_nodepb_import_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_node_nodepb_import_proto_goTypes = []any{
 	(*TakeOverRequest)(nil),           // 0: dengbei.node.v1.TakeOverRequest
 	(*ImportChangeCounts)(nil),        // 1: dengbei.node.v1.ImportChangeCounts
@@ -3616,122 +3753,124 @@ var file_node_nodepb_import_proto_goTypes = []any{
 	(*BrowseImportRequest)(nil),       // 6: dengbei.node.v1.BrowseImportRequest
 	(*ImportFolder)(nil),              // 7: dengbei.node.v1.ImportFolder
 	(*ImportSettings)(nil),            // 8: dengbei.node.v1.ImportSettings
-	(*ImportValue)(nil),               // 9: dengbei.node.v1.ImportValue
-	(*ImportReadings)(nil),            // 10: dengbei.node.v1.ImportReadings
-	(*ImportReading)(nil),             // 11: dengbei.node.v1.ImportReading
-	(*ImportExamples)(nil),            // 12: dengbei.node.v1.ImportExamples
-	(*ImportExample)(nil),             // 13: dengbei.node.v1.ImportExample
-	(*ImportColumn)(nil),              // 14: dengbei.node.v1.ImportColumn
-	(*ImportPreview)(nil),             // 15: dengbei.node.v1.ImportPreview
-	(*ImportSheet)(nil),               // 16: dengbei.node.v1.ImportSheet
-	(*ImportSample)(nil),              // 17: dengbei.node.v1.ImportSample
-	(*PlanImportRequest)(nil),         // 18: dengbei.node.v1.PlanImportRequest
-	(*ImportRequest)(nil),             // 19: dengbei.node.v1.ImportRequest
-	(*DiscardImportReply)(nil),        // 20: dengbei.node.v1.DiscardImportReply
-	(*ImportRecords)(nil),             // 21: dengbei.node.v1.ImportRecords
-	(*CancelImportRequest)(nil),       // 22: dengbei.node.v1.CancelImportRequest
-	(*ListImportsRequest)(nil),        // 23: dengbei.node.v1.ListImportsRequest
-	(*ListImportsReply)(nil),          // 24: dengbei.node.v1.ListImportsReply
-	(*StartImportRequest)(nil),        // 25: dengbei.node.v1.StartImportRequest
-	(*LimitImportRequest)(nil),        // 26: dengbei.node.v1.LimitImportRequest
-	(*ImportLimits)(nil),              // 27: dengbei.node.v1.ImportLimits
-	(*ImportStatus)(nil),              // 28: dengbei.node.v1.ImportStatus
-	(*ImportRule)(nil),                // 29: dengbei.node.v1.ImportRule
-	(*ImportSums)(nil),                // 30: dengbei.node.v1.ImportSums
-	(*ImportCount)(nil),               // 31: dengbei.node.v1.ImportCount
-	(*ImportGroup)(nil),               // 32: dengbei.node.v1.ImportGroup
-	(*ImportProblemCount)(nil),        // 33: dengbei.node.v1.ImportProblemCount
-	(*ListImportProblemsRequest)(nil), // 34: dengbei.node.v1.ListImportProblemsRequest
-	(*ListImportProblemsReply)(nil),   // 35: dengbei.node.v1.ListImportProblemsReply
-	(*ImportProblem)(nil),             // 36: dengbei.node.v1.ImportProblem
-	(*ImportPageRequest)(nil),         // 37: dengbei.node.v1.ImportPageRequest
-	(*AnswerImportRequest)(nil),       // 38: dengbei.node.v1.AnswerImportRequest
-	(*KeptOutRequest)(nil),            // 39: dengbei.node.v1.KeptOutRequest
-	(*KeptOutReply)(nil),              // 40: dengbei.node.v1.KeptOutReply
-	(*KeptOut)(nil),                   // 41: dengbei.node.v1.KeptOut
-	(*ImportReport)(nil),              // 42: dengbei.node.v1.ImportReport
-	(*MessagePart)(nil),               // 43: dengbei.node.v1.MessagePart
-	(*FilePageReply)(nil),             // 44: dengbei.node.v1.FilePageReply
+	(*ImportLeaves)(nil),              // 9: dengbei.node.v1.ImportLeaves
+	(*ImportValue)(nil),               // 10: dengbei.node.v1.ImportValue
+	(*ImportReadings)(nil),            // 11: dengbei.node.v1.ImportReadings
+	(*ImportReading)(nil),             // 12: dengbei.node.v1.ImportReading
+	(*ImportExamples)(nil),            // 13: dengbei.node.v1.ImportExamples
+	(*ImportExample)(nil),             // 14: dengbei.node.v1.ImportExample
+	(*ImportColumn)(nil),              // 15: dengbei.node.v1.ImportColumn
+	(*ImportPreview)(nil),             // 16: dengbei.node.v1.ImportPreview
+	(*ImportSheet)(nil),               // 17: dengbei.node.v1.ImportSheet
+	(*ImportSample)(nil),              // 18: dengbei.node.v1.ImportSample
+	(*PlanImportRequest)(nil),         // 19: dengbei.node.v1.PlanImportRequest
+	(*ImportRequest)(nil),             // 20: dengbei.node.v1.ImportRequest
+	(*DiscardImportReply)(nil),        // 21: dengbei.node.v1.DiscardImportReply
+	(*ImportRecords)(nil),             // 22: dengbei.node.v1.ImportRecords
+	(*CancelImportRequest)(nil),       // 23: dengbei.node.v1.CancelImportRequest
+	(*ListImportsRequest)(nil),        // 24: dengbei.node.v1.ListImportsRequest
+	(*ListImportsReply)(nil),          // 25: dengbei.node.v1.ListImportsReply
+	(*StartImportRequest)(nil),        // 26: dengbei.node.v1.StartImportRequest
+	(*LimitImportRequest)(nil),        // 27: dengbei.node.v1.LimitImportRequest
+	(*ImportLimits)(nil),              // 28: dengbei.node.v1.ImportLimits
+	(*ImportStatus)(nil),              // 29: dengbei.node.v1.ImportStatus
+	(*ImportRule)(nil),                // 30: dengbei.node.v1.ImportRule
+	(*ImportSums)(nil),                // 31: dengbei.node.v1.ImportSums
+	(*ImportCount)(nil),               // 32: dengbei.node.v1.ImportCount
+	(*ImportGroup)(nil),               // 33: dengbei.node.v1.ImportGroup
+	(*ImportProblemCount)(nil),        // 34: dengbei.node.v1.ImportProblemCount
+	(*ListImportProblemsRequest)(nil), // 35: dengbei.node.v1.ListImportProblemsRequest
+	(*ListImportProblemsReply)(nil),   // 36: dengbei.node.v1.ListImportProblemsReply
+	(*ImportProblem)(nil),             // 37: dengbei.node.v1.ImportProblem
+	(*ImportPageRequest)(nil),         // 38: dengbei.node.v1.ImportPageRequest
+	(*AnswerImportRequest)(nil),       // 39: dengbei.node.v1.AnswerImportRequest
+	(*KeptOutRequest)(nil),            // 40: dengbei.node.v1.KeptOutRequest
+	(*KeptOutReply)(nil),              // 41: dengbei.node.v1.KeptOutReply
+	(*KeptOut)(nil),                   // 42: dengbei.node.v1.KeptOut
+	(*ImportReport)(nil),              // 43: dengbei.node.v1.ImportReport
+	(*MessagePart)(nil),               // 44: dengbei.node.v1.MessagePart
+	(*FilePageReply)(nil),             // 45: dengbei.node.v1.FilePageReply
 }
 var file_node_nodepb_import_proto_depIdxs = []int32{
 	1,  // 0: dengbei.node.v1.TakeOverRequest.changes:type_name -> dengbei.node.v1.ImportChangeCounts
 	3,  // 1: dengbei.node.v1.ImportChange.fields:type_name -> dengbei.node.v1.ImportFieldChange
 	5,  // 2: dengbei.node.v1.ImportTakeOver.first_left:type_name -> dengbei.node.v1.ImportLeft
-	14, // 3: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
-	9,  // 4: dengbei.node.v1.ImportSettings.values:type_name -> dengbei.node.v1.ImportValue
-	11, // 5: dengbei.node.v1.ImportReadings.values:type_name -> dengbei.node.v1.ImportReading
-	13, // 6: dengbei.node.v1.ImportExamples.examples:type_name -> dengbei.node.v1.ImportExample
-	16, // 7: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
-	10, // 8: dengbei.node.v1.ImportPreview.readings:type_name -> dengbei.node.v1.ImportReadings
-	14, // 9: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
-	17, // 10: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
-	43, // 11: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
-	8,  // 12: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
-	28, // 13: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
-	27, // 14: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	30, // 15: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
-	10, // 16: dengbei.node.v1.StartImportRequest.readings:type_name -> dengbei.node.v1.ImportReadings
-	27, // 17: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	8,  // 18: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
-	27, // 19: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
-	30, // 20: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
-	32, // 21: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
-	33, // 22: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
-	43, // 23: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
-	29, // 24: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
-	10, // 25: dengbei.node.v1.ImportStatus.readings:type_name -> dengbei.node.v1.ImportReadings
-	1,  // 26: dengbei.node.v1.ImportStatus.changes:type_name -> dengbei.node.v1.ImportChangeCounts
-	4,  // 27: dengbei.node.v1.ImportStatus.take_over:type_name -> dengbei.node.v1.ImportTakeOver
-	31, // 28: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
-	31, // 29: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
-	31, // 30: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
-	31, // 31: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
-	31, // 32: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
-	31, // 33: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
-	36, // 34: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
-	43, // 35: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
-	2,  // 36: dengbei.node.v1.ImportProblem.change:type_name -> dengbei.node.v1.ImportChange
-	41, // 37: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
-	41, // 38: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
-	6,  // 39: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
-	8,  // 40: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
-	18, // 41: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
-	23, // 42: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
-	19, // 43: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
-	34, // 44: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
-	25, // 45: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
-	26, // 46: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
-	37, // 47: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
-	38, // 48: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
-	19, // 49: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
-	19, // 50: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
-	19, // 51: dengbei.node.v1.ImportChecks.Examples:input_type -> dengbei.node.v1.ImportRequest
-	39, // 52: dengbei.node.v1.ImportChecks.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
-	19, // 53: dengbei.node.v1.ImportChecks.Records:input_type -> dengbei.node.v1.ImportRequest
-	22, // 54: dengbei.node.v1.ImportChecks.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
-	0,  // 55: dengbei.node.v1.ImportChanges.TakeOver:input_type -> dengbei.node.v1.TakeOverRequest
-	7,  // 56: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
-	15, // 57: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
-	28, // 58: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
-	24, // 59: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
-	28, // 60: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
-	35, // 61: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
-	28, // 62: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
-	28, // 63: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
-	44, // 64: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
-	28, // 65: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
-	42, // 66: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
-	20, // 67: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
-	12, // 68: dengbei.node.v1.ImportChecks.Examples:output_type -> dengbei.node.v1.ImportExamples
-	40, // 69: dengbei.node.v1.ImportChecks.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
-	21, // 70: dengbei.node.v1.ImportChecks.Records:output_type -> dengbei.node.v1.ImportRecords
-	28, // 71: dengbei.node.v1.ImportChecks.Cancel:output_type -> dengbei.node.v1.ImportStatus
-	28, // 72: dengbei.node.v1.ImportChanges.TakeOver:output_type -> dengbei.node.v1.ImportStatus
-	56, // [56:73] is the sub-list for method output_type
-	39, // [39:56] is the sub-list for method input_type
-	39, // [39:39] is the sub-list for extension type_name
-	39, // [39:39] is the sub-list for extension extendee
-	0,  // [0:39] is the sub-list for field type_name
+	15, // 3: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
+	10, // 4: dengbei.node.v1.ImportSettings.values:type_name -> dengbei.node.v1.ImportValue
+	9,  // 5: dengbei.node.v1.ImportSettings.leaves:type_name -> dengbei.node.v1.ImportLeaves
+	12, // 6: dengbei.node.v1.ImportReadings.values:type_name -> dengbei.node.v1.ImportReading
+	14, // 7: dengbei.node.v1.ImportExamples.examples:type_name -> dengbei.node.v1.ImportExample
+	17, // 8: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
+	11, // 9: dengbei.node.v1.ImportPreview.readings:type_name -> dengbei.node.v1.ImportReadings
+	15, // 10: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
+	18, // 11: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
+	44, // 12: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
+	8,  // 13: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
+	29, // 14: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
+	28, // 15: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	31, // 16: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
+	11, // 17: dengbei.node.v1.StartImportRequest.readings:type_name -> dengbei.node.v1.ImportReadings
+	28, // 18: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	8,  // 19: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
+	28, // 20: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
+	31, // 21: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
+	33, // 22: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
+	34, // 23: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
+	44, // 24: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
+	30, // 25: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
+	11, // 26: dengbei.node.v1.ImportStatus.readings:type_name -> dengbei.node.v1.ImportReadings
+	1,  // 27: dengbei.node.v1.ImportStatus.changes:type_name -> dengbei.node.v1.ImportChangeCounts
+	4,  // 28: dengbei.node.v1.ImportStatus.take_over:type_name -> dengbei.node.v1.ImportTakeOver
+	32, // 29: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
+	32, // 30: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
+	32, // 31: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
+	32, // 32: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
+	32, // 33: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
+	32, // 34: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
+	37, // 35: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
+	44, // 36: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
+	2,  // 37: dengbei.node.v1.ImportProblem.change:type_name -> dengbei.node.v1.ImportChange
+	42, // 38: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
+	42, // 39: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
+	6,  // 40: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
+	8,  // 41: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
+	19, // 42: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
+	24, // 43: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
+	20, // 44: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
+	35, // 45: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
+	26, // 46: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
+	27, // 47: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
+	38, // 48: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
+	39, // 49: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
+	20, // 50: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
+	20, // 51: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	20, // 52: dengbei.node.v1.ImportChecks.Examples:input_type -> dengbei.node.v1.ImportRequest
+	40, // 53: dengbei.node.v1.ImportChecks.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
+	20, // 54: dengbei.node.v1.ImportChecks.Records:input_type -> dengbei.node.v1.ImportRequest
+	23, // 55: dengbei.node.v1.ImportChecks.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
+	0,  // 56: dengbei.node.v1.ImportChanges.TakeOver:input_type -> dengbei.node.v1.TakeOverRequest
+	7,  // 57: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
+	16, // 58: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
+	29, // 59: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
+	25, // 60: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
+	29, // 61: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
+	36, // 62: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
+	29, // 63: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
+	29, // 64: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
+	45, // 65: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
+	29, // 66: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
+	43, // 67: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
+	21, // 68: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	13, // 69: dengbei.node.v1.ImportChecks.Examples:output_type -> dengbei.node.v1.ImportExamples
+	41, // 70: dengbei.node.v1.ImportChecks.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
+	22, // 71: dengbei.node.v1.ImportChecks.Records:output_type -> dengbei.node.v1.ImportRecords
+	29, // 72: dengbei.node.v1.ImportChecks.Cancel:output_type -> dengbei.node.v1.ImportStatus
+	29, // 73: dengbei.node.v1.ImportChanges.TakeOver:output_type -> dengbei.node.v1.ImportStatus
+	57, // [57:74] is the sub-list for method output_type
+	40, // [40:57] is the sub-list for method input_type
+	40, // [40:40] is the sub-list for extension type_name
+	40, // [40:40] is the sub-list for extension extendee
+	0,  // [0:40] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_import_proto_init() }
@@ -3748,7 +3887,7 @@ func file_node_nodepb_import_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_import_proto_rawDesc), len(file_node_nodepb_import_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   43,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   3,
 		},
