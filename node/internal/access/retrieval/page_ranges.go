@@ -1,8 +1,10 @@
 package retrieval
 
 import (
+	"cmp"
 	"context"
 	"regexp"
+	"strings"
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/registry/item"
@@ -13,11 +15,13 @@ import (
 // statedPages are the numbers of pages that a catalogue gives, each 0 if it gives none.
 type statedPages struct {
 	count  int // 页数
-	span   int // a range under 页号
-	volume int // 页数 in the row of the item's volume
+	span   int // from its first page to its last
+	volume int // of its whole volume
+
+	confirmed bool // staff have compared the volume with its scans
 }
 
-var pageSpan = regexp.MustCompile(`([0-9]+)[页张]?[-~至到]+[第Pp]?([0-9]+)`)
+var pageSpan = regexp.MustCompile(`([0-9]+)(?:[页张]?[-~至到]+[第Pp]?([0-9]+))?`)
 
 // readStatedPages goes by the registered rows, which the import has compared with the files. Nobody compares a correction.
 func (s *Service) readStatedPages(ctx context.Context, rec *registrypb.Record) (map[int]statedPages, error) {
@@ -36,35 +40,46 @@ func statedPagesOf(it *item.Item) (p statedPages) {
 		return 0
 	}
 
+	var first, last int
 	for _, e := range it.Metadata {
-		switch e.Name {
-		case "页数":
+		switch {
+		case e.Name == "页数":
 			p.count = number(e.Value)
-		case "案卷级页数":
-			p.volume = number(e.Value)
-		case "页号":
+		case e.Name == "案卷级页数":
+			p.volume = cmp.Or(p.volume, number(e.Value))
+		case e.Name == "页号":
 			if ends := pageSpan.FindStringSubmatch(typed.Code(e.Value)); ends != nil {
-				p.span = number(ends[2]) - number(ends[1]) + 1
+				first, last = number(ends[1]), cmp.Or(number(ends[2]), last)
 			}
+		case e.Name == itemlist.PageCheckElement:
+			p.confirmed = e.Value == itemlist.PagesConfirmed
+		case itemlist.NamesVolumePages(strings.TrimPrefix(e.Name, "案卷级")):
+			p.volume = cmp.Or(number(e.Value), p.volume)
+		case itemlist.NamesLastPage(e.Name):
+			last = cmp.Or(last, number(e.Value))
 		}
+	}
+
+	if first > 0 && last > 0 {
+		p.span = last - first + 1
 	}
 	return p
 }
 
-// rangesChecked reports whether the catalogue says where the last item of a file ends, and contradicts no range. Otherwise that item has
-// got whatever pages were left, and a scanned cover may have shifted all ranges.
+// rangesChecked reports whether the catalogue or staff say where the last item of a file ends, and no row contradicts its range.
+// Otherwise that item has got whatever pages were left, and a scanned cover may have shifted all ranges.
 func rangesChecked(holders itemlist.Holders, stated map[int]statedPages) bool {
-	total, last := holders.Pages(), holders[0]
+	total, last := 0, holders[0]
 	for _, h := range holders {
 		p, pages := stated[h.Ordinal], h.Last-h.First+1
 		if p.count != 0 && p.count != pages || p.span != 0 && p.span != pages {
 			return false
 		}
-		if h.First >= last.First {
+		if total = cmp.Or(total, p.volume); h.First >= last.First {
 			last = h
 		}
 	}
 
 	p := stated[last.Ordinal]
-	return p.count != 0 || p.span != 0 || p.volume == total
+	return p.confirmed || p.count != 0 || p.span != 0 || total == last.Last-last.Leaves.Before
 }

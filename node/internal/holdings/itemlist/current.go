@@ -122,7 +122,7 @@ func (c *Current) describe() *item.Item {
 		it.Files = append(it.Files, r.Item.Files...)
 	}
 
-	aboutFiles := []string{item.SharedPagesElement, ReplacedPagesElement, "计算机文件名", "计算机文件大小", "格式信息"}
+	aboutFiles := []string{item.SharedPagesElement, ReplacedPagesElement, LeavesElement, PageCheckElement, "计算机文件名", "计算机文件大小", "格式信息"}
 	it.Metadata = slices.DeleteFunc(slices.Clone(it.Metadata), func(e item.Element) bool {
 		return e == item.Element{Name: item.DigitisationElement, Value: item.NotDigitised} ||
 			c.Renditions[0].Replaced && slices.Contains(aboutFiles, e.Name)

@@ -12,12 +12,14 @@ import (
 	"dengbei/registry/delivery"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
+	"dengbei/registry/typed"
 )
 
 // Holder is one of the items that share a file.
 type Holder struct {
 	Ordinal                 int
-	First, Last             int // its pages in a file that has those of all holders, from 1; 0 if it states none
+	First, Last             int          // its pages in a file that has those of all holders, from 1; 0 if it states none
+	Leaves                  typed.Leaves // of that file
 	Restricted, TradeSecret bool
 }
 
@@ -26,6 +28,8 @@ func holderOf(ordinal int, it *item.Item) Holder {
 	for _, e := range it.Metadata {
 		if e.Name == item.SharedPagesElement { // the last counts, since an import adds its own behind the catalogue's
 			h.First, h.Last = parsePages(e.Value)
+		} else if e.Name == LeavesElement {
+			h.Leaves, _ = typed.ParseLeaves(e.Value)
 		}
 	}
 	return h
@@ -65,13 +69,14 @@ func (all Holders) Find(ordinal int) (Holder, bool) {
 
 // Pages returns the number of pages of a file in which the holders' ranges count, or 0 if one of them states none.
 func (all Holders) Pages() (pages int) {
+	after := 0
 	for _, h := range all {
 		if h.Last == 0 {
 			return 0
 		}
-		pages = max(pages, h.Last)
+		pages, after = max(pages, h.Last), max(after, h.Leaves.After)
 	}
-	return pages
+	return pages + after
 }
 
 // On returns those whose range has a page.
