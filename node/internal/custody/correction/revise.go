@@ -48,6 +48,8 @@ func (s *Service) revise(rec *registrypb.Record, label string, id item.ID, it *i
 		return nil, message.New("correction.no_title", "item", id.String()).Wrap(rpc.ErrInvalid)
 	case valueOf(metadata, item.SharedPagesElement) != valueOf(it.Metadata, item.SharedPagesElement): // it would show pages of other items
 		return nil, fixedElement(id, item.SharedPagesElement)
+	case valueOf(metadata, itemlist.LeavesElement) != valueOf(it.Metadata, itemlist.LeavesElement):
+		return nil, fixedElement(id, itemlist.LeavesElement)
 	case valueOf(metadata, itemlist.ReplacedPagesElement) != valueOf(it.Metadata, itemlist.ReplacedPagesElement):
 		return nil, fixedElement(id, itemlist.ReplacedPagesElement)
 	}

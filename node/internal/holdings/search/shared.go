@@ -27,6 +27,15 @@ func (r *recordFiles) partOf(ctx context.Context, e *itemindex.Extraction, f ite
 	}
 	withheld, err := r.Withheld(ctx, r.opened)
 	part.Own, part.Pages = render.Range{First: own.First, Last: own.Last}, holders.Pages()
+
+	// Unnumbered leaves are read for marks with the item beside them. They give it no text, since the contents name all items.
+	if before := own.Leaves.Before; before > 0 && own.First == before+1 {
+		part.Own.First, part.Closed = 1, append(part.Closed, render.Range{First: 1, Last: before})
+	}
+	if after := own.Leaves.After; after > 0 && own.Last+after == part.Pages {
+		part.Own.Last, part.Closed = part.Pages, append(part.Closed, render.Range{First: own.Last + 1, Last: part.Pages})
+	}
+
 	for _, h := range holders {
 		if h != own && (h.StricterThan(own) || withheld.Has(h.Ordinal)) {
 			part.Closed = append(part.Closed, render.Range{First: h.First, Last: h.Last})
