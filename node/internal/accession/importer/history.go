@@ -175,12 +175,12 @@ func (r *run) isOvertaken() (bool, error) {
 	return false, nil
 }
 
-// nameRegistered gives the problems of changed and gone items the code, the title and the path that the plan must not keep.
+// nameRegistered gives the problems of changed, gone and unchecked items the code, the title and the path that the plan must not keep.
 func (s *Service) nameRegistered(ctx context.Context, t *task, problems []*nodepb.ImportProblem) error {
 	var v *standings
 	for _, p := range problems {
 		key, err := importplan.ParseKey(p.GetItem())
-		if err != nil || p.GetRecord() == "" || p.GetKind() != importplan.KindChanged && p.GetKind() != importplan.KindGone {
+		if err != nil || p.GetRecord() == "" || !slices.Contains([]string{importplan.KindChanged, importplan.KindGone, importplan.KindUnchecked}, p.GetKind()) {
 			continue
 		}
 		if v == nil {

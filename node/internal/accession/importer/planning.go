@@ -133,7 +133,14 @@ func (s *Service) build(ctx context.Context, t *task) (o outcome, err error) {
 
 func (s *Service) openSource(ctx context.Context, settings *nodepb.ImportSettings) (*importplan.Source, error) {
 	cfg := s.c.Node.Current()
-	return importplan.OpenSource(ctx, &cfg, settings.GetFolder())
+	hadFiles := func(t *task) bool {
+		p := t.current()
+		return p.Settings.GetFolder() == settings.GetFolder() && p.planned() && p.plan.Summary().GetSums().GetTotal().GetFiles() > 0
+	}
+	if settings.GetWithoutFiles() && slices.ContainsFunc(s.all(), hadFiles) { // if it is empty now, it is not mounted
+		return importplan.OpenSource(ctx, &cfg, settings.GetFolder())
+	}
+	return importplan.OpenSourceOf(ctx, &cfg, settings)
 }
 
 // recordsToPurge returns, by record, the first classified row whose item or files it has.

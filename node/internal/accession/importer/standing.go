@@ -88,7 +88,8 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 				At: time.UnixMilli(max(rec.GetReceivedAtMillis(), e.comparedAtMillis)), Times: importplan.Times(e.times),
 				Revised: rec.GetCorrections() != 0 || len(rec.GetScans()) > 0,
 			}
-			st.Unasked = st.Unverified && len(v.answers[key.String()].Fingerprint) == 0
+			st.Answered = len(v.answers[key.String()].Fingerprint) > 0
+			st.Unasked = st.Unverified && !st.Answered
 			st.listed = copy(st.Fingerprint[:], e.fingerprint) > 0
 			return st, nil
 		}
@@ -102,6 +103,7 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 		if st.Known, err = v.afterEnd(ended, e.ordinal, a, v.carries && own == key); err != nil || st.Standing != importplan.New {
 			return st, err
 		}
+		st.Mentioned = true
 	}
 	if copy(st.Fingerprint[:], a.Fingerprint) > 0 {
 		st.Standing = importplan.Cleared
@@ -158,7 +160,7 @@ func (v *standings) keptOut(key importplan.Key, code string) (importplan.Known, 
 	if !registered && slices.ContainsFunc(v.confirmed, func(answers map[string]answer) bool { return answers[name].Confirmed }) {
 		return importplan.Known{Standing: importplan.Confirmed}, nil
 	}
-	return importplan.Known{}, nil
+	return importplan.Known{Mentioned: len(all) > 0}, nil
 }
 
 // inForce returns the exclusions that officers have not overruled for an item.

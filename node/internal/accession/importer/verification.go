@@ -28,9 +28,11 @@ func isOldRecord(rec *registrypb.Record) bool {
 	return importplan.IsOfRelease04(rec.GetImport().GetPlan())
 }
 
-func (p progress) hasOldPlan() bool { return p.planned() && isOldDigest(p.plan.Digest()) }
+func (p progress) hasOldPlan() bool {
+	return p.planned() && (isOldDigest(p.plan.Digest()) || p.plan.WaitsUnchecked())
+}
 
-// needsPlan reports an import that release 0.4 has left unfinished.
+// needsPlan reports an import that an earlier release has left unfinished.
 func (p progress) needsPlan() bool {
 	return p.hasOldPlan() && (p.Outcome.EndedAt.IsZero() || waiting(p.plan.Summary()) > 0)
 }

@@ -98,20 +98,25 @@ func (b *builder) build(settings *nodepb.ImportSettings) error {
 	if err != nil {
 		return err
 	}
-	if err := c.check(); err != nil {
-		return err
-	}
 	debug.FreeOSMemory() // the bytes of the catalogues, before the rows take as much again
 
 	rows, err := c.rows(b.ctx, math.MaxInt)
 	if err != nil {
 		return err
+	}
+	walk := func(visit func(*entry) error) error { return b.source.walk(b.ctx, c.ownFiles(), visit) }
+	if b.matcher, err = newMatcher(b.ctx, c, rows, b.source, walk); err != nil {
+		return err
+	}
+	if err := c.check(); err != nil {
+		return err
 	} else if len(rows) == 1 {
 		return invalid(message.New("import_plan.no_rows"))
 	}
-	b.matcher, b.division = newMatcher(c, rows, b.source), division{most: bounds(settings), groups: map[groupKey]*group{}}
+
+	b.division = division{most: bounds(settings), groups: map[groupKey]*group{}}
 	b.summary.Readings, b.summary.ToConfirm = c.listedReadings(), c.toConfirm()
-	for _, step := range []func() error{b.addSheets, b.addMemos, b.countRows, b.withhold, b.addFiles, b.addItems, b.addGone, b.finish} {
+	for _, step := range []func() error{b.setLeaves, b.addSheets, b.addMemos, b.countRows, b.withhold, b.addFiles, b.addItems, b.addGone, b.finish} {
 		if err := step(); err != nil {
 			return err
 		}
@@ -153,13 +158,16 @@ func (b *builder) addSheets() error {
 func (b *builder) withhold() error {
 	for n := 1; n < len(b.rows); n++ {
 		r := &b.rows[n]
-		if code := typed.Code(r.value(fieldCode)); code != "" {
+		for _, code := range slices.Compact([]string{typed.Code(r.statedCode()), r.itemCode()}) {
+			if code == "" {
+				continue
+			}
 			known, err := b.registered.Lookup(r.identity.key(code), code)
 			if err != nil {
 				return err
 			}
-			r.isNew, r.withheld = known.Standing == New, known.Standing != New && known.Standing != Cleared && !b.wanted[known.Key]
-			r.keptOut = known.Standing == Ended || known.Standing == Confirmed
+			r.isNew, r.keptOut = !known.isMentioned(), r.keptOut || known.Standing == Ended || known.Standing == Confirmed
+			r.withheld = known.Standing != New && known.Standing != Cleared && !b.wanted[known.Key] && !b.proposesCode(r) // that may be another item's
 		}
 		if err := b.step(); err != nil {
 			return err
@@ -177,7 +185,7 @@ func (b *builder) addFiles() error {
 	if err := walk(b.addFile); err != nil {
 		return err
 	}
-	if b.summary.Sums.Total.Files == 0 { // as when the files are mounted beside the catalogue
+	if b.summary.Sums.Total.Files == 0 && !b.settings.GetWithoutFiles() { // as when the files are mounted beside the catalogue
 		return awayError{message.New("import_plan.no_files", "path", b.source.folder)}
 	}
 	if err := b.storeList(); err != nil {
@@ -227,6 +235,9 @@ func (b *builder) addToRow(n int32, e *entry) error {
 	r.modNanos = max(r.modNanos, e.modNanos, e.changeNanos)
 	r.identity.times.Add(e.path, e.modNanos)
 	r.formats[kind]++
+	if kind < document && r.leafFiles[kind] < math.MaxUint8 && (r.isVolume || !r.sheet.numbersItems()) && isLeafFile(e.path) {
+		r.leafFiles[kind]++
+	}
 	r.identity.addFile(e.path, e.sizeBytes)
 	if e.kind == "" && e.sizeBytes == 0 && kind < document {
 		e.kind, e.detail = KindBadFile, message.New("import_plan.empty_file")
@@ -293,6 +304,7 @@ func (b *builder) finish() error {
 	}
 	digest := sha256.Sum256(slices.Concat(b.digest, b.held[:], settings))
 	b.summary.Plan, b.summary.Rule = hex.EncodeToString(withChecksum(digest)), b.rule()
+	b.summary.ToConfirm = append(b.summary.ToConfirm, b.confirmations()...)
 	if err := b.division.save(b.writer, b.summary); err != nil {
 		return err
 	}

@@ -1,7 +1,6 @@
 package importplan
 
 import (
-	"cmp"
 	"slices"
 	"strconv"
 
@@ -9,7 +8,6 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
-	"dengbei/registry/item"
 )
 
 // volumePrefix stands before the name of each element that an item has from the row of its volume.
@@ -21,6 +19,9 @@ const insertItem = "INSERT INTO item VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
 type draft struct {
 	*row
 	id          int64
+	own         delivery.Item    // as its sheet has read it
+	ownKey      Key              // of its description
+	keyTaken    *message.Message // another item is registered under that
 	metadata    []intake.Element
 	faults      []delivery.Fault
 	fields      delivery.Fields
@@ -88,6 +89,9 @@ func (b *builder) judged(n int64) (*draft, error) {
 	if err := b.recognise(d); err != nil {
 		return nil, err
 	}
+	if err := b.keepRegisteredCode(d); err != nil {
+		return nil, err
+	}
 	if err := b.judge(d); err != nil {
 		return nil, err
 	}
@@ -102,6 +106,7 @@ func (b *builder) addJudged(d *draft) error {
 	if d.placed && d.state != Done && isDue(&d.fields) {
 		b.summary.Readings.DueItems++
 	}
+	b.noteUnchecked(d)
 	b.summary.Sums.Total.Items++
 	add(b.summary.of(d.state), count, 1)
 	return b.store(d, count)
@@ -128,47 +133,10 @@ func (b *builder) isWithoutFiles(r *row) bool {
 }
 
 // draft reads a row, and looks it up.
-func (b *builder) draft(n int64) (d *draft, err error) {
-	r := &b.rows[n]
-	it, faults := r.sheet.Item(int(r.entry))
-	d = &draft{row: r, id: n, faults: faults, fields: it.Fields()}
-	if volume := &b.rows[r.volume]; r.volume != 0 && !b.isClassified(volume) {
-		of, _ := volume.sheet.Item(int(volume.entry))
-		silent := map[string]bool{fieldFonds: d.fields.Fonds == "", fieldYear: d.fields.Year == 0, fieldRetention: d.fields.Retention == 0}
-		own := of.Fields()
-		valid := map[string]bool{fieldFonds: true, fieldYear: own.Year != 0, fieldRetention: own.Retention != 0}
-		for _, e := range of.Metadata {
-			if silent[e.Name] && valid[e.Name] {
-				it.Metadata = append(it.Metadata, e)
-			}
-			if e.Name != "聚合层次" {
-				it.Metadata = append(it.Metadata, intake.Element{Name: volumePrefix + e.Name, Value: e.Value})
-			}
-		}
-		d.fields = it.Fields()
-	}
-	if d.metadata = it.Metadata; r.sheet.isExported() {
-		d.metadata = append(d.metadata, b.exportedMarks(r)...)
-	} else if r.shares {
-		d.metadata = append(d.metadata, b.sharedPages(r, int32(n)))
-	} else if b.isWithoutFiles(r) {
-		d.metadata = append(d.metadata, intake.Element{Name: item.DigitisationElement, Value: item.NotDigitised})
-	}
-	for _, e := range d.metadata {
-		r.identity.addElement(e.Name, e.Value)
-	}
-	if d.fingerprint = Fingerprint(r.identity.all); d.fields.Code == "" && r.files == 0 && !b.isWithoutFiles(r) {
-		return d, nil
-	}
-	key := r.identity.key(d.fields.Code)
-	if d.key = key[:]; !r.isNew {
-		d.known, err = b.registered.Lookup(key, d.fields.Code)
-	}
-	key = cmp.Or(d.known.Key, key) // and with it d.key
-	if d.known.Standing != New {
-		b.seen[key] = true
-	}
-	return d, err
+func (b *builder) draft(n int64) (*draft, error) {
+	d := &draft{row: &b.rows[n], id: n}
+	b.describe(d)
+	return d, b.lookUp(d)
 }
 
 // judge gives an item its state and its problems.
@@ -184,6 +152,8 @@ func (b *builder) judge(d *draft) error {
 		d.problems = b.classifiedProblems(d)
 	case standing == Ended:
 		d.note(KindAfterDeletion, nil)
+	case d.keyTaken != nil:
+		d.note(KindAlreadyRegistered, d.keyTaken)
 	case standing != Imported:
 		return b.judgeNew(d)
 	case d.repeated && int64(d.rival) < d.id:
@@ -196,6 +166,9 @@ func (b *builder) judge(d *draft) error {
 		d.state = Missing
 		d.note(KindGone, nil)
 	default:
+		if err := b.noteLackingLabel(d); err != nil {
+			return err
+		}
 		return b.judgeRegistered(d)
 	}
 	return nil
@@ -203,7 +176,9 @@ func (b *builder) judge(d *draft) error {
 
 func (b *builder) noteRival(d *draft) {
 	rival := &b.rows[d.rival]
-	if line := strconv.Itoa(rival.line()); d.repeated {
+	if line := strconv.Itoa(rival.line()); d.repeated && differ(b.part(d.row, fieldFonds), b.part(rival, fieldFonds)) {
+		d.note(KindRepeatedCode, message.New("import_plan.same_code_other_fonds", "n", line, "value", rival.sheet.place()))
+	} else if d.repeated {
 		d.note(KindRepeatedCode, message.New("import_plan.same_code", "n", line, "value", rival.sheet.place()))
 	} else {
 		d.note(KindSharedFile, message.New("import_plan.same_file", "n", line, "value", rival.sheet.place()))
@@ -216,6 +191,13 @@ const maxNamesListed = 20
 func (b *builder) judgeNew(d *draft) error {
 	for _, why := range slices.Concat(b.misread(d.row), b.badValues(d)) {
 		d.note(KindBadValue, why)
+	}
+	if b.setsCodes() && d.itemCode() == "" && !d.hasItems && !d.sheet.isExported() {
+		d.note(KindBadValue, message.New("import_plan.code_part", "value", b.settings.GetCodeFrom()))
+	}
+	if why := b.unconfirmed(d); why != nil {
+		d.note(KindUnchecked, why)
+		return nil
 	}
 	if why := b.unfit(d.row); why != nil {
 		d.note(KindVolume, why)
@@ -256,7 +238,7 @@ func (b *builder) judgeNew(d *draft) error {
 	case !cleared && d.marked:
 		_, mark := d.sheet.Secrecy(int(d.entry))
 		d.note(KindQuestion, message.New("import_plan.mark", "value", mark))
-	case !cleared && d.volume != 0 && (b.isClassified(&b.rows[d.volume]) || b.rows[d.volume].marked):
+	case !cleared && b.isUnderSecret(d.row):
 		d.note(KindQuestion, message.New("import_plan.volume_classified"))
 	default:
 		d.state = Waiting
@@ -283,18 +265,19 @@ func (b *builder) whyNoFiles(r *row) *message.Message {
 
 func (b *builder) checkPages(d *draft) error {
 	var differs *message.Message
-	if stated, ok := d.number(fieldPages); d.missingPage > 0 {
+	stated, ok := d.number(fieldPages)
+	if !ok && d.isVolume {
+		stated, ok = d.number(d.sheet.totalColumn)
+	}
+
+	if d.missingPage > 0 {
 		differs = message.New("import_plan.page_missing", "n", strconv.Itoa(int(d.missingPage)))
 	} else if v := &b.volumes[d.inVolume]; v.pagesFit || d.shares { // the check of its volume has counted them
 		if d.miscounted {
 			differs = message.New("import_plan.pages_in_volume")
 		}
 	} else if ok && !d.hasItems && stated < 1<<30 {
-		pages, err := countPages(b.ctx, b.source, d.formats, int32(stated), func() ([]File, error) {
-			var it Item
-			err := readContent(b.writer, d.id, &it)
-			return it.Files, err
-		})
+		pages, err := b.differingPages(d, int32(stated))
 		if err != nil || pages == 0 {
 			return err
 		}

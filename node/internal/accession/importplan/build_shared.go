@@ -4,9 +4,11 @@ import (
 	"slices"
 	"strconv"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
+	"dengbei/registry/typed"
 )
 
 // Items that share a file are registered in one record, and all or none of them: the file must not come in while one of them stays out.
@@ -15,10 +17,25 @@ import (
 func (b *builder) sharedPages(r *row, n int32) intake.Element {
 	v := &b.volumes[r.inVolume]
 	it := v.items[slices.IndexFunc(v.items, func(it volumeItem) bool { return it.row == n })]
-	if len(v.documents) > 0 && v.keptOut == 0 && !v.rangesHold {
+	if v.hasUnknownPages() {
 		return intake.Element{Name: item.SharedPagesElement, Value: item.UnknownPages}
 	}
+	if before := int32(v.leaves.Before); v.rangesHold {
+		it.first, it.last = it.first+before, it.last+before
+	}
 	return intake.Element{Name: item.SharedPagesElement, Value: itoa(it.first) + "-" + itoa(it.last)}
+}
+
+// pageMarks returns the elements with what staff have said of the pages that an item shares.
+func (b *builder) pageMarks(r *row) (marks []intake.Element) {
+	v := &b.volumes[r.inVolume]
+	if r.shares && v.rangesHold && v.leaves != (typed.Leaves{}) {
+		marks = append(marks, intake.Element{Name: itemlist.LeavesElement, Value: v.leaves.String()})
+	}
+	if r.shares && v.confirmed && !v.hasUnknownPages() {
+		marks = append(marks, intake.Element{Name: itemlist.PageCheckElement, Value: itemlist.PagesConfirmed})
+	}
+	return marks
 }
 
 // addSharing adds the items of a volume that share files.

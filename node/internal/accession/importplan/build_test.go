@@ -76,7 +76,7 @@ func TestMatching(t *testing.T) {
 			catalogue: "档号,题名,页号\nZ1-7-1,甲,1\nZ1-7-2,乙（机密）,2\nZ1-8-1,丙,1\nZ1-8-2,丁,2\n",
 			files:     []string{"Z1-7.pdf", "Z1-8.pdf"},
 			items:     []string{"丙: Z1-8.pdf", "丁: Z1-8.pdf"},
-			problems:  []string{"question 3", "shared_file 2"},
+			problems:  []string{"question 3", "shared_file 2", "unchecked 3", "unchecked 4"},
 		},
 		{
 			name:      "a lost file, and that of another year",

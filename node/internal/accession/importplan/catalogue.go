@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"dengbei/node/internal/accession/importfolder"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry/delivery"
@@ -30,6 +31,35 @@ type sheet struct {
 	sum       [sha256.Size]byte // of the catalogue
 
 	hasVolumeRows bool // some of its items have a row in a table of volumes
+
+	codes            []string // by entry, those that are made of columns; nil if none is
+	namedAsStated    bool     // files have the stated codes, which those have replaced
+	numbersInVolumes bool     // its 顺序号 begins anew with each volume
+	filingNumbers    bool     // its column for the code has a [filingHeading], and no codes
+	filesInVolumes   bool     // those numbers begin anew with each volume
+
+	// Columns that stand for no field; "" if it has none.
+	totalColumn, lastPageColumn, idColumn, parentColumn string
+}
+
+// findVolumeColumns notes those by which rows are placed in volumes.
+func (s *sheet) findVolumeColumns(settings *nodepb.ImportSettings) {
+	for _, c := range s.Headings.Columns {
+		switch {
+		case itemlist.NamesVolumePages(c.Element):
+			s.totalColumn = c.Heading
+		case itemlist.NamesLastPage(c.Element):
+			s.lastPageColumn = c.Heading
+		case slices.Contains(parentHeadings, typed.Heading(c.Heading)):
+			s.parentColumn = c.Heading
+		}
+		if slices.Contains(idHeadings, typed.Heading(c.Heading)) {
+			s.idColumn = c.Heading
+		}
+	}
+
+	s.numbersInVolumes, s.filingNumbers = s.numbersWithinVolumes(fieldSequence), s.hasFilingNumbers(settings)
+	s.filesInVolumes = s.filingNumbers && s.numbersWithinVolumes(fieldCode)
 }
 
 // place names a sheet in a message.
@@ -49,10 +79,12 @@ func (s *sheet) column(name string) int {
 
 // catalogues are those of an import, in memory.
 type catalogues struct {
-	settings *nodepb.ImportSettings
-	sheets   []*sheet
-	match    string // as set, or else as proposed
-	digest   []byte // of their bytes
+	settings  *nodepb.ImportSettings
+	sheets    []*sheet
+	match     string   // as set, or else as proposed
+	pattern   string   // likewise
+	codeForms []string // in which codes were made
+	digest    []byte   // of their bytes
 
 	skipped   []skippedSheet
 	memos     []memoFile
@@ -67,6 +99,7 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 		return nil, err
 	}
 	c, columns, memory, hash := &catalogues{settings: settings}, maps.Clone(oldHeadings), int64(maxCellMemory), sha256.New()
+	maps.Copy(columns, laterHeadings)
 	for _, column := range settings.GetColumns() {
 		delete(columns, strings.ToLower(column.GetHeading())) // or the old abbreviation would match first
 	}
@@ -87,7 +120,9 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 			dir, _ = delivery.NameKey(path.Dir(rel))
 		}
 		for _, h := range sheets {
-			c.sheets = append(c.sheets, &sheet{Holdings: h, id: len(c.sheets) + 1, catalogue: file, dir: dir, sum: sum})
+			s := &sheet{Holdings: h, id: len(c.sheets) + 1, catalogue: file, dir: dir, sum: sum}
+			s.findVolumeColumns(settings)
+			c.sheets = append(c.sheets, s)
 		}
 	}
 	for _, memo := range c.memos {
@@ -98,7 +133,7 @@ func readCatalogues(ctx context.Context, source *Source, settings *nodepb.Import
 			return nil, err
 		}
 	}
-	c.digest, c.match = hash.Sum(nil), cmp.Or(settings.GetMatch(), c.propose())
+	c.digest, c.match, c.pattern = hash.Sum(nil), cmp.Or(settings.GetMatch(), c.propose()), settings.GetPattern()
 	return c, nil
 }
 
@@ -133,23 +168,23 @@ func (c *catalogues) mostNameFiles() bool {
 // unread returns why the rows of a sheet cannot be imported with the settings, or nil.
 func (c *catalogues) unread(s *sheet) *message.Message {
 	lacks := func(name string) bool {
-		return s.column(name) < 0 && (s.Len() == 0 || s.Entry(0).Stated[name] == "")
+		inherited := s.hasVolumeRows && (name == fieldVolumeCode || slices.Contains(volumeFields, name))
+		return !s.has(name) && !inherited && (name != fieldCode || s.codes == nil)
 	}
-	hasItems := slices.ContainsFunc(c.sheets, func(other *sheet) bool { return other.Taken && !other.Volumes })
 	switch {
 	case s.Guessed:
 		return message.New("import_plan.no_headings")
 	case !s.Taken:
 		return message.New("import_plan.sheet_unread")
 	case s.isExported():
-	case s.Volumes && hasItems: // the items have the files
-	case c.match == matchPattern && c.settings.GetPattern() == "":
+	case c.isBesideItems(s):
+	case c.match == matchPattern && c.pattern == "":
 		if c.settings.GetMatch() == "" { // it was only proposed, for want of a column
 			return message.New("import_plan.no_column", "value", fieldCode)
 		}
 		return noPattern()
 	case c.match == matchPattern:
-		for _, field := range patternField.FindAllStringSubmatch(c.settings.GetPattern(), -1) {
+		for _, field := range patternField.FindAllStringSubmatch(c.pattern, -1) {
 			if lacks(field[1]) && (lacks(fieldCode) || field[1] != fieldFonds && field[1] != fieldYear) {
 				return message.New("import_plan.no_column", "value", field[1])
 			}
@@ -160,9 +195,14 @@ func (c *catalogues) unread(s *sheet) *message.Message {
 	return nil
 }
 
+// isBesideItems reports a table of volumes whose items have the files.
+func (c *catalogues) isBesideItems(s *sheet) bool {
+	return s.Volumes && slices.ContainsFunc(c.sheets, func(other *sheet) bool { return other.Taken && !other.Volumes })
+}
+
 // keyField returns what leads from a row to its files.
 func (c *catalogues) keyField() string {
-	return map[string]string{matchCode: fieldCode, matchPath: fieldFileName, matchPattern: c.settings.GetPattern()}[c.match]
+	return map[string]string{matchCode: fieldCode, matchPath: fieldFileName, matchPattern: c.pattern}[c.match]
 }
 
 // check returns an error if a catalogue has no sheet that can be imported, or a correction names no column.
@@ -199,7 +239,7 @@ func (c *catalogues) rows(ctx context.Context, first int) ([]row, error) {
 	for _, s := range c.sheets {
 		for n := 0; n < s.Len() && !s.Guessed && ctx.Err() == nil; n++ {
 			if declared, mark := s.Secrecy(n); declared || s.Taken && n < first {
-				rows = append(rows, row{sheet: s, entry: int32(n), classified: declared, marked: mark != ""})
+				rows = append(rows, row{sheet: s, entry: int32(n), isVolume: s.Volumes, classified: declared, marked: mark != ""})
 			}
 		}
 	}
@@ -215,6 +255,10 @@ type row struct {
 	rival    int32 // a row with the same code or files
 	inVolume int32 // in [matcher.volumes]
 
+	inherited levels          // from its volumes
+	leafFiles [document]uint8 // by format; see [isLeafFile]
+
+	isVolume    bool
 	repeated    bool // the rival has the same code
 	classified  bool // it has a secrecy level, or its rival has
 	marked      bool // an officer has to be asked
@@ -246,11 +290,3 @@ func (r *row) value(field string) string { return r.sheet.Entry(int(r.entry)).Va
 
 // line returns the number of the row as a spreadsheet shows it.
 func (r *row) line() int { return r.sheet.Entry(int(r.entry)).Row + 1 }
-
-// code returns what the row's files are named by.
-func (r *row) code() string {
-	if code := r.value(fieldCode); code != "" || !r.sheet.Volumes {
-		return code
-	}
-	return r.value(fieldVolumeCode)
-}

@@ -39,6 +39,16 @@ const (
 	pageStyles
 )
 
+// telling is what staff say about unnumbered leaves.
+type telling int
+
+const (
+	notTold telling = iota
+	toldOfAll
+	toldOfEach
+	tellings
+)
+
 // truth is holdings whose files are known, with the mistakes that were made in them.
 type truth struct {
 	*rand.Rand
@@ -47,6 +57,14 @@ type truth struct {
 	counts      bool // rows have 页数
 	volumeTable bool
 	pinyin      bool
+	parts       bool // codes are in four columns
+	mixed       bool // the row of each volume stands above its items
+	totals      bool // it has 卷内页数
+	fonds       int  // how many; each numbers its volumes from 1
+	careful     bool // nobody has made a mistake, so staff may accept page differences
+
+	before, after int // unnumbered leaves among the scans of each volume
+	told          telling
 
 	volumes []*trueVolume
 	files   map[string]trueFile
@@ -54,6 +72,8 @@ type truth struct {
 
 type trueVolume struct {
 	code, title, term string
+	fonds             string
+	classified        bool
 	number, year      int
 	pages             int
 	items             []*trueItem
@@ -87,11 +107,19 @@ func newTruth(seed uint64) *truth {
 		g.style = firstPages
 	}
 	g.counts, g.volumeTable, g.pinyin = g.style == countsOnly || g.IntN(2) == 0, g.IntN(2) == 0, g.IntN(2) == 0
+	g.parts, g.mixed = g.layout != pagesByPattern && g.IntN(3) == 0, !g.volumeTable && g.style != countsOnly && g.IntN(2) == 0
+	g.totals, g.fonds, g.careful = g.hasVolumeRows() && g.IntN(3) == 0, 1, g.IntN(4) == 0
+	if g.layout != pagesByPattern {
+		g.fonds += g.IntN(3)
+	}
+	if g.isPaged() && g.IntN(2) == 0 {
+		g.before, g.after, g.told = g.IntN(4), g.IntN(2), telling(g.IntN(int(tellings)))
+	}
 
 	for n := range 3 + g.IntN(4) {
-		v := g.newVolume(n + 1)
+		v := g.newVolume(fmt.Sprint("J01", 2+n%g.fonds), n/g.fonds+1)
 		g.addFiles(v)
-		if g.IntN(3) == 0 {
+		if g.IntN(3) == 0 && !g.careful && !g.hasUntoldLeaves() { // two mistakes may cancel out
 			g.spoil(v)
 		}
 		g.volumes = append(g.volumes, v)
@@ -99,9 +127,21 @@ func newTruth(seed uint64) *truth {
 	return g
 }
 
-func (g *truth) newVolume(number int) *trueVolume {
+func (g *truth) hasVolumeRows() bool   { return g.volumeTable || g.mixed }
+func (g *truth) hasUntoldLeaves() bool { return g.before+g.after > 0 && g.told == notTold }
+
+// isPaged reports whether only page numbers tell which scans are an item's.
+func (g *truth) isPaged() bool {
+	return !slices.Contains([]layout{itemDocuments, itemNumbers, itemFolders, namedByPath}, g.layout)
+}
+
+// statesEnds reports whether the catalogue says where each volume ends.
+func (g *truth) statesEnds() bool { return g.style != wordedPages || g.counts || g.totals }
+
+func (g *truth) newVolume(fonds string, number int) *trueVolume {
 	v := &trueVolume{number: number, year: 1980 + g.IntN(3), term: []string{"永久", "长期", "30年"}[g.IntN(3)]}
-	v.code, v.title = fmt.Sprintf("J012-1-%03d", number), fmt.Sprint("第", number, "卷")
+	v.code, v.title = fmt.Sprintf("%s-1-%03d", fonds, number), fmt.Sprint(fonds, "第", number, "卷")
+	v.fonds, v.classified = fonds, g.hasVolumeRows() && g.IntN(15) == 0
 
 	for n := range 2 + g.IntN(4) {
 		it := &trueItem{title: fmt.Sprint(v.title, "之", n+1), number: n + 1, first: v.pages + 1, term: v.term, classified: g.IntN(25) == 0}
@@ -121,6 +161,25 @@ func (g *truth) addFiles(v *trueVolume) {
 		g.files[fmt.Sprintf(format, args...)] = trueFile{v, items, pages}
 	}
 
+	addScan := func(scan int, items []*trueItem) {
+		switch g.layout {
+		case pageImages:
+			add(1, items, "%s/%03d.jpg", v.code, scan)
+		case prefixedPages:
+			add(1, items, "TIF/%s/%[1]s-P%03d.tif", v.code, scan)
+		case pageDocuments:
+			add(1, items, "%s/%03d.pdf", v.code, scan)
+		case pagesAndDocument:
+			add(1, items, "JPG/%s/%03d.jpg", v.code, scan)
+		case pagesByPattern:
+			add(1, items, "%d/%03d/%03d.jpg", v.year, v.number, scan)
+		}
+	}
+	scans := g.before + v.pages + g.after
+	for scan := range scans {
+		addScan(scan+1, nil)
+	}
+
 	for n, it := range v.items {
 		own, pages := []*trueItem{it}, it.last-it.first+1
 		switch g.layout {
@@ -133,33 +192,27 @@ func (g *truth) addFiles(v *trueVolume) {
 		}
 
 		for page := it.first; page <= it.last; page++ {
+			addScan(g.before+page, own)
 			switch g.layout {
 			case pageImages:
-				add(1, own, "%s/%03d.jpg", v.code, page)
 				if g.style != countsOnly && g.IntN(15) == 0 {
-					add(1, own, "%s/%03d%s.jpg", v.code, page, []string{"-1", "A", "背"}[g.IntN(3)])
+					add(1, own, "%s/%03d%s.jpg", v.code, g.before+page, []string{"-1", "A", "背"}[g.IntN(3)])
 					it.leaves++
 				}
-			case prefixedPages:
-				add(1, own, "TIF/%s/%[1]s-P%03d.tif", v.code, page)
-			case pageDocuments:
-				add(1, own, "%s/%03d.pdf", v.code, page)
 			case itemFolders:
 				add(1, own, "%s/%[1]s-%03d/%03d.jpg", v.code, n+1, page-it.first+1)
-			case pagesAndDocument:
-				add(1, own, "JPG/%s/%03d.jpg", v.code, page)
-			case pagesByPattern:
-				add(1, own, "%d/%03d/%03d.jpg", v.year, v.number, page)
 			}
 		}
 	}
 
 	switch g.layout {
 	case volumeDocument, pagesAndDocument:
-		add(v.pages, v.items, "PDF/%s.pdf", v.code)
+		add(scans, v.items, "PDF/%s.pdf", v.code)
 	case pageImages:
 		for _, name := range []string{"FM001", "ML001", "ML002", "备考表"}[:g.IntN(5)] {
-			add(1, nil, "%s/%s.jpg", v.code, name)
+			if scans == v.pages {
+				add(1, nil, "%s/%s.jpg", v.code, name)
+			}
 		}
 	}
 }
@@ -179,6 +232,7 @@ func (g *truth) spoil(v *trueVolume) {
 	case 2:
 		own := slices.DeleteFunc(slices.Sorted(maps.Keys(g.files)), func(path string) bool { return g.files[path].volume != v })
 		delete(g.files, own[g.IntN(len(own))])
+		v.consistent = g.after > 0 && !g.statesEnds() // without its end sheet, the last page is taken for that
 	case 3:
 		it.number = len(v.items) + 1 + g.IntN(9)
 	case 4:
@@ -229,30 +283,85 @@ func (t *table) add(chinese, pinyin, cell string) {
 	t.rows[len(t.rows)-1] = append(t.rows[len(t.rows)-1], cell)
 }
 
+// addCode adds the columns that identify an item, or with the number 0 its volume.
+func (g *truth) addCode(t *table, v *trueVolume, number int) {
+	own := strings.TrimSuffix(fmt.Sprintf("%03d", number), "000")
+	switch {
+	case g.layout == pagesByPattern:
+		t.add("案卷号", "AJH", strconv.Itoa(v.number))
+		if number > 0 || g.mixed {
+			t.add("顺序号", "SXH", own)
+		}
+	case g.parts:
+		t.add("全宗号", "QZH", v.fonds)
+		t.add("目录号", "MLH", "1")
+		t.add("案卷号", "AJH", fmt.Sprintf("%03d", v.number))
+		if number > 0 || g.mixed {
+			t.add("件号", "JH", own)
+		}
+	default:
+		t.add("档号", "DH", strings.TrimSuffix(v.code+"-"+own, "-"))
+	}
+}
+
+func levelCell(classified bool) string { return map[bool]string{true: "机密"}[classified] }
+
+func (v *trueVolume) total() string {
+	pages := v.pages
+	for _, it := range v.items {
+		pages += it.leaves
+	}
+	return strconv.Itoa(pages)
+}
+
+// addRow adds that of an item, or in a mixed table that of a volume, which has the number 0.
+func (g *truth) addRow(t *table, v *trueVolume, it *trueItem) {
+	t.rows = append(t.rows, nil)
+	g.addCode(t, v, it.number)
+	t.add("文件题名", "WJTM", it.title)
+	t.add("年度", "ND", strconv.Itoa(v.year))
+	t.add("保管期限", "BGQX", it.term)
+	t.add("密级", "MJ", levelCell(it.classified))
+	t.add("责任者", "ZRZ", "某局")
+
+	ofItem := func(cell string) string { return map[bool]string{true: cell}[it.number > 0] }
+	if g.style != countsOnly {
+		t.add("页号", "YH", ofItem(g.pageCell(v, it)))
+	}
+	if g.counts {
+		t.add("页数", "YS", ofItem(strconv.Itoa(it.last-it.first+1+it.leaves)))
+	}
+	if g.layout == namedByPath {
+		t.add("原文路径", "YWLJ", ofItem(`D:\scan\`+strings.ReplaceAll(g.itemPath(v, it), "/", `\`)))
+	}
+	if g.mixed && g.totals {
+		t.add("卷内页数", "JNYS", map[bool]string{true: v.total()}[it.number == 0])
+	}
+}
+
 func (g *truth) itemTable() *table {
 	t := &table{pinyin: g.pinyin}
 	for _, v := range g.volumes {
-		for _, it := range slices.DeleteFunc(slices.Clone(v.items), func(it *trueItem) bool { return it.dropped }) {
-			t.rows = append(t.rows, nil)
-			if g.layout == pagesByPattern {
-				t.add("案卷号", "AJH", strconv.Itoa(v.number))
-				t.add("顺序号", "SXH", strconv.Itoa(it.number))
-			} else {
-				t.add("档号", "DH", fmt.Sprintf("%s-%03d", v.code, it.number))
+		if g.mixed {
+			g.addRow(t, v, &trueItem{title: v.title, term: v.term, classified: v.classified})
+		}
+		for _, it := range v.items {
+			if !it.dropped {
+				g.addRow(t, v, it)
 			}
-			t.add("文件题名", "WJTM", it.title)
-			t.add("年度", "ND", strconv.Itoa(v.year))
-			t.add("保管期限", "BGQX", it.term)
-			t.add("密级", "MJ", map[bool]string{true: "机密"}[it.classified])
+		}
+	}
+	return t
+}
 
-			if g.style != countsOnly {
-				t.add("页号", "YH", g.pageCell(v, it))
-			}
-			if g.counts {
-				t.add("页数", "YS", strconv.Itoa(it.last-it.first+1+it.leaves))
-			}
-			if g.layout == namedByPath {
-				t.add("原文路径", "YWLJ", `D:\scan\`+strings.ReplaceAll(g.itemPath(v, it), "/", `\`))
+// shortTable is a vendor's list of the same items, without their term and author.
+func (g *truth) shortTable() *table {
+	t := g.itemTable()
+	for column, heading := range slices.Backward(t.headings) {
+		if slices.Contains([]string{"保管期限", "BGQX", "责任者", "ZRZ"}, heading) {
+			t.headings = slices.Delete(t.headings, column, column+1)
+			for n := range t.rows {
+				t.rows[n] = slices.Delete(t.rows[n], column, column+1)
 			}
 		}
 	}
@@ -263,14 +372,14 @@ func (g *truth) tableOfVolumes() *table {
 	t := &table{pinyin: g.pinyin}
 	for _, v := range g.volumes {
 		t.rows = append(t.rows, nil)
-		if g.layout == pagesByPattern {
-			t.add("案卷号", "AJH", strconv.Itoa(v.number))
-		} else {
-			t.add("档号", "DH", v.code)
-		}
+		g.addCode(t, v, 0)
 		t.add("题名", "TM", v.title)
 		t.add("年度", "ND", strconv.Itoa(v.year))
 		t.add("件数", "JS", strconv.Itoa(len(v.items)))
+		t.add("密级", "MJ", levelCell(v.classified))
+		if g.totals {
+			t.add("卷内页数", "JNYS", v.total())
+		}
 	}
 	return t
 }

@@ -116,6 +116,7 @@ type Known struct {
 	Standing    Standing
 	Record      string      // registration number, if there is one
 	Fingerprint Fingerprint // with Imported and Cleared
+	Mentioned   bool        // with New: an ended registration or an exclusion has its key, and does not keep it out
 
 	// With Imported:
 	Key        Key       // under which it was registered; zero stands for the one that was looked up
@@ -125,14 +126,20 @@ type Known struct {
 	Revised    bool      // some item of its record has a correction or a new scan
 	Unverified bool      // release 0.4 has registered it
 	Unasked    bool      // likewise, and no officer is known to have cleared its row
+	Answered   bool      // an officer has cleared a question about it in this import
 
 	// Problems say why an item is Ended or Confirmed, if more is known. With them a confirmed item keeps its key, so that it can be let in.
 	Problems []*nodepb.ImportProblem
 }
 
+func (k Known) isMentioned() bool { return k.Standing != New || k.Mentioned }
+
+// isLost reports an item of a lost record, which comes back only as it was.
+func (k Known) isLost() bool { return k.Standing == Cleared && k.Fingerprint == Fingerprint{} }
+
 // Registered tells [Build] what is not to be imported.
 type Registered interface {
-	// Lookup is called up to twice for each row. code is empty if the item has none.
+	// Lookup is called a few times for each row. code is empty if the item has none.
 	Lookup(key Key, code string) (Known, error)
 	// All visits the items that were imported from this source and are still kept. Those that it no longer has are listed as gone.
 	All(visit func(key Key, record string) error) error

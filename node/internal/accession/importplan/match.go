@@ -29,22 +29,36 @@ type matcher struct {
 	volumes    []volume       // the first is a dummy
 	volumeKeys *delivery.Keys // to a place in volumes; unused if rows name their files
 	numbering  numbering
+	leaves     statedLeaves
 }
 
-func newMatcher(c *catalogues, rows []row, source *Source) *matcher {
+// newMatcher relates the rows to each other, and settles the rule. It calls walk only to propose one.
+func newMatcher(ctx context.Context, c *catalogues, rows []row, source *Source, walk func(visit func(*entry) error) error) (*matcher, error) {
 	m := &matcher{
 		catalogues: c, rows: rows, source: source, codes: delivery.NewKeys(false), patterns: delivery.NewKeys(true), names: newNames(),
-		exported: map[string]*exportedFile{}, volumes: make([]volume, 1), volumeKeys: delivery.NewKeys(c.match == matchPattern),
+		exported: map[string]*exportedFile{}, volumes: make([]volume, 1), leaves: newStatedLeaves(c.settings),
 	}
 	if top := filepath.Base(source.folder); strings.ContainsFunc(top, unicode.IsLetter) {
 		m.top = top + "/"
 	}
 
+	m.findMixedVolumes()
 	m.findVolumeRows()
+	if err := m.makeCodes(); err != nil {
+		return nil, err
+	}
+	if err := m.proposeRule(ctx, walk); err != nil {
+		return nil, err
+	}
+
+	m.volumeKeys = delivery.NewKeys(c.match == matchPattern)
 	m.groupVolumes()
 	for n := int32(1); int(n) < len(rows); n++ {
 		r := &rows[n]
 		m.link(m.codes.Add(r.code(), n), n, true)
+		if r.sheet.namedAsStated {
+			m.link(m.codes.Add(r.madeCode(), n), n, true)
+		}
 		m.wantExported(n)
 		if m.hasNames(r) {
 			m.names.want(r)
@@ -53,7 +67,8 @@ func newMatcher(c *catalogues, rows []row, source *Source) *matcher {
 			m.link(m.patterns.Add(m.fill(r), n), n, false)
 		}
 	}
-	return m
+	m.passOnLevels()
+	return m, nil
 }
 
 // groupVolumes puts the items that lie in one volume together.
@@ -90,7 +105,7 @@ func (m *matcher) groupVolumes() {
 // volumeKey returns what the files of an item's volume are found by, or "" if it lies in none.
 func (m *matcher) volumeKey(r *row) string {
 	switch {
-	case r.sheet.Volumes, r.sheet.isExported():
+	case r.isVolume, r.sheet.isExported():
 		return ""
 	case m.match == matchPattern:
 		return m.fill(r)
@@ -102,8 +117,12 @@ func (m *matcher) volumeKey(r *row) string {
 		return r.sheet.dir + "\x00" + key
 	}
 
+	key := r.volumeCode()
+	if r.madeCode() != "" && r.numberField() == "" && !m.setsCodes() && r.value(fieldVolumeCode) == "" { // it ends in the number of the volume
+		return ""
+	}
+
 	// A code of DA/T 22 has the item's number right behind its year and term.
-	key := r.sheet.Volume(int(r.entry))
 	_, _, _, hasTerm := typed.CodeParts(r.code())
 	if _, _, _, beyondTerm := typed.CodeParts(key); hasTerm && !beyondTerm && r.value(fieldVolumeCode) == "" {
 		return ""
@@ -155,31 +174,13 @@ func (m *matcher) link(a, b int32, repeated bool) {
 func (m *matcher) isClassified(r *row) bool { return r.classified || m.rows[r.rival].classified }
 
 // fill returns the pattern with the values of a row, or "" if it lacks one.
-func (m *matcher) fill(r *row) string {
-	whole, pattern := true, m.settings.GetPattern()
+func (m *matcher) fill(r *row) string { return m.fillPattern(m.pattern, r) }
+
+func (m *matcher) fillPattern(pattern string, r *row) string {
 	if ext := filepath.Ext(pattern); !strings.ContainsAny(ext, `{}/\`) && strings.ContainsFunc(ext, unicode.IsLetter) {
 		pattern = strings.TrimSuffix(pattern, ext)
 	}
-	key := patternField.ReplaceAllStringFunc(pattern, func(field string) string {
-		name, digits, _ := strings.Cut(field[1:len(field)-1], ":")
-		value := r.value(name)
-		if column := r.sheet.column(name); value == "" && column >= 0 {
-			value = r.value(cmp.Or(r.sheet.Headings.Columns[column].Element, name))
-			value = cmp.Or(value, r.value(r.sheet.Headings.Columns[column].Heading))
-		}
-		if value == "" {
-			if fonds, year, _, ok := typed.CodeParts(r.code()); ok {
-				value = map[string]string{fieldFonds: fonds, fieldYear: strconv.Itoa(year)}[name]
-			}
-		}
-		width, _ := strconv.Atoi(digits)
-		whole = whole && value != ""
-		return strings.Repeat("0", max(width-len(value), 0)) + value
-	})
-	if !whole {
-		return ""
-	}
-	return key
+	return fillIn(pattern, func(name string) string { return m.part(r, name) })
 }
 
 // survey settles the names and the volumes, which depend on what else the source has. It calls walk for each that there is.
@@ -348,11 +349,15 @@ func (m *matcher) find(file string) owners {
 // findInVolume reports whether the volume decides about a file. If not, it is matched as if it lay in none.
 func (m *matcher) findInVolume(v *volume, f volumeFile) (_ owners, settled bool) {
 	isPage := (f.role == numberedFile || f.role == suffixedFile) && m.isPaged(v, f.format)
+	if isPage && !v.scans.has(f.number) {
+		isPage, f.role = false, ownFile
+	}
+
 	switch {
 	case v.unfit != nil:
 		return ownedBy(cmp.Or(v.keptOut, v.items[0].row)), true
 	case isPage:
-		return owners{rows: v.rowsOn(f.number)}, true
+		return owners{rows: v.rowsOn(v.scans.page(f.number))}, true
 	case f.role == itemFile && m.match == matchCode, f.role == numberedFile, f.role == suffixedFile, !v.isStated():
 		return owners{}, false
 	case v.keptOut != 0: // the list of contents names the item, and an unknown file may have its pages

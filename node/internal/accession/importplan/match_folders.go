@@ -62,7 +62,7 @@ func (m *matcher) contradiction(r *row, folders [][]string) string {
 	for _, words := range folders {
 		name := strings.Join(words, "")
 		field, value := folderSays(name)
-		if field == "" {
+		if first := slices.IndexFunc(words, isNumber); field == "" || slices.ContainsFunc(words[first+1:], isNumber) { // J12-1-7 is not the fonds J1217
 			continue
 		}
 

@@ -60,6 +60,8 @@ type Plan struct {
 
 	summaryMu sync.Mutex // guards summary, which is replaced and never changed
 	summary   summary
+
+	waitsUnchecked bool
 }
 
 // Open opens the plan that [Build] has written. The error matches [os.ErrNotExist] if there is none; with any other, build it again.
@@ -76,6 +78,9 @@ func Open(file string) (*Plan, error) {
 	var status []byte
 	if err = db.QueryRow("SELECT status FROM summary WHERE version = ?", schemaVersion).Scan(&status); err == nil {
 		err = proto.Unmarshal(status, p.summary.ImportStatus)
+	}
+	if err == nil {
+		err = p.findUnchecked()
 	}
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("open the plan %s: %w", file, db.explain(err)), db.Close())

@@ -35,7 +35,7 @@ func Preview(ctx context.Context, cfg *config.Config, settings *nodepb.ImportSet
 }
 
 func preview(ctx context.Context, cfg *config.Config, settings *nodepb.ImportSettings) (*nodepb.ImportPreview, error) {
-	source, err := OpenSource(ctx, cfg, settings.GetFolder())
+	source, err := OpenSourceOf(ctx, cfg, settings)
 	if err != nil {
 		return nil, err
 	}
@@ -48,28 +48,49 @@ func preview(ctx context.Context, cfg *config.Config, settings *nodepb.ImportSet
 	if err != nil {
 		return nil, err
 	}
-	m := newMatcher(c, rows, source)
-	files, err := m.search(ctx, source)
+	paths, err := firstPaths(ctx, source, c.ownFiles())
 	if err != nil {
 		return nil, err
 	}
-	p := &nodepb.ImportPreview{Fields: delivery.Elements(), Match: c.match, Readings: c.listedReadings()}
+	m, err := newMatcher(ctx, c, rows, source, paths.walk)
+	if err != nil {
+		return nil, err
+	}
+	if err := m.setLeaves(); err != nil && !slices.ContainsFunc(c.sheets, func(s *sheet) bool { return s.Len() > matchedRows }) {
+		return nil, err
+	}
+	files, err := m.search(ctx, paths)
+	if err != nil {
+		return nil, err
+	}
+	p := &nodepb.ImportPreview{Fields: delivery.Elements(), Match: c.match, Pattern: c.pattern, CodeFrom: c.codeForms, Readings: c.listedReadings()}
 	for _, s := range c.sheets {
 		p.Sheets = append(p.Sheets, c.show(s, p.Fields))
 	}
 	for n := 1; n < len(rows); n++ {
-		if r := &rows[n]; !m.isClassified(r) {
+		if r := &rows[n]; !m.isClassified(r) && !m.isUnderSecret(r) {
 			addSample(p.Sheets[r.sheet.id-1], r.sheet, int(r.entry), files[int32(n)])
 		}
 	}
 	return p, nil
 }
 
-// search returns, by row, the first files that a short walk finds.
-func (m *matcher) search(ctx context.Context, source *Source) (map[int32][]string, error) {
-	var paths []string
+// pathList stands for the source in a preview.
+type pathList []string
+
+func (paths pathList) walk(visit func(*entry) error) error {
+	for _, path := range paths {
+		if err := visit(&entry{path: path}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// firstPaths returns those that a short walk finds.
+func firstPaths(ctx context.Context, source *Source, catalogues []string) (paths pathList, _ error) {
 	began := time.Now()
-	err := source.walk(ctx, m.ownFiles(), func(e *entry) error {
+	err := source.walk(ctx, catalogues, func(e *entry) error {
 		if paths = append(paths, e.path); len(paths) == searchFiles || time.Since(began) > searchTime {
 			return errEnough
 		}
@@ -78,14 +99,12 @@ func (m *matcher) search(ctx context.Context, source *Source) (map[int32][]strin
 	if err != nil && !errors.Is(err, errEnough) {
 		return nil, err
 	}
-	err = m.survey(ctx, func(visit func(*entry) error) error {
-		for _, path := range paths {
-			if err := visit(&entry{path: path}); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
+	return paths, nil
+}
+
+// search returns the first files of each row.
+func (m *matcher) search(ctx context.Context, paths pathList) (map[int32][]string, error) {
+	err := m.survey(ctx, paths.walk)
 	files := map[int32][]string{}
 	for _, path := range paths {
 		for _, n := range m.find(path).rows {
@@ -109,7 +128,7 @@ func (c *catalogues) show(s *sheet, fields []string) *nodepb.ImportSheet {
 	shown.Unread = rpc.PartsOf(why)
 	for _, column := range s.Headings.Columns {
 		field := column.Element
-		if !slices.Contains(fields, field) {
+		if !slices.Contains(fields, field) || field == fieldCode && s.filingNumbers {
 			field = ""
 		}
 		if s.Guessed && mayBeLevel(column.Heading) && !typed.NamesLevel(column.Heading) {
@@ -136,7 +155,7 @@ func addSample(shown *nodepb.ImportSheet, s *sheet, n int, files []string) {
 	if declared, mark := s.Secrecy(n); declared || mark != "" {
 		return
 	}
-	sample := &nodepb.ImportSample{Row: uint32(e.Row + 1), Files: files}
+	sample := &nodepb.ImportSample{Row: uint32(e.Row + 1), Files: files, MadeCode: short((&row{sheet: s, entry: int32(n)}).madeCode())}
 	for _, cell := range e.Cells {
 		sample.Cells = append(sample.Cells, short(cell))
 	}

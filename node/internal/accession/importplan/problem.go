@@ -35,11 +35,13 @@ const (
 	KindGone              = "gone"
 	KindVolume            = "volume"
 	KindSkipped           = "skipped"
+	KindUnchecked         = "unchecked"
 )
 
 // kinds is the order in which problems are listed. Their places are stored, so a new one comes last.
 var kinds = []string{KindClassified, KindQuestion, KindAfterDeletion, KindNoFiles, KindNoRow, KindRepeatedCode, KindSharedFile, KindPageCount,
-	KindBadValue, KindBadFile, KindLink, KindUnreadable, KindInspection, KindAlreadyRegistered, KindChanged, KindGone, KindVolume, KindSkipped}
+	KindBadValue, KindBadFile, KindLink, KindUnreadable, KindInspection, KindAlreadyRegistered, KindChanged, KindGone, KindVolume, KindSkipped,
+	KindUnchecked}
 
 // firstKind is the number under which kinds[0] is stored. From 2 to 127 a number takes one byte, as does its negative.
 const firstKind = 2

@@ -30,6 +30,13 @@ const (
 	fieldNumber     = "文件编号"
 	fieldFileName   = "计算机文件名"
 	fieldFileSize   = "计算机文件大小"
+	fieldList       = "目录号"
+	fieldSubject    = "机构或问题"
+	fieldBox        = "盒号"
+	fieldDate       = "日期"
+
+	fieldAggregation  = "聚合层次"
+	volumeAggregation = "案卷"
 )
 
 // How a row finds its files.
@@ -64,6 +71,12 @@ var oldHeadings = map[string]string{
 	"张号": fieldPageNumber, "张次": fieldPageNumber, "起止张号": fieldPageNumber, "所在张号": fieldPageNumber, "qzyh": fieldPageNumber, "yc": fieldPageNumber,
 }
 
+// laterHeadings are more of them, which releases up to 0.5 kept as they are.
+var laterHeadings = map[string]string{
+	"起页号": fieldPageNumber, "起页": fieldPageNumber, "张页号": fieldPageNumber, "页张号": fieldPageNumber, "起张号": fieldPageNumber, "qsyh": fieldPageNumber,
+	"kfzt": fieldOpening,
+}
+
 // patternField is a column in a pattern, and the digits that its number is filled to.
 var patternField = regexp.MustCompile(`\{([^{}:]+)(?::([0-9]{1,2}))?\}`)
 
@@ -85,7 +98,7 @@ func Check(s *nodepb.ImportSettings) error {
 		return invalid(message.New("import_plan.bounds", "n", strconv.Itoa(maxRecordItems)))
 	case isMalformed(s.GetPattern()):
 		return invalid(noPattern())
-	case isMalformed(s.GetTitleFrom()), isMalformed(s.GetPathFrom()):
+	case isMalformed(s.GetTitleFrom()), isMalformed(s.GetPathFrom()), s.GetCodeFrom() != noCodes && isMalformed(s.GetCodeFrom()):
 		return invalid(message.New("import_plan.composition", "n", strconv.Itoa(maxPatternBytes)))
 	}
 	fields := delivery.Elements()
@@ -93,6 +106,9 @@ func Check(s *nodepb.ImportSettings) error {
 		if c.GetHeading() == "" || c.GetField() != "" && !slices.Contains(fields, c.GetField()) {
 			return invalid(message.New("import_plan.field", "value", short(c.GetHeading()), "text", short(c.GetField())))
 		}
+	}
+	if err := checkLeaves(s); err != nil {
+		return err
 	}
 	return checkValues(s)
 }

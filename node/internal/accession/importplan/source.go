@@ -19,6 +19,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/accession/importfolder"
 	"dengbei/node/message"
+	"dengbei/node/nodepb"
 )
 
 // Source is an open folder of holdings. It is safe for concurrent use. While it is open, its drive cannot be unmounted.
@@ -29,14 +30,22 @@ type Source struct {
 	real      string // its path without links, as on disk
 	protected []string
 	root      *os.Root
+
+	mayBeEmpty bool
 }
 
 // OpenSource opens a folder in or below an allowed one. It returns [ErrAway] if the folder is missing or empty.
 func OpenSource(ctx context.Context, cfg *config.Config, folder string) (*Source, error) {
-	s, err := openFolder(ctx, cfg, folder)
+	return OpenSourceOf(ctx, cfg, &nodepb.ImportSettings{Folder: folder})
+}
+
+// OpenSourceOf is [OpenSource] for an import, whose folder may be empty if it registers rows without files.
+func OpenSourceOf(ctx context.Context, cfg *config.Config, settings *nodepb.ImportSettings) (*Source, error) {
+	s, err := openFolder(ctx, cfg, settings.GetFolder())
 	if err != nil {
 		return nil, err
 	}
+	s.mayBeEmpty = settings.GetWithoutFiles()
 	if slices.ContainsFunc(s.protected, func(p string) bool { return importfolder.Within(s.real, p) }) {
 		err = invalid(message.New("import_plan.protected", "path", s.folder))
 	} else {
@@ -211,7 +220,10 @@ func (s *Source) probe(ctx context.Context) error {
 		}
 		defer dir.Close()
 		open, errOpen := dir.Stat()
-		if names, err = dir.Readdirnames(1); errors.Join(err, errThere, errOpen) != nil || !os.SameFile(there, open) {
+		if names, err = dir.Readdirnames(1); err == io.EOF && s.mayBeEmpty {
+			err = nil
+		}
+		if errors.Join(err, errThere, errOpen) != nil || !os.SameFile(there, open) {
 			return nil, away(s.folder)
 		}
 		return names, nil

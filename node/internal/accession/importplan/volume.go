@@ -1,6 +1,7 @@
 package importplan
 
 import (
+	"cmp"
 	"math/big"
 	"regexp"
 	"slices"
@@ -15,19 +16,29 @@ type volume struct {
 	row   int32 // in the table of volumes; 0 if it has none
 	items []volumeItem
 
+	// What staff have said:
+	leaves    typed.Leaves
+	confirmed bool // they have named it
+
 	// Of its files:
-	numbered, suffixed [sidecar + 1]numbers // by format
-	documents          []string             // that have all its pages
-	prefix             *string              // before the numbers of its pages
-	prefixesDiffer     bool
-	hasItemFolders     bool
-	hasUnknownFiles    bool
+	namedBefore, namedAfter formats              // its own ones, but for those in front that have a number
+	numbered, suffixed      [sidecar + 1]numbers // by format
+	documents               []string             // that have all its pages
+	prefix                  *string              // before the numbers of its pages
+	prefixesDiffer          bool
+	hasItemFolders          bool
+	hasUnknownFiles         bool
 
 	// What [matcher.settleVolumes] has found:
-	unfit      *message.Message // why it is set aside
-	keptOut    int32            // a row that is classified, or was purged
-	pagesFit   bool             // the items have their ranges
-	rangesHold bool             // these are also the pages of the documents
+	unfit           *message.Message // why it is set aside
+	keptOut         int32            // a row that is classified, or was purged
+	pagesFit        bool             // the items have their ranges
+	rangesHold      bool             // these are also the pages of the documents
+	scans           pageScans        // with pagesFit
+	checked         bool             // the catalogue confirms the ranges
+	needsConfirming bool             // it does not, and an item is restricted
+
+	listed bool // as unchecked
 }
 
 // volumeItem is a row in a volume. Its numbers are 0 if it does not state them.
@@ -75,18 +86,33 @@ func smallNumber(text string) int32 {
 	return 0
 }
 
+func endOfCode(code string) string {
+	if m := lastNumber.FindStringSubmatch(typed.Code(code)); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
+// firstPage returns that of a row's 页号 as it is written, or "".
+func (r *row) firstPage() string {
+	if m := pageRange.FindStringSubmatch(typed.Code(r.value(fieldPageNumber))); m != nil {
+		return m[1]
+	}
+	return ""
+}
+
 func newVolumeItem(r *row, n int32) volumeItem {
 	it := volumeItem{row: n, count: smallNumber(r.value(fieldPages))}
-	if m := lastNumber.FindStringSubmatch(typed.Code(r.code())); m != nil {
-		it.number = smallNumber(m[1])
-	} else if it.number = smallNumber(r.value(fieldItemNumber)); it.number == 0 {
-		it.number = smallNumber(r.value(fieldSequence))
+	for _, number := range []string{endOfCode(r.statedCode()), r.value(fieldItemNumber), r.value(fieldSequence), endOfCode(r.madeCode())} {
+		if it.number = smallNumber(number); it.number != 0 || number != "" && r.statedCode() != "" {
+			break
+		}
 	}
 
 	cell := typed.Code(r.value(fieldPageNumber))
 	if m := pageRange.FindStringSubmatch(cell); m != nil {
-		it.first, it.last = smallNumber(m[1]), smallNumber(m[2])
-		it.unreadPage = it.first == 0 || m[2] != "" && it.last < it.first
+		it.first, it.last = smallNumber(m[1]), smallNumber(cmp.Or(m[2], r.value(r.sheet.lastPageColumn)))
+		it.unreadPage = it.first == 0 || (m[2] != "" || it.last != 0) && it.last < it.first
 	} else {
 		it.unreadPage = cell != ""
 	}
@@ -105,6 +131,12 @@ func (v *volume) see(path string, f volumeFile) {
 		v.prefixesDiffer = v.prefixesDiffer || *v.prefix != f.prefix
 	case suffixedFile:
 		v.suffixed[f.format].add(f.number)
+	case ownFile:
+		if f.behind {
+			v.namedAfter[f.format]++
+		} else if f.number == 0 {
+			v.namedBefore[f.format]++
+		}
 	case unknownFile:
 		v.hasUnknownFiles = true
 	case itemFile:
@@ -141,6 +173,11 @@ func (v *volume) hasItemFiles() bool {
 		}
 	}
 	return v.hasItemFolders
+}
+
+// hasUnknownPages reports a document in which nobody knows where each item is.
+func (v *volume) hasUnknownPages() bool {
+	return len(v.documents) > 0 && v.keptOut == 0 && !v.rangesHold
 }
 
 // rowsOn returns the rows that have a page. It needs pagesFit.

@@ -27,14 +27,18 @@ type volumeFile struct {
 	format format
 	number int32
 	prefix string // before the number, such as P
+	behind bool   // an own file that stands behind the pages
 }
 
 var (
 	ownNames = []string{"FM", "FD", "ML", "JNML", "BK", "BKB", "JP", "COVER", "封面", "封底", "封皮", "卷皮", "案卷封面", "目录", "卷内目录", "卷内文件目录",
 		"备考", "备考表", "卷内备考表"}
+	endNames      = []string{"FD", "BK", "BKB", "封底", "备考", "备考表", "卷内备考表"}
 	wholeNames    = []string{"全卷", "整卷", "合并", "全文"}
 	formatFolders = []string{"JPG", "JPEG", "TIF", "TIFF", "PDF", "OFD", "PNG", "TXT", "正文", "图像", "图片", "原文"}
 )
+
+func isOwnName(word string) bool { return slices.Contains(ownNames, word) }
 
 // readVolumeFile reads what follows the name of the volume in a path, as [delivery.Location] has it.
 func readVolumeFile(path string, rest [][]string) volumeFile {
@@ -44,19 +48,19 @@ func readVolumeFile(path string, rest [][]string) volumeFile {
 		return len(words) == 0 || len(words) == 1 && slices.Contains(formatFolders, words[0])
 	})
 
-	isOwn := func(word string) bool { return slices.Contains(ownNames, word) }
+	f.behind = slices.ContainsFunc(slices.Concat(rest...), func(word string) bool { return slices.Contains(endNames, word) })
 	switch {
 	case len(folders) > 0 && isNumber(folders[0][0]):
 		f.role = itemFile
-	case len(folders) == 1 && isOwn(folders[0][0]), len(folders) == 0 && len(name) > 0 && isOwn(name[0]):
+	case len(folders) == 1 && isOwnName(folders[0][0]), len(folders) == 0 && len(name) > 0 && isOwnName(name[0]):
 		f.role = ownFile
 	case len(folders) > 0:
 	case len(name) == 0, len(name) == 1 && slices.Contains(wholeNames, name[0]):
 		if f.format != sidecar {
 			f.role = wholeFile
 		}
-	case len(name) == 2 && isNumber(name[0]) && isOwn(name[1]): // 0001封面
-		f.role = ownFile
+	case len(name) == 2 && isNumber(name[0]) && isOwnName(name[1]): // 0001封面
+		f.role, f.number = ownFile, smallNumber(name[0])
 	default:
 		f.readNumber(name)
 	}

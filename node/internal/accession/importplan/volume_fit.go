@@ -34,6 +34,7 @@ func (m *matcher) settleVolumes(ctx context.Context) error {
 				return err
 			}
 		}
+		v.needsConfirming = v.mayBeShifted() && m.hasRestrictedItem(v)
 	}
 	return nil
 }
@@ -78,6 +79,7 @@ func (m *matcher) ranges(v *volume, end int32) ([]volumeItem, *message.Message) 
 			return nil, message.New("import_plan.volume_order", "n", m.lineOf(items[n+1]), "value", m.lineOf(*it))
 		}
 
+		m.rows[it.row].miscounted = false // it may have been tried with other files
 		stated := it.last
 		if it.last == 0 {
 			it.last = max(it.first, next-1)
@@ -85,9 +87,11 @@ func (m *matcher) ranges(v *volume, end int32) ([]volumeItem, *message.Message) 
 		switch counted := it.first + it.count - 1; {
 		case it.last > next && !isLast:
 			return nil, message.New("import_plan.volume_overlap", "n", m.lineOf(*it), "value", m.lineOf(items[n+1]))
-		case it.count == 0, counted == it.last, counted > it.last && v.hasLeaves(it.first, it.last):
+		case it.count == 0, v.hasPages(it.first, it.last, it.count):
 		case counted == next && stated == 0 && !isLast: // it ends on the page where the next begins
 			it.last = next
+		case isLast && stated == 0 && counted < it.last && !m.toleratesSurplus(v):
+			return nil, surplus(counted, end)
 		case m.tolerates(v):
 			m.rows[it.row].miscounted = true
 		default:
@@ -97,15 +101,43 @@ func (m *matcher) ranges(v *volume, end int32) ([]volumeItem, *message.Message) 
 	return items, m.checkTotal(v, items[len(items)-1].last)
 }
 
-func (v *volume) hasLeaves(first, last int32) bool {
-	for page := first; page <= last; page++ {
+// toleratesSurplus reports whether a volume may have more scans than pages. Unless staff have looked at it, these may stand in front.
+func (m *matcher) toleratesSurplus(v *volume) bool {
+	return m.tolerates(v) && (v.confirmed || len(v.items) == 1)
+}
+
+func surplus(stated, scanned int32) *message.Message {
+	return message.New("import_plan.volume_surplus", "want", itoa(stated), "n", itoa(scanned))
+}
+
+// inserted counts the pages in a range that have a leaf behind them.
+func (v *volume) inserted(first, last int32) (n int32) {
+	for page := first; page <= last && v.scans.first > 0; page++ {
 		for f := range sidecar {
-			if v.suffixed[f].has(page) {
-				return true
+			if v.suffixed[f].has(page + v.scans.first - 1) {
+				n++
+				break
 			}
 		}
 	}
-	return false
+	return n
+}
+
+// hasPages reports whether a count agrees with a range, with or without its inserted leaves.
+func (v *volume) hasPages(first, last, count int32) bool {
+	return count == last-first+1 || count > last-first+1 && v.inserted(first, last) > 0
+}
+
+// isNumberedByPage reports codes that end in the first page (DA/T 13), as the page numbers or else the page counts show.
+func (v *volume) isNumberedByPage() bool {
+	next := int32(1)
+	for _, it := range v.items {
+		if it.number != cmp.Or(it.first, next) {
+			return false
+		}
+		next += it.count
+	}
+	return true
 }
 
 // checkRows finds a row that is lacking or twice there: its pages would go to a neighbour.
@@ -114,7 +146,7 @@ func (m *matcher) checkRows(v *volume) *message.Message {
 		return message.New("import_plan.volume_items", "want", itoa(stated), "n", strconv.Itoa(len(v.items)))
 	}
 
-	byPage := !slices.ContainsFunc(v.items, func(it volumeItem) bool { return it.number != it.first }) // some codes end in the page
+	byPage := v.isNumberedByPage()
 	for n := 1; n < len(v.items) && !byPage; n++ {
 		before, it := v.items[n-1], v.items[n]
 		closed := before.last != 0 && before.last+1 == it.first || before.count != 0 && before.first != 0 && before.first+before.count == it.first
@@ -152,9 +184,27 @@ func (m *matcher) volumeNumber(v *volume, field string) int32 {
 	return smallNumber(m.rows[v.row].value(field))
 }
 
+// statedTotal returns the pages of a volume as its own row or that of an item states them, or 0.
+func (m *matcher) statedTotal(v *volume) int32 {
+	for _, n := range append([]int32{v.row}, v.allRows()...) {
+		if r := &m.rows[n]; n != 0 && r.sheet.totalColumn != "" && smallNumber(r.value(r.sheet.totalColumn)) > 0 {
+			return smallNumber(r.value(r.sheet.totalColumn))
+		}
+	}
+	return m.volumeNumber(v, fieldPages)
+}
+
 func (m *matcher) checkTotal(v *volume, last int32) *message.Message {
-	stated := m.volumeNumber(v, fieldPages)
-	if stated == 0 || stated == last || stated > last && v.hasLeaves(1, last) || m.tolerates(v) {
+	stated, final := m.statedTotal(v), v.items[len(v.items)-1]
+	openEnded := final.last == 0 && final.count == 0
+	switch {
+	case stated == 0, v.hasPages(1, last, stated):
+		return nil
+	case stated == last+int32(v.leaves.Before+v.leaves.After) && (v.confirmed || !openEnded): // it counts the leaves too
+		return nil
+	case stated < last && openEnded && !m.toleratesSurplus(v):
+		return surplus(stated, last)
+	case m.tolerates(v):
 		return nil
 	}
 	return message.New("import_plan.volume_total", "want", itoa(stated), "n", itoa(last))
@@ -179,21 +229,27 @@ func (m *matcher) fitPages(v *volume) *message.Message {
 		return message.New("import_plan.volume_prefixes")
 	}
 
-	items, why := m.ranges(v, all.highest())
+	v.scans = v.pageScansOf(&all)
+	end, scanned := v.scans.page(v.scans.last), v.scans.pages(&pages)
+	items, why := m.ranges(v, end)
 	if why != nil {
 		return why
 	}
-	if page := all.firstOutside(allPages(items)); page != 0 {
+	if last := items[len(items)-1].last; last < end {
+		return surplus(last, end)
+	}
+	if page := v.scans.pages(&all).firstOutside(allPages(items)); page != 0 {
 		return message.New("import_plan.volume_stray", "n", itoa(page))
 	}
 	for _, it := range items {
-		page := allPages([]volumeItem{it}).firstOutside(&pages)
+		page := allPages([]volumeItem{it}).firstOutside(scanned)
 		if page != 0 && (page == it.first || !m.tolerates(v)) {
 			return message.New("import_plan.volume_missing", "n", m.lineOf(it), "value", itoa(page))
 		}
 		m.rows[it.row].missingPage = page
 	}
 
+	v.checked = m.isChecked(v, items, end)
 	v.items, v.pagesFit = items, true
 	return m.checkSharedPages(v)
 }
@@ -266,7 +322,7 @@ func (m *matcher) fitDocuments(ctx context.Context, v *volume) error {
 		}
 		counts = append(counts, int32(min(pages, maxPage)))
 	}
-	pages := slices.Max(counts)
+	pages := max(slices.Max(counts)-int32(v.leaves.Before+v.leaves.After), 0)
 	if slices.Min(counts) == 0 || !v.hasPageNumbers() && v.items[0].count == 0 {
 		return nil // nobody knows where an item is, so each is shown only with all
 	}
@@ -275,11 +331,14 @@ func (m *matcher) fitDocuments(ctx context.Context, v *volume) error {
 	if !v.pagesFit {
 		items, why = m.ranges(v, pages)
 	}
-	if why == nil && (slices.Min(counts) != pages || items[len(items)-1].last != pages || allPages(items).count() != int(pages)) {
+	if why == nil && items[len(items)-1].last < pages {
+		why = surplus(items[len(items)-1].last, pages)
+	} else if why == nil && (slices.Min(counts) != slices.Max(counts) || items[len(items)-1].last != pages || allPages(items).count() != int(pages)) {
 		why = message.New("import_plan.volume_document", "want", itoa(items[len(items)-1].last), "n", itoa(pages))
 	}
 
 	if why == nil {
+		v.checked = v.checked || !v.pagesFit && m.isChecked(v, items, pages)
 		v.items, v.rangesHold = items, true
 	} else if !v.hasItemFiles() && !m.tolerates(v) {
 		v.unfit = why

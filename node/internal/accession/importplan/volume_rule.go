@@ -69,8 +69,9 @@ func (m *matcher) countsPages(ctx context.Context, f format) (bool, error) {
 		if f == image || f == tiffFile {
 			scans.addAll(&v.numbered[image+tiffFile-f])
 		}
-		ranges, why := m.ranges(v, scans.highest())
-		fitsPages := why == nil && allPages(ranges).equal(&scans)
+		v.scans = v.pageScansOf(&scans)
+		ranges, why := m.ranges(v, v.scans.page(v.scans.last))
+		fitsPages := why == nil && allPages(ranges).equal(v.scans.pages(&scans))
 		fitsItems := *v.prefix == "" && own.equal(v.itemNumbers())
 
 		if fitsItems && !own.equal(allPages(ranges)) {
@@ -121,7 +122,7 @@ var formatNames = []string{"image", "tiff", "pdf", "document", "text"}
 
 // rule says how the files were found.
 func (m *matcher) rule() *nodepb.ImportRule {
-	rule := &nodepb.ImportRule{Match: m.match}
+	rule := &nodepb.ImportRule{Match: m.match, Pattern: m.pattern, CodeFrom: m.codeForms, ChecksVolumes: true}
 	for f, name := range formatNames {
 		if m.numbering.used[f] && m.numbering.pages[f] {
 			rule.PageFormats = append(rule.PageFormats, name)

@@ -58,8 +58,10 @@ func (c *catalogues) isReferredTo(s *sheet) bool {
 				if r.value(fieldCode) == "" && !other.numbersItems() { // its 案卷档号 is its own code
 					continue
 				}
-				if key = cmp.Or(key, r.volumeNumbers(nil)); key != "" && !slices.Contains(c.referred[key], other) {
-					c.referred[key] = append(c.referred[key], other)
+				for _, key := range []string{cmp.Or(key, r.volumeNumbers(nil)), looseCode(r.volumeOfParts())} {
+					if key != "" && !slices.Contains(c.referred[key], other) && looseCode(key) != looseCode(r.statedCode()) {
+						c.referred[key] = append(c.referred[key], other)
+					}
 				}
 			}
 		}
@@ -67,11 +69,15 @@ func (c *catalogues) isReferredTo(s *sheet) bool {
 
 	for n := 0; n < s.Len() && len(c.referred) > 0; n++ {
 		r := row{sheet: s, entry: int32(n)}
-		key := typed.CodeKey(r.value(fieldCode))
+		key := typed.CodeKey(r.statedCode())
 		if key == "" && !s.numbersItems() {
 			key = cmp.Or(typed.CodeKey(r.value(fieldVolumeCode)), r.volumeNumbers(nil))
 		}
-		if slices.ContainsFunc(c.referred[key], func(other *sheet) bool { return other != s }) {
+		referring := c.referred[key]
+		if len(referring) == 0 && !s.numbersItems() {
+			referring = c.referred[looseCode(key)]
+		}
+		if slices.ContainsFunc(referring, func(other *sheet) bool { return other != s }) {
 			return true
 		}
 	}
@@ -97,45 +103,67 @@ func (r *row) volumeNumbers(fields []string) string {
 
 // findVolumeRows gives each item the row of its volume, by code or else by the numbers that all sheets have.
 func (m *matcher) findVolumeRows() {
-	fields := slices.DeleteFunc([]string{fieldFonds, "目录号", fieldYear, fieldRetention}, func(field string) bool {
+	fields := slices.DeleteFunc([]string{fieldFonds, fieldList, fieldYear, fieldRetention}, func(field string) bool {
 		return slices.ContainsFunc(m.sheets, func(s *sheet) bool { return s.Taken && s.has(fieldVolume) && !s.has(field) })
 	})
 
-	byCode, byNumbers := map[string]int32{}, map[string][]int32{}
+	byCode, byNumbers := map[string][]int32{}, map[string][]int32{}
 	for n := int32(1); int(n) < len(m.rows); n++ {
 		r := &m.rows[n]
-		if !r.sheet.Volumes {
+		if !r.isVolume {
 			continue
 		}
-		if code := typed.CodeKey(r.code()); code != "" && byCode[code] == 0 { // a second is linked as a repeated code
-			byCode[code] = n
+		if code := r.codeAsVolume(); code != "" && len(byCode[code]) < maxAlikeVolumes {
+			byCode[code] = append(byCode[code], n)
 		}
 		if key := r.volumeNumbers(fields); key != "" {
 			byNumbers[key] = append(byNumbers[key], n)
 		}
 	}
-	if len(byCode)+len(byNumbers) == 0 {
-		return
-	}
 
-	for n := 1; n < len(m.rows); n++ {
+	for n := 1; n < len(m.rows) && len(byCode)+len(byNumbers) > 0; n++ {
 		r := &m.rows[n]
-		if r.sheet.Volumes {
+		if r.isVolume {
 			continue
 		}
-		if r.volume = byCode[r.sheet.Volume(int(r.entry))]; r.volume == 0 && r.value(fieldVolumeCode) == "" {
-			if same := byNumbers[r.volumeNumbers(fields)]; len(same) == 1 {
-				r.volume = same[0]
-			}
+		r.volume = m.volumeWithCode(r, r.volumeCode(), byCode)
+		if same := byNumbers[r.volumeNumbers(fields)]; r.volume == 0 && len(same) == 1 && r.value(fieldVolumeCode) == "" {
+			r.volume = same[0]
+		} else if r.volume == 0 && r.value(fieldVolumeCode) == "" {
+			r.volume = m.volumeWithCode(r, r.volumeOfParts(), byCode)
 		}
 		m.rows[r.volume].hasItems = true
 		r.sheet.hasVolumeRows = r.sheet.hasVolumeRows || r.volume != 0
 	}
+	m.findRowsAbove()
 
 	// Without its volume's row, nobody knows the level and the term that hold for an item.
-	for n := 1; n < len(m.rows); n++ {
+	hasTable := len(byCode)+len(byNumbers) > 0 && slices.ContainsFunc(m.rows[1:], func(r row) bool { return r.sheet.Volumes })
+	for n := 1; n < len(m.rows) && hasTable; n++ {
 		r := &m.rows[n]
-		namesVolume := r.value(fieldVolumeCode)+r.value(fieldVolume) != ""
-		r.lacksVolume = !r.sheet.Volumes && r.volume == 0 && (namesVolume || r.sheet.hasVolumeRows && r.value(fieldPageNumber) != "")
+		r.lacksVolume = !r.isVolume && r.volume == 0 && (r.namesVolume() || r.sheet.hasVolumeRows && r.value(fieldPageNumber) != "")
 	}
+}
+
+// maxAlikeVolumes is more than an archive has fonds, each of which may have a volume with the same code.
+const maxAlikeVolumes = 1000
+
+// volumeWithCode returns the row that states a code, or the only one that has it in another spelling; else 0. Of several, the fonds decides.
+func (m *matcher) volumeWithCode(r *row, code string, byCode map[string][]int32) int32 {
+	var alike []int32
+	all := byCode[looseCode(code)]
+	for _, n := range all {
+		switch v := &m.rows[n]; {
+		case differ(r.fondsNumber(), v.fondsNumber()), len(all) > 1 && differ(r.value(fieldFonds), v.value(fieldFonds)):
+		case typed.CodeKey(v.code()) == code: // a second is linked as a repeated code
+			return n
+		default:
+			alike = append(alike, n)
+		}
+	}
+
+	if len(alike) != 1 {
+		return 0
+	}
+	return alike[0]
 }

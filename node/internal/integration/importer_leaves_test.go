@@ -1,0 +1,55 @@
+package integration
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/nodepb"
+)
+
+func TestTheCounterLeavesOutUnnumberedLeaves(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	for cells, checked := range map[string]bool{"3,": true, ",人工确认": true, "5,": false} {
+		c := scanningAt(t, servicetest.NewCentre(t, servicetest.Waiting(0)), map[string]string{
+			"目录.csv": "档号,题名,日期,文件名,页号,共用文件页码,案卷级未编页,案卷级卷内页数,案卷级页码核对\n" +
+				"A,章程,19900305,卷.pdf,1,2-3,前1后1," + cells + "\nB,通知,19900305,卷.pdf,3,4-4,前1后1," + cells + "\n",
+			"卷.pdf": string(volumePDF()),
+		})
+		c.open(c.id(1))
+
+		u := c.serve(c.id(1))
+		if wantEqual(t, "served at once with "+cells, u.GetOpened(), checked); checked {
+			wantEqual(t, "the reader gets", c.gets(u.GetId()), "2/3")
+		}
+	}
+}
+
+func TestItemsImportedWithoutCodesAreNotImportedAgain(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := newHoldings(t, 0)
+	catalogue := filepath.Join(h.folder, "目录.csv")
+	must(t, os.MkdirAll(h.folder, 0o700), os.WriteFile(filepath.Join(h.folder, "J1-1998-1.txt"), []byte("正文"), 0o600),
+		os.WriteFile(catalogue, []byte("全宗号,年度,件号,题名,保管期限\nJ1,1998,1,甲,永久\nJ1,1998,2,乙,永久\n"), 0o600))
+	h.register()
+	plan := func(codeFrom string) {
+		planned, err := h.imports.Plan(h.ctx, &nodepb.PlanImportRequest{Id: h.id, Settings: &nodepb.ImportSettings{
+			Folder: h.folder, Catalogues: []string{catalogue}, WithoutFiles: true, CodeFrom: codeFrom,
+		}})
+		must(t, err)
+		h.id = planned.GetId()
+		h.planAll()
+	}
+
+	plan("-")
+	h.start()
+	h.run()
+	plan("")
+	h.want("planned 2/0/0/0")
+	plan("{全宗号}-{年度}-{件号:4}")
+	h.want("planned 0/0/2/0 changed:2 changed:3")
+}
