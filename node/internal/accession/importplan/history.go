@@ -141,6 +141,7 @@ func (b *builder) isClaimed(key Key) bool {
 		for n := 1; n < len(b.rows); n++ {
 			byPaths := identity{paths: b.rows[n].identity.paths}
 			b.claimed[byPaths.key(typed.Code(b.rows[n].value(fieldCode)))] = true
+			b.claimed[byPaths.key(b.rows[n].itemCode())] = true
 		}
 	}
 	return b.claimed[key] || b.seen[key] && !b.partly[key]
@@ -167,7 +168,7 @@ func (b *builder) recognise(d *draft) error {
 			return err
 		}
 		was := list.At(c.Ordinal)
-		if was == nil {
+		if was == nil || d.isOfOtherFonds(list.VersionsAt(c.Ordinal)) && !d.hasOwnFilesIn(c, list) {
 			continue
 		}
 		known, err := b.registered.Lookup(c.Key, was.Code)
@@ -225,7 +226,7 @@ func (b *builder) isSameItem(d *draft, files []File, was *item.Item, sameRow, sa
 	})
 
 	switch {
-	case d.fields.Code == "" && was.Code == "" && sameRow && sameSource:
+	case (d.fields.Code == "" || d.madeCode() != "") && sameRow && sameSource:
 		return true, nil
 	case samePlace, sameRow && (d.fields.Code == "" || was.Code == ""):
 		return b.hasContentOf(files, was, sums)
