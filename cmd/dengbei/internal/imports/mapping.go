@@ -55,6 +55,8 @@ func applyLine(out *nodepb.ImportSettings, left, right string) {
 	switch {
 	case composed && right == "题名":
 		out.TitleFrom = left
+	case composed && right == "档号":
+		out.CodeFrom = left
 	case composed && right == "计算机文件名":
 		out.PathFrom = left
 	case right != "" && !slices.Contains(delivery.Elements(), right) && mapValue(out, left, right):

@@ -64,6 +64,7 @@ type settingsFlags struct {
 	columns     []string
 	columnsFile string
 	values      []string
+	leaves      []string
 }
 
 func (s *settingsFlags) add(f *pflag.FlagSet) {
@@ -75,7 +76,11 @@ func (s *settingsFlags) add(f *pflag.FlagSet) {
 	f.StringArrayVar(&s.values, "value", nil, "map a code, as `HEADING:VALUE=MEANING`, such as BGQX:1=永久; without a meaning it is not mapped; repeatable")
 	f.StringVar(&s.given.TitleFrom, "title-from", "", "make the title of `COLUMNS` in braces, such as {男方}与{女方}结婚登记")
 	f.StringVar(&s.given.PathFrom, "path-from", "", "make the path of a row's files of `COLUMNS` in braces, such as {文件夹}/{文件名}")
+	f.StringVar(&s.given.CodeFrom, "code-from", "", "make the 档号 of `COLUMNS` in braces, such as {全宗号}-{目录号}-{案卷号}-{件号:3}, or - for none (default: as proposed)")
+	f.StringArrayVar(&s.leaves, "leaves", nil,
+		"scans without a page number in each volume, as `BEFORE,AFTER`; VOLUME=BEFORE,AFTER confirms one volume, and VOLUME= takes that back; repeatable")
 	f.StringArrayVar(&s.given.VolumeTables, "volume-table", nil, "`NAME` of a catalogue or sheet that lists volumes, or - for none; repeatable (default: as proposed)")
+	f.BoolVar(&s.given.WithoutFiles, "without-files", false, "register the rows that have no files too, marked as not digitised (未数字化)")
 	f.StringVar(&s.given.Numbers, "numbers", "", "`WHAT` the numbered files below a volume are: pages or items (default: as the files show)")
 	f.StringVar(&s.given.Match, "match", "", "`HOW` a row finds its files: code, path or pattern (default: as proposed)")
 	f.StringVar(&s.given.Pattern, "pattern", "", "path `PATTERN` with fields in braces, such as {全宗号}/{年度}/{件号}")
@@ -107,7 +112,7 @@ func (s *settingsFlags) settings(ctx context.Context, c *rpc.Client, id string) 
 	if s.set.Changed("without-files") {
 		out.WithoutFiles = s.given.WithoutFiles
 	}
-	for flag, setting := range map[string]*string{"title-from": &out.TitleFrom, "path-from": &out.PathFrom, "numbers": &out.Numbers} {
+	for flag, setting := range map[string]*string{"title-from": &out.TitleFrom, "path-from": &out.PathFrom, "code-from": &out.CodeFrom, "numbers": &out.Numbers} {
 		if s.set.Changed(flag) { // also to nothing
 			*setting = s.set.Lookup(flag).Value.String()
 		}
@@ -119,6 +124,9 @@ func (s *settingsFlags) settings(ctx context.Context, c *rpc.Client, id string) 
 	out.Folder = full(out.Folder)
 	for i, path := range out.Catalogues {
 		out.Catalogues[i] = full(path)
+	}
+	if err := applyLeaves(out, s.leaves); err != nil {
+		return nil, err
 	}
 	return out, s.applyMappings(out)
 }
@@ -148,7 +156,6 @@ With --wait, the exit status is 1 if no plan could be made.`,
 	f.StringVar(&flags.given.Name, "name", "", "`NAME` of the import (default: that of the folder)")
 	f.StringVar(&flags.given.Class, "class", "", "protection `CLASS` of the records")
 	f.BoolVar(&flags.given.AcceptPageDifferences, "accept-page-differences", false, "register items whose pages differ from their row, and only list them")
-	f.BoolVar(&flags.given.WithoutFiles, "without-files", false, "register the rows that have no files too, marked as not digitised (未数字化)")
 	f.Uint32Var(&flags.given.MaxRecordItems, "record-items", 0, "put at most `N` items into a record")
 	f.Int64Var(&flags.given.MaxRecordBytes, "record-bytes", 0, "put at most `N` bytes into a record; a larger item is a record by itself")
 	f.BoolVar(&wait, "wait", false, "return when the plan is made")
@@ -161,6 +168,8 @@ type previewView struct {
 	Sheets []sheetView `json:"sheets"`
 
 	Readings readingsView `json:"readings"`
+	Pattern  string       `json:"pattern,omitempty"`
+	CodeFrom []string     `json:"code_from,omitempty"`
 }
 
 type sheetView struct {
@@ -183,17 +192,19 @@ type sampleView struct {
 	Row   uint32   `json:"row"`
 	Cells []string `json:"cells"`
 	Files []string `json:"files"`
+
+	MadeCode string `json:"made_code,omitempty"`
 }
 
 func previewOf(p *nodepb.ImportPreview) previewView {
-	v := previewView{p.GetMatch(), term.OrEmpty(p.GetFields()), []sheetView{}, readingsOf(p.GetReadings())}
+	v := previewView{p.GetMatch(), term.OrEmpty(p.GetFields()), []sheetView{}, readingsOf(p.GetReadings()), p.GetPattern(), p.GetCodeFrom()}
 	for _, s := range p.GetSheets() {
 		sheet := sheetView{s.GetCatalogue(), s.GetName(), s.GetHeadingRow(), s.GetRows(), []columnView{}, []sampleView{}, nil, s.GetVolumes()}
 		for _, c := range s.GetColumns() {
 			sheet.Columns = append(sheet.Columns, columnView{c.GetHeading(), c.GetField()})
 		}
 		for _, x := range s.GetSamples() {
-			sheet.Samples = append(sheet.Samples, sampleView{x.GetRow(), term.OrEmpty(x.GetCells()), term.OrEmpty(x.GetFiles())})
+			sheet.Samples = append(sheet.Samples, sampleView{x.GetRow(), term.OrEmpty(x.GetCells()), term.OrEmpty(x.GetFiles()), x.GetMadeCode()})
 		}
 		for _, part := range s.GetUnread() {
 			sheet.Unread = append(sheet.Unread, part.GetText())
@@ -217,10 +228,14 @@ func (v previewView) text(w io.Writer) {
 		}
 		for _, x := range s.Samples {
 			fmt.Fprintf(w, "  row %d: %s\n", x.Row, term.Safe(strings.Join(x.Cells, " | ")))
+			if x.MadeCode != "" {
+				fmt.Fprintf(w, "    档号: %s\n", term.Safe(x.MadeCode))
+			}
 			fmt.Fprintf(w, "    files: %s\n", term.Safe(cmp.Or(strings.Join(x.Files, ", "), "none found by a short search")))
 		}
 	}
-	fmt.Fprintf(w, "files are found by %s\nfields for --column: %s\n", v.Match, strings.Join(v.Fields, " "))
+	(&ruleView{Match: v.Match, Pattern: v.Pattern, CodeFrom: v.CodeFrom}).text(w)
+	fmt.Fprintf(w, "fields for --column: %s\n", strings.Join(v.Fields, " "))
 	v.Readings.text(w)
 }
 

@@ -63,6 +63,9 @@ type ruleView struct {
 	PageFormats  []string `json:"page_formats"`
 	ItemFormats  []string `json:"item_formats"`
 	VolumeTables []string `json:"volume_tables"`
+
+	CodeFrom []string     `json:"code_from,omitempty"`
+	Leaves   []leavesView `json:"leaves,omitempty"`
 }
 
 // ruleOf returns nil for a plan of release 0.4.
@@ -72,15 +75,24 @@ func ruleOf(s *nodepb.ImportStatus) *ruleView {
 		return nil
 	}
 
-	v := &ruleView{r.GetMatch(), "", term.OrEmpty(r.GetPageFormats()), term.OrEmpty(r.GetItemFormats()), term.OrEmpty(r.GetVolumeTables())}
+	v := &ruleView{r.GetMatch(), "", term.OrEmpty(r.GetPageFormats()), term.OrEmpty(r.GetItemFormats()), term.OrEmpty(r.GetVolumeTables()), r.GetCodeFrom(), nil}
 	if v.Match == "pattern" {
-		v.Pattern = s.GetSettings().GetPattern()
+		v.Pattern = cmp.Or(r.GetPattern(), s.GetSettings().GetPattern())
+	}
+	for _, l := range s.GetSettings().GetLeaves() {
+		v.Leaves = append(v.Leaves, leavesView{l.GetVolume(), l.GetBefore(), l.GetAfter()})
 	}
 	return v
 }
 
 func (v *ruleView) text(w io.Writer) {
 	fmt.Fprintf(w, "files are found by %s\n", term.Safe(strings.TrimSpace(v.Match+" "+v.Pattern)))
+	for _, form := range v.CodeFrom {
+		fmt.Fprintf(w, "the 档号 is made of %s; --code-from changes that\n", term.Safe(form))
+	}
+	for _, l := range v.Leaves {
+		fmt.Fprintf(w, "unnumbered leaves in %s: %d before the pages, %d after them\n", term.Safe(cmp.Or(l.Volume, "each volume")), l.Before, l.After)
+	}
 	for i, names := range [][]string{v.PageFormats, v.ItemFormats, v.VolumeTables} {
 		if len(names) > 0 {
 			what := []string{"numbered files below a volume that are pages", "numbered files below a volume that are items", "tables of volumes"}[i]

@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -33,7 +35,7 @@ func begin(r *Request) (Reply, error) {
 	for name, value := range map[string]string{
 		"name": s.GetName(), "folder": s.GetFolder(), "match": s.GetMatch(), "pattern": s.GetPattern(), "class": s.GetClass(),
 		"items": decimal(float64(s.GetMaxRecordItems())), "gigabytes": decimal(float64(s.GetMaxRecordBytes()) / gigabyte),
-		"numbers": s.GetNumbers(), "title_from": s.GetTitleFrom(), "path_from": s.GetPathFrom(),
+		"numbers": s.GetNumbers(), "title_from": s.GetTitleFrom(), "path_from": s.GetPathFrom(), "code_from": s.GetCodeFrom(),
 	} {
 		v.Set(name, value)
 	}
@@ -43,6 +45,7 @@ func begin(r *Request) (Reply, error) {
 	if s.GetWithoutFiles() {
 		v.Set("without_files", "on")
 	}
+	r.showLeaves(s.GetLeaves())
 	v["volume"] = s.GetVolumeTables()
 	for _, x := range s.GetValues() {
 		v.Add("coded", valueKey(x.GetHeading(), x.GetValue()))
@@ -120,7 +123,7 @@ func (r *Request) settings() *nodepb.ImportSettings {
 		Class: r.value("class"), AcceptPageDifferences: r.value("differences") != "",
 		MaxRecordItems: uint32(r.amount("items", 1, 1, 1e6)), MaxRecordBytes: r.amount("gigabytes", gigabyte, 0.001, 1e4),
 		VolumeTables: r.volumeTables(), Numbers: r.value("numbers"), WithoutFiles: r.value("without_files") != "",
-		Values: r.values(), TitleFrom: r.value("title_from"), PathFrom: r.value("path_from"),
+		Values: r.values(), TitleFrom: r.value("title_from"), PathFrom: r.value("path_from"), CodeFrom: r.value("code_from"), Leaves: r.leaves(),
 	}
 	if s.Match == "" && s.Pattern != "" {
 		s.Match = "pattern"
@@ -185,6 +188,7 @@ type mappingPage struct {
 	Coded            []reading
 	Volumes, Numbers routine.Field
 	ProposedVolumes  []string
+	CodeFrom         []string // as set, or else as proposed
 
 	Unread, Sampled, Found int // sheets, sample rows, and those of them with files
 }
@@ -207,14 +211,17 @@ type column struct {
 }
 
 func (r *Request) mapping(s *nodepb.ImportSettings) (Reply, error) {
-	preview, err := r.Imports.Preview(r.Ctx, s)
+	asked := proto.CloneOf(s)
+	asked.WithoutFiles = true // or an empty folder would not lead to the page with that choice
+	preview, err := r.Imports.Preview(r.Ctx, asked)
 	applied, corrections := err == nil, len(s.GetColumns())+len(s.GetValues())+len(s.GetVolumeTables())+len(s.GetMatch()+s.GetTitleFrom()+s.GetPathFrom())
+	corrections += len(s.GetCodeFrom()) + len(s.GetLeaves())
 	if err != nil && r.AtField(err) && corrections > 0 { // without the corrections, to show their form
 		if len(r.faults) == 0 || r.faults["action"] != "" {
 			delete(r.faults, "action")
 			_ = r.blame(cmp.Or(map[string]string{"pattern": "pattern", "path": "match"}[s.GetMatch()], "columns"), err) // a form shows it
 		}
-		preview, err = r.Imports.Preview(r.Ctx, &nodepb.ImportSettings{Folder: s.GetFolder(), Catalogues: s.GetCatalogues()})
+		preview, err = r.Imports.Preview(r.Ctx, &nodepb.ImportSettings{Folder: s.GetFolder(), Catalogues: s.GetCatalogues(), WithoutFiles: true})
 	}
 	if err != nil {
 		if err := r.blame("catalogue", err); err != nil {
@@ -226,7 +233,7 @@ func (r *Request) mapping(s *nodepb.ImportSettings) (Reply, error) {
 	if err != nil {
 		return Reply{}, err
 	}
-	p := mappingPage{Frame: r.frame(stepMapping), Settings: s, Sheets: preview.GetSheets(), Columns: r.columns(s, preview)}
+	p := mappingPage{Frame: r.frame(stepMapping), Settings: s, Sheets: preview.GetSheets(), Columns: r.columns(s, preview), CodeFrom: preview.GetCodeFrom()}
 	for _, sheet := range p.Sheets {
 		p.Unread += min(1, len(sheet.GetUnread()))
 		for _, row := range sheet.GetSamples() {
@@ -240,7 +247,7 @@ func (r *Request) mapping(s *nodepb.ImportSettings) (Reply, error) {
 	p.volumeChoices(applied)
 	p.Match.Choices = []routine.Choice{{Text: r.Text("imports.proposed")}}
 	if s.GetMatch() == "" {
-		p.Match.Choices[0].Text = r.Text("imports.proposed_as", r.Text(ways[preview.GetMatch()]))
+		p.Match.Choices[0].Text = r.Text("imports.proposed_as", strings.TrimSpace(r.Text(ways[preview.GetMatch()])+" "+preview.GetPattern()))
 	}
 	for _, way := range []string{"code", "path", "pattern"} {
 		p.Match.Choices = append(p.Match.Choices, routine.Choice{Value: way, Text: r.Text(ways[way]), Chosen: way == s.GetMatch()})

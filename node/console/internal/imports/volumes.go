@@ -1,6 +1,7 @@
 package imports
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -72,7 +73,7 @@ var formatLabels = map[string]string{
 // RuleLines says how the plan has found the files.
 func (p statusPage) RuleLines() []string {
 	rule := p.GetRule()
-	lines := []string{strings.TrimSpace(p.r.Text(ways[rule.GetMatch()]) + " " + p.GetSettings().GetPattern())}
+	lines := []string{strings.TrimSpace(p.r.Text(ways[rule.GetMatch()]) + " " + cmp.Or(rule.GetPattern(), p.GetSettings().GetPattern()))}
 	add := func(key string, names []string, label func(string) string) {
 		var labels []string
 		for _, name := range names {
