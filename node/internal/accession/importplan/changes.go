@@ -80,7 +80,7 @@ func (b *builder) describeChange(c *Change, d *draft, v *itemlist.Versions) erro
 	metadata, sameFiles := d.merged(v), d.keepsFiles(v)
 	fields := slices.DeleteFunc(fieldChanges(v, metadata), followsFiles)
 	field := func(name string) *nodepb.ImportFieldChange { return fieldNamed(fields, name) }
-	mayBeAnother := slices.ContainsFunc(fields, func(f *nodepb.ImportFieldChange) bool { return !f.GetEarlier() }) || !slices.ContainsFunc(v.Files, d.hasFiles)
+	mayBeAnother := slices.ContainsFunc(fields, func(f *nodepb.ImportFieldChange) bool { return !f.GetEarlier() }) || !d.hasFilesOf(v)
 	switch {
 	case field(fieldCode).GetEarlier() && mayBeAnother: // the catalogue may have given its old code to another item
 		c.Left = LeftCode

@@ -44,7 +44,7 @@ func (h *holdings) registerAll(p *Plan) *earlier {
 				e.traits[trait] = append(e.traits[trait], Registration{Key: key, Record: number, Ordinal: i + 1})
 			}
 		}
-		e.lists[number] = NewList(list)
+		e.lists[number] = NewList(list, nil)
 	}
 	return e
 }

@@ -41,6 +41,11 @@ func (d *draft) hasFiles(files []item.File) bool {
 	return then.paths == d.identity.paths && sizeOf(files) == d.sizeBytes
 }
 
+// hasFilesOf is [draft.hasFiles] for any that an item has had.
+func (d *draft) hasFilesOf(v *itemlist.Versions) bool {
+	return slices.ContainsFunc(v.Files, d.hasFiles)
+}
+
 // keepsFiles reports whether a row has the newest files of its item, or still has none and so says nothing about its scans.
 func (d *draft) keepsFiles(v *itemlist.Versions) bool {
 	return d.hasFiles(v.NewestFiles()) || d.files == 0 && len(v.First.Files) == 0
