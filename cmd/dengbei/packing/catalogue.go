@@ -44,7 +44,8 @@ func (o *Order) planByCatalogue(ctx context.Context, listed []intake.File) (*pla
 		o.Columns = delivery.Columns(found.Metadata) // also as the catalogue spells them
 	}
 	if found.Form != delivery.FormTable {
-		return nil, nil, nil
+		items, volumes = nil, nil
+		found.Faults = slices.DeleteFunc(found.Faults, func(f delivery.Fault) bool { return f.Code != "mapping_unused" })
 	}
 	var advice []Advice
 	for _, f := range found.Faults {
