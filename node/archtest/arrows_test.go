@@ -222,6 +222,7 @@ func arrows() map[string][]string {
 			"node/rpc", "node/sheet", "node/use", "registry/...",
 		},
 		"cmd/dengbei/internal/imports": {
+			"registry/typed", // --leaves is read as the console reads it
 			"cmd/dengbei/internal/cli", "cmd/dengbei/internal/submission", "cmd/dengbei/term", "node/nodepb", "node/rpc", "node/sheet",
 			"registry/delivery", "registry/page", "registry/reconciliation",
 		},
