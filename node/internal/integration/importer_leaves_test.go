@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
@@ -19,11 +20,12 @@ func TestTheCounterLeavesOutUnnumberedLeaves(t *testing.T) {
 				"A,章程,19900305,卷.pdf,1,2-3,前1后1," + cells + "\nB,通知,19900305,卷.pdf,3,4-4,前1后1," + cells + "\n",
 			"卷.pdf": string(volumePDF()),
 		})
+		(&testCentre{c.Centre}).staffMember(t, "wang", identity.Custodian)
 		c.open(c.id(1))
 
 		u := c.serve(c.id(1))
 		if wantEqual(t, "served at once with "+cells, u.GetOpened(), checked); checked {
-			wantEqual(t, "the reader gets", c.gets(u.GetId()), "2/3")
+			wantEqual(t, "the reader gets", c.gets(u.GetId()), "1/2")
 		}
 	}
 }
