@@ -412,9 +412,10 @@ func (c *usedCentre) addScan(item string) {
 	c.accept(id)
 }
 
+// correctItem changes fields that the catalogue lacks. A plan that is made again would list any other as a difference.
 func (c *usedCentre) correctItem() {
 	ctx, corrections := c.t.Context(), c.people["custodian"].Corrections
-	req, err := corrections.Check(ctx, servicetest.CorrectionOf(c.values["Corrections.id"][0], "题名=馆藏首件", "日期=20200304"))
+	req, err := corrections.Check(ctx, servicetest.CorrectionOf(c.values["Corrections.id"][0], "文号=县政发1号", "开放利用意见=开放"))
 	fixture.Must(c.t, err)
 	c.approvedBy("registrar")(corrections.Correct(ctx, req))
 }

@@ -59,7 +59,11 @@ func TestStaffViewTheHoldingsAndNothingElse(t *testing.T) {
 	c.RealReports = true
 	registrar, custodian := c.Caller(t, "zhao", identity.Registrar), c.Caller(t, "wang", identity.Custodian)
 	d := servicetest.NewItemDisposal(t, c.Centre)
-	table, zipped := d.Listed("table", servicetest.CataloguedDelivery()), d.Listed("table+zip", servicetest.Zipped(t, servicetest.CataloguedDelivery()))
+	otherYear, packed := strings.NewReplacer("2024", "2023").Replace, map[string]string{}
+	for path, content := range servicetest.CataloguedDelivery() {
+		packed[otherYear(path)] = otherYear(content)
+	}
+	table, zipped := d.Listed("table", servicetest.CataloguedDelivery()), d.Listed("table+zip", servicetest.Zipped(t, packed))
 	secret := d.Listed("", map[string]string{"a.txt": "配方"}, intake.Element{Name: "密级", Value: "商业秘密"})
 	mixed, blocked := d.Listed("table", servicetest.MixedDelivery()), d.Listed("", map[string]string{"a.txt": "误收"})
 	backedUp := d.Listed("", map[string]string{"a.txt": "备份"})
@@ -73,7 +77,7 @@ func TestStaffViewTheHoldingsAndNothingElse(t *testing.T) {
 	check("before the transfer", custodian, table, open, "DENIED request")
 	c.Transferred(t, table.GetNumber(), zipped.GetNumber(), secret.GetNumber(), mixed.GetNumber(), blocked.GetNumber())
 	check("a registrar", registrar, table, open, "1/1")
-	check("a custodian, inside a container", custodian, zipped, "移交.zip/"+open, "1/1")
+	check("a custodian, inside a container", custodian, zipped, "移交.zip/"+otherYear(open), "1/1")
 	views := c.views(t)
 	if len(views) != 2 || !strings.HasPrefix(views[0], "zhao ") || !strings.HasSuffix(views[0], " item "+servicetest.ItemID(table, 1)) {
 		t.Errorf("the audit log has %q; want two views with person and item", views)
@@ -82,7 +86,7 @@ func TestStaffViewTheHoldingsAndNothingElse(t *testing.T) {
 	d.Destroy(servicetest.ItemID(mixed, 3))
 	check("only backed up", custodian, backedUp, "a.txt", "DENIED request")
 	check("a secret row", custodian, table, closed, "DENIED trade-secret")
-	check("a secret row in a container", custodian, zipped, "移交.zip/"+closed, "DENIED trade-secret")
+	check("a secret row in a container", custodian, zipped, "移交.zip/"+otherYear(closed), "DENIED trade-secret")
 	check("that container", custodian, zipped, "移交.zip", "DENIED trade-secret")
 	check("the catalogue with that row", custodian, table, "目录.csv", "DENIED request")
 	check("a secret record", registrar, secret, "a.txt", "DENIED trade-secret")

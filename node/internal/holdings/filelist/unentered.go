@@ -10,8 +10,10 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
@@ -112,11 +114,16 @@ func (c *Codes) readRecent(ctx context.Context) error {
 			c.recent[rec.GetSeq()] = codes
 		} else if codes, err := f.storedCodes(ctx, rec); err == nil {
 			c.recent[rec.GetSeq()] = setOf(codes)
-		} else if storage.NotDestroyed(rec) == nil && !storage.KnownAbsent(rec, err) {
+		} else if storage.NotDestroyed(rec) == nil && !isGone(ctx, err) && !storage.KnownAbsent(rec, err) {
 			c.Incomplete = true
 		}
 	}
 	return ctx.Err()
+}
+
+// isGone reports a failure to read that no waiting ends. The import that stores such a record again must not wait for its codes.
+func isGone(ctx context.Context, err error) bool {
+	return ctx.Err() == nil && !errors.Is(err, rpc.ErrVolume) && errors.Is(filestore.Unreadable(err), rpc.ErrLost)
 }
 
 func (f *Lists) storedCodes(ctx context.Context, rec *registrypb.Record) ([]string, error) {
@@ -208,7 +215,7 @@ func (f *Lists) correctedKeys(ctx context.Context, seq uint64) (keys []digest.Di
 		}
 		return nil
 	})
-	if errors.Is(err, rpc.ErrLost) || err != nil && storage.KnownAbsent(rec, err) {
+	if err != nil && (registry.Lost(rec) || isGone(ctx, err)) {
 		return nil, nil
 	}
 	return keys, err
