@@ -48,7 +48,7 @@ func TestCatalogueIsComplete(t *testing.T) {
 		"grounds": "4-1 4-2 4-7 X-2",
 		"closed":  "request shared trade-secret withheld limits unavailable",
 		"imports": "pattern_hint differences_hint name_hint most_items_hint most_bytes_hint rate_hint sure_hint" +
-			" title_from_hint path_from_hint volume_tables_hint without_files_hint",
+			" code_from_hint confirmed_volumes_hint title_from_hint path_from_hint volume_tables_hint without_files_hint",
 		"find":    "items audit pages",
 		"part":    "proof items transfer digests backup inspection lists report list certificate kit sheet",
 		"suspect": "empty collapsed reload-failed",

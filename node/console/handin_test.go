@@ -25,6 +25,12 @@ func (savedColumns) Me(_ context.Context, req *nodepb.MeRequest, _ ...grpc.CallO
 	return &nodepb.MeReply{Columns: map[string]string{"事由": "题名"}}, nil
 }
 
+type noSubmissions struct{ nodepb.SubmissionsClient }
+
+func (noSubmissions) Show(context.Context, *nodepb.ShowSubmissionRequest, ...grpc.CallOption) (*nodepb.Submission, error) {
+	return nil, rpc.ErrNotFound
+}
+
 func TestHandingInUsesTheUnitsColumns(t *testing.T) {
 	table := []byte("事由,责任者\n通知,民政局\n")
 	var f handin.Folder
@@ -33,7 +39,7 @@ func TestHandingInUsesTheUnitsColumns(t *testing.T) {
 	if err := json.Unmarshal([]byte(list), &f); err != nil {
 		t.Fatal(err)
 	}
-	c := &console{Client: &rpc.Client{Accounts: savedColumns{}}, me: &nodepb.MeReply{Code: "330102", Account: "minzheng"}}
+	c := &console{Client: &rpc.Client{Accounts: savedColumns{}, Submissions: noSubmissions{}}, me: &nodepb.MeReply{Code: "330102", Account: "minzheng"}}
 	d, err := c.read(&visit{ctx: t.Context(), l: catalogue()["en"]}, f, map[string]part{"0": {content: table}})
 	if err != nil || !strings.Contains(d.Description, "事由=题名") {
 		t.Errorf("read = %+v, %v; want a description that keeps the mapping", d, err)
@@ -46,7 +52,7 @@ func TestHandingInFetchesNoLargeRecordInSearchOfACatalogue(t *testing.T) {
 	if err := json.Unmarshal([]byte(list), &f); err != nil {
 		t.Fatal(err)
 	}
-	c := &console{Client: &rpc.Client{Accounts: savedColumns{}}, me: &nodepb.MeReply{Code: "330102", Account: "minzheng"}}
+	c := &console{Client: &rpc.Client{Accounts: savedColumns{}, Submissions: noSubmissions{}}, me: &nodepb.MeReply{Code: "330102", Account: "minzheng"}}
 	if d, err := c.read(&visit{ctx: t.Context(), l: catalogue()["en"]}, f, nil); err != nil || d.Need != "" || d.Description == "" {
 		t.Errorf("read = %+v, %v; want a description", d, err)
 	}
@@ -58,7 +64,7 @@ func TestHandingInAsksAboutAMarkInAName(t *testing.T) {
 	if err := json.Unmarshal([]byte(list), &f); err != nil {
 		t.Fatal(err)
 	}
-	c := &console{Client: &rpc.Client{Accounts: savedColumns{}}, me: &nodepb.MeReply{Code: "330102", Account: "minzheng"}}
+	c := &console{Client: &rpc.Client{Accounts: savedColumns{}, Submissions: noSubmissions{}}, me: &nodepb.MeReply{Code: "330102", Account: "minzheng"}}
 	v := &visit{ctx: t.Context(), l: catalogue()["en"]}
 	if d, err := c.read(v, f, nil); err != nil || len(d.Questions) != 1 || d.Description != "" || d.Need != "" {
 		t.Errorf("read = %+v, %v; want one question, and no description", d, err)

@@ -83,7 +83,7 @@ func TestLargeZipIsDescribedFromPieces(t *testing.T) {
 	if err := json.Unmarshal([]byte(list), &f); err != nil {
 		t.Fatal(err)
 	}
-	c := &console{Client: &rpc.Client{Accounts: savedColumns{}}, me: &nodepb.MeReply{Code: "330102", Account: "minzheng"}}
+	c := &console{Client: &rpc.Client{Accounts: savedColumns{}, Submissions: noSubmissions{}}, me: &nodepb.MeReply{Code: "330102", Account: "minzheng"}}
 	parts, sent := map[string]part{}, int64(0)
 	for range 30 {
 		d, err := c.read(&visit{ctx: t.Context(), l: catalogue()["en"]}, f, parts)

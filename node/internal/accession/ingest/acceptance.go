@@ -60,17 +60,17 @@ func (d *Pipeline) accept(id digest.Digest, sub *intake.Submission, officer stri
 		return err
 	}
 
-	codes := d.files.Assignment()
-	defer codes.End()
-	for record := range sub.Records {
-		if err := d.checkCodes(ctx, a, codes, record); err != nil {
-			return err
+	return d.files.Assign(func(codes *filelist.Assignment) error {
+		for record := range sub.Records {
+			if err := d.checkCodes(ctx, a, codes, record); err != nil {
+				return err
+			}
 		}
-	}
-	if codes.Incomplete() && officer == "" { // it is tried again; an officer's work does not wait for a rebuild
-		return filelist.ErrCodesIncomplete
-	}
-	return store()
+		if codes.Incomplete() && officer == "" { // it is tried again; an officer's work does not wait for a rebuild
+			return filelist.ErrCodesIncomplete
+		}
+		return store()
+	})
 }
 
 func (d *Pipeline) checkCodes(ctx context.Context, a *acceptance, assignment *filelist.Assignment, record int) error {

@@ -18,8 +18,8 @@ type newCodes struct {
 	byCode  map[string][]item.ID // of the batch, once it is registered
 }
 
-func (s *Service) newCodes(changes []Change) *newCodes {
-	c := &newCodes{s.c.Files.Assignment(), map[item.ID]bool{}, map[string][]item.ID{}}
+func codesOf(a *filelist.Assignment, changes []Change) *newCodes {
+	c := &newCodes{a, map[item.ID]bool{}, map[string][]item.ID{}}
 	for _, change := range changes {
 		if code := typed.CodeKey(valueOf(change.Metadata, "档号")); code != "" {
 			c.changed[change.ID], c.byCode[code] = true, append(c.byCode[code], change.ID)

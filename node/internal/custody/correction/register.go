@@ -9,6 +9,7 @@ import (
 	"maps"
 	"slices"
 
+	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
@@ -45,9 +46,15 @@ func (s *Service) apply(ctx context.Context, b Batch) (stopped []string, _ error
 		return nil, err
 	}
 
-	b.codes = s.newCodes(b.Changes)
-	defer b.codes.End()
+	err = s.c.Files.Assign(func(a *filelist.Assignment) (err error) {
+		b.codes = codesOf(a, b.Changes)
+		stopped, err = s.registerAll(ctx, b, backups)
+		return err
+	})
+	return stopped, err
+}
 
+func (s *Service) registerAll(ctx context.Context, b Batch, backups [][]recordChanges) (stopped []string, _ error) {
 	// The first backup is checked when it is made.
 	for _, changes := range slices.Concat(backups[1:]...) {
 		if _, err := s.draft(ctx, b, changes); err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/message"
@@ -128,9 +129,7 @@ func (s *Service) read(ctx context.Context, req *nodepb.CorrectItemRequest) (*re
 		return nil, err
 	}
 
-	codes := s.newCodes(nil)
-	defer codes.End()
-	return r, codes.compare(ctx, r)
+	return r, s.c.Files.Assign(func(a *filelist.Assignment) error { return codesOf(a, nil).compare(ctx, r) })
 }
 
 // edit returns metadata with typed values.

@@ -28,14 +28,22 @@ func keysOf(code string) []digest.Digest {
 	return slices.Compact([]digest.Digest{CodeKey(typed.Code(code)), CodeKey(typed.CodeKey(code))})
 }
 
-// Assignment looks up the codes of one acceptance or correction. From its first look-up to its end, no other assigns a code.
+// Assignment looks up the codes of one acceptance or correction.
 type Assignment struct {
 	f     *Lists
 	codes *Codes
 }
 
-// Assignment returns one, which has to be ended.
-func (f *Lists) Assignment() *Assignment { return &Assignment{f: f} }
+// Assign calls decide, which looks codes up and stores its decision. From its first look-up on, no other assigns a code.
+func (f *Lists) Assign(decide func(*Assignment) error) error {
+	a := &Assignment{f: f}
+	defer func() {
+		if a.codes != nil {
+			f.assigning.Unlock()
+		}
+	}()
+	return decide(a)
+}
 
 // Holder is [Codes.Holder].
 func (a *Assignment) Holder(ctx context.Context, claim Claim, code string) (Holder, error) {
@@ -53,13 +61,6 @@ func (a *Assignment) Holder(ctx context.Context, claim Claim, code string) (Hold
 
 // Incomplete is [Codes.Incomplete].
 func (a *Assignment) Incomplete() bool { return a.codes != nil && a.codes.Incomplete }
-
-// End is called once the decision is stored, or given up.
-func (a *Assignment) End() {
-	if a.codes != nil {
-		a.f.assigning.Unlock()
-	}
-}
 
 // Registered returns what looks up archival codes for the inspection of a submission.
 func (f *Lists) Registered(ctx context.Context, sub *intake.Submission) func(record int, code string) (string, error) {

@@ -36,7 +36,7 @@ type Lists struct {
 	log       *slog.Logger
 
 	quarantine *intake.Quarantine
-	assigning  sync.Mutex // see [Assignment]
+	assigning  sync.Mutex // see [Lists.Assign]
 	correcting sync.Mutex // held while corrections are entered
 	unentered  unentered
 }

@@ -28,7 +28,7 @@ const (
 
 // unentered has the codes that the catalogue lacked at the last look-up. Its maps are replaced, never changed.
 type unentered struct {
-	sync.Mutex
+	mu       sync.Mutex
 	recent   map[uint64]codeSet // by position
 	accepted map[digest.Digest][]acceptedRecord
 }
@@ -51,8 +51,8 @@ type acceptedRecord struct {
 
 // Codes returns a look-up of all that is accepted, registered or corrected by now.
 func (f *Lists) Codes(ctx context.Context) (_ *Codes, err error) {
-	f.unentered.Lock()
-	defer f.unentered.Unlock()
+	f.unentered.mu.Lock()
+	defer f.unentered.mu.Unlock()
 	c := &Codes{f: f, until: time.Now().Add(CodesTime), items: map[uint64]map[string][]Holder{}}
 
 	// A record passes these stages in the same order, so none is missed on its way.
