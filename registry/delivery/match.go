@@ -171,7 +171,7 @@ func wordsOf(s string) (w words) {
 // keyTree leads word by word to the row that has a key.
 type keyTree[Row comparable] struct {
 	next  map[keyStep]int32
-	words map[string]int32 // numbered from 1, since a million keys have few different ones
+	words map[string]int32 // but for numbers; see [keyTree.idOf]
 	rows  []Row            // by node; zero where no key ends, or where several rows have it
 	ends  []bool
 }
@@ -182,12 +182,25 @@ func newKeyTree[Row comparable]() *keyTree[Row] {
 	return &keyTree[Row]{next: map[keyStep]int32{}, words: map[string]int32{}, rows: make([]Row, 1), ends: []bool{false}}
 }
 
+// idOf returns the ID of a word, or 0 if it has none yet. That of a number is computed, since a million codes may have a million numbers.
+func (t *keyTree[Row]) idOf(word string) int32 {
+	const maxDigits = 9
+	id := int32(1) // before the digits, so that leading zeros count
+	for _, c := range []byte(word) {
+		if c < '0' || c > '9' || len(word) > maxDigits {
+			return t.words[word]
+		}
+		id = 10*id + int32(c-'0')
+	}
+	return -id
+}
+
 // add enters a key, and returns the row that it leads to. One that comes again stays with its first row if keepFirst, and else leads nowhere.
 func (t *keyTree[Row]) add(key []string, r Row, keepFirst bool) Row {
 	var node int32
 	var none Row
 	for _, text := range key {
-		word := t.words[text]
+		word := t.idOf(text)
 		if word == 0 {
 			word = int32(len(t.words) + 1)
 			t.words[strings.Clone(text)] = word
@@ -213,9 +226,9 @@ func (t *keyTree[Row]) longest(path []string, pages bool) (r Row, length int) {
 	var node int32
 	var none Row
 	for n, word := range path {
-		next, ok := t.next[keyStep{node, t.words[word]}]
+		next, ok := t.next[keyStep{node, t.idOf(word)}]
 		for digits := 3; !ok && pages && n > 1 && digits <= 4 && len(word) > digits+1 && word[0] <= '9'; digits++ {
-			next, ok = t.next[keyStep{node, t.words[word[:len(word)-digits]]}]
+			next, ok = t.next[keyStep{node, t.idOf(word[:len(word)-digits])}]
 		}
 		if !ok {
 			break

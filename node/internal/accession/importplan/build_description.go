@@ -43,7 +43,7 @@ func (d *draft) setDescription(metadata []intake.Element) {
 	d.own.Metadata = metadata
 	d.fields = d.own.Fields()
 
-	id := d.identity
+	id := identity{fileIdentity: d.identity}
 	for _, e := range metadata {
 		id.addElement(e.Name, e.Value)
 	}

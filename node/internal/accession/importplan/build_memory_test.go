@@ -22,7 +22,7 @@ func TestAPlanHoldsLittleOfEachRow(t *testing.T) {
 		for i := range rows {
 			year := 1990 + i%30
 			catalogue = fmt.Appendf(catalogue, "J001-WS·%d-Y-%04d,关于做好第%d期农田水利建设工作的通知,示例县人民政府,示政发〔%d〕%d号,%d0305,%d,永久,公开\n",
-				year, i/30+1, i, year, i, year, year)
+				year, i+1, i, year, i, year, year)
 		}
 		h := newHoldings(t, string(catalogue), "J001-WS·1990-Y-0001.txt")
 
@@ -36,7 +36,7 @@ func TestAPlanHoldsLittleOfEachRow(t *testing.T) {
 	}
 
 	heldBytes(10) // tables that are made once
-	const few, many, most = 1000, 7000, 350
+	const few, many, most = 1000, 7000, 280
 	if each := (heldBytes(many) - heldBytes(few)) / (many - few); each > most {
 		t.Errorf("%d bytes for each row; want at most %d, so that a million are planned in 600 MB", each, most)
 	}

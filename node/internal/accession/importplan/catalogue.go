@@ -283,7 +283,7 @@ type row struct {
 	borrowedFiles int32 // of its files, those that count for another row
 	borrowedBytes int64
 	modNanos      int64 // of its newest file
-	identity      identity
+	identity      fileIdentity
 }
 
 func (r *row) value(field string) string { return r.sheet.Entry(int(r.entry)).Value(field) }

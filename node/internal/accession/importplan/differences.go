@@ -138,7 +138,7 @@ func differingFields(d *draft, was *item.Item, list *List) (fields []string) {
 func valuesByName(metadata []intake.Element) map[string]sum {
 	values := map[string]sum{}
 	for _, e := range metadata {
-		id := identity{all: values[e.Name]}
+		id := identity{fileIdentity: fileIdentity{all: values[e.Name]}}
 		if id.addElement(e.Name, e.Value); id.all != (sum{}) {
 			values[e.Name] = id.all
 		}

@@ -139,7 +139,7 @@ func (b *builder) isClaimed(key Key) bool {
 	if b.claimed == nil {
 		b.claimed = map[Key]bool{}
 		for n := 1; n < len(b.rows); n++ {
-			byPaths := identity{paths: b.rows[n].identity.paths}
+			byPaths := b.rows[n].identity
 			b.claimed[byPaths.key(typed.Code(b.rows[n].value(fieldCode)))] = true
 			b.claimed[byPaths.key(b.rows[n].itemCode())] = true
 		}

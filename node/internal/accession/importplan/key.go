@@ -61,9 +61,14 @@ func (s *sum) add(h sum) {
 
 // identity collects the key and the fingerprint of an item.
 type identity struct {
+	fileIdentity
+	byRow bool // its paths do not tell it from others, since it shares its files or has none
+	row   sum  // of its elements
+}
+
+// fileIdentity is the part that a plan keeps in memory for each row.
+type fileIdentity struct {
 	paths, all sum
-	byRow      bool // its paths do not tell it from others, since it shares its files or has none
-	row        sum  // of its elements
 	times      Times
 }
 
@@ -84,7 +89,7 @@ func (id *identity) addElement(name, value string) {
 	id.byRow = id.byRow || name == item.SharedPagesElement || name == item.DigitisationElement && value == item.NotDigitised
 }
 
-func (id *identity) addFile(path string, sizeBytes int64) {
+func (id *fileIdentity) addFile(path string, sizeBytes int64) {
 	id.paths.add(hashOf("p", path, ""))
 	id.all.add(hashOf("f", path, strconv.FormatInt(sizeBytes, 10)))
 }
@@ -93,6 +98,10 @@ func (id *identity) key(code string) Key {
 	if code == "" && id.byRow {
 		return Key(id.row)
 	}
+	return id.fileIdentity.key(code)
+}
+
+func (id *fileIdentity) key(code string) Key {
 	if code == "" {
 		return Key(id.paths)
 	}
