@@ -3,12 +3,16 @@ package integration
 import (
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
+	"dengbei/registry/intake"
 )
 
 func TestTheCounterLeavesOutUnnumberedLeaves(t *testing.T) {
@@ -54,4 +58,51 @@ func TestItemsImportedWithoutCodesAreNotImportedAgain(t *testing.T) {
 	h.want("planned 2/0/0/0")
 	plan("{全宗号}-{年度}-{件号:4}")
 	h.want("planned 0/0/2/0 changed:2 changed:3")
+}
+
+func TestAMarkHoldsBackItsUncheckedVolume(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := newHoldings(t, 0)
+	h.put("目录.csv", "档号,题名,年度,保管期限,页号\nZ1-1-7-1,甲,1990,永久,1\nZ1-1-7-2,乙,1990,永久,3\n",
+		"Z1-1-7/1.txt", "封面", "Z1-1-7/2.txt", "机密★10年\n通知\n", "Z1-1-7/3.txt", "续页", "Z1-1-7/4.txt", "报告")
+	h.register()
+	for range 2 { // the second run has the question from the registry
+		h.plan(h.id)
+		h.start()
+		h.run()
+		h.want("done 0/0/2/0 question:2 unchecked:2 unchecked:3")
+	}
+
+	h.answer("question", 2, "cleared")
+	h.planAll()
+	h.run()
+	h.want("done 2/0/0/0 unchecked:2")
+}
+
+func TestALostRecordComesBackAsAnEarlierReleaseReadIt(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := newHoldings(t, 0)
+	h.put("目录.csv", "案卷档号,档号,题名,年度,保管期限\nJ1-1-7,WS-1,窦建平,1990,永久\nJ1-1-7,WS-2,王\uE000,1990,永久\n", "WS-1.txt", "甲", "WS-2.txt", "乙")
+	h.register()
+	misread := strings.NewReplacer("窦建平", "\xF1\xBC\xBD\xA8\xC6\xBD", "\uE000", "\uFFFD")
+	h.registerAsRelease04(func(items []*importplan.Item) {
+		for _, it := range items {
+			it.Metadata = slices.DeleteFunc(it.Metadata, func(e intake.Element) bool { return e.Name == "全宗号" })
+			for i := range it.Metadata {
+				it.Metadata[i].Value = misread.Replace(it.Metadata[i].Value)
+			}
+		}
+	})
+
+	lost := h.records()[0]
+	h.LosePacks(t)
+	h.Losses.Mark(lost, true)
+	h.plan(h.id)
+	h.start()
+	fixture.Until(t, "the damaged repository is closed", func() bool { return h.imports.RunAll(h.ctx) == nil })
+	if h.Losses.Has(lost.GetNumber()) {
+		t.Errorf("the record is still lost: %v", h.problems(""))
+	}
 }

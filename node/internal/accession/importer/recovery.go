@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -134,21 +135,40 @@ func (r *run) submitAgain(ctx context.Context, b *batch) (same bool, _ error) {
 	if err != nil || len(b.faulty) > 0 {
 		return false, err
 	}
-	if same, err := r.submitIfSame(ctx, b, b.items, hidden); same || err != nil || !isOldRecord(b.lost) {
-		return same, err
-	}
-
-	_, total := hidden.Payload()
-	catalogueBytes := int64(total)
-	for _, f := range b.files {
-		catalogueBytes -= f.SizeBytes
-	}
-	for items := range importplan.AsRelease04(ctx, b.items, catalogueBytes) {
+	for items := range b.readings(ctx, hidden) {
 		if same, err := r.submitIfSame(ctx, b, items, hidden); same || err != nil {
 			return same, err
 		}
 	}
 	return false, ctx.Err()
+}
+
+// readings yields the items of a lost record as this release reads them, and then as earlier ones may have.
+func (b *batch) readings(ctx context.Context, hidden keyring.Hidden) iter.Seq[[]*importplan.Item] {
+	_, total := hidden.Payload()
+	catalogueBytes := int64(total)
+	for _, f := range b.files {
+		catalogueBytes -= f.SizeBytes
+	}
+
+	return func(yield func([]*importplan.Item) bool) {
+		if !yield(b.items) {
+			return
+		}
+		for of05 := range importplan.AsRelease05(b.items) {
+			if !yield(of05) {
+				return
+			}
+			if !isOldRecord(b.lost) {
+				continue
+			}
+			for of04 := range importplan.AsRelease04(ctx, of05, catalogueBytes) {
+				if !yield(of04) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // submitIfSame submits items if that gives the ID of the lost record's submission, and reports whether the record is back.

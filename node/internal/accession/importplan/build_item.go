@@ -107,6 +107,10 @@ func (b *builder) addJudged(d *draft) error {
 		b.summary.Readings.DueItems++
 	}
 	b.noteUnchecked(d)
+	if err := b.storeUnchecked(d); err != nil {
+		return err
+	}
+
 	b.summary.Sums.Total.Items++
 	add(b.summary.of(d.state), count, 1)
 	return b.store(d, count)
@@ -189,7 +193,11 @@ func (b *builder) noteRival(d *draft) {
 const maxNamesListed = 20
 
 func (b *builder) judgeNew(d *draft) error {
-	for _, why := range slices.Concat(b.misread(d.row), b.badValues(d)) {
+	var misread []*message.Message
+	if !d.known.isLost() { // that comes back only as it was registered
+		misread = b.misread(d.row)
+	}
+	for _, why := range slices.Concat(misread, b.badValues(d)) {
 		d.note(KindBadValue, why)
 	}
 	if b.setsCodes() && d.itemCode() == "" && !d.hasItems && !d.sheet.isExported() {
@@ -299,6 +307,11 @@ func (b *builder) store(d *draft, count *nodepb.ImportCount) (err error) {
 		for _, e := range d.metadata {
 			content = pack(content, e.Name, e.Value)
 		}
+		if d.known.isLost() {
+			for _, e := range b.formerDescription(d) {
+				content = pack(content, formerPrefix+e.Name, e.Value)
+			}
+		}
 		err = b.exec("INSERT INTO content VALUES (?, 0, ?)", d.id, content)
 	} else if d.stored {
 		if err = b.exec(eraseContent, d.id); err == nil {
@@ -318,7 +331,7 @@ func (b *builder) store(d *draft, count *nodepb.ImportCount) (err error) {
 		record = ""
 	}
 	if d.placed {
-		d.in = b.division.place(d, record, count, len(content)+int(d.pathBytes))
+		d.in = b.division.place(d, record, count, b.roomFor(d, count), len(content)+int(d.pathBytes))
 		id, d.in.waits = d.in.id, d.in.waits || d.state == Waiting
 	}
 	if key := groupKeyOf(&d.fields); (!d.placed || d.shares) && d.state != Classified { // items that share a file may be of several groups

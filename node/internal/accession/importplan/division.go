@@ -67,14 +67,14 @@ func (d *division) group(f *delivery.Fields) *group {
 }
 
 // place returns the record of an item: the registered one with a number, that of the items which share its files, or else one that has room.
-func (d *division) place(it *draft, record string, count *nodepb.ImportCount, catalogueBytes int) *batch {
+func (d *division) place(it *draft, record string, count, room *nodepb.ImportCount, catalogueBytes int) *batch {
 	g := d.group(&it.fields)
-	b, items := g.registered[record], uint64(max(it.together, 1))
+	b := g.registered[record]
 	if it.beside != nil {
 		b = it.beside.in
 	}
-	if b == nil && record == "" && g.open != nil && g.open.count.Items+items <= d.most.Items && g.open.count.Files+count.Files <= d.most.Files &&
-		g.open.count.SizeBytes+count.SizeBytes <= d.most.SizeBytes && g.open.catalogueBytes+catalogueBytes <= maxCatalogueBytes {
+	if b == nil && record == "" && g.open != nil && g.open.count.Items+room.Items <= d.most.Items && g.open.count.Files+room.Files <= d.most.Files &&
+		g.open.count.SizeBytes+room.SizeBytes <= d.most.SizeBytes && g.open.catalogueBytes+catalogueBytes <= maxCatalogueBytes {
 		b = g.open
 	}
 	if b == nil {

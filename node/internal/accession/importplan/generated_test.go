@@ -93,7 +93,9 @@ func (h *holdings) listedUnchecked(p *Plan) (titles string) {
 	reply, err := p.Problems(&nodepb.ListImportProblemsRequest{Kind: KindUnchecked})
 	h.must(err)
 	for _, problem := range reply.Problems {
-		titles += problem.Title + " "
+		if !strings.Contains(problem.Detail, "only its total") { // a warning about a checked one
+			titles += problem.Title + " "
+		}
 	}
 	return titles
 }

@@ -32,6 +32,7 @@ type Item struct {
 	Fingerprint Fingerprint
 	State       State
 	Record      string // number of the record that has it
+	HoldsVolume bool   // see [Plan.HeldBack]; only [Plan.Item] sets it
 
 	// Its record in the plan; zero if the plan has given it none.
 	Fonds, Retention string
@@ -42,6 +43,7 @@ type Item struct {
 	Metadata    []intake.Element
 	Files       []File // in the order of their paths
 
+	former    []intake.Element // of an item of a lost record; see [AsRelease05]
 	id, batch int64
 	line      int
 	count     *nodepb.ImportCount
@@ -145,7 +147,12 @@ func (p *Plan) Item(key Key) (*Item, error) {
 	} else if len(found) == 0 {
 		return nil, ErrNoItem
 	}
-	return found[0], readContent(p.db, found[0].id, found[0])
+
+	it := found[0]
+	if p.current().knowsUnchecked() {
+		err = each(p.db, "SELECT suspect FROM unchecked WHERE item = ?", []any{it.id}, func(rows *sql.Rows) error { return rows.Scan(&it.HoldsVolume) })
+	}
+	return it, errors.Join(err, readContent(p.db, it.id, it))
 }
 
 // Next returns the waiting items of the next record, or none. It leaves out those for which skip, if set, is true; skip must not call p.
@@ -235,9 +242,10 @@ func (p *Plan) KeysIn(record string) (keys []Key, _ error) {
 
 // Outcome is what has become of an item.
 type Outcome struct {
-	Key    Key
-	State  State
-	Record string // with Done
+	Key     Key
+	State   State
+	Record  string // with Done
+	Suspect bool   // it may be classified
 	// Problems replace the item's earlier ones, but for an accepted page count. Their item, place, code and title are filled in.
 	Problems []*nodepb.ImportProblem
 }
@@ -297,6 +305,11 @@ func (w *writer) settle(s summary, it *Item, o Outcome) error {
 	}
 	if err := w.exec("UPDATE item SET state = ?, record = ?, newer = 0 WHERE id = ?", int(o.State), o.Record, it.id); err != nil {
 		return err
+	}
+	if (o.Suspect || o.State == Classified) && s.knowsUnchecked() {
+		if err := w.exec("UPDATE unchecked SET suspect = 1 WHERE item = ?", it.id); err != nil {
+			return err
+		}
 	}
 	return w.recount(s, it, o)
 }

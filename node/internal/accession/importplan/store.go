@@ -24,6 +24,7 @@ CREATE TABLE summary (version INTEGER, status BLOB);
 CREATE TABLE sheet (id INTEGER PRIMARY KEY, catalogue TEXT, name TEXT, sha256 BLOB);
 CREATE TABLE batch (id INTEGER PRIMARY KEY, fonds TEXT, year INTEGER, retention TEXT, part INTEGER);
 CREATE TABLE unplaced (item INTEGER PRIMARY KEY, fonds TEXT, year INTEGER, retention TEXT);
+CREATE TABLE unchecked (item INTEGER PRIMARY KEY, volume INTEGER, suspect INTEGER);
 CREATE TABLE record (number TEXT PRIMARY KEY) WITHOUT ROWID;
 CREATE TABLE item (
 	id INTEGER PRIMARY KEY, key BLOB, fingerprint BLOB, state INTEGER, batch INTEGER, sheet INTEGER, line INTEGER,
@@ -40,6 +41,7 @@ CREATE INDEX content_item ON content (item, files);
 CREATE INDEX problem_item ON problem (item) WHERE item > 0;`
 	lastIndexes = `
 CREATE INDEX problem_kind ON problem (kind);
+CREATE INDEX unchecked_suspect ON unchecked (volume) WHERE suspect;
 CREATE INDEX item_key ON item (key);
 CREATE INDEX item_waiting ON item (batch) WHERE state = 0;
 CREATE INDEX item_newer ON item (id) WHERE newer;`
@@ -185,6 +187,8 @@ func readContent(q querier, id int64, it *Item) error {
 				it.Files = append(it.Files, File{texts[0], size})
 			case first:
 				it.Code, it.Title = texts[0], texts[1]
+			case strings.HasPrefix(texts[0], formerPrefix):
+				it.former = append(it.former, intake.Element{Name: texts[0][len(formerPrefix):], Value: texts[1]})
 			default:
 				it.Metadata = append(it.Metadata, intake.Element{Name: texts[0], Value: texts[1]})
 			}

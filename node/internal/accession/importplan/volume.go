@@ -30,15 +30,18 @@ type volume struct {
 	hasUnknownFiles         bool
 
 	// What [matcher.settleVolumes] has found:
-	unfit           *message.Message // why it is set aside
-	keptOut         int32            // a row that is classified, or was purged
-	pagesFit        bool             // the items have their ranges
-	rangesHold      bool             // these are also the pages of the documents
-	scans           pageScans        // with pagesFit
-	checked         bool             // the catalogue confirms the ranges
-	needsConfirming bool             // it does not, and an item is restricted
+	unfit         *message.Message // why it is set aside
+	keptOut       int32            // a row that is classified, or was purged
+	pagesFit      bool             // the items have their ranges
+	rangesHold    bool             // these are also the pages of the documents
+	scans         pageScans        // with pagesFit
+	checked       bool             // the catalogue confirms the ranges
+	onlyByTotal   bool             // it does so only by the pages of the whole volume
+	scanned       int32            // its pages and numbered leaves
+	hasRestricted bool             // see [matcher.hasRestrictedItem]; false if its ranges are beyond doubt
 
-	listed bool // as unchecked
+	listed  bool // as unchecked
+	hasRoom bool // see [builder.roomFor]
 }
 
 // volumeItem is a row in a volume. Its numbers are 0 if it does not state them.

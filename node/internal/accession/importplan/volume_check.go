@@ -19,13 +19,33 @@ func (m *matcher) isChecked(v *volume, items []volumeItem, end int32) bool {
 	}
 
 	// A count that is too low by the inserted leaves may also be right, beside as many covers.
-	return v.items[len(items)-1].last != 0 || total == end+v.inserted(1, end) || last.count == end-last.first+1+v.inserted(last.first, end)
+	byLastRow := v.items[len(items)-1].last != 0 || last.count == end-last.first+1+v.inserted(last.first, end)
+	v.onlyByTotal = !byLastRow && total == end+v.inserted(1, end)
+	return byLastRow || v.onlyByTotal
+}
+
+// totalsCountLeaves reports whether some volume shows that the catalogue counts covers as pages. A total then agrees with any offset.
+func (m *matcher) totalsCountLeaves() bool {
+	for i := 1; i < len(m.volumes); i++ {
+		v := &m.volumes[i]
+		last := v.items[len(v.items)-1]
+		if last.last == 0 && last.first > 0 && last.count > 0 {
+			last.last = last.first + last.count - 1
+		}
+		if total := m.statedTotal(v); last.last > 0 && total > last.last && total == v.scanned {
+			return true
+		}
+	}
+	return false
 }
 
 // mayBeShifted reports a volume whose pages were divided among its items with nothing to compare that with.
 func (v *volume) mayBeShifted() bool {
 	return v.unfit == nil && len(v.items) > 1 && (v.pagesFit || v.rangesHold) && !v.checked
 }
+
+// isUnchecked reports one that staff have not confirmed either.
+func (v *volume) isUnchecked() bool { return v.mayBeShifted() && !v.confirmed }
 
 // hasRestrictedItem reports whether pages that go to a neighbour may be seen by somebody who must not.
 func (m *matcher) hasRestrictedItem(v *volume) bool {
@@ -45,7 +65,7 @@ func (m *matcher) hasRestrictedItem(v *volume) bool {
 
 // unconfirmed returns why a row waits for staff to confirm the pages of its volume, or nil.
 func (b *builder) unconfirmed(d *draft) *message.Message {
-	if v := &b.volumes[d.inVolume]; v.needsConfirming && !v.confirmed && !d.known.isLost() {
+	if v := &b.volumes[d.inVolume]; v.isUnchecked() && v.hasRestricted && !d.known.isLost() {
 		return message.New("import_plan.volume_unconfirmed", "value", short(b.nameOf(v)))
 	}
 	return nil
@@ -55,7 +75,7 @@ func (b *builder) unconfirmed(d *draft) *message.Message {
 // stays after the registration, and so must not name the volume.
 func (b *builder) noteUnchecked(d *draft) {
 	v := &b.volumes[d.inVolume]
-	registered, shifted := d.known.Standing == Imported, v.mayBeShifted() && !v.confirmed
+	registered, shifted := d.known.Standing == Imported, v.isUnchecked()
 	if d.isVolume || d.state == Classified || !d.placed && !registered {
 		return
 	}
@@ -64,7 +84,7 @@ func (b *builder) noteUnchecked(d *draft) {
 	switch {
 	case registered && b.isUnderSecret(d.row) && !d.known.Answered:
 		why = message.New("import_plan.volume_unasked")
-	case shifted && v.needsConfirming:
+	case shifted && v.hasRestricted:
 		why = message.New("import_plan.volume_shifted_restricted")
 	case v.listed:
 		return
@@ -72,6 +92,8 @@ func (b *builder) noteUnchecked(d *draft) {
 		why = message.New("import_plan.volume_shifted")
 	case shifted:
 		why = message.New("import_plan.volume_unchecked")
+	case v.onlyByTotal && v.hasRestricted && !v.confirmed:
+		why = message.New("import_plan.volume_by_total")
 	case d.shares && v.hasUnknownPages():
 		why = message.New("import_plan.volume_undivided")
 	default:
@@ -83,7 +105,7 @@ func (b *builder) noteUnchecked(d *draft) {
 // confirmations returns the statements of staff by which volumes with a restricted item come in.
 func (m *matcher) confirmations() (all []string) {
 	for i := 1; i < len(m.volumes); i++ {
-		if v := &m.volumes[i]; v.needsConfirming && v.confirmed {
+		if v := &m.volumes[i]; v.mayBeShifted() && v.hasRestricted && v.confirmed {
 			all = append(all, short(m.nameOf(v))+"="+v.leaves.String())
 		}
 	}

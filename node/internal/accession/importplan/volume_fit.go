@@ -34,7 +34,15 @@ func (m *matcher) settleVolumes(ctx context.Context) error {
 				return err
 			}
 		}
-		v.needsConfirming = v.mayBeShifted() && m.hasRestrictedItem(v)
+	}
+
+	countsLeaves := m.totalsCountLeaves()
+	for i := 1; i < len(m.volumes); i++ {
+		v := &m.volumes[i]
+		if v.onlyByTotal && countsLeaves {
+			v.checked = false
+		}
+		v.hasRestricted = (v.mayBeShifted() || v.onlyByTotal && len(v.items) > 1) && m.hasRestrictedItem(v)
 	}
 	return nil
 }
@@ -229,7 +237,7 @@ func (m *matcher) fitPages(v *volume) *message.Message {
 		return message.New("import_plan.volume_prefixes")
 	}
 
-	v.scans = v.pageScansOf(&all)
+	v.scans, v.scanned = v.pageScansOf(&all), all.highest()
 	end, scanned := v.scans.page(v.scans.last), v.scans.pages(&pages)
 	items, why := m.ranges(v, end)
 	if why != nil {
@@ -329,6 +337,7 @@ func (m *matcher) fitDocuments(ctx context.Context, v *volume) error {
 
 	items, why := v.items, (*message.Message)(nil)
 	if !v.pagesFit {
+		v.scanned = slices.Max(counts)
 		items, why = m.ranges(v, pages)
 	}
 	if why == nil && items[len(items)-1].last < pages {

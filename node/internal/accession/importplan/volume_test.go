@@ -76,3 +76,13 @@ func TestTheLevelOfAVolumeCoversItsItems(t *testing.T) {
 		}
 	}
 }
+
+func TestATotalThatCountsCoversChecksNothing(t *testing.T) {
+	const rows = "档号,题名,页号,卷内页数,密级 Z1-7-1,甲,1,3, Z1-7-2,乙,2,3,内部 Z1-8-1,丙,1-2,"
+	files := strings.Fields("Z1-7/1.jpg Z1-7/2.jpg Z1-7/3.jpg Z1-8/1.jpg Z1-8/2.jpg")
+	h := newHoldings(t, lines(rows+"2,"), files...)
+	h.want(h.plan(), []string{"甲: Z1-7/1.jpg", "乙: Z1-7/2.jpg Z1-7/3.jpg", "丙: Z1-8/1.jpg Z1-8/2.jpg"}, []string{"unchecked 2"})
+
+	h = newHoldings(t, lines(rows+"3,"), append(files, "Z1-8/3.jpg")...)
+	h.want(h.plan(), nil, []string{"volume 4", "unchecked 2", "unchecked 3"})
+}
