@@ -14,6 +14,7 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"path"
 	"slices"
 	"strings"
 	"sync"
@@ -210,6 +211,10 @@ func (x *examiner) byFormat(f File, head []byte) []Remark {
 		x.textLeft = true
 		return checkMedia(f, follow)
 	}
+	if hasBlankHead(f, head) {
+		x.unsearched = true
+		return []Remark{damaged("its first sector is blank")}
+	}
 	before := x.text.mentions
 	isText := x.plainText(f, head)
 	if x.textMarks(f, head, x.text.mentions > before); isMarkup(head) {
@@ -227,6 +232,16 @@ func (x *examiner) byFormat(f File, head []byte) []Remark {
 		return append(x.zip(f), Remark{Code: Unexamined})
 	}
 	return []Remark{{Code: Unexamined}}
+}
+
+// hasBlankHead reports a scan or document that begins as an unreadable sector is copied. No such format does.
+func hasBlankHead(f File, head []byte) bool {
+	const sectorBytes = 512
+	names := []string{".jpg", ".jpeg", ".jp2", ".tif", ".tiff", ".png", ".bmp", ".pdf", ".ofd"}
+	if len(head) < sectorBytes || !slices.Contains(names, strings.ToLower(path.Ext(f.Name))) {
+		return false
+	}
+	return (head[0] == 0 || head[0] == 0xFF) && bytes.Count(head[:sectorBytes], head[:1]) == sectorBytes
 }
 
 func has(remarks []Remark, codes ...Code) bool {

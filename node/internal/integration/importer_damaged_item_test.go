@@ -94,3 +94,10 @@ func (h *holdings) wantDamageStated() {
 		t.Errorf("a re-inspection gives %s; want the damage, and nothing new", text)
 	}
 }
+
+func TestAScanWithABlankBeginningIsDamaged(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := imported(t, 2, func(h *holdings) { h.addPage(2, "002.JPG", strings.Repeat("\x00", 512)+"\xFF\xD9") })
+	h.want("done 1/0/1/0 inspection:3")
+}

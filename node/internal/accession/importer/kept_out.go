@@ -158,12 +158,33 @@ func (s *Service) excludeOpen(ctx context.Context, t *task) error {
 	}
 
 	open, err := unregisteredQuestions(view, now.plan)
+	if err == nil {
+		err = s.excludeLevels(ctx, view, now.plan)
+	}
 	if now.plan.Damage() != nil { // it is made again, and asks again
 		return nil
 	} else if err != nil {
 		return err
 	}
 	return s.excludeWithFiles(ctx, t, now.plan, open)
+}
+
+// excludeLevels registers the [importplan.Plan.LevelKeys] that are new.
+func (s *Service) excludeLevels(ctx context.Context, view *exclusion.View, plan *importplan.Plan) error {
+	keys, err := plan.LevelKeys()
+	if err != nil {
+		return err
+	}
+
+	var items []exclusion.Item
+	for _, key := range keys {
+		if has, err := view.Has(key, registrypb.Exclusion_ROW_QUESTION); err != nil {
+			return err
+		} else if !has {
+			items = append(items, exclusion.Item{Key: key, Reason: registrypb.Exclusion_ROW_QUESTION})
+		}
+	}
+	return s.c.Exclusions.Exclude(ctx, items...)
 }
 
 func unregisteredQuestions(view *exclusion.View, plan *importplan.Plan) (items []exclusion.Item, _ error) {

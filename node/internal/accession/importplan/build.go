@@ -86,6 +86,8 @@ type builder struct {
 	seen     map[Key]bool // imported items that have a row
 	steps    int
 
+	withoutLevel Key // of the latest volume that [builder.hadLevel] has not found
+
 	wanted  map[Key]bool // see [ReadChanges]
 	changes map[Key]*Change
 
@@ -116,7 +118,7 @@ func (b *builder) build(settings *nodepb.ImportSettings) error {
 
 	b.division = division{most: bounds(settings), groups: map[groupKey]*group{}}
 	b.summary.Readings, b.summary.ToConfirm = c.listedReadings(), c.toConfirm()
-	for _, step := range []func() error{b.setLeaves, b.addSheets, b.addMemos, b.countRows, b.withhold, b.addFiles, b.addItems, b.addGone, b.finish} {
+	for _, step := range []func() error{b.setLeaves, b.addSheets, b.addMemos, b.countRows, b.withhold, b.addLevels, b.addFiles, b.addItems, b.addGone, b.finish} {
 		if err := step(); err != nil {
 			return err
 		}

@@ -23,6 +23,9 @@ func (b *builder) describe(d *draft) {
 	if d.own, d.faults = it, faults; d.isVolume && !slices.ContainsFunc(it.Metadata, named(fieldAggregation)) {
 		it.Metadata = append(it.Metadata, intake.Element{Name: fieldAggregation, Value: volumeAggregation})
 	}
+	if at := slices.IndexFunc(it.Metadata, named(fieldAggregation)); at >= 0 && d.isVolume && b.isWithoutFiles(d.row) {
+		it.Metadata[at].Name = keptPrefix + fieldAggregation // an item list takes a volume without files for a mere heading
+	}
 	b.inherit(d.row, &it)
 	d.inheritLabel(&it)
 	d.setMadeCode(&it)
@@ -105,7 +108,8 @@ func (r *row) setMadeCode(it *delivery.Item) {
 }
 
 var (
-	exactDate  = regexp.MustCompile(`^[-0-9./:年月日]*$`) // if it is not read, it is mistyped or ambiguous
+	exactDate  = regexp.MustCompile(`^[-0-9./:年月日]*$`)                                                            // if it is not read, it is mistyped or ambiguous
+	openDate   = regexp.MustCompile(`^(?:[0-9]{1,2}月(?:[0-9]{1,2}日)?|[12][0-9]{3}年?[-/](?:1[89]|20)[0-9]{2}年?)$`) // it has no year, or two
 	partOfYear = regexp.MustCompile(`^([^年]+)年(?:[0-9一二三四五六七八九十正腊?×Xx*某]{1,2}月份?)?(?:[春夏秋冬季天初中末底上下旬半年间]+|第?[一二三四1-4]季度|[?×Xx*某]+日)?$`)
 )
 
@@ -114,7 +118,7 @@ func (d *draft) keepVagueDate(it *delivery.Item) {
 	d.faults = slices.DeleteFunc(d.faults, func(f delivery.Fault) bool {
 		date := typed.Compact(f.Params["value"])
 		at := slices.Index(it.Metadata, intake.Element{Name: fieldDate, Value: f.Params["value"]})
-		if f.Code != "cell_value" || f.Params["column"] != fieldDate || at < 0 || exactDate.MatchString(date) {
+		if f.Code != "cell_value" || f.Params["column"] != fieldDate || at < 0 || exactDate.MatchString(date) && !openDate.MatchString(date) {
 			return false
 		}
 

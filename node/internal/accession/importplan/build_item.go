@@ -92,6 +92,9 @@ func (b *builder) judged(n int64) (*draft, error) {
 	if err := b.keepRegisteredCode(d); err != nil {
 		return nil, err
 	}
+	if d.known.Standing == Imported { // the item keeps what the table has no column for
+		d.faults = slices.DeleteFunc(d.faults, func(f delivery.Fault) bool { return f.Params["column"] == fieldTitle && !d.hasColumn(fieldTitle) })
+	}
 	if err := b.judge(d); err != nil {
 		return nil, err
 	}
@@ -241,6 +244,11 @@ func (b *builder) judgeNew(d *draft) error {
 	if d.blocked || len(d.problems) > 0 { // an officer is asked once it is repaired
 		return nil
 	}
+
+	hadLevel, err := b.hadLevel(d)
+	if err != nil {
+		return err
+	}
 	d.placed = true
 	switch cleared := d.known.Standing == Cleared && (d.known.Fingerprint == d.fingerprint || d.known.Fingerprint == Fingerprint{}); {
 	case !cleared && d.marked:
@@ -248,6 +256,8 @@ func (b *builder) judgeNew(d *draft) error {
 		d.note(KindQuestion, message.New("import_plan.mark", "value", mark))
 	case !cleared && b.isUnderSecret(d.row):
 		d.note(KindQuestion, message.New("import_plan.volume_classified"))
+	case !cleared && hadLevel:
+		d.note(KindQuestion, message.New("import_plan.earlier_level"))
 	default:
 		d.state = Waiting
 	}

@@ -147,9 +147,10 @@ func TestRowsOfAnotherFondsAreOtherItems(t *testing.T) {
 }
 
 func TestVagueDates(t *testing.T) {
-	h := newHoldings(t, lines("档号,题名,年度,日期 A-1,甲,1958,无日期 A-2,乙,,1958年3月上旬 A-3,丙,,1950年代 A-4,丁,1958,19581345"), "A-1.pdf", "A-2.pdf", "A-3.pdf", "A-4.pdf")
+	h := newHoldings(t, lines("档号,题名,年度,日期 A-1,甲,1958,无日期 A-2,乙,,1958年3月上旬 A-3,丙,,1950年代 A-4,丁,1958,19581345 A-5,戊,1958,3月5日 A-6,己,1958,1958/1959"),
+		"A-5.pdf", "A-6.pdf", "A-1.pdf", "A-2.pdf", "A-3.pdf", "A-4.pdf")
 	p := h.plan()
-	h.want(p, []string{"甲: A-1.pdf", "乙: A-2.pdf"}, []string{"bad_value 4", "bad_value 5"})
+	h.want(p, []string{"甲: A-1.pdf", "乙: A-2.pdf", "戊: A-5.pdf", "己: A-6.pdf"}, []string{"bad_value 4", "bad_value 5"})
 	if it := h.records(p)[0][1]; it.Year != 1958 || it.element("原表日期") != "1958年3月上旬" {
 		t.Errorf("the item is %+v; want its year, and the date as written", it)
 	}

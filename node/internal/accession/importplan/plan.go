@@ -149,7 +149,7 @@ func (p *Plan) Item(key Key) (*Item, error) {
 	}
 
 	it := found[0]
-	if p.current().knowsUnchecked() {
+	if p.current().hasVolumeTables() {
 		err = each(p.db, "SELECT suspect FROM unchecked WHERE item = ?", []any{it.id}, func(rows *sql.Rows) error { return rows.Scan(&it.HoldsVolume) })
 	}
 	return it, errors.Join(err, readContent(p.db, it.id, it))
@@ -306,7 +306,7 @@ func (w *writer) settle(s summary, it *Item, o Outcome) error {
 	if err := w.exec("UPDATE item SET state = ?, record = ?, newer = 0 WHERE id = ?", int(o.State), o.Record, it.id); err != nil {
 		return err
 	}
-	if (o.Suspect || o.State == Classified) && s.knowsUnchecked() {
+	if (o.Suspect || o.State == Classified) && s.hasVolumeTables() {
 		if err := w.exec("UPDATE unchecked SET suspect = 1 WHERE item = ?", it.id); err != nil {
 			return err
 		}

@@ -37,14 +37,14 @@ func (b *builder) roomFor(d *draft, own *nodepb.ImportCount) *nodepb.ImportCount
 	return room
 }
 
-// knowsUnchecked is false for a plan of an earlier release, which lacks the table.
-func (s summary) knowsUnchecked() bool { return s.GetRule().GetChecksVolumes() }
+// hasVolumeTables is false for a plan of an earlier release, which lacks the tables unchecked and level.
+func (s summary) hasVolumeTables() bool { return s.GetRule().GetChecksVolumes() }
 
 // HeldBack returns the outcomes of those items whose unchecked volume has a suspect one.
 func (p *Plan) HeldBack(items []*Item) (outcomes []Outcome, _ error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.current().knowsUnchecked() {
+	if !p.current().hasVolumeTables() {
 		return nil, nil
 	}
 

@@ -83,11 +83,12 @@ func (c *Codes) Holder(ctx context.Context, claim Claim, code string) (found Hol
 		}
 
 		own := c.isOriginal(claim, rec)
-		same, err := c.sameFonds(claim, Claim{Registrant: rec.GetRegistrant(), Imported: rec.GetImport() != nil}, code)
+		other := Claim{Registrant: rec.GetRegistrant(), Imported: rec.GetImport() != nil}
+		same, err := c.sameFonds(claim, other, code)
 		if err != nil {
 			return found, err
 		}
-		if !own && (!same || found.asRegistered) {
+		if !own && (!same && !other.reserves(code) || found.asRegistered) {
 			continue
 		}
 
@@ -95,6 +96,7 @@ func (c *Codes) Holder(ctx context.Context, claim Claim, code string) (found Hol
 			return Holder{}, nil
 		} else if h.Record != "" {
 			found = h
+			found.asRegistered = h.asRegistered && same
 		}
 	}
 
@@ -136,12 +138,17 @@ func (c *Codes) acceptedWith(claim Claim, code string) (Holder, error) {
 			if !r.codes[key] || claim.original != "" && r.original == claim.original || claim.isVersionOf(r.Registrant, r.series) {
 				continue
 			}
-			if same, err := c.sameFonds(claim, r.Claim, code); err != nil || same {
+			if same, err := c.sameFonds(claim, r.Claim, code); err != nil || same || r.reserves(code) {
 				return Holder{Submission: id}, err
 			}
 		}
 	}
 	return Holder{}, nil
+}
+
+// reserves reports an imported code of several parts. It may name its fonds itself, so an officer is asked whichever unit submits it.
+func (claim Claim) reserves(code string) bool {
+	return claim.Imported && strings.Contains(typed.CodeKey(code), "-")
 }
 
 func (claim Claim) isVersionOf(registrant, series string) bool {

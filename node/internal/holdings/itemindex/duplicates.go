@@ -1,11 +1,13 @@
 package itemindex
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
 	"slices"
 
+	"dengbei/registry/item"
 	"dengbei/registry/typed"
 )
 
@@ -67,6 +69,7 @@ func (v visible) alikeCodes(ctx context.Context, tx *sql.Tx, fonds *string) ([][
 type codedItem struct {
 	key                 key
 	code, fonds, keeper string
+	year                int
 	described           bool // or else it is a file that has the code of its record
 }
 
@@ -74,20 +77,21 @@ type codedItem struct {
 type codePlace struct{ code, fonds, unit string }
 
 func (c codedItem) place() codePlace {
-	if c.fonds == "" {
+	if c.fonds = cmp.Or(c.fonds, item.FondsInCode(c.code, c.year)); c.fonds == "" {
 		return codePlace{code: typed.CodeKey(c.code), unit: c.keeper}
 	}
 	return codePlace{code: typed.CodeKey(c.code), fonds: labelFonds.of(c.fonds)}
 }
 
-var selectCoded = fmt.Sprintf(`SELECT i.id, ifnull(doc ->> 'code', ''), ifnull(doc ->> 'fonds', ''), `+keeperOf+`, doc ->> 'metadata' NOT NULL
+var selectCoded = fmt.Sprintf(`SELECT i.id, ifnull(doc ->> 'code', ''), ifnull(doc ->> 'fonds', ''), `+keeperOf+`, doc ->> 'metadata' NOT NULL,
+	ifnull(doc ->> 'year', 0)
 	FROM (SELECT id, CAST(json AS TEXT) AS doc FROM item WHERE id IN (SELECT value FROM json_each(?))) i
 	CROSS JOIN record r ON r.seq = %d - (i.id >> %d)
 	WHERE doc ->> 'of' IS NULL AND doc ->> 'destroyed' IS NULL ORDER BY i.id`, maxSeq, ordinalBits)
 
 // sharingCodes returns those of a group that are duplicates, side by side.
 func (x *Index) sharingCodes(ctx context.Context, tx *sql.Tx, group []key) (keys []key, _ error) {
-	items, err := collect(ctx, tx, func(c *codedItem) []any { return []any{&c.key, &c.code, &c.fonds, &c.keeper, &c.described} }, selectCoded, jsonOf(group))
+	items, err := collect(ctx, tx, func(c *codedItem) []any { return []any{&c.key, &c.code, &c.fonds, &c.keeper, &c.described, &c.year} }, selectCoded, jsonOf(group))
 	if err != nil {
 		return nil, err
 	}

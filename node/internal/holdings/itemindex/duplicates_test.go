@@ -13,7 +13,7 @@ func TestDuplicateCodes(t *testing.T) {
 	coded := func(title, fonds, code string) item.Item { return item.Item{Title: title, Fonds: fonds, Code: code} }
 
 	a.register(finance, coded("a", "J1", "J1-1"), coded("c", "", "7"), coded("-", "J1", "J1-2"), coded("-", "J1", ""))
-	a.register(water, coded("b", "J1", "j1-1"), coded("-", "", "7"), coded("-", "J2", "J1-2"), coded("-", "J1", ""))
+	a.register(water, coded("b", "", "j1-1"), coded("-", "", "7"), coded("-", "J2", "J1-2"), coded("-", "J1", ""))
 	a.register(finance, coded("d", "", "7"), coded("file", "J1", "J1-3"), coded("file", "J1", "J1-3"))
 	a.log.end(a.register(finance, coded("cancelled", "J1", "J1-2")), tlog.LeafCancellation)
 	for range 2 {
