@@ -7,6 +7,7 @@ import (
 
 	"dengbei/node/access"
 	"dengbei/node/identity"
+	"dengbei/node/internal/host/areacode"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 )
@@ -93,4 +94,12 @@ func (n *Node) unitChoices(caller identity.Subject, centres []string) (all []*no
 // centreName is what the public pages call this centre.
 func (n *Node) centreName() string {
 	return cmp.Or(n.cfg.Current().AuthorityName, n.ledger.State().Divisions().FullName(n.cfg.Centre))
+}
+
+// nameInReview also knows the divisions that an invitation will add to the table.
+func (n *Node) nameInReview(id string) string {
+	if name := n.nameOf(id); name != "" || strings.ContainsAny(id, "@/") {
+		return name
+	}
+	return areacode.Beside(n.ledger.State().Divisions()).Name(id)
 }

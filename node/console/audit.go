@@ -4,7 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"io"
+	"maps"
 	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -16,8 +20,10 @@ import (
 )
 
 type auditPage struct {
-	Books []*nodepb.Logbook
-	Book  *nodepb.Logbook
+	Books  []*nodepb.Logbook
+	Book   *nodepb.Logbook
+	Chosen string          // the server in whose log the search has begun
+	Former *nodepb.Logbook // of the server that this one has replaced
 	auditlog.Page
 	Incomplete bool            // the node may not know all that belongs to a number
 	BadDay     map[string]bool // by field
@@ -46,7 +52,7 @@ func (c *console) audit(v *visit) error {
 	}
 	for _, b := range p.Books {
 		if id := b.GetServerId(); b.GetEntries() > 0 && id == cmp.Or(v.value("book"), id) && strings.HasPrefix(id, v.value("centre")) {
-			p.Book = b
+			p.Book, p.Chosen = b, id
 		}
 	}
 	since, badSince := v.startOfDay("since")
@@ -73,7 +79,35 @@ func (c *console) audit(v *visit) error {
 		}
 	}
 	p.Page, err = s.Page(first, last, shownRows)
+
+	// What a search does not find may have happened before a recovery.
+	for p.Former = p.former(); err == nil && p.Former != nil && len(p.Rows) == 0 && p.Earlier == 0 && p.Verdict == nil; p.Former = p.former() {
+		p.Book, s.Book = p.Former, p.Former
+		if first, last, err = s.Within(since, until, 0); err == nil {
+			p.Page, err = s.Page(first, last, shownRows)
+		}
+	}
 	return c.show(v, "audit", p, err)
+}
+
+// Link returns the address of the same search in a log, up to an entry.
+func (auditPage) Link(search url.Values, book *nodepb.Logbook, last uint64) string {
+	q := url.Values{}
+	maps.Copy(q, search)
+	q.Set("book", book.GetServerId())
+	q.Set("last", strconv.FormatUint(last, 10))
+	return "?" + q.Encode()
+}
+
+// former returns the log of the same centre before the shown one, or nil.
+func (p *auditPage) former() *nodepb.Logbook {
+	centre, _, _ := strings.Cut(p.Book.GetServerId(), "-")
+	for _, b := range slices.Backward(p.Books[:slices.Index(p.Books, p.Book)]) {
+		if b.GetEntries() > 0 && strings.HasPrefix(b.GetServerId(), centre) {
+			return b
+		}
+	}
+	return nil
 }
 
 func (c *console) auditLines(v *visit, req *nodepb.ReadLogbookRequest, take func(line []byte) error) error {

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"dengbei/node/config"
+	"dengbei/node/console/internal/routine"
 	"dengbei/node/identity"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -18,8 +19,9 @@ import (
 
 // detail is a message of the node for the reader of a page.
 type detail struct {
-	Lines    []string // in the reader's language; commands stand in backquotes
-	Original string   // in English, if the lines do not say all of it. The page folds it away
+	Lines    []string       // in the reader's language; commands stand in backquotes
+	Original string         // in English, if the lines do not say all of it. The page folds it away
+	Links    []routine.Link // to the way on
 }
 
 func (c *console) translator(v *visit) message.Translator {
@@ -48,7 +50,7 @@ func (c *console) detailWith(v *visit, m *message.Message, reason string, filter
 	if v.l.lang == certificate.DefaultLanguage {
 		translated, complete := c.translator(v).Detail(m)
 		translated = submissionID.ReplaceAllStringFunc(translated, func(s string) string { return "移交件 " + intake.ReceiptNumber(strings.Trim(s, "移交件 `")) })
-		if d.Lines = lines(rpc.Explain(reason) + "\n" + strings.ReplaceAll(translated, "\n", " ")); !complete {
+		if d.Lines = lines(explanation(reason, translated) + strings.ReplaceAll(translated, "\n", " ")); !complete {
 			d.Original = m.Text
 		}
 	}

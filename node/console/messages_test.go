@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"dengbei/node/account"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -22,6 +23,21 @@ func TestPagesTranslateByCode(t *testing.T) {
 			if c.serve(w, httptest.NewRequest("GET", "/?lang="+lang, nil), page); !strings.Contains(w.Body.String(), want) {
 				t.Errorf("the %s in %s does not say %q:\n%s", name, lang, want, w.Body)
 			}
+		}
+	}
+}
+
+func TestARefusalHasOneMessageAndALink(t *testing.T) {
+	for link, refused := range map[string]error{
+		"people":                  message.New("staffing.use_lost").Wrap(account.ErrRule),
+		"members/later-decisions": message.New("decisions.changed").Wrap(rpc.ErrState),
+	} {
+		w, c := httptest.NewRecorder(), &console{Client: &rpc.Client{Network: dueNode{}}, me: &nodepb.MeReply{Role: "registrar"}}
+		c.serve(w, httptest.NewRequest("GET", "/", nil), func(*console, *visit) error { return refused })
+
+		_, cause, _ := strings.Cut(w.Body.String(), `class="cause"`)
+		if strings.Count(cause, "<p>") != 1 || strings.Contains(cause, "权限范围") || !strings.Contains(cause, link+`"`) {
+			t.Errorf("want one message and a link to %s:\n%s", link, cause)
 		}
 	}
 }

@@ -65,6 +65,7 @@ func (r *renderer) functions() template.FuncMap {
 		"detail": func(m *message.Message, reason ...string) *detail {
 			return r.c.detail(r.v, m, strings.Join(reason, ""))
 		},
+		"refusal":  func(m *message.Message, reason, general string) *detail { return r.c.refusal(r.v, m, reason, general) },
 		"reminder": func(m *message.Message) *detail { return r.c.reminder(r.v, m) },
 		"standing": func(x *nodepb.CopyStanding) verdict.Standing { return verdict.StandingOf(jobConsole{r.c, r.v}, x) },
 		"coded":    rpc.MessageOf,

@@ -1730,8 +1730,10 @@ type Review struct {
 	Collect          bool                   `protobuf:"varint,14,opt,name=collect,proto3" json:"collect,omitempty"`                                 // approving does not carry it out: it runs when its preparer repeats the call
 	FailureReason    string                 `protobuf:"bytes,15,opt,name=failure_reason,json=failureReason,proto3" json:"failure_reason,omitempty"` // of the last attempt to carry it out, "NO_LEADER"
 	Failure          string                 `protobuf:"bytes,16,opt,name=failure,proto3" json:"failure,omitempty"`                                  // in English
-	Call             []byte                 `protobuf:"bytes,17,opt,name=call,proto3" json:"call,omitempty"`                                        // for its preparer: the request message
-	Result           []byte                 `protobuf:"bytes,18,opt,name=result,proto3" json:"result,omitempty"`                                    // for its preparer: the reply message, if approving carried it out
+	LinesZh          []*ReviewLine          `protobuf:"bytes,450,rep,name=lines_zh,json=linesZh,proto3" json:"lines_zh,omitempty"`                  // none if only the sentence is kept
+	LinesEn          []*ReviewLine          `protobuf:"bytes,451,rep,name=lines_en,json=linesEn,proto3" json:"lines_en,omitempty"`
+	Call             []byte                 `protobuf:"bytes,17,opt,name=call,proto3" json:"call,omitempty"`     // for its preparer: the request message
+	Result           []byte                 `protobuf:"bytes,18,opt,name=result,proto3" json:"result,omitempty"` // for its preparer: the reply message, if approving carried it out
 	FailureParts     []*MessagePart         `protobuf:"bytes,19,rep,name=failure_parts,json=failureParts,proto3" json:"failure_parts,omitempty"`
 	Code             string                 `protobuf:"bytes,20,opt,name=code,proto3" json:"code,omitempty"`                            // only in the reply to an approval of Staffing/Invite: for the colleague, never for the preparer
 	ToConfirm        []string               `protobuf:"bytes,42,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"` // statements that the approver confirms one by one
@@ -1896,6 +1898,20 @@ func (x *Review) GetFailure() string {
 	return ""
 }
 
+func (x *Review) GetLinesZh() []*ReviewLine {
+	if x != nil {
+		return x.LinesZh
+	}
+	return nil
+}
+
+func (x *Review) GetLinesEn() []*ReviewLine {
+	if x != nil {
+		return x.LinesEn
+	}
+	return nil
+}
+
 func (x *Review) GetCall() []byte {
 	if x != nil {
 		return x.Call
@@ -1938,6 +1954,59 @@ func (x *Review) GetApprovers() []string {
 	return nil
 }
 
+// ReviewLine is a part of a review's sentence, for a page. It has no internal IDs.
+type ReviewLine struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Label         string                 `protobuf:"bytes,1,opt,name=label,proto3" json:"label,omitempty"` // empty if it continues the line before
+	Text          string                 `protobuf:"bytes,2,opt,name=text,proto3" json:"text,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReviewLine) Reset() {
+	*x = ReviewLine{}
+	mi := &file_node_nodepb_account_proto_msgTypes[25]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReviewLine) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReviewLine) ProtoMessage() {}
+
+func (x *ReviewLine) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_account_proto_msgTypes[25]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReviewLine.ProtoReflect.Descriptor instead.
+func (*ReviewLine) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{25}
+}
+
+func (x *ReviewLine) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *ReviewLine) GetText() string {
+	if x != nil {
+		return x.Text
+	}
+	return ""
+}
+
 type ListReviewsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	All           bool                   `protobuf:"varint,1,opt,name=all,proto3" json:"all,omitempty"`    // also those that are over
@@ -1949,7 +2018,7 @@ type ListReviewsRequest struct {
 
 func (x *ListReviewsRequest) Reset() {
 	*x = ListReviewsRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[25]
+	mi := &file_node_nodepb_account_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1961,7 +2030,7 @@ func (x *ListReviewsRequest) String() string {
 func (*ListReviewsRequest) ProtoMessage() {}
 
 func (x *ListReviewsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[25]
+	mi := &file_node_nodepb_account_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1974,7 +2043,7 @@ func (x *ListReviewsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReviewsRequest.ProtoReflect.Descriptor instead.
 func (*ListReviewsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{25}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ListReviewsRequest) GetAll() bool {
@@ -2008,7 +2077,7 @@ type ListReviewsReply struct {
 
 func (x *ListReviewsReply) Reset() {
 	*x = ListReviewsReply{}
-	mi := &file_node_nodepb_account_proto_msgTypes[26]
+	mi := &file_node_nodepb_account_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2020,7 +2089,7 @@ func (x *ListReviewsReply) String() string {
 func (*ListReviewsReply) ProtoMessage() {}
 
 func (x *ListReviewsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[26]
+	mi := &file_node_nodepb_account_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2033,7 +2102,7 @@ func (x *ListReviewsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListReviewsReply.ProtoReflect.Descriptor instead.
 func (*ListReviewsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{26}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ListReviewsReply) GetReviews() []*Review {
@@ -2062,7 +2131,7 @@ type DecideReviewRequest struct {
 
 func (x *DecideReviewRequest) Reset() {
 	*x = DecideReviewRequest{}
-	mi := &file_node_nodepb_account_proto_msgTypes[27]
+	mi := &file_node_nodepb_account_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2074,7 +2143,7 @@ func (x *DecideReviewRequest) String() string {
 func (*DecideReviewRequest) ProtoMessage() {}
 
 func (x *DecideReviewRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_account_proto_msgTypes[27]
+	mi := &file_node_nodepb_account_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2087,7 +2156,7 @@ func (x *DecideReviewRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideReviewRequest.ProtoReflect.Descriptor instead.
 func (*DecideReviewRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_account_proto_rawDescGZIP(), []int{27}
+	return file_node_nodepb_account_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *DecideReviewRequest) GetId() string {
@@ -2263,7 +2332,7 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x06method\x18\x06 \x01(\tR\x06method\"Y\n" +
 	"\fVisitorReply\x12/\n" +
 	"\x06limits\x18\x01 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
-	"\asession\x18\x02 \x01(\tR\asession\"\xf7\x05\n" +
+	"\asession\x18\x02 \x01(\tR\asession\"\xe9\x06\n" +
 	"\x06Review\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x18\n" +
@@ -2288,14 +2357,20 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x0freferral_reason\x18) \x01(\tR\x0ereferralReason\x12\x18\n" +
 	"\acollect\x18\x0e \x01(\bR\acollect\x12%\n" +
 	"\x0efailure_reason\x18\x0f \x01(\tR\rfailureReason\x12\x18\n" +
-	"\afailure\x18\x10 \x01(\tR\afailure\x12\x12\n" +
+	"\afailure\x18\x10 \x01(\tR\afailure\x127\n" +
+	"\blines_zh\x18\xc2\x03 \x03(\v2\x1b.dengbei.node.v1.ReviewLineR\alinesZh\x127\n" +
+	"\blines_en\x18\xc3\x03 \x03(\v2\x1b.dengbei.node.v1.ReviewLineR\alinesEn\x12\x12\n" +
 	"\x04call\x18\x11 \x01(\fR\x04call\x12\x16\n" +
 	"\x06result\x18\x12 \x01(\fR\x06result\x12A\n" +
 	"\rfailure_parts\x18\x13 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\ffailureParts\x12\x17\n" +
 	"\x04code\x18\x14 \x01(\tB\x03\x80\x01\x01R\x04code\x12\x1d\n" +
 	"\n" +
 	"to_confirm\x18* \x03(\tR\ttoConfirm\x12\x1c\n" +
-	"\tapprovers\x18\x15 \x03(\tR\tapprovers\"L\n" +
+	"\tapprovers\x18\x15 \x03(\tR\tapprovers\"6\n" +
+	"\n" +
+	"ReviewLine\x12\x14\n" +
+	"\x05label\x18\x01 \x01(\tR\x05label\x12\x12\n" +
+	"\x04text\x18\x02 \x01(\tR\x04text\"L\n" +
 	"\x12ListReviewsRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x0e\n" +
@@ -2365,7 +2440,7 @@ func file_node_nodepb_account_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_account_proto_rawDescData
 }
 
-var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 30)
+var file_node_nodepb_account_proto_msgTypes = make([]protoimpl.MessageInfo, 31)
 var file_node_nodepb_account_proto_goTypes = []any{
 	(*Account)(nil),             // 0: dengbei.node.v1.Account
 	(*Limits)(nil),              // 1: dengbei.node.v1.Limits
@@ -2392,20 +2467,21 @@ var file_node_nodepb_account_proto_goTypes = []any{
 	(*VisitorRequest)(nil),      // 22: dengbei.node.v1.VisitorRequest
 	(*VisitorReply)(nil),        // 23: dengbei.node.v1.VisitorReply
 	(*Review)(nil),              // 24: dengbei.node.v1.Review
-	(*ListReviewsRequest)(nil),  // 25: dengbei.node.v1.ListReviewsRequest
-	(*ListReviewsReply)(nil),    // 26: dengbei.node.v1.ListReviewsReply
-	(*DecideReviewRequest)(nil), // 27: dengbei.node.v1.DecideReviewRequest
-	nil,                         // 28: dengbei.node.v1.MeReply.ColumnsEntry
-	nil,                         // 29: dengbei.node.v1.MeReply.NamesEntry
-	(*MessagePart)(nil),         // 30: dengbei.node.v1.MessagePart
+	(*ReviewLine)(nil),          // 25: dengbei.node.v1.ReviewLine
+	(*ListReviewsRequest)(nil),  // 26: dengbei.node.v1.ListReviewsRequest
+	(*ListReviewsReply)(nil),    // 27: dengbei.node.v1.ListReviewsReply
+	(*DecideReviewRequest)(nil), // 28: dengbei.node.v1.DecideReviewRequest
+	nil,                         // 29: dengbei.node.v1.MeReply.ColumnsEntry
+	nil,                         // 30: dengbei.node.v1.MeReply.NamesEntry
+	(*MessagePart)(nil),         // 31: dengbei.node.v1.MessagePart
 }
 var file_node_nodepb_account_proto_depIdxs = []int32{
 	1,  // 0: dengbei.node.v1.Account.limits:type_name -> dengbei.node.v1.Limits
 	2,  // 1: dengbei.node.v1.NewSession.session:type_name -> dengbei.node.v1.Session
 	1,  // 2: dengbei.node.v1.MeReply.limits:type_name -> dengbei.node.v1.Limits
-	28, // 3: dengbei.node.v1.MeReply.columns:type_name -> dengbei.node.v1.MeReply.ColumnsEntry
+	29, // 3: dengbei.node.v1.MeReply.columns:type_name -> dengbei.node.v1.MeReply.ColumnsEntry
 	8,  // 4: dengbei.node.v1.MeReply.duties:type_name -> dengbei.node.v1.Duty
-	29, // 5: dengbei.node.v1.MeReply.names:type_name -> dengbei.node.v1.MeReply.NamesEntry
+	30, // 5: dengbei.node.v1.MeReply.names:type_name -> dengbei.node.v1.MeReply.NamesEntry
 	9,  // 6: dengbei.node.v1.MeReply.officers:type_name -> dengbei.node.v1.Named
 	9,  // 7: dengbei.node.v1.MeReply.units:type_name -> dengbei.node.v1.Named
 	7,  // 8: dengbei.node.v1.MeReply.former_names:type_name -> dengbei.node.v1.FormerName
@@ -2413,45 +2489,47 @@ var file_node_nodepb_account_proto_depIdxs = []int32{
 	0,  // 10: dengbei.node.v1.ListAccountsReply.accounts:type_name -> dengbei.node.v1.Account
 	1,  // 11: dengbei.node.v1.LimitRequest.limits:type_name -> dengbei.node.v1.Limits
 	1,  // 12: dengbei.node.v1.VisitorReply.limits:type_name -> dengbei.node.v1.Limits
-	30, // 13: dengbei.node.v1.Review.failure_parts:type_name -> dengbei.node.v1.MessagePart
-	24, // 14: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
-	3,  // 15: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
-	5,  // 16: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
-	10, // 17: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
-	12, // 18: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
-	14, // 19: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
-	15, // 20: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
-	17, // 21: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
-	19, // 22: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
-	21, // 23: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
-	19, // 24: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
-	19, // 25: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
-	19, // 26: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
-	22, // 27: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
-	19, // 28: dengbei.node.v1.AccountRescue.Link:input_type -> dengbei.node.v1.AccountRequest
-	25, // 29: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
-	27, // 30: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
-	4,  // 31: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
-	6,  // 32: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
-	11, // 33: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
-	13, // 34: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
-	4,  // 35: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
-	16, // 36: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
-	18, // 37: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
-	20, // 38: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
-	0,  // 39: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
-	0,  // 40: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
-	0,  // 41: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
-	0,  // 42: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
-	23, // 43: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
-	18, // 44: dengbei.node.v1.AccountRescue.Link:output_type -> dengbei.node.v1.AddAccountReply
-	26, // 45: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
-	24, // 46: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
-	31, // [31:47] is the sub-list for method output_type
-	15, // [15:31] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	25, // 13: dengbei.node.v1.Review.lines_zh:type_name -> dengbei.node.v1.ReviewLine
+	25, // 14: dengbei.node.v1.Review.lines_en:type_name -> dengbei.node.v1.ReviewLine
+	31, // 15: dengbei.node.v1.Review.failure_parts:type_name -> dengbei.node.v1.MessagePart
+	24, // 16: dengbei.node.v1.ListReviewsReply.reviews:type_name -> dengbei.node.v1.Review
+	3,  // 17: dengbei.node.v1.Accounts.SignIn:input_type -> dengbei.node.v1.SignInRequest
+	5,  // 18: dengbei.node.v1.Accounts.Me:input_type -> dengbei.node.v1.MeRequest
+	10, // 19: dengbei.node.v1.Accounts.Sessions:input_type -> dengbei.node.v1.SessionsRequest
+	12, // 20: dengbei.node.v1.Accounts.Revoke:input_type -> dengbei.node.v1.RevokeRequest
+	14, // 21: dengbei.node.v1.Accounts.AddToken:input_type -> dengbei.node.v1.AddTokenRequest
+	15, // 22: dengbei.node.v1.Accounts.List:input_type -> dengbei.node.v1.ListAccountsRequest
+	17, // 23: dengbei.node.v1.Accounts.Add:input_type -> dengbei.node.v1.AddAccountRequest
+	19, // 24: dengbei.node.v1.Accounts.Reset:input_type -> dengbei.node.v1.AccountRequest
+	21, // 25: dengbei.node.v1.Accounts.Limit:input_type -> dengbei.node.v1.LimitRequest
+	19, // 26: dengbei.node.v1.Accounts.Suspend:input_type -> dengbei.node.v1.AccountRequest
+	19, // 27: dengbei.node.v1.Accounts.Unlock:input_type -> dengbei.node.v1.AccountRequest
+	19, // 28: dengbei.node.v1.Accounts.Close:input_type -> dengbei.node.v1.AccountRequest
+	22, // 29: dengbei.node.v1.Accounts.Visitor:input_type -> dengbei.node.v1.VisitorRequest
+	19, // 30: dengbei.node.v1.AccountRescue.Link:input_type -> dengbei.node.v1.AccountRequest
+	26, // 31: dengbei.node.v1.Reviews.List:input_type -> dengbei.node.v1.ListReviewsRequest
+	28, // 32: dengbei.node.v1.Reviews.Decide:input_type -> dengbei.node.v1.DecideReviewRequest
+	4,  // 33: dengbei.node.v1.Accounts.SignIn:output_type -> dengbei.node.v1.NewSession
+	6,  // 34: dengbei.node.v1.Accounts.Me:output_type -> dengbei.node.v1.MeReply
+	11, // 35: dengbei.node.v1.Accounts.Sessions:output_type -> dengbei.node.v1.SessionsReply
+	13, // 36: dengbei.node.v1.Accounts.Revoke:output_type -> dengbei.node.v1.RevokeReply
+	4,  // 37: dengbei.node.v1.Accounts.AddToken:output_type -> dengbei.node.v1.NewSession
+	16, // 38: dengbei.node.v1.Accounts.List:output_type -> dengbei.node.v1.ListAccountsReply
+	18, // 39: dengbei.node.v1.Accounts.Add:output_type -> dengbei.node.v1.AddAccountReply
+	20, // 40: dengbei.node.v1.Accounts.Reset:output_type -> dengbei.node.v1.ResetReply
+	0,  // 41: dengbei.node.v1.Accounts.Limit:output_type -> dengbei.node.v1.Account
+	0,  // 42: dengbei.node.v1.Accounts.Suspend:output_type -> dengbei.node.v1.Account
+	0,  // 43: dengbei.node.v1.Accounts.Unlock:output_type -> dengbei.node.v1.Account
+	0,  // 44: dengbei.node.v1.Accounts.Close:output_type -> dengbei.node.v1.Account
+	23, // 45: dengbei.node.v1.Accounts.Visitor:output_type -> dengbei.node.v1.VisitorReply
+	18, // 46: dengbei.node.v1.AccountRescue.Link:output_type -> dengbei.node.v1.AddAccountReply
+	27, // 47: dengbei.node.v1.Reviews.List:output_type -> dengbei.node.v1.ListReviewsReply
+	24, // 48: dengbei.node.v1.Reviews.Decide:output_type -> dengbei.node.v1.Review
+	33, // [33:49] is the sub-list for method output_type
+	17, // [17:33] is the sub-list for method input_type
+	17, // [17:17] is the sub-list for extension type_name
+	17, // [17:17] is the sub-list for extension extendee
+	0,  // [0:17] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_account_proto_init() }
@@ -2467,7 +2545,7 @@ func file_node_nodepb_account_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_account_proto_rawDesc), len(file_node_nodepb_account_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   3,
 		},

@@ -2,6 +2,7 @@ package integration
 
 import (
 	"fmt"
+	"google.golang.org/protobuf/proto"
 	"regexp"
 	"slices"
 	"strings"
@@ -100,6 +101,28 @@ func TestSecretsAndStreamsAreCollected(t *testing.T) {
 		for method := range strings.FieldsSeq(methods) {
 			if request, ok := requests[method]; !ok || dualcontrol.Collected(access.Full(method), request.Interface()) != want {
 				t.Errorf("%s: want two officers, and collected: %t", method, want)
+			}
+		}
+	}
+}
+
+func TestAReviewHasLabelledLinesWithoutIDs(t *testing.T) {
+	say := func(lang, method string, request proto.Message) (text string) {
+		for _, line := range dualcontrol.Lines(lang, method, request, "330000", func(string) string { return "" }) {
+			text += line.GetLabel() + "|" + line.GetText() + "\n"
+		}
+		return text
+	}
+
+	answer := &nodepb.AnswerImportRequest{Id: "0123456789ab", Items: []string{"a"}, Answer: "cleared", Reason: "已核实。⟨上级⟩\t同意"}
+	wantEqual(t, "the lines", say("zh-CN", "Imports/Answer", answer), "事项|答复存量导入中的 1 件：予以导入。\n理由|“已核实。⟨上级⟩\ufffd同意”。\n")
+
+	raw := regexp.MustCompile(`\[\w+: |[{}⟦⟧⟨⟩]|\|[。.]?\n|^\|`)
+	for method, request := range twoOfficerMethods(t) {
+		eachValue(request, "", func(string) {})
+		for _, lang := range []string{"zh-CN", "en"} {
+			if text := say(lang, method, request.Interface()); raw.MatchString(text) {
+				t.Errorf("%s has a mark, an empty line or no label:\n%s", method, text)
 			}
 		}
 	}

@@ -58,6 +58,9 @@ func rowOf(c Console, e logbook.Entry) Row {
 		r.Who = c.Text("name.strangers")
 	}
 	r.About, r.Record = subject(c, e)
+	if e.Actor == "" && actionKey(e) == "Accounts/SignIn" && e.Outcome == logbook.Done { // only a success proves who it was
+		r.Who = cmp.Or(r.About, certificate.Printable(e.Object), r.Who)
+	}
 	outcome := string(e.Outcome)
 	if e.Reason == "REVIEW" || e.Reason == "STORED_RESULT" && e.Outcome == logbook.Done {
 		outcome = strings.ToLower(e.Reason)

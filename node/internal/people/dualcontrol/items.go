@@ -41,8 +41,7 @@ func (s *Service) viewFor(ctx context.Context, r review.Review) *nodepb.Review {
 
 	if hidden {
 		v.Request = review.Describe(request)
-		v.SentenceZh = Sentence("zh-CN", r.Method, request, s.cfg.Centre, s.cfg.Name)
-		v.SentenceEn = Sentence("en", r.Method, request, s.cfg.Centre, s.cfg.Name)
+		s.describe(v, request)
 	}
 	return v
 }
@@ -50,12 +49,15 @@ func (s *Service) viewFor(ctx context.Context, r review.Review) *nodepb.Review {
 // addChanges gives the sentences about a take-over a line for each of its first changes.
 func (s *Service) addChanges(ctx context.Context, v *nodepb.Review, req *nodepb.TakeOverRequest) {
 	req, changes := s.cfg.DescribeTakeOver(ctx, req)
-	v.SentenceZh = Sentence("zh-CN", v.GetMethod(), req, s.cfg.Centre, s.cfg.Name)
-	v.SentenceEn = Sentence("en", v.GetMethod(), req, s.cfg.Centre, s.cfg.Name)
+	s.describe(v, req)
 
+	zh, en := catalogue()["zh-CN"]["label.changes"], catalogue()["en"]["label.changes"]
 	for _, c := range changes {
 		chinese, _ := message.Translator{}.Detail(c)
 		v.SentenceZh += "\n" + chinese
 		v.SentenceEn += "\n" + c.Text
+		v.LinesZh = append(v.LinesZh, &nodepb.ReviewLine{Label: zh, Text: chinese})
+		v.LinesEn = append(v.LinesEn, &nodepb.ReviewLine{Label: en, Text: c.Text})
+		zh, en = "", ""
 	}
 }

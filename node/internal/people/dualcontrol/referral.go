@@ -99,7 +99,7 @@ func (s *Service) prepareSecondStep(ctx context.Context, req *nodepb.ReferReques
 	}
 	r.Act = review.Act{By: rpc.CallerOf(ctx).Subject.Account, Method: access.Short(step.method), Request: review.Describe(step.request)}
 	say := func(lang string) string {
-		w := writer{catalogue()[lang], s.cfg.Centre, s.cfg.Name}
+		w := writer{texts: catalogue()[lang], centre: s.cfg.Centre, name: s.cfg.Name}
 		return w.fill(w.texts[r.Method], step.prepared.ProtoReflect(), map[string]bool{})
 	}
 	r.Referral = review.Referral{SentenceZh: say("zh-CN"), SentenceEn: say("en")}

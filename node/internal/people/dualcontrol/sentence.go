@@ -34,7 +34,7 @@ import (
 //
 // The formats are person, centre, unit, degrees, size, start (of a long ID), count (of a list), and the name of a family of words:
 // {role:role} looks up "role.custodian". That of a message is one of its fields: {records:number}. The format bare is for values that
-// share a pair of quotation marks in the text.
+// share a pair of quotation marks in the text. [Lines] leaves out what stands in ⟦ ⟧, and [Sentence] a label in ⟨ ⟩.
 //
 //go:embed locale/*.json
 var localeFiles embed.FS
@@ -61,11 +61,13 @@ type writer struct {
 	texts  map[string]string
 	centre string
 	name   func(id string) string
+
+	inLines bool
 }
 
 // Sentence says what a request to a centre does, with every value that it has. name is that of [Config].
 func Sentence(lang, method string, request proto.Message, centre string, name func(id string) string) string {
-	return writer{catalogue()[lang], centre, name}.message(method, withoutAssigned(request).ProtoReflect())
+	return writer{texts: catalogue()[lang], centre: centre, name: name}.message(method, withoutAssigned(request).ProtoReflect())
 }
 
 func (w writer) message(key string, m protoreflect.Message) string {
@@ -97,9 +99,11 @@ func (w writer) message(key string, m protoreflect.Message) string {
 
 // fill puts fields of m into the places of a text, and notes them in said.
 func (w writer) fill(text string, m protoreflect.Message, said map[string]bool) string {
-	return place.ReplaceAllStringFunc(text, func(p string) string {
-		parts := place.FindStringSubmatch(p)
+	for _, parts := range place.FindAllStringSubmatch(text, -1) {
 		said[parts[1]] = true
+	}
+	return place.ReplaceAllStringFunc(w.layOut(text), func(p string) string {
+		parts := place.FindStringSubmatch(p)
 		return w.field(m, m.Descriptor().Fields().ByName(protoreflect.Name(parts[1])), parts[2])
 	})
 }
@@ -115,6 +119,9 @@ func (w writer) field(m protoreflect.Message, f protoreflect.FieldDescriptor, fo
 	values := make([]string, list.Len())
 	for i := range values {
 		values[i] = w.value(f, list.Get(i), format)
+	}
+	if w.inLines && f.Message() != nil && format == "" {
+		return strings.Join(values, "\n\t")
 	}
 	return strings.Join(values, w.texts["comma"])
 }

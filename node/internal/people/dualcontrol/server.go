@@ -42,8 +42,7 @@ func (s *Service) view(r review.Review) *nodepb.Review {
 		v.Approvers, v.ToConfirm = s.approvers(r.Act), toConfirm(r)
 	}
 	if request, err := decode(r.Call); err == nil && !isSecondStep(r) { // else its text stands in
-		v.SentenceZh = Sentence("zh-CN", r.Method, request, s.cfg.Centre, s.cfg.Name)
-		v.SentenceEn = Sentence("en", r.Method, request, s.cfg.Centre, s.cfg.Name)
+		s.describe(v, request)
 	}
 	return v
 }
