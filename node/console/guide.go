@@ -42,6 +42,8 @@ func guideName(path string, role identity.Role) string {
 	switch path { // these belong to another task than the rest of their section
 	case "copies/guard", "copies/countersign", "records/purge", "records/purge-progress":
 		return "dispose"
+	case "accounts/successor":
+		return "leave"
 	case "copies/lost", "due/recovered", "due/reinstate", "members/later-decisions", "members/lost", "members/put-back":
 		return "recover"
 	}

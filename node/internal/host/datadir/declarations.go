@@ -460,7 +460,7 @@ func localStores() []Declaration {
 		Damage:   Damage{Effect: "the medium is written again", Unreported: AnyDamage},
 		Recovery: Gone, Merger: Ends, Purge: Temporary, Gone: "server",
 	}, {
-		Store: Move, Name: "mark of a [move to another machine](../handbook/en/install.md#move-to-a-new-server)", Kind: Local,
+		Store: Move, Name: "mark of a [move to another machine](../handbook/en/move.md)", Kind: Local,
 		Damage:   Damage{Effect: "the node still does not start, and the move can only be cancelled"},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {
