@@ -1526,6 +1526,7 @@ type RecordHold struct {
 	LiftingBy      string                 `protobuf:"bytes,5,opt,name=lifting_by,json=liftingBy,proto3" json:"lifting_by,omitempty"` // the first officer who wants to lift it; another one has to
 	LiftingWhy     string                 `protobuf:"bytes,6,opt,name=lifting_why,json=liftingWhy,proto3" json:"lifting_why,omitempty"`
 	LiftedAtMillis int64                  `protobuf:"varint,7,opt,name=lifted_at_millis,json=liftedAtMillis,proto3" json:"lifted_at_millis,omitempty"`
+	Pending        bool                   `protobuf:"varint,410,opt,name=pending,proto3" json:"pending,omitempty"` // it counts at this node, and the registry does not have it yet
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -1607,6 +1608,13 @@ func (x *RecordHold) GetLiftedAtMillis() int64 {
 		return x.LiftedAtMillis
 	}
 	return 0
+}
+
+func (x *RecordHold) GetPending() bool {
+	if x != nil {
+		return x.Pending
+	}
+	return false
 }
 
 var File_node_nodepb_disposal_proto protoreflect.FileDescriptor
@@ -1762,7 +1770,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\x06reason\x18\x02 \x01(\tR\x06reason\"X\n" +
 	"\vRecordHolds\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x121\n" +
-	"\x05holds\x18\x02 \x03(\v2\x1b.dengbei.node.v1.RecordHoldR\x05holds\"\xdc\x01\n" +
+	"\x05holds\x18\x02 \x03(\v2\x1b.dengbei.node.v1.RecordHoldR\x05holds\"\xf7\x01\n" +
 	"\n" +
 	"RecordHold\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12$\n" +
@@ -1773,7 +1781,8 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"lifting_by\x18\x05 \x01(\tR\tliftingBy\x12\x1f\n" +
 	"\vlifting_why\x18\x06 \x01(\tR\n" +
 	"liftingWhy\x12(\n" +
-	"\x10lifted_at_millis\x18\a \x01(\x03R\x0eliftedAtMillis2\xe9\x06\n" +
+	"\x10lifted_at_millis\x18\a \x01(\x03R\x0eliftedAtMillis\x12\x19\n" +
+	"\apending\x18\x9a\x03 \x01(\bR\apending2\xe9\x06\n" +
 	"\tDisposals\x12i\n" +
 	"\x03Due\x12\".dengbei.node.v1.DueRecordsRequest\x1a .dengbei.node.v1.DueRecordsReply\"\x1c\u0083\x1c\x15\n" +
 	"\x02\x06\a\x12\x01\x02\x18\x02\"\n" +

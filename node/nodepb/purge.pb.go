@@ -244,6 +244,7 @@ type RecordPurge struct {
 	KeptWork               *StaffWork             `protobuf:"bytes,243,opt,name=kept_work,json=keptWork,proto3" json:"kept_work,omitempty"`                      // likewise
 	Spared                 bool                   `protobuf:"varint,244,opt,name=spared,proto3" json:"spared,omitempty"`                                         // it has scans of such other items, and stays blocked until these have come in again
 	NamedLater             bool                   `protobuf:"varint,245,opt,name=named_later,json=namedLater,proto3" json:"named_later,omitempty"`               // more was named after the order, which the confirmations of centres do not cover
+	Pending                bool                   `protobuf:"varint,410,opt,name=pending,proto3" json:"pending,omitempty"`                                       // it counts at this node, and the registry does not have it yet
 	unknownFields          protoimpl.UnknownFields
 	sizeCache              protoimpl.SizeCache
 }
@@ -484,6 +485,13 @@ func (x *RecordPurge) GetSpared() bool {
 func (x *RecordPurge) GetNamedLater() bool {
 	if x != nil {
 		return x.NamedLater
+	}
+	return false
+}
+
+func (x *RecordPurge) GetPending() bool {
+	if x != nil {
+		return x.Pending
 	}
 	return false
 }
@@ -787,7 +795,7 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\x10ShowPurgeRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04lang\x18\x02 \x01(\tR\x04lang\x12\x18\n" +
-	"\apreview\x18\x03 \x01(\bR\apreview\"\xe0\t\n" +
+	"\apreview\x18\x03 \x01(\bR\apreview\"\xfb\t\n" +
 	"\vRecordPurge\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x14\n" +
@@ -826,7 +834,8 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\tkept_work\x18\xf3\x01 \x01(\v2\x1a.dengbei.node.v1.StaffWorkR\bkeptWork\x12\x17\n" +
 	"\x06spared\x18\xf4\x01 \x01(\bR\x06spared\x12 \n" +
 	"\vnamed_later\x18\xf5\x01 \x01(\bR\n" +
-	"namedLater\"~\n" +
+	"namedLater\x12\x19\n" +
+	"\apending\x18\x9a\x03 \x01(\bR\apending\"~\n" +
 	"\tStaffWork\x12\x1c\n" +
 	"\tcorrected\x18\x01 \x01(\rR\tcorrected\x12\x1c\n" +
 	"\tappraised\x18\x02 \x01(\rR\tappraised\x12\x14\n" +

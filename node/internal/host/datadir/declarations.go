@@ -281,6 +281,10 @@ func progressStores() []Declaration {
 		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
 		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
 	}, {
+		Store: PrintedUses, Name: "requests whose copies were printed", Kind: Progress,
+		Damage:   Damage{Effect: "their reminders come back", Unreported: Deletion},
+		Recovery: MadeAgain, Merger: Ends, Purge: NoContent,
+	}, {
 		Store: Unused, Name: "search for unused files", Kind: Progress,
 		Damage:   Damage{Effect: "the job starts again", Unreported: Deletion},
 		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,
@@ -341,8 +345,8 @@ func localStores() []Declaration {
 		},
 		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "submissions",
 	}, {
-		Store: Outbox, Name: "events that wait for the registry", Kind: Local,
-		Damage:   Damage{Effect: "the file is put aside, with an alarm", Unreported: Deletion},
+		Store: Outbox, Name: "events, requests and restrictions that wait for the registry", Kind: Local,
+		Damage:   Damage{Effect: "the file is put aside, with an alarm; a restriction stays in force", Unreported: Deletion},
 		Recovery: Gone, Merger: Ends, Purge: Stays, Gone: "events",
 	}, {
 		Store: Reviews, Name: "requests for a second officer's approval", Kind: Local,

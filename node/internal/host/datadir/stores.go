@@ -65,6 +65,7 @@ const (
 	Purged         Store = "purged/records.json"
 	Takeovers      Store = "takeovers/*.json"
 	Resealed       Store = "orders/resealed.json"
+	PrintedUses    Store = "printed.json"
 	GuardProgress  Store = "orders/guard.json"
 	Syslog         Store = "syslog.json"
 	ConversionWork Store = "conversion/work/"
