@@ -91,3 +91,6 @@ func ParseID(text string) (ID, error) {
 	}
 	return ID{}, fmt.Errorf("%.60q: %w", text, ErrID)
 }
+
+// TextBoundary stands in an item's extracted text where an excerpt has to end, as around another reading of a scanned line. It is invisible.
+const TextBoundary = "\u2063"

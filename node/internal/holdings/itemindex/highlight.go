@@ -153,6 +153,14 @@ func excerpt(text string, at, wordChars int) string {
 		_, size := utf8.DecodeRuneInString(text[end:])
 		end += size
 	}
+
+	if i := strings.LastIndex(text[start:at], item.TextBoundary); i >= 0 {
+		start += i + len(item.TextBoundary)
+	}
+	if i := strings.Index(text[at:end], item.TextBoundary); i >= 0 {
+		end = at + i
+	}
+
 	out := text[start:end]
 	if start > 0 {
 		out = "…" + out

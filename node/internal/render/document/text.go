@@ -13,6 +13,7 @@ import (
 
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 )
 
 // Limits of one file with all that it contains. Beyond them its text is partial.
@@ -269,7 +270,11 @@ func (x *extractor) page(doc document, page int) (body string, err error) {
 	read, err := x.scan(doc, page)
 	body = strings.Join(read.Lines, "\n")
 	x.write(joinLines(body))
-	x.write(strings.Join(read.Variants, "\t"))
+	if len(read.Variants) > 0 {
+		x.write(item.TextBoundary)
+		x.write(strings.Join(read.Variants, "\t"+item.TextBoundary+"\t"))
+		x.write(item.TextBoundary)
+	}
 	if len(body) < 3*len(text)/2 {
 		body = text
 	}
