@@ -221,6 +221,7 @@ func (f *FSM) Restore(r io.ReadCloser) error {
 		// Which state the next start takes is not known now, but both are whole.
 		return errors.Join(fmt.Errorf("restore registry: %w", err), fresh.Close())
 	}
+	fresh.local = f.State().local
 	old := f.state.Swap(fresh)
 	f.retired.Go(func() {
 		if err := errors.Join(old.Close(), os.RemoveAll(old.dir)); err != nil {

@@ -15,7 +15,16 @@ type keyReader interface {
 	Get(key []byte) ([]byte, io.Closer, error)
 }
 
+// moment is the database as [Reader.at] gives it, with the restrictions of that time.
+type moment struct {
+	keyReader
+	local restrictions
+}
+
 func newIter(db keyReader, o *pebble.IterOptions) (*pebble.Iterator, error) {
+	if m, ok := db.(moment); ok {
+		db = m.keyReader
+	}
 	return db.(pebble.Reader).NewIter(o)
 }
 
@@ -114,12 +123,13 @@ func (c *knownValues) put(k, v []byte) {
 //go:noinline
 func (r *Reader) at(f func(db keyReader) error) error {
 	return r.reading(func() error {
+		local := r.restrictions()
 		l, ok := r.db.(*live)
 		if !ok {
-			return f(r.db)
+			return f(moment{r.db, local})
 		}
 		snap := l.NewSnapshot()
-		err := f(snap)
+		err := f(moment{snap, local})
 		if closeErr := snap.Close(); err == nil {
 			err = closeErr
 		}
@@ -131,7 +141,7 @@ func (r *Reader) at(f func(db keyReader) error) error {
 func (r *Reader) glance(f func(db keyReader) error) error {
 	if l, ok := r.db.(*live); ok {
 		if before := l.writes.Load(); before%2 == 0 {
-			if err := r.reading(func() error { return f(l) }); l.writes.Load() == before {
+			if err := r.reading(func() error { return f(moment{l, r.restrictions()}) }); l.writes.Load() == before {
 				return err
 			}
 		}

@@ -241,12 +241,30 @@ func (t *tx) confirmPurge(c *registrypb.ConfirmPurge) Result {
 
 // Purge returns the newest block of the record at a position, or an error matching [ErrNotFound] if it never had one.
 func (r *Reader) Purge(seq uint64) (*registrypb.Purge, error) {
-	return one(r, fmt.Sprintf("purge of the record at %d", seq), purgeKey(seq), &registrypb.Purge{})
+	local := r.restrictions()
+	p, err := one(r, fmt.Sprintf("purge of the record at %d", seq), purgeKey(seq), &registrypb.Purge{})
+	if len(local) == 0 || err != nil && !errors.Is(err, ErrNotFound) {
+		return p, err
+	}
+
+	rec, errRecord := r.RecordBySeq(seq)
+	if errRecord != nil {
+		return nil, errRecord
+	}
+	if p = local.applyToPurge(rec, p); p == nil {
+		return nil, err
+	}
+	return p, nil
 }
 
 // Purges is [Reader.Purge] for all records that ever were blocked, by position.
 func (r *Reader) Purges() ([]*registrypb.Purge, error) {
-	return list(r, "purges", key(keyPurge), func() *registrypb.Purge { return &registrypb.Purge{} }, nil)
+	local := r.restrictions()
+	all, err := list(r, "purges", key(keyPurge), func() *registrypb.Purge { return &registrypb.Purge{} }, nil)
+	if err != nil {
+		return nil, err
+	}
+	return local.applyToPurges(r, all)
 }
 
 // PurgeConfirmations returns who has confirmed the purge of the record at a position.
@@ -268,10 +286,12 @@ func (r *Reader) PurgeOrders(p *registrypb.Purge) (orders []*registrypb.Release,
 
 // BehindBlock returns the record at a position as if it were not blocked. It is for the owner's node, and must reach no caller.
 func (r *Reader) BehindBlock(seq uint64) (*registrypb.Record, error) {
+	local := r.restrictions()
 	rec, err := one(r, fmt.Sprintf("record at %d", seq), seqKey(keyRecord, seq), &registrypb.Record{})
 	if err != nil {
 		return nil, err
 	}
+	local.applyToRecord(rec)
 	if rec.GetPurgedAtMillis() == 0 {
 		rec.BlockedAtMillis = 0
 	}

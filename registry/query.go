@@ -103,13 +103,23 @@ func (r *Reader) Invitation(tokenSHA256 []byte) (*registrypb.Invitation, error) 
 
 // Registrant returns a registrant by ID.
 func (r *Reader) Registrant(id string) (*registrypb.Registrant, error) {
-	return one(r, fmt.Sprintf("registrant %q", id), key(keyRegistrant, id), &registrypb.Registrant{})
+	local := r.restrictions()
+	g, err := one(r, fmt.Sprintf("registrant %q", id), key(keyRegistrant, id), &registrypb.Registrant{})
+	if err == nil {
+		local.applyToRegistrant(g)
+	}
+	return g, err
 }
 
 // Registrants returns an authority's registrants by ID; all if authority is empty.
 func (r *Reader) Registrants(authority string) ([]*registrypb.Registrant, error) {
-	return list(r, "registrants", []byte{keyRegistrant}, func() *registrypb.Registrant { return &registrypb.Registrant{} },
+	local := r.restrictions()
+	all, err := list(r, "registrants", []byte{keyRegistrant}, func() *registrypb.Registrant { return &registrypb.Registrant{} },
 		func(g *registrypb.Registrant) bool { return authority == "" || g.GetAuthority() == authority })
+	for _, g := range all {
+		local.applyToRegistrant(g)
+	}
+	return all, err
 }
 
 // Agreement returns an agreement by ID.

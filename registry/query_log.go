@@ -28,14 +28,23 @@ func (r *Reader) RecordBySeq(seq uint64) (*registrypb.Record, error) {
 	return rec, nil
 }
 
+// decodeRecord returns a stored record as readers get it.
+func decodeRecord(db keyReader, v []byte) (*registrypb.Record, error) {
+	rec, err := decode("record", v, &registrypb.Record{})
+	if m, ok := db.(moment); ok {
+		m.local.applyToRecord(rec)
+	}
+	blank(rec)
+	return rec, err
+}
+
 func recordAt(db keyReader, seq uint64) (*registrypb.Record, error) {
 	v, err := read(db, seqKey(keyRecord, seq))
 	if err != nil {
 		return nil, err
 	}
-	rec, err := decode("record", v, &registrypb.Record{})
+	rec, err := decodeRecord(db, v)
 	if err == nil {
-		blank(rec)
 		err = track(rec, func(k []byte) ([]byte, error) { return read(db, k) })
 	}
 	if err != nil {
@@ -132,8 +141,7 @@ func (r *Reader) Records(seq uint64, limit int) ([]*registrypb.Record, error) {
 			return nil
 		}
 		err := scan(db, []byte{keyRecord}, seqKey(keyRecord, seq), func(_, v []byte) (bool, error) {
-			rec, err := decode("record", v, &registrypb.Record{})
-			blank(rec)
+			rec, err := decodeRecord(db, v)
 			out = append(out, rec)
 			return len(out) < limit, err
 		})

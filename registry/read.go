@@ -22,6 +22,7 @@ type Reader struct {
 	head func() meta
 
 	divisions *atomic.Pointer[divisionState] // a view shares the newest with its state
+	local     *atomic.Pointer[restrictions]  // shared by the states of an FSM
 }
 
 // View is a Reader of one moment of the state. It must be closed, soon: it keeps old data on disk, and a state waits
@@ -36,6 +37,8 @@ func (s *State) View() (*View, error) {
 	if err := s.gate.enter(); err != nil {
 		return nil, err
 	}
+	local := new(atomic.Pointer[restrictions])
+	local.Store(s.local.Load())
 	snap := liveOf(s).NewSnapshot()
 	v := &View{snapshot: snap}
 	m := meta{}
@@ -49,7 +52,7 @@ func (s *State) View() (*View, error) {
 		s.gate.leave()
 		return nil, errors.Join(fmt.Errorf("view of the registry: %w", err), snap.Close())
 	}
-	v.Reader = Reader{db: snap, gate: s.gate, head: func() meta { return m }, divisions: s.divisions}
+	v.Reader = Reader{db: snap, gate: s.gate, head: func() meta { return m }, divisions: s.divisions, local: local}
 	return v, nil
 }
 

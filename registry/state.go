@@ -144,6 +144,7 @@ func openOn(fs vfs.FS, dir string, opts Options) (*State, error) {
 	}
 	s := &State{dir: dir, level: cmp.Or(opts.Level, BuildLevel), wait: opts.DisposalWait, check: opts.CheckNote, checkTime: opts.CheckTimestamp, damaged: opts.Damaged, halted: opts.Halted, changed: make(chan struct{})}
 	s.Reader = Reader{db: newLive(db), gate: gate, head: func() meta { return *s.latest.Load() }, divisions: new(atomic.Pointer[divisionState])}
+	s.local = new(atomic.Pointer[restrictions])
 	if err = s.load(); err == nil {
 		watch.state.Store(s)
 	}
@@ -310,8 +311,12 @@ func (s *State) Changed() <-chan struct{} {
 func (s *State) announce() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	close(s.changed)
-	s.changed = make(chan struct{})
+	select {
+	case <-s.changed: // the state is closed
+	default:
+		close(s.changed)
+		s.changed = make(chan struct{})
+	}
 }
 
 // Digest returns the SHA-256 of what [Reader.Export] writes. Two replicas that applied the same log with the same build have

@@ -76,21 +76,34 @@ func (t *tx) decideUse(c *registrypb.DecideUse) Result {
 		c.GetApproved() && (!validMillis(c.GetUntilMillis()) || c.GetUntilMillis() <= t.meta.now || c.GetRestores() == 0) {
 		return refuse(RejectMalformed, "decision on request for use %x", c.GetId())
 	}
-	switch before := u.GetDecision(); {
-	case before != nil && bytes.Equal(before.GetSealed(), c.GetSealed()): // a retry after a lost reply
+	if bytes.Equal(u.GetDecision().GetSealed(), c.GetSealed()) { // a retry after a lost reply
 		return Result{Existing: true}
-	case before != nil && (!before.GetApproved() || c.GetApproved()):
-		return refuse(RejectUseDecided, "request for use %x", c.GetId())
-	case before == nil && t.meta.now >= u.GetExpiresAtMillis():
-		return refuse(RejectUseExpired, "request for use %x", c.GetId())
-	case c.GetApproved() && bytes.Equal(c.GetDecidedBy(), u.GetRequestedBy()):
-		return refuse(RejectUseOwn, "request for use %x", c.GetId())
+	}
+	if refused := mayDecideUse(u, c, t.meta.now); refused.Reject != RejectNone {
+		return refused
 	}
 	u.Decision = proto.CloneOf(c)
 	u.Decision.DecidedAtMillis = t.meta.now
 	t.set(useKey(u.GetCentre(), u.GetId()), marshal(u))
 	t.remove(key(keyUseWaiting, u.GetCentre(), u.GetId()))
 	return Result{}
+}
+
+func mayDecideUse(u *registrypb.Use, c *registrypb.DecideUse, now int64) Result {
+	switch before := u.GetDecision(); {
+	case before != nil && (!before.GetApproved() || c.GetApproved()):
+		return refuse(RejectUseDecided, "request for use %x", c.GetId())
+	case before == nil && now >= u.GetExpiresAtMillis():
+		return refuse(RejectUseExpired, "request for use %x", c.GetId())
+	case c.GetApproved() && bytes.Equal(c.GetDecidedBy(), u.GetRequestedBy()):
+		return refuse(RejectUseOwn, "request for use %x", c.GetId())
+	}
+	return Result{}
+}
+
+// MayDecideUse returns the refusal that the registry would give to a decision on a request at an instant, or nil.
+func MayDecideUse(u *registrypb.Use, c *registrypb.DecideUse, atMillis int64) error {
+	return mayDecideUse(u, c, atMillis).Err()
 }
 
 // putRestore keeps that a restore has begun, which takes one off what was approved, and what came of it. The first outcome stays.
