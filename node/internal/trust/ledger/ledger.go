@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -49,6 +50,8 @@ type Ledger struct {
 	fit   func(context.Context) error // whether this node may propose while it leads
 	queue chan *pending
 
+	outbox atomic.Pointer[Outbox] // that has the restrictions, once they are loaded
+
 	// Now is this centre's clock, which dates commands while it leads.
 	Now func() time.Time
 }
@@ -83,6 +86,19 @@ func (l *Ledger) Changed() <-chan struct{} { return l.State().Changed() }
 // did. It returns when this node has applied them too, or has given up waiting for that. A refusal is an outcome, see
 // [OutcomeError]; an error means that nothing is known ([rpc.ErrOutcomeUnknown]) or that nothing was proposed.
 func (l *Ledger) Propose(ctx context.Context, commands ...*registrypb.Command) ([]*nodepb.Outcome, error) {
+	for _, c := range commands {
+		if !followsRestrictions(c) {
+			continue
+		}
+		if err := l.CheckHolds(ctx, c.GetReleaseRecords()); err != nil {
+			return nil, err
+		}
+	}
+	return l.propose(ctx, commands...)
+}
+
+// propose is [Ledger.Propose] ahead of the restrictions that wait.
+func (l *Ledger) propose(ctx context.Context, commands ...*registrypb.Command) ([]*nodepb.Outcome, error) {
 	var all []*nodepb.Outcome
 	var last uint64
 	for len(commands) > 0 {
@@ -96,7 +112,7 @@ func (l *Ledger) Propose(ctx context.Context, commands ...*registrypb.Command) (
 		}
 		outcomes, index, err := l.proposePart(ctx, part)
 		if err != nil {
-			return nil, err
+			return nil, l.withAwaited(err)
 		}
 		all, last = append(all, outcomes...), max(last, index)
 	}
@@ -443,7 +459,7 @@ func (l *Ledger) Await(ctx context.Context, level nodepb.ReadLevel) error {
 	}
 	index, err := l.ReadIndex(ctx)
 	if err != nil {
-		return err
+		return l.withAwaited(err)
 	}
 	return l.raft.WaitApplied(ctx, index)
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -41,6 +42,11 @@ type Outbox struct {
 	seal   func(keyring.Hidden) ([]byte, error)
 	log    *slog.Logger
 	wake   chan struct{}
+
+	registering chan struct{} // full while restrictions are registered
+
+	mu   sync.Mutex        // guards kept, held while its files are written
+	kept []keptRestriction // oldest first
 }
 
 // Sealed fields of an event.
@@ -62,7 +68,7 @@ const (
 
 // NewOutbox returns the outbox in dir. seal seals the fields of an event to those who may read them.
 func NewOutbox(dir, centre string, l *Ledger, seal func(keyring.Hidden) ([]byte, error), log *slog.Logger) *Outbox {
-	return &Outbox{dir: dir, centre: centre, ledger: l, seal: seal, log: log, wake: make(chan struct{}, 1)}
+	return &Outbox{dir: dir, centre: centre, ledger: l, seal: seal, log: log, wake: make(chan struct{}, 1), registering: make(chan struct{}, 1)}
 }
 
 // AboutRecord begins an event of one record.
@@ -161,7 +167,7 @@ func commandIn(name string, b []byte) (*registrypb.Command, error) {
 	}
 	if strings.HasSuffix(name, useSuffix) {
 		u := &registrypb.Use{}
-		if err := proto.Unmarshal(b, u); err != nil || u.GetDecision() == nil {
+		if err := proto.Unmarshal(b, u); err != nil || len(u.GetRequest()) == 0 {
 			return nil, errors.Join(err, registry.ErrMalformed)
 		}
 		return &registrypb.Command{Kind: &registrypb.Command_RequestUse{RequestUse: u}}, nil
@@ -193,8 +199,13 @@ type outboxFile struct {
 	command *registrypb.Command
 }
 
-// Some registers the oldest events, or else passes, and returns how many were there. Those that wait for an upgrade stay, and do not count.
+// Some registers the restrictions, then the oldest events or else passes, and returns how many of these were there.
+// Those that wait for an upgrade stay, and do not count.
 func (j *Outbox) Some(ctx context.Context) (int, error) {
+	if err := j.registerRestrictions(ctx, true); err != nil {
+		return 0, err
+	}
+
 	entries, err := os.ReadDir(j.dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return 0, nil
@@ -205,6 +216,9 @@ func (j *Outbox) Some(ctx context.Context) (int, error) {
 	var events, passes []outboxFile
 	for _, entry := range entries {
 		if strings.HasPrefix(entry.Name(), ".") { // left by a crash, or put aside
+			continue
+		}
+		if strings.HasSuffix(entry.Name(), restrictionSuffix) {
 			continue
 		}
 		if len(events) == eventsAtOnce {
@@ -231,6 +245,9 @@ func (j *Outbox) Some(ctx context.Context) (int, error) {
 			continue
 		}
 		if command.GetRequestUse() != nil {
+			if len(events) > 0 { // restores come before the withdrawal of their request
+				break
+			}
 			return 1, j.registerUse(ctx, outboxFile{path, command})
 		}
 		if isPass {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -91,11 +92,41 @@ func (j *Outbox) pendingEvents(kind life.Event, seq uint64) (events []*registryp
 	return events, err
 }
 
-// KeepUse durably stores an approved request that the registry cannot take now. Its name sorts before the restores under it.
+// UseStage is how far a request has got. It only rises.
+type UseStage int
+
+// The stages.
+const (
+	UseUnknown UseStage = iota
+	UseRequested
+	UseApproved
+	UseRefused // or withdrawn
+)
+
+// StageOf returns that of a request, which may be nil.
+func StageOf(u *registrypb.Use) UseStage {
+	switch {
+	case u == nil:
+		return UseUnknown
+	case u.GetDecision() == nil:
+		return UseRequested
+	case u.GetDecision().GetApproved():
+		return UseApproved
+	}
+	return UseRefused
+}
+
+// KeepUse durably stores a request, with its decision if it has one, that the registry cannot take now. Each stage has its own file, since
+// the job may be removing that of the stage before. Only a refusal sorts behind the restores under the request.
 func (j *Outbox) KeepUse(u *registrypb.Use) error {
+	order := int64(StageOf(u))
+	if StageOf(u) == UseRefused {
+		order = time.Now().UnixMilli() + 1
+	}
+
 	b, err := proto.Marshal(u)
 	if err == nil {
-		err = datadir.WriteFile(filepath.Join(j.dir, fmt.Sprintf("%015d-%x%s", 0, u.GetId(), useSuffix)), b)
+		err = datadir.WriteFile(filepath.Join(j.dir, fmt.Sprintf("%015d-%x%s", order, u.GetId(), useSuffix)), b)
 	}
 	if err != nil {
 		return fmt.Errorf("request for use %x: %w", u.GetId(), err)
@@ -108,11 +139,13 @@ func (j *Outbox) KeepUse(u *registrypb.Use) error {
 // PendingUses returns the requests that were kept, by ID, and the restores that wait under any request, each as it was kept last.
 // The job reports damaged files.
 func (j *Outbox) PendingUses() (uses []*registrypb.Use, restores []*registrypb.Restore, _ error) {
+	last := map[string]*registrypb.Use{}
 	err := j.eachFile(useSuffix, func(_ string, content []byte) {
-		if u := (&registrypb.Use{}); proto.Unmarshal(content, u) == nil && u.GetDecision() != nil {
-			uses = append(uses, u)
+		if u := (&registrypb.Use{}); proto.Unmarshal(content, u) == nil && len(u.GetRequest()) > 0 {
+			last[string(u.GetId())] = u
 		}
 	})
+	uses = slices.SortedFunc(maps.Values(last), func(a, b *registrypb.Use) int { return bytes.Compare(a.GetId(), b.GetId()) })
 
 	places := map[string]int{}
 	add := func(_ string, content []byte) {
@@ -134,7 +167,7 @@ func (j *Outbox) PendingUses() (uses []*registrypb.Use, restores []*registrypb.R
 // The end that counts is in the sealed decision.
 const lateUseValid = 24 * time.Hour
 
-// registerUse registers a request that was kept, with its approval, and removes its file. It can be repeated after any step.
+// registerUse registers a request that was kept, with its decision, and removes its file. It can be repeated after any step.
 func (j *Outbox) registerUse(ctx context.Context, f outboxFile) error {
 	request := f.command.GetRequestUse()
 	decision := request.GetDecision()
@@ -155,13 +188,24 @@ func (j *Outbox) registerUse(ctx context.Context, f outboxFile) error {
 	}
 
 	until := max(time.Now().UnixMilli(), state.NowMillis()) + lateUseValid.Milliseconds()
-	request.Decision, request.RequestedAtMillis, request.ExpiresAtMillis = nil, 0, until
-	decision.Id, decision.DecidedAtMillis, decision.UntilMillis = request.GetId(), 0, until
-	outcomes, err := j.ledger.Propose(ctx, f.command, &registrypb.Command{Kind: &registrypb.Command_DecideUse{DecideUse: decision}})
+	request.Decision, request.RequestedAtMillis, request.Restores = nil, 0, 0
+	request.ExpiresAtMillis = max(request.GetExpiresAtMillis(), until)
+	commands := []*registrypb.Command{f.command}
+	if decision != nil {
+		if decision.Id, decision.DecidedAtMillis = request.GetId(), 0; decision.GetApproved() {
+			decision.UntilMillis = max(decision.GetUntilMillis(), until)
+		}
+		commands = append(commands, &registrypb.Command{Kind: &registrypb.Command_DecideUse{DecideUse: decision}})
+	}
+
+	outcomes, err := j.ledger.Propose(ctx, commands...)
 	if err != nil {
 		return err
 	}
-	if err := errors.Join(OutcomeError(outcomes[0]), OutcomeError(outcomes[1])); err != nil {
+	for _, o := range outcomes {
+		err = errors.Join(err, OutcomeError(o))
+	}
+	if err != nil {
 		j.log.Error(message.New("logged.event_refused").Text, "event", filepath.Base(f.path), "err", err)
 	}
 
