@@ -59,6 +59,12 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.Jump(t, "330100", true)
 			o.waits("later_decisions", staff, "/members/later-decisions")
 		},
+		"unregistered refused_restriction": func(_ *testing.T, o *office) {
+			for _, kind := range []string{"unregistered", "refused_restriction"} {
+				o.injected = []*nodepb.DueItem{{Kind: kind, Subject: unit, SinceMillis: 1}}
+				o.waits(kind, registrars, "某单位")
+			}
+		},
 		"break_in": func(_ *testing.T, o *office) {
 			o.injected = []*nodepb.DueItem{{Kind: "break_in", Subject: "330000", SinceMillis: 1}}
 			o.waits("break_in", staff, "/members/later-decisions")

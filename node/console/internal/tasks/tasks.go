@@ -50,6 +50,9 @@ func Kinds() map[string]Kind {
 		"import":          {"Imports/Start", "imports/{}", "", "", Explained},
 		"import_question": {"Imports/Answer", "imports/{}/problems?kind=question", "", "", Explained},
 
+		"unregistered":        {"Purges/Block", "network", "records/{}", "", Explained | MereNotice},
+		"refused_restriction": {"Purges/Block", "units/show?id={}", "records/{}", "", Explained},
+
 		"import_classified": {"Purges/Block", "records/purge?id={}", "", "", Explained},
 
 		"use":          {"Uses/Decide", "uses?waiting=1", "uses/{}", "", 0},

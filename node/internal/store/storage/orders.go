@@ -49,6 +49,9 @@ func (s *Service) Issue(ctx context.Context, c *registrypb.ReleaseRecords) (err 
 		return err
 	}
 
+	if err := s.ledger.CheckHolds(ctx, c); err != nil {
+		return err
+	}
 	c.Authority, c.Terms.IssuedAtMillis = s.cfg.Centre, s.ledger.Now().UnixMilli()
 	if err := s.CanIssue(); errors.Is(err, registry.ErrLevel) && reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL {
 		c.Terms = nil
@@ -166,6 +169,9 @@ func (s OrdersServer) Countersign(ctx context.Context, req *nodepb.CountersignRe
 		return nil, fmt.Errorf("centre %s asks for an order of %.12q: %w", caller, c.GetAuthority(), rpc.ErrDenied)
 	}
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil { // a hold may be new
+		return nil, err
+	}
+	if err := s.ledger.CheckHolds(ctx, c); err != nil {
 		return nil, err
 	}
 	state := s.ledger.State()

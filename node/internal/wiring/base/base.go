@@ -57,6 +57,9 @@ func (l *Layer) BuildRepositories(c *Core, r replication.Config) error {
 	l.Repos = storage.NewRepositories(l.Holdings, c.Incidents, c.Log)
 	seal := func(h keyring.Hidden) ([]byte, error) { return c.Keys.SealHidden(c.Ledger.State(), h) }
 	l.Outbox = ledger.NewOutbox(datadir.Outbox.Path(c.Config), c.Config.Centre, c.Ledger, seal, c.Incidents.Logger(alarm.Failure))
+	if err := l.Outbox.LoadRestrictions(); err != nil {
+		return err
+	}
 	r.Ledger, r.Documents, r.Peers, r.OpenStore = l.Holdings, c.Docs, l.Holdings, l.Holdings.OpenStore
 	r.CacheDir, r.Logger = datadir.Sets.Path(c.Config), c.Log
 	l.Replicator, err = replication.New(r)
