@@ -399,6 +399,7 @@ type holdView struct {
 	Reason    string `json:"reason,omitempty"`
 	LiftingBy string `json:"lifting_by,omitempty"`
 	Lifted    string `json:"lifted_at,omitempty"`
+	Pending   bool   `json:"pending,omitempty"`
 }
 
 // disposalHoldCommand is `disposal hold`, or `disposal lift`.
@@ -431,7 +432,7 @@ lifted that, whatever list it is on. The record's own centre can do so, and ever
 			v := holdsView{Number: r.GetNumber()}
 			for _, h := range r.GetHolds() {
 				v.Holds = append(v.Holds, holdView{h.GetCentre(), term.Instant(h.GetHeldAtMillis()), h.GetBy(), h.GetReason(), h.GetLiftingBy(),
-					term.Instant(h.GetLiftedAtMillis())})
+					term.Instant(h.GetLiftedAtMillis()), h.GetPending()})
 			}
 			return a.Print(v, v.text)
 		})
@@ -444,6 +445,8 @@ func (v holdsView) text(w io.Writer) {
 	for _, h := range v.Holds {
 		fmt.Fprintf(w, "%s\theld by centre %s since %s, %s: %s\n", v.Number, h.Centre, h.Held, term.Safe(h.By), term.Safe(h.Reason))
 		switch {
+		case h.Pending:
+			fmt.Fprintf(w, "\t%s\n", notRegisteredYet)
 		case h.Lifted != "":
 			fmt.Fprintf(w, "\tlifted %s\n", h.Lifted)
 		case h.LiftingBy != "":

@@ -44,6 +44,8 @@ type purgeView struct {
 	LostWork   workView `json:"lost_work,omitzero"`
 	KeptWork   workView `json:"kept_work,omitzero"`
 	Spared     bool     `json:"spared,omitempty"`
+
+	Pending bool `json:"pending,omitempty"`
 }
 
 type workView struct {
@@ -111,7 +113,7 @@ func purgeOf(p *nodepb.RecordPurge) purgeView {
 		Uncompared: p.GetUncompared(), ContentUnread: p.GetContentUnread(), Carriers: p.GetCarriers(), MediaHolders: p.GetMediaHolders(),
 		Restored: instants(p.GetRestoredAtMillis()), Damaged: p.GetDamagedRepositories(), Unsearched: p.GetUnsearchedRepositories(),
 		Classified: p.GetClassifiedItems(), KeepsWork: p.GetKeepsWork(), LostWork: workOf(p.GetLostWork()), KeptWork: workOf(p.GetKeptWork()),
-		Spared: p.GetSpared(),
+		Spared: p.GetSpared(), Pending: p.GetPending(),
 	}
 	for _, c := range p.GetCentres() {
 		v.Centres = append(v.Centres, purgeCentreView{c.GetCentre(), term.Instant(c.GetErasedAtMillis()), c.GetHadFiles(),
@@ -126,6 +128,8 @@ func purgeOf(p *nodepb.RecordPurge) purgeView {
 	}
 	return v
 }
+
+const notRegisteredYet = "not registered yet (待补登): it counts at this centre, and `dengbei due` lists it until the registry has it"
 
 func (v purgeView) text(w io.Writer) {
 	line := func(name, value string) {
@@ -142,6 +146,9 @@ func (v purgeView) text(w io.Writer) {
 		"unblocked": "the block has ended, and nothing was deleted",
 	}[v.State])
 	line("blocked", fmt.Sprintf("%s by %s: %s", v.Blocked, v.BlockedBy, v.Reason))
+	if v.Pending {
+		line("registry", notRegisteredYet)
+	}
 	line("classified items", strings.Join(v.Classified, " "))
 	line("work that will be lost", v.LostWork.text())
 	line("work that will be kept", v.KeptWork.text())

@@ -36,7 +36,11 @@ func blockRecord(r *Request) error {
 		return nil
 	}
 	r.page.Back = href("records/purge-progress", r.id())
-	return r.prepared(failure(r.Purges.Block(r.Ctx, req)))
+	p, err := r.Purges.Block(r.Ctx, req)
+	if p.GetPending() { // no colleague can approve it yet
+		return r.done(err)
+	}
+	return r.prepared(err)
 }
 
 func (r *Request) areOwnItems(ids []string) bool {
@@ -80,6 +84,9 @@ func (r *Request) purge() (*nodepb.RecordPurge, error) {
 	if p.GetSpared() {
 		s.Mood, s.Text = look, []string{r.Text("purge.spared")}
 	}
+	if p.GetPending() {
+		s.Mood, s.Text = look, append(s.Text, r.Text("purge.pending"))
+	}
 	if p.GetApprovedAtMillis() != 0 {
 		r.fact(s, "disposal.approved_by", r.NameAt(p.GetApprovedBy(), p.GetApprovedAtMillis())+" "+moment(p.GetApprovedAtMillis()))
 	}
@@ -121,7 +128,7 @@ func approvePurge(r *Request) error {
 
 func showPurge(r *Request) error {
 	p, err := r.purge()
-	if err != nil {
+	if err != nil || p.GetPending() {
 		return err
 	}
 	paths := map[string][]string{

@@ -96,7 +96,12 @@ func confirmCancellation(r *Request) error {
 
 func holdRecord(r *Request) error {
 	return withReason(r, func(reason string) error {
-		return r.done(failure(r.Disposals.Hold(r.Ctx, &nodepb.HoldRecordRequest{Number: r.id(), Reason: reason})))
+		holds, err := r.Disposals.Hold(r.Ctx, &nodepb.HoldRecordRequest{Number: r.id(), Reason: reason})
+		if first(holds.GetHolds(), (*nodepb.RecordHold).GetPending) != nil {
+			r.result(look, r.Text("hold.pending"))
+			return nil
+		}
+		return r.done(err)
 	})
 }
 

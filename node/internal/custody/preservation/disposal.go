@@ -24,6 +24,7 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/appraisal"
 	"dengbei/registry/catalogue"
+	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
@@ -721,6 +722,10 @@ func (s DisposalsServer) Hold(ctx context.Context, req *nodepb.HoldRecordRequest
 	if err != nil {
 		return nil, err
 	}
+	if registry.StateOf(rec) == life.Destroyed { // without a quorum the registry could not say so
+		return nil, message.New("about.record", "record", rec.GetNumber()).Wrap(registry.ErrDestroyed)
+	}
+
 	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{ledger.EventBy: by, ledger.EventNote: why}}
 	h := &registrypb.HoldRecord{Id: make([]byte, 16), Centre: s.cfg.Centre, Seq: rec.GetSeq()}
 	rand.Read(hidden.Seed)
@@ -728,7 +733,11 @@ func (s DisposalsServer) Hold(ctx context.Context, req *nodepb.HoldRecordRequest
 	if h.Sealed, err = keyring.SealFor(s.ledger.State(), hidden, s.cfg.Centre, rec.GetAuthority()); err != nil {
 		return nil, err
 	}
-	return s.proposeHold(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_HoldRecord{HoldRecord: h}})
+	c := &registrypb.Command{Kind: &registrypb.Command_HoldRecord{HoldRecord: h}}
+	if err := s.ledger.Restrict(ctx, registry.Restriction{Subject: rec.GetNumber(), Command: c}); err != nil {
+		return nil, err
+	}
+	return s.showHolds(rec)
 }
 
 // Lift is one officer's half of ending this centre's oldest hold of a record.
@@ -761,7 +770,10 @@ func (s DisposalsServer) Lift(ctx context.Context, req *nodepb.HoldRecordRequest
 		return nil, err
 	}
 	s.records.NoteFirstStep(rec.GetSeq())
-	return s.proposeHold(ctx, rec, &registrypb.Command{Kind: &registrypb.Command_LiftHold{LiftHold: c}})
+	if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_LiftHold{LiftHold: c}}); err != nil {
+		return nil, err
+	}
+	return s.showHolds(rec)
 }
 
 // toHold returns a record for an officer of its authority, or of a centre above it.
@@ -770,7 +782,10 @@ func (s *Service) toHold(ctx context.Context, req *nodepb.HoldRecordRequest) (re
 		return nil, "", "", err
 	}
 	if by, why, err = reasoned(ctx, req.GetReason()); err == nil {
-		rec, err = s.records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: req.GetNumber(), Level: nodepb.ReadLevel_LINEARIZABLE})
+		_, err = s.ledger.TryAwait(ctx, nodepb.ReadLevel_LINEARIZABLE)
+	}
+	if err == nil {
+		rec, err = s.records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: req.GetNumber(), Level: nodepb.ReadLevel_LOCAL})
 	}
 	if err != nil {
 		return nil, "", "", fmt.Errorf("record %.80s: %w", req.GetNumber(), err)
@@ -778,15 +793,17 @@ func (s *Service) toHold(ctx context.Context, req *nodepb.HoldRecordRequest) (re
 	return rec, by, why, nil
 }
 
-func (s *Service) proposeHold(ctx context.Context, rec *registrypb.Record, c *registrypb.Command) (*nodepb.RecordHolds, error) {
-	if _, err := s.ledger.ProposeOne(ctx, c); err != nil {
-		return nil, err
-	}
+func (s *Service) showHolds(rec *registrypb.Record) (*nodepb.RecordHolds, error) {
 	rec, err := s.ledger.State().RecordBySeq(rec.GetSeq())
 	if err != nil {
 		return nil, err
 	}
-	return &nodepb.RecordHolds{Number: rec.GetNumber(), Holds: holdsOf(s.keys, rec)}, nil
+
+	holds := holdsOf(s.keys, rec)
+	for i, h := range rec.GetHolds() {
+		holds[i].Pending = s.ledger.IsPending(ledger.Hold, rec.GetNumber(), h.GetId())
+	}
+	return &nodepb.RecordHolds{Number: rec.GetNumber(), Holds: holds}, nil
 }
 
 // holdsOf shows what k opens of who holds a record.

@@ -32,7 +32,7 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 		return fmt.Errorf("record %s is blocked, and its conversions are not: repeat this: %w", rec.GetNumber(), err)
 	}
 
-	var commands []*registrypb.Command
+	var blocks []registry.Restriction
 	for _, other := range derived {
 		reason := fmt.Sprintf("原件 %s 的转换件 (converted from %[1]s)", rec.GetNumber())
 		if other.GetScanOf() != nil {
@@ -45,9 +45,9 @@ func (s *Service) blockConversions(ctx context.Context, rec *registrypb.Record) 
 			return err
 		}
 		c.Id = carryover.DerivedBlockID(p, other.GetSeq())
-		commands = append(commands, &registrypb.Command{Kind: &registrypb.Command_BlockRecord{BlockRecord: c}})
+		blocks = append(blocks, restrictionOf(other, c))
 	}
-	if err := s.proposeAll(ctx, commands); err != nil {
+	if err := s.c.Ledger.Restrict(ctx, blocks...); err != nil {
 		return err
 	}
 

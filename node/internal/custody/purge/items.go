@@ -75,7 +75,9 @@ func (s *Service) nameItems(ctx context.Context, number string, ids []string) er
 	case p.GetApproval() != nil:
 		return message.New("purge.items_approved", "record", number).Wrap(rpc.ErrState)
 	}
-	return s.c.CarryOver.Classify(ctx, p, ordinals)
+
+	c := &registrypb.KeepWork{Authority: s.c.Node.Centre, Seq: rec.GetSeq(), Id: p.GetBlock().GetId(), Classified: ordinals}
+	return s.c.Ledger.Restrict(ctx, registry.Restriction{Subject: rec.GetNumber(), Command: &registrypb.Command{Kind: &registrypb.Command_KeepWork{KeepWork: c}}})
 }
 
 func includes(all, some []uint32) bool {

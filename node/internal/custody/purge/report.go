@@ -60,16 +60,16 @@ func (s Server) Report(ctx context.Context, req *nodepb.ShowPurgeRequest) (*node
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", rpc.ErrInvalid, err)
 	}
-	v, err := s.Show(ctx, &nodepb.ShowPurgeRequest{Number: req.GetNumber()})
+	rec, p, err := s.findRegistered(ctx, req.GetNumber())
+	if err != nil {
+		return nil, err
+	}
+	v, err := s.view(ctx, rec, p)
 	if err != nil {
 		return nil, err
 	}
 	state := s.c.Ledger.State()
 	r := &report{Catalogue: texts, Purge: v, divisions: state.Divisions()}
-	rec, err := state.RecordByNumber(v.GetNumber())
-	if err != nil {
-		return nil, err
-	}
 	r.Figures = s.c.Records.KeptFigures(rec.GetSeq())
 	r.Authority, _, _ = strings.Cut(v.GetNumber(), "-")
 	_, r.Later = handover.CentreAt(r.divisions, r.Authority, v.GetBlockedAtMillis())

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -30,7 +31,7 @@ type Server struct {
 	*Service
 }
 
-// record returns a record of this centre for one of its officers, as the registry has it now.
+// record returns a record of this centre for one of its officers, as the registry has it now, or without a quorum as this node does.
 func (s *Service) record(ctx context.Context, number string) (*registrypb.Record, error) {
 	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
@@ -38,7 +39,10 @@ func (s *Service) record(ctx context.Context, number string) (*registrypb.Record
 	if _, err := registry.ParseNumber(number); err != nil { // the ID of a submission would stand for its first record
 		return nil, err
 	}
-	rec, err := s.c.Records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: number, Level: nodepb.ReadLevel_LINEARIZABLE})
+	if _, err := s.c.Ledger.TryAwait(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return nil, err
+	}
+	rec, err := s.c.Records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: number, Level: nodepb.ReadLevel_LOCAL})
 	if err == nil && !s.c.Ledger.State().Keeps(s.c.Node.Centre, rec) {
 		return nil, fmt.Errorf("record %s is purged by authority %s, at its node: %w", rec.GetNumber(), s.c.Ledger.State().CentreOf(rec.GetAuthority()), rpc.ErrElsewhere)
 	}
@@ -56,6 +60,30 @@ func (s *Service) find(ctx context.Context, number string) (*registrypb.Record, 
 		err = message.New("about.record", "record", rec.GetNumber()).Wrap(registry.ErrNotBlocked)
 	}
 	return rec, p, err
+}
+
+// findRegistered is [Service.find] for the steps that need a quorum, and a block that the registry has.
+func (s *Service) findRegistered(ctx context.Context, number string) (*registrypb.Record, *registrypb.Purge, error) {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+		return nil, nil, err
+	}
+	if err := s.c.Ledger.RegisterRestrictions(ctx); err != nil {
+		return nil, nil, err
+	}
+
+	rec, p, err := s.find(ctx, number)
+	if err == nil && s.isPending(rec, p) {
+		err = message.New("unregistered.block", "record", rec.GetNumber()).Wrap(rpc.ErrState)
+	}
+	return rec, p, err
+}
+
+func (s *Service) isPending(rec *registrypb.Record, p *registrypb.Purge) bool {
+	return s.c.Ledger.IsPending(ledger.Block, rec.GetNumber(), p.GetBlock().GetId())
+}
+
+func restrictionOf(rec *registrypb.Record, c *registrypb.BlockRecord) registry.Restriction {
+	return registry.Restriction{Subject: rec.GetNumber(), Command: &registrypb.Command{Kind: &registrypb.Command_BlockRecord{BlockRecord: c}}}
 }
 
 func reasonOf(req *nodepb.BlockRecordRequest) (string, error) {
@@ -83,7 +111,7 @@ func (s Server) Block(ctx context.Context, req *nodepb.BlockRecordRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
-	if _, err := s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_BlockRecord{BlockRecord: c}}); err != nil {
+	if err := s.c.Ledger.Restrict(ctx, restrictionOf(rec, c)); err != nil {
 		return nil, err
 	}
 	if err := errors.Join(s.blockConversions(ctx, rec), s.nameItems(ctx, rec.GetNumber(), req.GetItems())); err != nil {
@@ -123,7 +151,7 @@ func (s *Service) block(ctx context.Context, rec *registrypb.Record, reason stri
 
 // Approve implements [nodepb.PurgesServer].
 func (s Server) Approve(ctx context.Context, req *nodepb.ApprovePurgeRequest) (*nodepb.RecordPurge, error) {
-	rec, p, err := s.find(ctx, req.GetNumber())
+	rec, p, err := s.findRegistered(ctx, req.GetNumber())
 	if err != nil {
 		return nil, err
 	}
@@ -181,7 +209,7 @@ func (s Server) Unblock(ctx context.Context, req *nodepb.BlockRecordRequest) (*n
 	if err := s.CheckUnblock(ctx, req); err != nil {
 		return nil, err
 	}
-	rec, p, err := s.find(ctx, req.GetNumber())
+	rec, p, err := s.findRegistered(ctx, req.GetNumber())
 	if err != nil {
 		return nil, err
 	}

@@ -54,7 +54,7 @@ func (s *Service) view(ctx context.Context, rec *registrypb.Record, p *registryp
 		BlockedBy: s.field(p.GetBlock().GetSealed(), keyring.HiddenPreparedBy), BlockedAtMillis: p.GetBlockedAtMillis(),
 		ApprovedBy: s.field(p.GetApproval().GetSealed(), keyring.HiddenDecidedBy), ApprovedAtMillis: p.GetApprovedAtMillis(),
 		UnblockedBy: s.field(p.GetUnblocking().GetSealed(), keyring.HiddenDecidedBy), UnblockedAtMillis: p.GetUnblockedAtMillis(),
-		PurgedAtMillis: p.GetPurgedAtMillis(),
+		PurgedAtMillis: p.GetPurgedAtMillis(), Pending: s.isPending(rec, p),
 	}
 	if err := s.addWork(v, rec, p); err != nil {
 		return nil, err
@@ -226,6 +226,9 @@ func (s *Service) Due(ctx context.Context) (items []*nodepb.DueItem, _ error) {
 		v, err := s.view(ctx, rec, p)
 		if err != nil {
 			return nil, err
+		}
+		if v.GetPending() { // nobody can approve it yet, and the outbox lists it
+			continue
 		}
 		text := message.New("due.purge")
 		if v.GetState() == stateBlocked {

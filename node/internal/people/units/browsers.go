@@ -192,7 +192,10 @@ func (s BrowsersServer) Revoke(ctx context.Context, req *nodepb.RevokeBrowserReq
 	if i < 0 {
 		return nil, fmt.Errorf("browser %.20q of %s: %w", req.GetId(), id, rpc.ErrNotFound)
 	}
-	if err := s.changeBrowsers(ctx, &registrypb.ChangeBrowsers{Registrant: id, Revoke: r.GetBrowsers()[i].GetId()}); err != nil {
+
+	revoke := &registrypb.ChangeBrowsers{Authority: s.c.Node.Centre, Registrant: id, Revoke: r.GetBrowsers()[i].GetId()}
+	c := &registrypb.Command{Kind: &registrypb.Command_ChangeBrowsers{ChangeBrowsers: revoke}}
+	if err := s.c.Ledger.Restrict(ctx, registry.Restriction{Subject: id, Command: c}); err != nil {
 		return nil, err
 	}
 	return s.browsersOf(id)

@@ -425,6 +425,21 @@ func (s RegistrationServer) AddRegistrant(ctx context.Context, req *nodepb.AddRe
 	if err != nil {
 		return nil, err
 	}
+
+	reply, err := s.addRegistrant(ctx, req, short, key)
+	if req.GetReplace() && (ledger.Unavailable(err) || errors.Is(err, rpc.ErrAway)) {
+		return nil, s.revokeReplaced(ctx, req, err)
+	}
+	return reply, err
+}
+
+func (s *Service) addRegistrant(ctx context.Context, req *nodepb.AddRegistrantRequest, short string, key [sha256.Size]byte) (*nodepb.AddRegistrantReply, error) {
+	if req.GetReplace() { // its approval outlasts the lack of a quorum, but not a failure at the CA
+		if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
+			return nil, err
+		}
+	}
+
 	unit, err := s.enter(ctx, req)
 	if err != nil {
 		return nil, err
