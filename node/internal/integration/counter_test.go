@@ -234,11 +234,21 @@ func TestTheRegisterOfReaders(t *testing.T) {
 
 // regainQuorum starts Raft again and registers what waits in the outbox. The services keep the ledger without a quorum, and read the same state.
 func (c *counter) regainQuorum() {
+	_, outbox := c.restartLedger()
+	must(c.t, outbox.Flush(c.t.Context()))
+}
+
+// restartLedger returns a ledger with a quorum, and its outbox, which knows only what is on disk.
+func (c *counter) restartLedger() (*ledger.Ledger, *ledger.Outbox) {
 	raft := fixture.SoleVoter(c.t, c.Config.Path("raft"), c.ServerID, c.FSM)
 	l := ledger.New(raft, c.FSM, nil, c.ServerID, nil, c.Log)
 	fixture.RunUntilEnd(c.t, l.Run)
 	fixture.AwaitLead(c.t, raft)
-	must(c.t, ledger.NewOutbox(datadir.Outbox.Path(c.Config), c.Config.Centre, l, nil, c.Log).Flush(c.t.Context()))
+
+	c.FSM.Restrict(nil)
+	outbox := ledger.NewOutbox(datadir.Outbox.Path(c.Config), c.Config.Centre, l, nil, c.Log)
+	must(c.t, outbox.LoadRestrictions())
+	return l, outbox
 }
 
 func TestTheCounterNeedsNoQuorum(t *testing.T) {
@@ -255,8 +265,8 @@ func TestTheCounterNeedsNoQuorum(t *testing.T) {
 		wantEqual(t, "the files", got, "Z1-1002.txt=二")
 	}
 	must(t, errorOf(c.page(1, &nodepb.RecordPageRequest{Use: stopped.GetId(), Copy: true})))
-	if !c.stop(1) || c.open(1) == nil || errorOf(c.getItems(c.officer, approved.GetId())) == nil {
-		t.Error("want the stop to be pending, and neither an opening nor a closed item without a quorum")
+	if !c.stop(1) || c.open(1) == nil || errorOf(c.getItems(c.officer, approved.GetId())) != nil {
+		t.Error("want the stop to be pending, no opening, and the approved item without a quorum")
 	}
 
 	refusals := func() {
@@ -265,8 +275,6 @@ func TestTheCounterNeedsNoQuorum(t *testing.T) {
 			{"the same form again", errorOf(c.serveAs(served.GetId(), "C", 2)), nil},
 			{"a fourth download", errorOf(c.getItems(c.officer, served.GetId())), registry.ErrUseSpent},
 			{"another reader under its ID", errorOf(c.serveAs(served.GetId(), "E", 2)), rpc.ErrState},
-			{"a closed item", errorOf(c.serveAs(use.NewID(time.Now()), "E", 2, 3)), rpc.ErrNoLeader},
-			{"the stopped item", errorOf(c.serveAs(use.NewID(time.Now()), "E", 1)), rpc.ErrNoLeader},
 			{"its files", errorOf(c.getItems(c.officer, stopped.GetId())), rpc.ErrDenied},
 			{"a copy of it", errorOf(c.page(1, &nodepb.RecordPageRequest{Use: stopped.GetId(), Copy: true})), rpc.ErrDenied},
 		})

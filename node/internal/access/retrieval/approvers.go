@@ -3,7 +3,9 @@ package retrieval
 import (
 	"context"
 	"encoding/hex"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -59,7 +61,7 @@ func (s *Service) whoApproves(by string) error {
 // is told only of those that are for her to decide.
 func (s *Service) DueUses(ctx context.Context, now time.Time) (items []*nodepb.DueItem, _ error) {
 	var waiting []*registrypb.Use
-	err := s.ledger.State().Uses(s.cfg.Centre, nil, true, func(u *registrypb.Use) bool {
+	err := s.eachUse(nil, true, func(u *registrypb.Use) bool {
 		if now.UnixMilli() < u.GetExpiresAtMillis() {
 			waiting = append(waiting, u)
 		}
@@ -86,22 +88,26 @@ func (s *Service) DueUses(ctx context.Context, now time.Time) (items []*nodepb.D
 // approvalNews is how long after a request its approval is still pointed out. It bounds the requests that are read.
 const approvalNews = 90 * 24 * time.Hour
 
-// DueApproved are the caller's approved requests under which nothing has been downloaded yet.
+// DueApproved are the caller's approved requests under which nothing has been downloaded or printed yet.
 func (s *Service) DueApproved(ctx context.Context, now time.Time) (items []*nodepb.DueItem, _ error) {
 	var unused []*registrypb.Use
-	err := s.ledger.State().Uses(s.cfg.Centre, registry.VerificationsSince(now.Add(-approvalNews).UnixMilli()), false, func(u *registrypb.Use) bool {
+	err := s.eachUse(registry.VerificationsSince(now.Add(-approvalNews).UnixMilli()), false, func(u *registrypb.Use) bool {
 		if u.GetDecision().GetApproved() && u.GetRestores() == 0 && now.UnixMilli() < u.GetDecision().GetUntilMillis() {
 			unused = append(unused, u)
 		}
 		return true
 	})
 	caller := rpc.CallerOf(ctx).Subject
+	printed, errPrinted := s.printed()
 	for _, u := range unused {
+		if slices.Contains(printed.IDs, hex.EncodeToString(u.GetId())) {
+			continue
+		}
 		if v, ok := s.shownUse(caller, knownUse{Use: u}); ok && v.GetBy() == call.AskerOf(caller) && v.GetState() == "approved" && !v.GetOpened() {
 			item := &nodepb.DueItem{Kind: "approval", Subject: v.GetId(), Title: v.GetRequest().GetPurpose(), SinceMillis: v.GetDecidedAtMillis()}
 			item.UntilMillis = v.GetUntilMillis()
 			items = append(items, call.Remind(item, message.New("due.use_approved")))
 		}
 	}
-	return items, err
+	return items, errors.Join(err, errPrinted)
 }

@@ -19,6 +19,7 @@ type Document struct {
 	ScanOmitted bool               // a new scan is closed to the caller or the reader, or cannot be read
 	Copy        *nodepb.ReaderCopy // if one was asked for
 
+	use      []byte           // ID of the copy's request
 	opened   bool             // the copy's request is for opened items
 	notWhole map[string]error // why the copy may not have all of a shared file, by its path
 }
@@ -43,7 +44,7 @@ func (s *Service) Document(ctx context.Context, req *nodepb.RecordPageRequest) (
 		if d.Copy, err = s.readerCopy(ctx, request, c); err != nil {
 			return nil, err
 		}
-		d.opened, d.notWhole = request.isOpened(), map[string]error{}
+		d.use, d.opened, d.notWhole = request.GetId(), request.isOpened(), map[string]error{}
 		g, sharers := request.grant(), &sharers{service: s}
 		for _, f := range e.Item.Files {
 			d.notWhole[f.FullPath()] = sharers.mayLeave(ctx, e, g.names, f)

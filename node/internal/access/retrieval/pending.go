@@ -12,14 +12,18 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
-// Opened items are served without a quorum. The request and its restores then wait in the outbox, and count as if they were registered.
+// Readers are served without a quorum. The request, its decisions and its restores then wait in the outbox, and count as if they were registered.
 
-// sealedServedAt is when such a request was served, in milliseconds. The registry's own times are those of its late entry.
-const sealedServedAt = "served_at"
+// Sealed fields of such a request or decision, in milliseconds. The registry's own times are those of its late entry.
+const (
+	sealedServedAt = "served_at" // when it was made
+	sealedUntil    = "until"     // the end of an approval; release 0.5 did not write it
+)
 
 // useBook is the requests of this centre as its node knows them: those of the registry, and those of the outbox.
 type useBook struct {
@@ -42,15 +46,16 @@ func (s *Service) useBook() (*useBook, error) {
 // knownUse is a request with what of it waits in the outbox.
 type knownUse struct {
 	*registrypb.Use
-	pending  bool                  // the request itself does
+	pending  bool                  // the request or its decision does
 	restores []*registrypb.Restore // counted in Use
 }
 
 // merged returns a request from what the registry has under its ID, which may be nil.
 func (b *useBook) merged(id []byte, registered *registrypb.Use) knownUse {
 	k := knownUse{Use: registered}
-	if i, kept := b.place(id); kept && registered.GetDecision() == nil {
+	if i, kept := b.place(id); kept && ledger.StageOf(b.uses[i]) > ledger.StageOf(registered) {
 		k.Use, k.pending = proto.CloneOf(b.uses[i]), true
+		k.Use.Restores = registered.GetRestores()
 	}
 
 	for _, r := range b.restores {
@@ -74,20 +79,30 @@ func (b *useBook) each(after []byte, waiting bool, visit func(knownUse) bool) er
 	}
 
 	more := true
+	offer := func(k knownUse) bool { return waiting && k.GetDecision() != nil || visit(k) }
 	keptUpTo := func(id []byte) { // nil: to the end
 		for ; more && next < len(b.uses) && (id == nil || bytes.Compare(b.uses[next].GetId(), id) <= 0); next++ {
-			if own := b.uses[next].GetId(); !waiting && !bytes.Equal(own, id) {
-				more = visit(b.merged(own, nil))
+			if own := b.uses[next].GetId(); !bytes.Equal(own, id) {
+				more = offer(b.merged(own, nil))
 			}
 		}
 	}
 	err := b.state.Uses(b.centre, after, waiting, func(u *registrypb.Use) bool {
 		keptUpTo(u.GetId())
-		more = more && visit(b.merged(u.GetId(), u))
+		more = more && offer(b.merged(u.GetId(), u))
 		return more
 	})
 	keptUpTo(nil)
 	return err
+}
+
+// eachUse is [useBook.each] for a caller that reads once.
+func (s *Service) eachUse(after []byte, waiting bool, visit func(*registrypb.Use) bool) error {
+	b, err := s.useBook()
+	if err != nil {
+		return err
+	}
+	return b.each(after, waiting, func(k knownUse) bool { return visit(k.Use) })
 }
 
 // knownUse returns a request by its ID, or an error matching [registry.ErrNotFound].
@@ -109,34 +124,72 @@ func (s *Service) knownUse(id []byte) (knownUse, error) {
 	return b.merged(id, registered), nil
 }
 
-// backdate gives a request that was registered late the times at which it was served.
-func (a *asked) backdate() {
-	at, err := strconv.ParseInt(a.decision.Fields[sealedServedAt], 10, 64)
-	if err != nil {
-		return
-	}
-	a.RequestedAtMillis = at
-	a.Decision.DecidedAtMillis = cmp.Or(a.Decision.GetDecidedAtMillis(), at) // the registry's time says whether it was during a break-in
-	a.Decision.UntilMillis = min(a.Decision.GetUntilMillis(), at+openedValid.Milliseconds())
+// sealedMillis is 0 for a field that is not there.
+func sealedMillis(h keyring.Hidden, name string) int64 {
+	at, _ := strconv.ParseInt(h.Fields[name], 10, 64)
+	return at
 }
 
-// keepOpened approves a request for opened items in the outbox.
-func (s *Service) keepOpened(a *asked) (err error) {
-	now := time.Now()
-	a.Decision = a.openedDecision(now)
-	a.Decision.Sealed, err = s.keys.SealHidden(s.ledger.State(), keyring.Hidden{Fields: map[string]string{
-		sealedOpened: "yes", sealedServedAt: strconv.FormatInt(now.UnixMilli(), 10),
-	}})
+// backdate gives a request that was registered late the times at which it was made and decided.
+func (a *asked) backdate(request keyring.Hidden) {
+	if at := sealedMillis(request, sealedServedAt); at != 0 {
+		a.RequestedAtMillis, a.ExpiresAtMillis = at, min(a.GetExpiresAtMillis(), at+useWaits.Milliseconds())
+	}
+
+	at := sealedMillis(a.decision, sealedServedAt)
+	if at == 0 {
+		return
+	}
+	if a.isOpened() {
+		a.RequestedAtMillis = at
+	}
+	a.Decision.DecidedAtMillis = cmp.Or(a.Decision.GetDecidedAtMillis(), at) // the registry's time says whether it was during a break-in
+	a.Decision.UntilMillis = min(a.Decision.GetUntilMillis(), cmp.Or(sealedMillis(a.decision, sealedUntil), at+openedValid.Milliseconds()))
+}
+
+// keepRequest puts a request into the outbox. Of two with one ID the first stays, as in the registry.
+func (s *Service) keepRequest(u *registrypb.Use) error {
+	s.deferring.Lock()
+	defer s.deferring.Unlock()
+
+	if _, err := s.knownUse(u.GetId()); !errors.Is(err, registry.ErrNotFound) {
+		return err
+	}
+	if err := s.ledger.Check(&registrypb.Command{Kind: &registrypb.Command_RequestUse{RequestUse: u}}); err != nil {
+		return err
+	}
+	return s.outbox.KeepUse(u)
+}
+
+// decideLocally takes a decision in the outbox, by the registry's rules.
+func (s *Service) decideLocally(c *registrypb.DecideUse, hidden keyring.Hidden) error {
+	s.deferring.Lock()
+	defer s.deferring.Unlock()
+
+	u, err := s.knownUse(c.GetId())
 	if err != nil {
 		return err
 	}
-	return s.outbox.KeepUse(a.Use)
+	return s.keepDecided(u.Use, c, hidden)
 }
 
-// isDeferred reports whether the registry cannot count the next restore under a request.
-func (a *asked) isDeferred() bool {
-	return a.isOpened() && (a.stale != nil || a.pending || len(a.restores) > 0)
+// keepDecided seals a decision and puts it into the outbox with its request. s.deferring is held.
+func (s *Service) keepDecided(u *registrypb.Use, c *registrypb.DecideUse, hidden keyring.Hidden) (err error) {
+	now := time.Now().UnixMilli()
+	if err := registry.MayDecideUse(u, c, max(now, s.ledger.State().NowMillis())); err != nil {
+		return err
+	}
+
+	hidden.Fields[sealedServedAt], hidden.Fields[sealedUntil] = strconv.FormatInt(now, 10), strconv.FormatInt(c.GetUntilMillis(), 10)
+	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
+		return err
+	}
+	u.Decision = c
+	return s.outbox.KeepUse(u)
 }
+
+// isDeferred reports whether the next decision or restore under a request has to go through the outbox.
+func (a *asked) isDeferred() bool { return a.stale != nil || a.pending || len(a.restores) > 0 }
 
 // keepRestore takes a restore off its request in the outbox, as the registry would.
 func (s *Service) keepRestore(r *registrypb.Restore) error {

@@ -193,8 +193,6 @@ func (s ReadersServer) serve(ctx context.Context, req *nodepb.ServeReaderRequest
 		return nil, message.New("use.limited_account", "item", checked.GetItems()[closed].GetId()).Wrap(rpc.ErrDenied)
 	case closed >= 0 && len(checked.GetApprovers()) == 0:
 		return nil, message.New("use.no_approver").Wrap(rpc.ErrState)
-	case closed >= 0 && stale != nil:
-		return nil, message.New("use.no_quorum", "item", checked.GetItems()[closed].GetId()).Wrap(rpc.ErrNoLeader)
 	}
 	r := &nodepb.UseRequest{
 		Id: req.GetId(), Selection: &nodepb.Selection{}, Recipient: req.GetRecipient(), Purpose: req.GetPurpose(),
@@ -203,7 +201,7 @@ func (s ReadersServer) serve(ctx context.Context, req *nodepb.ServeReaderRequest
 	for _, x := range checked.GetItems() {
 		r.Selection.Items = append(r.Selection.Items, x.GetId())
 	}
-	if stale != nil {
+	if stale != nil && closed < 0 {
 		return s.serveLocally(ctx, r)
 	}
 
@@ -220,12 +218,12 @@ func (s ReadersServer) serve(ctx context.Context, req *nodepb.ServeReaderRequest
 	if closed >= 0 || a.GetDecision() != nil {
 		return s.view(ctx, a.GetId())
 	}
-	return s.decide(ctx, a.openedDecision(time.Now()), keyring.Hidden{Fields: map[string]string{sealedOpened: "yes"}})
+	return s.decide(ctx, a, a.openedDecision(time.Now()), keyring.Hidden{Fields: map[string]string{sealedOpened: "yes"}})
 }
 
 // serveLocally is the rest of [ReadersServer.Serve] without a quorum, for items that are all opened.
 func (s *Service) serveLocally(ctx context.Context, r *nodepb.UseRequest) (*nodepb.Use, error) {
-	a, err := s.newRequest(ctx, r, nodepb.ReadLevel_LOCAL)
+	a, err := s.newRequest(ctx, r)
 	if err != nil {
 		return nil, err
 	}
@@ -245,7 +243,7 @@ func (s *Service) serveLocally(ctx context.Context, r *nodepb.UseRequest) (*node
 	}
 
 	if a.GetDecision() == nil {
-		if err := s.keepOpened(a); err != nil {
+		if err := s.keepDecided(a.Use, a.openedDecision(time.Now()), keyring.Hidden{Fields: map[string]string{sealedOpened: "yes"}}); err != nil {
 			return nil, err
 		}
 	}

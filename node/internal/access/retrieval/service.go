@@ -74,6 +74,7 @@ type Service struct {
 	reviewed     func(*itemlist.Entry) (bool, error)
 
 	deferring sync.Mutex // held from looking at a request until it, or a restore under it, is in the outbox
+	printing  sync.Mutex // held while the file of [printedUses] changes
 }
 
 // New returns the service.

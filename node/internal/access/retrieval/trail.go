@@ -83,8 +83,8 @@ func (s *Service) Requested(text string) string {
 		return ""
 	}
 	var named []string
-	if u, err := s.ledger.State().Use(s.cfg.Centre, id); err == nil {
-		a, _ := s.openUse(u) // one that cannot be read names nothing
+	if u, err := s.knownUse(id); err == nil {
+		a, _ := s.openUse(u.Use) // one that cannot be read names nothing
 		named = slices.Concat(a.request.GetSelection().GetItems(), a.request.GetSelection().GetNumbers())
 	} else if x, err := s.ledger.State().Transfer(s.cfg.Centre, id); err == nil {
 		for _, r := range x.GetRecords() {

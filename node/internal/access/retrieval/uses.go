@@ -9,6 +9,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -87,8 +88,8 @@ func (s *Service) openUse(u *registrypb.Use) (*asked, error) {
 	a := &asked{knownUse: knownUse{Use: u}, by: hidden.Fields[ledger.EventBy], seed: hidden.Seed, request: &nodepb.UseRequest{}}
 	if decision, err := s.keys.OpenHidden(u.GetDecision().GetSealed()); err == nil {
 		a.decision = decision
-		a.backdate()
 	}
+	a.backdate(hidden)
 	if err == nil {
 		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal([]byte(hidden.Fields[sealedRequest]), a.request)
 	}
@@ -112,12 +113,16 @@ func (s *Service) signed(by string, r *nodepb.UseRequest) error {
 
 // Request registers a request of a unit for its own records, or of an officer in somebody's place.
 func (s UsesServer) Request(ctx context.Context, req *nodepb.UseRequest) (*nodepb.Use, error) {
-	a, err := s.newRequest(ctx, req, nodepb.ReadLevel_LINEARIZABLE)
+	a, err := s.newRequest(ctx, req)
 	if err != nil {
 		return nil, err
 	}
 
-	if known, _ := s.knownUse(a.GetId()); !known.pending { // the outbox registers that one
+	if a.stale != nil {
+		if err := s.keepRequest(a.Use); err != nil {
+			return nil, err
+		}
+	} else if known, _ := s.knownUse(a.GetId()); !known.pending { // the outbox registers that one
 		if _, err := s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_RequestUse{RequestUse: a.Use}}); err != nil {
 			return nil, err
 		}
@@ -125,8 +130,8 @@ func (s UsesServer) Request(ctx context.Context, req *nodepb.UseRequest) (*nodep
 	return s.view(ctx, a.GetId())
 }
 
-// newRequest checks a request against the registry as it is read at a level, and seals it.
-func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest, level nodepb.ReadLevel) (*asked, error) {
+// newRequest checks a request against the registry, and seals it.
+func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest) (*asked, error) {
 	caller := rpc.CallerOf(ctx).Subject
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
@@ -148,10 +153,11 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest, level 
 	if err := s.asks.Ask(caller.String(), time.Now()); err != nil {
 		return nil, err
 	}
-	if err := s.ledger.Await(ctx, level); err != nil {
+	stale, err := s.ledger.TryAwait(ctx, nodepb.ReadLevel_LINEARIZABLE)
+	if err != nil {
 		return nil, err
 	}
-	a := &asked{by: by, seed: make([]byte, tlog.SeedSize), request: req}
+	a := &asked{by: by, seed: make([]byte, tlog.SeedSize), request: req, stale: stale}
 	rand.Read(a.seed)
 	if byUnit {
 		if err := s.signed(by, req); err != nil {
@@ -176,7 +182,11 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest, level 
 		return nil, fmt.Errorf("request for use: %w", err)
 	}
 	u := &registrypb.Use{Id: id, Centre: s.cfg.Centre, RequestedBy: a.account(by), ExpiresAtMillis: time.Now().Add(useWaits).UnixMilli()}
-	if u.Request, err = s.keys.SealHidden(s.ledger.State(), keyring.Hidden{Seed: a.seed, Fields: map[string]string{ledger.EventBy: by, sealedRequest: string(text)}}); err != nil {
+	hidden := keyring.Hidden{Seed: a.seed, Fields: map[string]string{ledger.EventBy: by, sealedRequest: string(text)}}
+	if stale != nil {
+		hidden.Fields[sealedServedAt] = strconv.FormatInt(time.Now().UnixMilli(), 10)
+	}
+	if u.Request, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
 		return nil, err
 	}
 	a.Use = u
@@ -219,11 +229,18 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 	} else if u.GetDecision().GetApproved() {
 		fields[sealedWithdrawn] = "yes"
 	}
-	return s.decide(ctx, c, keyring.Hidden{Fields: fields})
+	return s.decide(ctx, u, c, keyring.Hidden{Fields: fields})
 }
 
-// decide seals and registers a decision.
-func (s *Service) decide(ctx context.Context, c *registrypb.DecideUse, hidden keyring.Hidden) (_ *nodepb.Use, err error) {
+// decide seals and registers a decision, or keeps it in the outbox.
+func (s *Service) decide(ctx context.Context, a *asked, c *registrypb.DecideUse, hidden keyring.Hidden) (_ *nodepb.Use, err error) {
+	if a.isDeferred() {
+		if err := s.decideLocally(c, hidden); err != nil {
+			return nil, err
+		}
+		return s.view(ctx, c.GetId())
+	}
+
 	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
 		return nil, err
 	}
@@ -241,17 +258,8 @@ func useID(text string) ([]byte, error) {
 	return id, nil
 }
 
-// find returns a request that the caller may see, as the registry has it now. Only one for opened items does without a quorum.
+// find returns a request that the caller may see, as the registry has it now, or without a quorum as this node does.
 func (s *Service) find(ctx context.Context, text string) (*asked, error) {
-	a, err := s.findLocally(ctx, text)
-	if a != nil && a.stale != nil && !a.isOpened() {
-		return nil, a.stale
-	}
-	return a, err
-}
-
-// findLocally is [Service.find] for any request, as this node last knew it.
-func (s *Service) findLocally(ctx context.Context, text string) (*asked, error) {
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
@@ -304,7 +312,7 @@ func (s *Service) shownUse(caller identity.Subject, u knownUse) (*nodepb.Use, bo
 	d := u.GetDecision()
 	v := &nodepb.Use{
 		Id: hex.EncodeToString(u.GetId()), By: a.by, RequestedAtMillis: u.GetRequestedAtMillis(), ExpiresAtMillis: u.GetExpiresAtMillis(),
-		DecidedAtMillis: d.GetDecidedAtMillis(),
+		DecidedAtMillis: cmp.Or(sealedMillis(a.decision, sealedServedAt), d.GetDecidedAtMillis()),
 		UntilMillis:     d.GetUntilMillis(), MostRestores: d.GetRestores(), Begun: u.GetRestores(), Pending: u.pending,
 	}
 	if err == nil {
@@ -353,7 +361,7 @@ func paged(limit uint32, after string, since int64) (int, []byte, error) {
 
 // Show returns a request with what was restored under it.
 func (s UsesServer) Show(ctx context.Context, req *nodepb.ShowUseRequest) (*nodepb.Use, error) {
-	u, err := s.findLocally(ctx, req.GetId())
+	u, err := s.find(ctx, req.GetId())
 	if u == nil {
 		return nil, err
 	}

@@ -165,7 +165,7 @@ func (s *Service) approved(ctx context.Context, caller identity.Subject, id stri
 func (s *Service) approvedFor(ctx context.Context, by string) (own []*asked, _ error) {
 	oldest := time.Now().Add(-useWaits-useClock).AddDate(0, 0, -mostUseDays) // what is older has expired
 	var usable []*registrypb.Use
-	err := s.ledger.State().Uses(s.cfg.Centre, registry.VerificationsSince(oldest.UnixMilli()), false, func(u *registrypb.Use) bool {
+	err := s.eachUse(registry.VerificationsSince(oldest.UnixMilli()), false, func(u *registrypb.Use) bool {
 		if s.usable(u) {
 			usable = append(usable, u)
 		}
@@ -201,7 +201,7 @@ func (s *Service) coversOf(ctx context.Context, rec *registrypb.Record, id strin
 	var candidates []*asked
 	if caller := rpc.CallerOf(ctx).Subject; id != "" {
 		candidates, err = s.approved(ctx, caller, id)
-	} else if err = s.ledger.Await(ctx, level); err == nil {
+	} else if _, err = s.ledger.TryAwait(ctx, level); err == nil {
 		candidates, err = s.approvedFor(ctx, call.AskerOf(caller))
 	}
 	for _, a := range candidates {

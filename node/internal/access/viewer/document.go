@@ -79,6 +79,9 @@ func (s *Server) documentPage(ctx context.Context, req *nodepb.RecordPageRequest
 	}
 	reply.Page, reply.Pages, reply.FirstPage, reply.LastPage = uint32(page), uint32(d.pages), 0, 0
 	reply.Found, reply.Copy = found, d.Copy
+	if page <= d.pages { // else the pages were only counted
+		s.c.Retrieval.NotePrinted(d.Document)
+	}
 	if d.ScanOmitted {
 		reply.Notes = append(reply.Notes, "scan-omitted")
 	}
