@@ -64,6 +64,12 @@ func TestCorrectedItemOffersItsProofAsRegistered(t *testing.T) {
 	n.ask(t, "GET /items/"+n.item.GetId(), "proof.txt?as-registered=1")
 }
 
+func TestACorrectionCanAddAnElement(t *testing.T) {
+	n := newHoldingsNode(identity.Registrar)
+	n.item.Correctable = true
+	n.ask(t, "GET /items/correct?id="+n.item.GetId(), `name="new_element"`, `value="备注"`, `name="new_value"`)
+}
+
 func TestPagesOfTheCounter(t *testing.T) {
 	n := newHoldingsNode(identity.Custodian)
 	item := "/items/" + n.item.GetId()

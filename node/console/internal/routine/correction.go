@@ -95,7 +95,23 @@ func elementFields(r *Request, f *Form, x *nodepb.Item) (changes []*nodepb.Eleme
 		}
 		add(e.GetName(), fmt.Sprint("element", i), e.GetName())
 	}
-	return changes
+	return append(changes, newElement(r, f, done)...)
+}
+
+// newElement adds the fields for an element that the item lacks, and returns it if it was filled in.
+func newElement(r *Request, f *Form, shown []string) []*nodepb.ElementChange {
+	usual := "备注"
+	if slices.Contains(shown, usual) {
+		usual = ""
+	}
+
+	f.Heading("correction.add")
+	name := f.Text("new_element", usual, widget.Optional)
+	f.Want(r.value("new_value") == "" || name != "" && !slices.Contains(shown, name), "correction.name_new")
+	if value := f.Text("new_value", "", widget.Optional); value != "" {
+		return []*nodepb.ElementChange{{Name: name, To: value}}
+	}
+	return nil
 }
 
 func elementValue(x *nodepb.Item, name string) string {
