@@ -62,7 +62,7 @@ func waitingStates() map[string]func(*testing.T, *office) {
 		"unregistered refused_restriction": func(_ *testing.T, o *office) {
 			for _, kind := range []string{"unregistered", "refused_restriction"} {
 				o.injected = []*nodepb.DueItem{{Kind: kind, Subject: unit, SinceMillis: 1}}
-				o.waits(kind, registrars, "某单位")
+				o.waits(kind, staff, "某单位")
 			}
 		},
 		"break_in": func(_ *testing.T, o *office) {
