@@ -917,27 +917,28 @@ func (*StatusRequest) Descriptor() ([]byte, []int) {
 }
 
 type StatusReply struct {
-	state              protoimpl.MessageState `protogen:"open.v1"`
-	Network            string                 `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
-	ServerId           string                 `protobuf:"bytes,2,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
-	Code               string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
-	Leader             string                 `protobuf:"bytes,4,opt,name=leader,proto3" json:"leader,omitempty"`
-	Quorum             bool                   `protobuf:"varint,5,opt,name=quorum,proto3" json:"quorum,omitempty"` // this node knows a leader that it heard from lately
-	AppliedIndex       uint64                 `protobuf:"varint,6,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	LogSize            uint64                 `protobuf:"varint,7,opt,name=log_size,json=logSize,proto3" json:"log_size,omitempty"`
-	LogRoot            []byte                 `protobuf:"bytes,8,opt,name=log_root,json=logRoot,proto3" json:"log_root,omitempty"`
-	PublishedSize      uint64                 `protobuf:"varint,9,opt,name=published_size,json=publishedSize,proto3" json:"published_size,omitempty"`
-	StateChain         []byte                 `protobuf:"bytes,10,opt,name=state_chain,json=stateChain,proto3" json:"state_chain,omitempty"`
-	WaitingSubmissions uint64                 `protobuf:"varint,11,opt,name=waiting_submissions,json=waitingSubmissions,proto3" json:"waiting_submissions,omitempty"` // received, not yet registered, returned or refused
-	Holdings           []*HoldingStatus       `protobuf:"bytes,12,rep,name=holdings,proto3" json:"holdings,omitempty"`
-	Alarms             []string               `protobuf:"bytes,13,rep,name=alarms,proto3" json:"alarms,omitempty"`
-	Recovering         bool                   `protobuf:"varint,14,opt,name=recovering,proto3" json:"recovering,omitempty"`
-	Registrations      uint64                 `protobuf:"varint,15,opt,name=registrations,proto3" json:"registrations,omitempty"`
-	Queues             []*QueueStatus         `protobuf:"bytes,80,rep,name=queues,proto3" json:"queues,omitempty"` // in the order in which work is done
-	Jobs               []*JobStatus           `protobuf:"bytes,81,rep,name=jobs,proto3" json:"jobs,omitempty"`     // by name; only for those who may read the texts of alarms
-	Busy               []string               `protobuf:"bytes,82,rep,name=busy,proto3" json:"busy,omitempty"`     // likewise: the jobs and queues that have yet to act on this replica's state
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	state                         protoimpl.MessageState `protogen:"open.v1"`
+	Network                       string                 `protobuf:"bytes,1,opt,name=network,proto3" json:"network,omitempty"`
+	ServerId                      string                 `protobuf:"bytes,2,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
+	Code                          string                 `protobuf:"bytes,3,opt,name=code,proto3" json:"code,omitempty"`
+	Leader                        string                 `protobuf:"bytes,4,opt,name=leader,proto3" json:"leader,omitempty"`
+	Quorum                        bool                   `protobuf:"varint,5,opt,name=quorum,proto3" json:"quorum,omitempty"` // this node knows a leader that it heard from lately
+	AppliedIndex                  uint64                 `protobuf:"varint,6,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
+	LogSize                       uint64                 `protobuf:"varint,7,opt,name=log_size,json=logSize,proto3" json:"log_size,omitempty"`
+	LogRoot                       []byte                 `protobuf:"bytes,8,opt,name=log_root,json=logRoot,proto3" json:"log_root,omitempty"`
+	PublishedSize                 uint64                 `protobuf:"varint,9,opt,name=published_size,json=publishedSize,proto3" json:"published_size,omitempty"`
+	StateChain                    []byte                 `protobuf:"bytes,10,opt,name=state_chain,json=stateChain,proto3" json:"state_chain,omitempty"`
+	WaitingSubmissions            uint64                 `protobuf:"varint,11,opt,name=waiting_submissions,json=waitingSubmissions,proto3" json:"waiting_submissions,omitempty"` // received, not yet registered, returned or refused
+	Holdings                      []*HoldingStatus       `protobuf:"bytes,12,rep,name=holdings,proto3" json:"holdings,omitempty"`
+	Alarms                        []string               `protobuf:"bytes,13,rep,name=alarms,proto3" json:"alarms,omitempty"`
+	Recovering                    bool                   `protobuf:"varint,14,opt,name=recovering,proto3" json:"recovering,omitempty"`
+	Registrations                 uint64                 `protobuf:"varint,15,opt,name=registrations,proto3" json:"registrations,omitempty"`
+	Queues                        []*QueueStatus         `protobuf:"bytes,80,rep,name=queues,proto3" json:"queues,omitempty"`                                                                                          // in the order in which work is done
+	Jobs                          []*JobStatus           `protobuf:"bytes,81,rep,name=jobs,proto3" json:"jobs,omitempty"`                                                                                              // by name; only for those who may read the texts of alarms
+	Busy                          []string               `protobuf:"bytes,82,rep,name=busy,proto3" json:"busy,omitempty"`                                                                                              // likewise: the jobs and queues that have yet to act on this replica's state
+	VotersAcknowledgedUntilMillis int64                  `protobuf:"varint,430,opt,name=voters_acknowledged_until_millis,json=votersAcknowledgedUntilMillis,proto3" json:"voters_acknowledged_until_millis,omitempty"` // officers have accepted that no voter may fail; 0 = they have not
+	unknownFields                 protoimpl.UnknownFields
+	sizeCache                     protoimpl.SizeCache
 }
 
 func (x *StatusReply) Reset() {
@@ -1094,6 +1095,13 @@ func (x *StatusReply) GetBusy() []string {
 		return x.Busy
 	}
 	return nil
+}
+
+func (x *StatusReply) GetVotersAcknowledgedUntilMillis() int64 {
+	if x != nil {
+		return x.VotersAcknowledgedUntilMillis
+	}
+	return 0
 }
 
 // JobStatus is what a background job has done since the node started. A time of 0 means never.
@@ -11716,7 +11724,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x14\n" +
 	"\x05alive\x18\x03 \x01(\bR\x05alive\x12\x1b\n" +
 	"\traft_role\x18\x04 \x01(\tR\braftRole\"\x0f\n" +
-	"\rStatusRequest\"\xf0\x04\n" +
+	"\rStatusRequest\"\xba\x05\n" +
 	"\vStatusReply\x12\x18\n" +
 	"\anetwork\x18\x01 \x01(\tR\anetwork\x12\x1b\n" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x12\n" +
@@ -11739,7 +11747,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\rregistrations\x18\x0f \x01(\x04R\rregistrations\x124\n" +
 	"\x06queues\x18P \x03(\v2\x1c.dengbei.node.v1.QueueStatusR\x06queues\x12.\n" +
 	"\x04jobs\x18Q \x03(\v2\x1a.dengbei.node.v1.JobStatusR\x04jobs\x12\x12\n" +
-	"\x04busy\x18R \x03(\tR\x04busy\"\xea\x01\n" +
+	"\x04busy\x18R \x03(\tR\x04busy\x12H\n" +
+	" voters_acknowledged_until_millis\x18\xae\x03 \x01(\x03R\x1dvotersAcknowledgedUntilMillis\"\xea\x01\n" +
 	"\tJobStatus\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\arunning\x18\x02 \x01(\bR\arunning\x12.\n" +

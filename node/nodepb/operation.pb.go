@@ -613,20 +613,21 @@ func (x *HoldingsTotal) GetIncomplete() bool {
 }
 
 type RepositorySafety struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Repository    string                 `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
-	Class         string                 `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
-	SizeBytes     uint64                 `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
-	Copies        uint32                 `protobuf:"varint,4,opt,name=copies,proto3" json:"copies,omitempty"`      // whole ones at other archives, against which no audit or drill has spoken
-	Wanted        uint32                 `protobuf:"varint,5,opt,name=wanted,proto3" json:"wanted,omitempty"`      // by its class
-	Standings     []*CopyStanding        `protobuf:"bytes,6,rep,name=standings,proto3" json:"standings,omitempty"` // the centre's own first
-	Counted       uint32                 `protobuf:"varint,7,opt,name=counted,proto3" json:"counted,omitempty"`    // of the standings, those without an obstacle; the class wants one more than wanted
-	Remote        uint32                 `protobuf:"varint,8,opt,name=remote,proto3" json:"remote,omitempty"`      // of the copies, those that are remote
-	RemoteWanted  uint32                 `protobuf:"varint,9,opt,name=remote_wanted,json=remoteWanted,proto3" json:"remote_wanted,omitempty"`
-	Shortfalls    []*PlanShortfall       `protobuf:"bytes,10,rep,name=shortfalls,proto3" json:"shortfalls,omitempty"` // that no agreement in force makes up for; they raise the alarm
-	Met           bool                   `protobuf:"varint,11,opt,name=met,proto3" json:"met,omitempty"`              // it has all that its class asks for, now
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state                   protoimpl.MessageState `protogen:"open.v1"`
+	Repository              string                 `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
+	Class                   string                 `protobuf:"bytes,2,opt,name=class,proto3" json:"class,omitempty"`
+	SizeBytes               uint64                 `protobuf:"varint,3,opt,name=size_bytes,json=sizeBytes,proto3" json:"size_bytes,omitempty"`
+	Copies                  uint32                 `protobuf:"varint,4,opt,name=copies,proto3" json:"copies,omitempty"`      // whole ones at other archives, against which no audit or drill has spoken
+	Wanted                  uint32                 `protobuf:"varint,5,opt,name=wanted,proto3" json:"wanted,omitempty"`      // by its class
+	Standings               []*CopyStanding        `protobuf:"bytes,6,rep,name=standings,proto3" json:"standings,omitempty"` // the centre's own first
+	Counted                 uint32                 `protobuf:"varint,7,opt,name=counted,proto3" json:"counted,omitempty"`    // of the standings, those without an obstacle; the class wants one more than wanted
+	Remote                  uint32                 `protobuf:"varint,8,opt,name=remote,proto3" json:"remote,omitempty"`      // of the copies, those that are remote
+	RemoteWanted            uint32                 `protobuf:"varint,9,opt,name=remote_wanted,json=remoteWanted,proto3" json:"remote_wanted,omitempty"`
+	Shortfalls              []*PlanShortfall       `protobuf:"bytes,10,rep,name=shortfalls,proto3" json:"shortfalls,omitempty"`                                                              // that no agreement in force makes up for; they raise the alarm
+	Met                     bool                   `protobuf:"varint,11,opt,name=met,proto3" json:"met,omitempty"`                                                                           // it has all that its class asks for, now
+	AcknowledgedUntilMillis int64                  `protobuf:"varint,430,opt,name=acknowledged_until_millis,json=acknowledgedUntilMillis,proto3" json:"acknowledged_until_millis,omitempty"` // officers have accepted its shortfalls, which raise no alarm until then; 0 = they have not
+	unknownFields           protoimpl.UnknownFields
+	sizeCache               protoimpl.SizeCache
 }
 
 func (x *RepositorySafety) Reset() {
@@ -734,6 +735,13 @@ func (x *RepositorySafety) GetMet() bool {
 		return x.Met
 	}
 	return false
+}
+
+func (x *RepositorySafety) GetAcknowledgedUntilMillis() int64 {
+	if x != nil {
+		return x.AcknowledgedUntilMillis
+	}
+	return 0
 }
 
 type Day struct {
@@ -1187,7 +1195,7 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"incompleteB\n" +
 	"\n" +
 	"\b_recordsB\b\n" +
-	"\x06_items\"\xfd\x02\n" +
+	"\x06_items\"\xba\x03\n" +
 	"\x10RepositorySafety\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
@@ -1205,7 +1213,8 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"shortfalls\x18\n" +
 	" \x03(\v2\x1e.dengbei.node.v1.PlanShortfallR\n" +
 	"shortfalls\x12\x10\n" +
-	"\x03met\x18\v \x01(\bR\x03met\"W\n" +
+	"\x03met\x18\v \x01(\bR\x03met\x12;\n" +
+	"\x19acknowledged_until_millis\x18\xae\x03 \x01(\x03R\x17acknowledgedUntilMillis\"W\n" +
 	"\x03Day\x12\x10\n" +
 	"\x03day\x18\x01 \x01(\tR\x03day\x12\x1d\n" +
 	"\n" +

@@ -29,9 +29,10 @@ type Recoverability struct {
 	// ready, at_risk (something needs attention first), partial (some records would not come back), blocked, unknown, or empty (the centre
 	// has neither records nor a partner)
 	State         string          `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
-	Answer        *RecoveryNote   `protobuf:"bytes,2,opt,name=answer,proto3" json:"answer,omitempty"`     // the state as a sentence
-	Means         []*RecoveryNote `protobuf:"bytes,3,rep,name=means,proto3" json:"means,omitempty"`       // from where, and by whom
-	Problems      []*RecoveryNote `protobuf:"bytes,4,rep,name=problems,proto3" json:"problems,omitempty"` // why it is not ready, and what to do
+	Answer        *RecoveryNote   `protobuf:"bytes,2,opt,name=answer,proto3" json:"answer,omitempty"`       // the state as a sentence
+	Means         []*RecoveryNote `protobuf:"bytes,3,rep,name=means,proto3" json:"means,omitempty"`         // from where, and by whom
+	Problems      []*RecoveryNote `protobuf:"bytes,4,rep,name=problems,proto3" json:"problems,omitempty"`   // why it is not ready, and what to do
+	Cautions      []*RecoveryNote `protobuf:"bytes,430,rep,name=cautions,proto3" json:"cautions,omitempty"` // what the answer takes on trust, such as shares that nobody has tried
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -90,6 +91,13 @@ func (x *Recoverability) GetMeans() []*RecoveryNote {
 func (x *Recoverability) GetProblems() []*RecoveryNote {
 	if x != nil {
 		return x.Problems
+	}
+	return nil
+}
+
+func (x *Recoverability) GetCautions() []*RecoveryNote {
+	if x != nil {
+		return x.Cautions
 	}
 	return nil
 }
@@ -158,12 +166,13 @@ var File_node_nodepb_recoverability_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_recoverability_proto_rawDesc = "" +
 	"\n" +
-	" node/nodepb/recoverability.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\"\xcd\x01\n" +
+	" node/nodepb/recoverability.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\"\x89\x02\n" +
 	"\x0eRecoverability\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x125\n" +
 	"\x06answer\x18\x02 \x01(\v2\x1d.dengbei.node.v1.RecoveryNoteR\x06answer\x123\n" +
 	"\x05means\x18\x03 \x03(\v2\x1d.dengbei.node.v1.RecoveryNoteR\x05means\x129\n" +
-	"\bproblems\x18\x04 \x03(\v2\x1d.dengbei.node.v1.RecoveryNoteR\bproblems\"l\n" +
+	"\bproblems\x18\x04 \x03(\v2\x1d.dengbei.node.v1.RecoveryNoteR\bproblems\x12:\n" +
+	"\bcautions\x18\xae\x03 \x03(\v2\x1d.dengbei.node.v1.RecoveryNoteR\bcautions\"l\n" +
 	"\fRecoveryNote\x12\x12\n" +
 	"\x04text\x18\x01 \x01(\tR\x04text\x122\n" +
 	"\x05parts\x18\x02 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\x05parts\x12\x14\n" +
@@ -191,12 +200,13 @@ var file_node_nodepb_recoverability_proto_depIdxs = []int32{
 	1, // 0: dengbei.node.v1.Recoverability.answer:type_name -> dengbei.node.v1.RecoveryNote
 	1, // 1: dengbei.node.v1.Recoverability.means:type_name -> dengbei.node.v1.RecoveryNote
 	1, // 2: dengbei.node.v1.Recoverability.problems:type_name -> dengbei.node.v1.RecoveryNote
-	2, // 3: dengbei.node.v1.RecoveryNote.parts:type_name -> dengbei.node.v1.MessagePart
-	4, // [4:4] is the sub-list for method output_type
-	4, // [4:4] is the sub-list for method input_type
-	4, // [4:4] is the sub-list for extension type_name
-	4, // [4:4] is the sub-list for extension extendee
-	0, // [0:4] is the sub-list for field type_name
+	1, // 3: dengbei.node.v1.Recoverability.cautions:type_name -> dengbei.node.v1.RecoveryNote
+	2, // 4: dengbei.node.v1.RecoveryNote.parts:type_name -> dengbei.node.v1.MessagePart
+	5, // [5:5] is the sub-list for method output_type
+	5, // [5:5] is the sub-list for method input_type
+	5, // [5:5] is the sub-list for extension type_name
+	5, // [5:5] is the sub-list for extension extendee
+	0, // [0:5] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_recoverability_proto_init() }

@@ -23,6 +23,78 @@ const (
 	_ = protoimpl.EnforceVersion(protoimpl.MaxVersion - 20)
 )
 
+type ConfirmSheetRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmSheetRequest) Reset() {
+	*x = ConfirmSheetRequest{}
+	mi := &file_node_nodepb_shares_proto_msgTypes[0]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmSheetRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmSheetRequest) ProtoMessage() {}
+
+func (x *ConfirmSheetRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_shares_proto_msgTypes[0]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmSheetRequest.ProtoReflect.Descriptor instead.
+func (*ConfirmSheetRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{0}
+}
+
+type ConfirmSheetReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmSheetReply) Reset() {
+	*x = ConfirmSheetReply{}
+	mi := &file_node_nodepb_shares_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmSheetReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmSheetReply) ProtoMessage() {}
+
+func (x *ConfirmSheetReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_shares_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmSheetReply.ProtoReflect.Descriptor instead.
+func (*ConfirmSheetReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{1}
+}
+
 type ListShareFilesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -31,7 +103,7 @@ type ListShareFilesRequest struct {
 
 func (x *ListShareFilesRequest) Reset() {
 	*x = ListShareFilesRequest{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[0]
+	mi := &file_node_nodepb_shares_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -43,7 +115,7 @@ func (x *ListShareFilesRequest) String() string {
 func (*ListShareFilesRequest) ProtoMessage() {}
 
 func (x *ListShareFilesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[0]
+	mi := &file_node_nodepb_shares_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -56,7 +128,7 @@ func (x *ListShareFilesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListShareFilesRequest.ProtoReflect.Descriptor instead.
 func (*ListShareFilesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{0}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{2}
 }
 
 type ListShareFilesReply struct {
@@ -68,7 +140,7 @@ type ListShareFilesReply struct {
 
 func (x *ListShareFilesReply) Reset() {
 	*x = ListShareFilesReply{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[1]
+	mi := &file_node_nodepb_shares_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -80,7 +152,7 @@ func (x *ListShareFilesReply) String() string {
 func (*ListShareFilesReply) ProtoMessage() {}
 
 func (x *ListShareFilesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[1]
+	mi := &file_node_nodepb_shares_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -93,7 +165,7 @@ func (x *ListShareFilesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListShareFilesReply.ProtoReflect.Descriptor instead.
 func (*ListShareFilesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ListShareFilesReply) GetFiles() []*ShareFile {
@@ -112,7 +184,7 @@ type CollectShareFileRequest struct {
 
 func (x *CollectShareFileRequest) Reset() {
 	*x = CollectShareFileRequest{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[2]
+	mi := &file_node_nodepb_shares_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -124,7 +196,7 @@ func (x *CollectShareFileRequest) String() string {
 func (*CollectShareFileRequest) ProtoMessage() {}
 
 func (x *CollectShareFileRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[2]
+	mi := &file_node_nodepb_shares_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -137,7 +209,7 @@ func (x *CollectShareFileRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CollectShareFileRequest.ProtoReflect.Descriptor instead.
 func (*CollectShareFileRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *CollectShareFileRequest) GetName() string {
@@ -163,7 +235,7 @@ type ShareFile struct {
 
 func (x *ShareFile) Reset() {
 	*x = ShareFile{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[3]
+	mi := &file_node_nodepb_shares_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -175,7 +247,7 @@ func (x *ShareFile) String() string {
 func (*ShareFile) ProtoMessage() {}
 
 func (x *ShareFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[3]
+	mi := &file_node_nodepb_shares_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -188,7 +260,7 @@ func (x *ShareFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareFile.ProtoReflect.Descriptor instead.
 func (*ShareFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ShareFile) GetName() string {
@@ -250,13 +322,14 @@ func (x *ShareFile) GetCollected() bool {
 type TryShareRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shares        [][]byte               `protobuf:"bytes,1,rep,name=shares,proto3" json:"shares,omitempty"` // of one file, in the clear
+	Slip          string                 `protobuf:"bytes,430,opt,name=slip,proto3" json:"slip,omitempty"`   // the holder's slip for the envelope; may be empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TryShareRequest) Reset() {
 	*x = TryShareRequest{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[4]
+	mi := &file_node_nodepb_shares_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -268,7 +341,7 @@ func (x *TryShareRequest) String() string {
 func (*TryShareRequest) ProtoMessage() {}
 
 func (x *TryShareRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[4]
+	mi := &file_node_nodepb_shares_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -281,7 +354,7 @@ func (x *TryShareRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryShareRequest.ProtoReflect.Descriptor instead.
 func (*TryShareRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *TryShareRequest) GetShares() [][]byte {
@@ -289,6 +362,13 @@ func (x *TryShareRequest) GetShares() [][]byte {
 		return x.Shares
 	}
 	return nil
+}
+
+func (x *TryShareRequest) GetSlip() string {
+	if x != nil {
+		return x.Slip
+	}
+	return ""
 }
 
 type TryShareReply struct {
@@ -300,7 +380,7 @@ type TryShareReply struct {
 
 func (x *TryShareReply) Reset() {
 	*x = TryShareReply{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[5]
+	mi := &file_node_nodepb_shares_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -312,7 +392,7 @@ func (x *TryShareReply) String() string {
 func (*TryShareReply) ProtoMessage() {}
 
 func (x *TryShareReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[5]
+	mi := &file_node_nodepb_shares_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -325,7 +405,7 @@ func (x *TryShareReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TryShareReply.ProtoReflect.Descriptor instead.
 func (*TryShareReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *TryShareReply) GetShares() []*TriedShare {
@@ -345,7 +425,7 @@ type TriedShare struct {
 
 func (x *TriedShare) Reset() {
 	*x = TriedShare{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[6]
+	mi := &file_node_nodepb_shares_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -357,7 +437,7 @@ func (x *TriedShare) String() string {
 func (*TriedShare) ProtoMessage() {}
 
 func (x *TriedShare) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[6]
+	mi := &file_node_nodepb_shares_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -370,7 +450,7 @@ func (x *TriedShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TriedShare.ProtoReflect.Descriptor instead.
 func (*TriedShare) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *TriedShare) GetCa() bool {
@@ -396,7 +476,7 @@ type ShowSharesRequest struct {
 
 func (x *ShowSharesRequest) Reset() {
 	*x = ShowSharesRequest{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[7]
+	mi := &file_node_nodepb_shares_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -408,7 +488,7 @@ func (x *ShowSharesRequest) String() string {
 func (*ShowSharesRequest) ProtoMessage() {}
 
 func (x *ShowSharesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[7]
+	mi := &file_node_nodepb_shares_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -421,7 +501,7 @@ func (x *ShowSharesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowSharesRequest.ProtoReflect.Descriptor instead.
 func (*ShowSharesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ShowSharesRequest) GetWithSuperior() bool {
@@ -441,7 +521,7 @@ type SplitAmongRequest struct {
 
 func (x *SplitAmongRequest) Reset() {
 	*x = SplitAmongRequest{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[8]
+	mi := &file_node_nodepb_shares_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -453,7 +533,7 @@ func (x *SplitAmongRequest) String() string {
 func (*SplitAmongRequest) ProtoMessage() {}
 
 func (x *SplitAmongRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[8]
+	mi := &file_node_nodepb_shares_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -466,7 +546,7 @@ func (x *SplitAmongRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitAmongRequest.ProtoReflect.Descriptor instead.
 func (*SplitAmongRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *SplitAmongRequest) GetHolders() []string {
@@ -492,7 +572,7 @@ type PresentCARequest struct {
 
 func (x *PresentCARequest) Reset() {
 	*x = PresentCARequest{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[9]
+	mi := &file_node_nodepb_shares_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -504,7 +584,7 @@ func (x *PresentCARequest) String() string {
 func (*PresentCARequest) ProtoMessage() {}
 
 func (x *PresentCARequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[9]
+	mi := &file_node_nodepb_shares_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -517,7 +597,7 @@ func (x *PresentCARequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentCARequest.ProtoReflect.Descriptor instead.
 func (*PresentCARequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *PresentCARequest) GetShare() []byte {
@@ -542,7 +622,7 @@ type SharesReply struct {
 
 func (x *SharesReply) Reset() {
 	*x = SharesReply{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[10]
+	mi := &file_node_nodepb_shares_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -554,7 +634,7 @@ func (x *SharesReply) String() string {
 func (*SharesReply) ProtoMessage() {}
 
 func (x *SharesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[10]
+	mi := &file_node_nodepb_shares_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -567,7 +647,7 @@ func (x *SharesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SharesReply.ProtoReflect.Descriptor instead.
 func (*SharesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *SharesReply) GetCentre() *SplitStatus {
@@ -636,7 +716,7 @@ type SplitStatus struct {
 
 func (x *SplitStatus) Reset() {
 	*x = SplitStatus{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[11]
+	mi := &file_node_nodepb_shares_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -648,7 +728,7 @@ func (x *SplitStatus) String() string {
 func (*SplitStatus) ProtoMessage() {}
 
 func (x *SplitStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[11]
+	mi := &file_node_nodepb_shares_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -661,7 +741,7 @@ func (x *SplitStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitStatus.ProtoReflect.Descriptor instead.
 func (*SplitStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *SplitStatus) GetThreshold() uint32 {
@@ -738,7 +818,7 @@ type ShareTrial struct {
 
 func (x *ShareTrial) Reset() {
 	*x = ShareTrial{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[12]
+	mi := &file_node_nodepb_shares_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -750,7 +830,7 @@ func (x *ShareTrial) String() string {
 func (*ShareTrial) ProtoMessage() {}
 
 func (x *ShareTrial) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[12]
+	mi := &file_node_nodepb_shares_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -763,7 +843,7 @@ func (x *ShareTrial) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareTrial.ProtoReflect.Descriptor instead.
 func (*ShareTrial) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ShareTrial) GetIndex() uint32 {
@@ -794,14 +874,15 @@ type ShareHolder struct {
 	Closed        bool                   `protobuf:"varint,3,opt,name=closed,proto3" json:"closed,omitempty"`
 	Available     bool                   `protobuf:"varint,4,opt,name=available,proto3" json:"available,omitempty"` // the node still has the share
 	Downloads     []*Occurrence          `protobuf:"bytes,5,rep,name=downloads,proto3" json:"downloads,omitempty"`
-	Lost          bool                   `protobuf:"varint,6,opt,name=lost,proto3" json:"lost,omitempty"` // the node was restarted before the share was collected
+	Lost          bool                   `protobuf:"varint,6,opt,name=lost,proto3" json:"lost,omitempty"`                                    // the node was restarted before the share was collected
+	SlipUntried   bool                   `protobuf:"varint,430,opt,name=slip_untried,json=slipUntried,proto3" json:"slip_untried,omitempty"` // the holder has not typed her slip for the envelope back
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ShareHolder) Reset() {
 	*x = ShareHolder{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[13]
+	mi := &file_node_nodepb_shares_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -813,7 +894,7 @@ func (x *ShareHolder) String() string {
 func (*ShareHolder) ProtoMessage() {}
 
 func (x *ShareHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[13]
+	mi := &file_node_nodepb_shares_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -826,7 +907,7 @@ func (x *ShareHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShareHolder.ProtoReflect.Descriptor instead.
 func (*ShareHolder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ShareHolder) GetName() string {
@@ -871,6 +952,13 @@ func (x *ShareHolder) GetLost() bool {
 	return false
 }
 
+func (x *ShareHolder) GetSlipUntried() bool {
+	if x != nil {
+		return x.SlipUntried
+	}
+	return false
+}
+
 type PresentedShare struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	By            string                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"`         // account; empty for a share of the CA
@@ -883,7 +971,7 @@ type PresentedShare struct {
 
 func (x *PresentedShare) Reset() {
 	*x = PresentedShare{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[14]
+	mi := &file_node_nodepb_shares_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -895,7 +983,7 @@ func (x *PresentedShare) String() string {
 func (*PresentedShare) ProtoMessage() {}
 
 func (x *PresentedShare) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[14]
+	mi := &file_node_nodepb_shares_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -908,7 +996,7 @@ func (x *PresentedShare) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentedShare.ProtoReflect.Descriptor instead.
 func (*PresentedShare) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *PresentedShare) GetBy() string {
@@ -950,7 +1038,7 @@ type Occurrence struct {
 
 func (x *Occurrence) Reset() {
 	*x = Occurrence{}
-	mi := &file_node_nodepb_shares_proto_msgTypes[15]
+	mi := &file_node_nodepb_shares_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -962,7 +1050,7 @@ func (x *Occurrence) String() string {
 func (*Occurrence) ProtoMessage() {}
 
 func (x *Occurrence) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_shares_proto_msgTypes[15]
+	mi := &file_node_nodepb_shares_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -975,7 +1063,7 @@ func (x *Occurrence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Occurrence.ProtoReflect.Descriptor instead.
 func (*Occurrence) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Occurrence) GetAtMillis() int64 {
@@ -996,7 +1084,9 @@ var File_node_nodepb_shares_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_shares_proto_rawDesc = "" +
 	"\n" +
-	"\x18node/nodepb/shares.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\x17\n" +
+	"\x18node/nodepb/shares.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\x15\n" +
+	"\x13ConfirmSheetRequest\"\x13\n" +
+	"\x11ConfirmSheetReply\"\x17\n" +
 	"\x15ListShareFilesRequest\"G\n" +
 	"\x13ListShareFilesReply\x120\n" +
 	"\x05files\x18\x01 \x03(\v2\x1a.dengbei.node.v1.ShareFileR\x05files\"-\n" +
@@ -1013,9 +1103,10 @@ const file_node_nodepb_shares_proto_rawDesc = "" +
 	"slipNumber\x12\x16\n" +
 	"\x06centre\x18\x06 \x01(\bR\x06centre\x12\x0e\n" +
 	"\x02ca\x18\a \x01(\bR\x02ca\x12\x1c\n" +
-	"\tcollected\x18\b \x01(\bR\tcollected\".\n" +
+	"\tcollected\x18\b \x01(\bR\tcollected\"H\n" +
 	"\x0fTryShareRequest\x12\x1b\n" +
-	"\x06shares\x18\x01 \x03(\fB\x03\x80\x01\x01R\x06shares\"D\n" +
+	"\x06shares\x18\x01 \x03(\fB\x03\x80\x01\x01R\x06shares\x12\x18\n" +
+	"\x04slip\x18\xae\x03 \x01(\tB\x03\x80\x01\x01R\x04slip\"D\n" +
 	"\rTryShareReply\x123\n" +
 	"\x06shares\x18\x01 \x03(\v2\x1b.dengbei.node.v1.TriedShareR\x06shares\"8\n" +
 	"\n" +
@@ -1051,14 +1142,15 @@ const file_node_nodepb_shares_proto_rawDesc = "" +
 	"ShareTrial\x12\x14\n" +
 	"\x05index\x18\x01 \x01(\rR\x05index\x12\x0e\n" +
 	"\x02by\x18\x02 \x01(\tR\x02by\x12\x1b\n" +
-	"\tat_millis\x18\x03 \x01(\x03R\batMillis\"\xc0\x01\n" +
+	"\tat_millis\x18\x03 \x01(\x03R\batMillis\"\xe4\x01\n" +
 	"\vShareHolder\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12\x16\n" +
 	"\x06closed\x18\x03 \x01(\bR\x06closed\x12\x1c\n" +
 	"\tavailable\x18\x04 \x01(\bR\tavailable\x129\n" +
 	"\tdownloads\x18\x05 \x03(\v2\x1b.dengbei.node.v1.OccurrenceR\tdownloads\x12\x12\n" +
-	"\x04lost\x18\x06 \x01(\bR\x04lost\"j\n" +
+	"\x04lost\x18\x06 \x01(\bR\x04lost\x12\"\n" +
+	"\fslip_untried\x18\xae\x03 \x01(\bR\vslipUntried\"j\n" +
 	"\x0ePresentedShare\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x14\n" +
 	"\x05index\x18\x02 \x01(\rR\x05index\x12\x16\n" +
@@ -1090,7 +1182,10 @@ const file_node_nodepb_shares_proto_rawDesc = "" +
 	"\aCollect\x12(.dengbei.node.v1.CollectShareFileRequest\x1a\x1a.dengbei.node.v1.ShareFile\"\r\u0083\x1c\t\n" +
 	"\x01\x02\x12\x02\x03\x04\x18\x03\x12V\n" +
 	"\x03Try\x12 .dengbei.node.v1.TryShareRequest\x1a\x1e.dengbei.node.v1.TryShareReply\"\r\u0083\x1c\t\n" +
-	"\x01\x02\x12\x02\x03\x04\x18\x03B\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x01\x02\x12\x02\x03\x04\x18\x032s\n" +
+	"\x0eRecoverySheets\x12a\n" +
+	"\aConfirm\x12$.dengbei.node.v1.ConfirmSheetRequest\x1a\".dengbei.node.v1.ConfirmSheetReply\"\f\u0083\x1c\b\n" +
+	"\x01\x03\x12\x01\x04\x18\x03B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_shares_proto_rawDescOnce sync.Once
@@ -1104,53 +1199,57 @@ func file_node_nodepb_shares_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_shares_proto_rawDescData
 }
 
-var file_node_nodepb_shares_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_node_nodepb_shares_proto_msgTypes = make([]protoimpl.MessageInfo, 18)
 var file_node_nodepb_shares_proto_goTypes = []any{
-	(*ListShareFilesRequest)(nil),   // 0: dengbei.node.v1.ListShareFilesRequest
-	(*ListShareFilesReply)(nil),     // 1: dengbei.node.v1.ListShareFilesReply
-	(*CollectShareFileRequest)(nil), // 2: dengbei.node.v1.CollectShareFileRequest
-	(*ShareFile)(nil),               // 3: dengbei.node.v1.ShareFile
-	(*TryShareRequest)(nil),         // 4: dengbei.node.v1.TryShareRequest
-	(*TryShareReply)(nil),           // 5: dengbei.node.v1.TryShareReply
-	(*TriedShare)(nil),              // 6: dengbei.node.v1.TriedShare
-	(*ShowSharesRequest)(nil),       // 7: dengbei.node.v1.ShowSharesRequest
-	(*SplitAmongRequest)(nil),       // 8: dengbei.node.v1.SplitAmongRequest
-	(*PresentCARequest)(nil),        // 9: dengbei.node.v1.PresentCARequest
-	(*SharesReply)(nil),             // 10: dengbei.node.v1.SharesReply
-	(*SplitStatus)(nil),             // 11: dengbei.node.v1.SplitStatus
-	(*ShareTrial)(nil),              // 12: dengbei.node.v1.ShareTrial
-	(*ShareHolder)(nil),             // 13: dengbei.node.v1.ShareHolder
-	(*PresentedShare)(nil),          // 14: dengbei.node.v1.PresentedShare
-	(*Occurrence)(nil),              // 15: dengbei.node.v1.Occurrence
+	(*ConfirmSheetRequest)(nil),     // 0: dengbei.node.v1.ConfirmSheetRequest
+	(*ConfirmSheetReply)(nil),       // 1: dengbei.node.v1.ConfirmSheetReply
+	(*ListShareFilesRequest)(nil),   // 2: dengbei.node.v1.ListShareFilesRequest
+	(*ListShareFilesReply)(nil),     // 3: dengbei.node.v1.ListShareFilesReply
+	(*CollectShareFileRequest)(nil), // 4: dengbei.node.v1.CollectShareFileRequest
+	(*ShareFile)(nil),               // 5: dengbei.node.v1.ShareFile
+	(*TryShareRequest)(nil),         // 6: dengbei.node.v1.TryShareRequest
+	(*TryShareReply)(nil),           // 7: dengbei.node.v1.TryShareReply
+	(*TriedShare)(nil),              // 8: dengbei.node.v1.TriedShare
+	(*ShowSharesRequest)(nil),       // 9: dengbei.node.v1.ShowSharesRequest
+	(*SplitAmongRequest)(nil),       // 10: dengbei.node.v1.SplitAmongRequest
+	(*PresentCARequest)(nil),        // 11: dengbei.node.v1.PresentCARequest
+	(*SharesReply)(nil),             // 12: dengbei.node.v1.SharesReply
+	(*SplitStatus)(nil),             // 13: dengbei.node.v1.SplitStatus
+	(*ShareTrial)(nil),              // 14: dengbei.node.v1.ShareTrial
+	(*ShareHolder)(nil),             // 15: dengbei.node.v1.ShareHolder
+	(*PresentedShare)(nil),          // 16: dengbei.node.v1.PresentedShare
+	(*Occurrence)(nil),              // 17: dengbei.node.v1.Occurrence
 }
 var file_node_nodepb_shares_proto_depIdxs = []int32{
-	3,  // 0: dengbei.node.v1.ListShareFilesReply.files:type_name -> dengbei.node.v1.ShareFile
-	6,  // 1: dengbei.node.v1.TryShareReply.shares:type_name -> dengbei.node.v1.TriedShare
-	11, // 2: dengbei.node.v1.SharesReply.centre:type_name -> dengbei.node.v1.SplitStatus
-	11, // 3: dengbei.node.v1.SharesReply.ca:type_name -> dengbei.node.v1.SplitStatus
-	13, // 4: dengbei.node.v1.SharesReply.superior_officers:type_name -> dengbei.node.v1.ShareHolder
-	13, // 5: dengbei.node.v1.SplitStatus.holders:type_name -> dengbei.node.v1.ShareHolder
-	14, // 6: dengbei.node.v1.SplitStatus.presented:type_name -> dengbei.node.v1.PresentedShare
-	12, // 7: dengbei.node.v1.SplitStatus.trials:type_name -> dengbei.node.v1.ShareTrial
-	15, // 8: dengbei.node.v1.ShareHolder.downloads:type_name -> dengbei.node.v1.Occurrence
-	7,  // 9: dengbei.node.v1.Shares.Show:input_type -> dengbei.node.v1.ShowSharesRequest
-	8,  // 10: dengbei.node.v1.Shares.Split:input_type -> dengbei.node.v1.SplitAmongRequest
-	9,  // 11: dengbei.node.v1.Shares.PresentCA:input_type -> dengbei.node.v1.PresentCARequest
-	8,  // 12: dengbei.node.v1.Shares.ReplaceCA:input_type -> dengbei.node.v1.SplitAmongRequest
-	8,  // 13: dengbei.node.v1.SealingKeys.Retire:input_type -> dengbei.node.v1.SplitAmongRequest
-	0,  // 14: dengbei.node.v1.ShareFiles.List:input_type -> dengbei.node.v1.ListShareFilesRequest
-	2,  // 15: dengbei.node.v1.ShareFiles.Collect:input_type -> dengbei.node.v1.CollectShareFileRequest
-	4,  // 16: dengbei.node.v1.ShareFiles.Try:input_type -> dengbei.node.v1.TryShareRequest
-	10, // 17: dengbei.node.v1.Shares.Show:output_type -> dengbei.node.v1.SharesReply
-	10, // 18: dengbei.node.v1.Shares.Split:output_type -> dengbei.node.v1.SharesReply
-	10, // 19: dengbei.node.v1.Shares.PresentCA:output_type -> dengbei.node.v1.SharesReply
-	10, // 20: dengbei.node.v1.Shares.ReplaceCA:output_type -> dengbei.node.v1.SharesReply
-	10, // 21: dengbei.node.v1.SealingKeys.Retire:output_type -> dengbei.node.v1.SharesReply
-	1,  // 22: dengbei.node.v1.ShareFiles.List:output_type -> dengbei.node.v1.ListShareFilesReply
-	3,  // 23: dengbei.node.v1.ShareFiles.Collect:output_type -> dengbei.node.v1.ShareFile
-	5,  // 24: dengbei.node.v1.ShareFiles.Try:output_type -> dengbei.node.v1.TryShareReply
-	17, // [17:25] is the sub-list for method output_type
-	9,  // [9:17] is the sub-list for method input_type
+	5,  // 0: dengbei.node.v1.ListShareFilesReply.files:type_name -> dengbei.node.v1.ShareFile
+	8,  // 1: dengbei.node.v1.TryShareReply.shares:type_name -> dengbei.node.v1.TriedShare
+	13, // 2: dengbei.node.v1.SharesReply.centre:type_name -> dengbei.node.v1.SplitStatus
+	13, // 3: dengbei.node.v1.SharesReply.ca:type_name -> dengbei.node.v1.SplitStatus
+	15, // 4: dengbei.node.v1.SharesReply.superior_officers:type_name -> dengbei.node.v1.ShareHolder
+	15, // 5: dengbei.node.v1.SplitStatus.holders:type_name -> dengbei.node.v1.ShareHolder
+	16, // 6: dengbei.node.v1.SplitStatus.presented:type_name -> dengbei.node.v1.PresentedShare
+	14, // 7: dengbei.node.v1.SplitStatus.trials:type_name -> dengbei.node.v1.ShareTrial
+	17, // 8: dengbei.node.v1.ShareHolder.downloads:type_name -> dengbei.node.v1.Occurrence
+	9,  // 9: dengbei.node.v1.Shares.Show:input_type -> dengbei.node.v1.ShowSharesRequest
+	10, // 10: dengbei.node.v1.Shares.Split:input_type -> dengbei.node.v1.SplitAmongRequest
+	11, // 11: dengbei.node.v1.Shares.PresentCA:input_type -> dengbei.node.v1.PresentCARequest
+	10, // 12: dengbei.node.v1.Shares.ReplaceCA:input_type -> dengbei.node.v1.SplitAmongRequest
+	10, // 13: dengbei.node.v1.SealingKeys.Retire:input_type -> dengbei.node.v1.SplitAmongRequest
+	2,  // 14: dengbei.node.v1.ShareFiles.List:input_type -> dengbei.node.v1.ListShareFilesRequest
+	4,  // 15: dengbei.node.v1.ShareFiles.Collect:input_type -> dengbei.node.v1.CollectShareFileRequest
+	6,  // 16: dengbei.node.v1.ShareFiles.Try:input_type -> dengbei.node.v1.TryShareRequest
+	0,  // 17: dengbei.node.v1.RecoverySheets.Confirm:input_type -> dengbei.node.v1.ConfirmSheetRequest
+	12, // 18: dengbei.node.v1.Shares.Show:output_type -> dengbei.node.v1.SharesReply
+	12, // 19: dengbei.node.v1.Shares.Split:output_type -> dengbei.node.v1.SharesReply
+	12, // 20: dengbei.node.v1.Shares.PresentCA:output_type -> dengbei.node.v1.SharesReply
+	12, // 21: dengbei.node.v1.Shares.ReplaceCA:output_type -> dengbei.node.v1.SharesReply
+	12, // 22: dengbei.node.v1.SealingKeys.Retire:output_type -> dengbei.node.v1.SharesReply
+	3,  // 23: dengbei.node.v1.ShareFiles.List:output_type -> dengbei.node.v1.ListShareFilesReply
+	5,  // 24: dengbei.node.v1.ShareFiles.Collect:output_type -> dengbei.node.v1.ShareFile
+	7,  // 25: dengbei.node.v1.ShareFiles.Try:output_type -> dengbei.node.v1.TryShareReply
+	1,  // 26: dengbei.node.v1.RecoverySheets.Confirm:output_type -> dengbei.node.v1.ConfirmSheetReply
+	18, // [18:27] is the sub-list for method output_type
+	9,  // [9:18] is the sub-list for method input_type
 	9,  // [9:9] is the sub-list for extension type_name
 	9,  // [9:9] is the sub-list for extension extendee
 	0,  // [0:9] is the sub-list for field type_name
@@ -1168,9 +1267,9 @@ func file_node_nodepb_shares_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_shares_proto_rawDesc), len(file_node_nodepb_shares_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   18,
 			NumExtensions: 0,
-			NumServices:   3,
+			NumServices:   4,
 		},
 		GoTypes:           file_node_nodepb_shares_proto_goTypes,
 		DependencyIndexes: file_node_nodepb_shares_proto_depIdxs,

@@ -547,3 +547,111 @@ var ShareFiles_ServiceDesc = grpc.ServiceDesc{
 	Streams:  []grpc.StreamDesc{},
 	Metadata: "node/nodepb/shares.proto",
 }
+
+const (
+	RecoverySheets_Confirm_FullMethodName = "/dengbei.node.v1.RecoverySheets/Confirm"
+)
+
+// RecoverySheetsClient is the client API for RecoverySheets service.
+//
+// For semantics around ctx use and closing/ending streaming RPCs, please refer to https://pkg.go.dev/google.golang.org/grpc/?tab=doc#ClientConn.NewStream.
+//
+// RecoverySheets keeps track of the printed recovery sheet.
+type RecoverySheetsClient interface {
+	// Confirm notes that the sheet was printed with the centres that are members now.
+	Confirm(ctx context.Context, in *ConfirmSheetRequest, opts ...grpc.CallOption) (*ConfirmSheetReply, error)
+}
+
+type recoverySheetsClient struct {
+	cc grpc.ClientConnInterface
+}
+
+func NewRecoverySheetsClient(cc grpc.ClientConnInterface) RecoverySheetsClient {
+	return &recoverySheetsClient{cc}
+}
+
+func (c *recoverySheetsClient) Confirm(ctx context.Context, in *ConfirmSheetRequest, opts ...grpc.CallOption) (*ConfirmSheetReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ConfirmSheetReply)
+	err := c.cc.Invoke(ctx, RecoverySheets_Confirm_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+// RecoverySheetsServer is the server API for RecoverySheets service.
+// All implementations must embed UnimplementedRecoverySheetsServer
+// for forward compatibility.
+//
+// RecoverySheets keeps track of the printed recovery sheet.
+type RecoverySheetsServer interface {
+	// Confirm notes that the sheet was printed with the centres that are members now.
+	Confirm(context.Context, *ConfirmSheetRequest) (*ConfirmSheetReply, error)
+	mustEmbedUnimplementedRecoverySheetsServer()
+}
+
+// UnimplementedRecoverySheetsServer must be embedded to have
+// forward compatible implementations.
+//
+// NOTE: this should be embedded by value instead of pointer to avoid a nil
+// pointer dereference when methods are called.
+type UnimplementedRecoverySheetsServer struct{}
+
+func (UnimplementedRecoverySheetsServer) Confirm(context.Context, *ConfirmSheetRequest) (*ConfirmSheetReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Confirm not implemented")
+}
+func (UnimplementedRecoverySheetsServer) mustEmbedUnimplementedRecoverySheetsServer() {}
+func (UnimplementedRecoverySheetsServer) testEmbeddedByValue()                        {}
+
+// UnsafeRecoverySheetsServer may be embedded to opt out of forward compatibility for this service.
+// Use of this interface is not recommended, as added methods to RecoverySheetsServer will
+// result in compilation errors.
+type UnsafeRecoverySheetsServer interface {
+	mustEmbedUnimplementedRecoverySheetsServer()
+}
+
+func RegisterRecoverySheetsServer(s grpc.ServiceRegistrar, srv RecoverySheetsServer) {
+	// If the following call panics, it indicates UnimplementedRecoverySheetsServer was
+	// embedded by pointer and is nil.  This will cause panics if an
+	// unimplemented method is ever invoked, so we test this at initialization
+	// time to prevent it from happening at runtime later due to I/O.
+	if t, ok := srv.(interface{ testEmbeddedByValue() }); ok {
+		t.testEmbeddedByValue()
+	}
+	s.RegisterService(&RecoverySheets_ServiceDesc, srv)
+}
+
+func _RecoverySheets_Confirm_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ConfirmSheetRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RecoverySheetsServer).Confirm(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: RecoverySheets_Confirm_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RecoverySheetsServer).Confirm(ctx, req.(*ConfirmSheetRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+// RecoverySheets_ServiceDesc is the grpc.ServiceDesc for RecoverySheets service.
+// It's only intended for direct use with grpc.RegisterService,
+// and not to be introspected or modified (even as a copy)
+var RecoverySheets_ServiceDesc = grpc.ServiceDesc{
+	ServiceName: "dengbei.node.v1.RecoverySheets",
+	HandlerType: (*RecoverySheetsServer)(nil),
+	Methods: []grpc.MethodDesc{
+		{
+			MethodName: "Confirm",
+			Handler:    _RecoverySheets_Confirm_Handler,
+		},
+	},
+	Streams:  []grpc.StreamDesc{},
+	Metadata: "node/nodepb/shares.proto",
+}
