@@ -3,6 +3,7 @@ package escrow
 import (
 	"bytes"
 	"crypto/rand"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -66,6 +67,11 @@ func canonical(passphrase string) string {
 		b.WriteRune(c)
 	}
 	return b.String()
+}
+
+// SlipDigest lets a node recognise a slip of the envelope that it no longer has, however it is typed. A slip is too long to be guessed from it.
+func SlipDigest(slip string) string {
+	return fmt.Sprintf("%x", sha256.Sum256([]byte("dengbei slip digest v1 "+canonical(slip))))
 }
 
 // Seal returns f as an armored age file. The passphrase is one of [NewPassphrase], or two in a row for the envelope.

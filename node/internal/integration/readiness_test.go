@@ -78,7 +78,7 @@ func TestRecoverableFromAPartner(t *testing.T) {
 	c.wantRecoverable("blocked share.too_few uncollected share.too_few_of_ca", 0)
 	c.collect("yi")
 	c.wantRecoverable("ready", 0)
-	c.wantOnSheet("全部档案都能恢复", "档案从杭州市取回", "账户 jia", "两张纸条", "请任一其他中心", "都须开机联网")
+	c.wantOnSheet("全部档案都能恢复", "档案从杭州市取回", "账户 jia", "两张纸条", "不需要别的文件", "请任一其他中心", "都须开机联网")
 
 	online = nil
 	c.wantRecoverable("at_risk silent", 1)

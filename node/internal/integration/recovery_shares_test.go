@@ -260,7 +260,7 @@ func TestARestartLosesUncollectedShares(t *testing.T) {
 		t.Fatal("want shares of two secrets in one file")
 	}
 	c.restart()
-	c.wantReminders(time.Now(), "bing"+at+" share.lost")
+	c.wantReminders(time.Now(), "jia"+at+" share.never_tried", "yi"+at+" share.never_tried", "bing"+at+" share.lost")
 	if r, err := c.Recovery.TryAs("jia", encoded(t, first)); err != nil || r.GetShares()[0].GetOutdated() {
 		t.Errorf("a collected share after a restart: %v, %v", r, err)
 	}
@@ -341,7 +341,7 @@ func TestEachHolderTriesHerFile(t *testing.T) {
 	}
 	const year = 365 * 24 * time.Hour
 	collected := time.Now().Truncate(time.Millisecond)
-	c.wantReminders(collected)
+	c.wantReminders(collected, "jia"+at+" share.never_tried", "yi"+at+" share.never_tried")
 	c.wantReminders(collected.Add(year), "jia"+at+" share.untried", "yi"+at+" share.untried")
 	for range 10_000 { // until the trial is in a later millisecond
 		_, err = c.Recovery.TryAs("jia", encoded(t, own))
@@ -350,7 +350,7 @@ func TestEachHolderTriesHerFile(t *testing.T) {
 		}
 	}
 	c.restart()
-	c.wantReminders(collected.Add(year), "yi"+at+" share.untried")
+	c.wantReminders(collected.Add(year), "jia"+at+" share.slip_untried", "yi"+at+" share.untried")
 	if len(c.Recovery.Presenters()) > 0 {
 		t.Error("a trial has presented the share")
 	}
@@ -394,4 +394,47 @@ func TestStoredSharesLeaveTheDisk(t *testing.T) {
 	if _, f := c.collect("yi"); *f.Centre != shares[1] || f.CA != nil {
 		t.Error("the file has not the stored share")
 	}
+}
+
+func TestBothSlipsAreTried(t *testing.T) {
+	t.Parallel()
+	c := newShareCentre(t, "jia", "yi")
+	c.split("jia", "yi", recovery.Envelope)
+	a, jia := c.collect("jia")
+	b, yi := c.collect("yi")
+	c.restart()
+	try := func(who string, f escrow.File, slip string) error {
+		req := &nodepb.TryShareRequest{Shares: encoded(t, f), Slip: slip}
+		return errorOf(recovery.ShareFilesServer{Service: c.Recovery}.Try(c.Caller(t, who, identity.Custodian), req))
+	}
+	wantCautions := func(want ...string) {
+		t.Helper()
+		var got []string
+		for _, n := range c.Readiness.Assess(t.Context()).GetCautions() {
+			got = append(got, n.GetParts()[0].GetCode())
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("cautions %q; want %q", got, want)
+		}
+	}
+
+	for _, wrong := range []string{b.GetSlip(), a.GetPassphrase(), a.GetSlip()[1:]} {
+		if err := try("jia", jia, wrong); !errors.Is(err, rpc.ErrInvalid) {
+			t.Errorf("a wrong slip: %v", err)
+		}
+	}
+	wantCautions("recoverable.untried", "recoverable.slips_untried")
+
+	fixture.Must(t, try("jia", jia, strings.ToLower(strings.ReplaceAll(a.GetSlip(), "-", " "))))
+	fixture.Must(t, try("yi", yi, ""))
+	wantCautions("recoverable.slips_untried")
+
+	fixture.Must(t, try("yi", yi, b.GetSlip()))
+	c.restart()
+	wantCautions()
+	c.wantReminders(time.Now())
+	c.wantNotOnDisk(a.GetSlip(), b.GetSlip())
+
+	c.splitAndCollect()
+	wantCautions("recoverable.untried", "recoverable.slips_untried")
 }

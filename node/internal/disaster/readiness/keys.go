@@ -25,7 +25,7 @@ func (a *assessment) checkKeys() error {
 	case len(exposed) > 0:
 		a.problem(blocked, onEscrow, message.New("recoverable.new_keys"))
 	default:
-		a.checkHolders(split, message.New("share.too_few"))
+		a.checkHolders(split, recovery.TooFew(split, false))
 		a.explain(whoOpens(split))
 	}
 	return nil
@@ -80,10 +80,22 @@ func (a *assessment) checkCA(ctx context.Context) error {
 		a.problem(atRisk, onEscrow, message.New("recoverable.ca_replacing"))
 	}
 	if split := a.shares.GetCa(); split != nil { // else the route has an obstacle
-		a.checkHolders(split, message.New("share.too_few_of_ca"))
-		a.explain(message.New("recoverable.with_ca", "n", fmt.Sprint(split.GetThreshold())))
+		a.checkHolders(split, recovery.TooFew(split, true))
+		a.explain(whatOpensCA(a.shares.GetCentre(), split))
 	}
 	return nil
+}
+
+// whatOpensCA asks for further shares only if they were handed out apart from the centre's: one download is one file.
+func whatOpensCA(centre, ca *nodepb.SplitStatus) *message.Message {
+	oneFile := func(x, y *nodepb.ShareHolder) bool {
+		sameTime := func(p, q *nodepb.Occurrence) bool { return p.GetAtMillis() == q.GetAtMillis() }
+		return x.GetAccount() != "" && x.GetAccount() == y.GetAccount() && slices.EqualFunc(x.GetDownloads(), y.GetDownloads(), sameTime)
+	}
+	if len(ca.GetHolders()) > 0 && slices.EqualFunc(centre.GetHolders(), ca.GetHolders(), oneFile) {
+		return message.New("recoverable.ca_in_files")
+	}
+	return message.New("recoverable.with_ca", "n", fmt.Sprint(ca.GetThreshold()))
 }
 
 // checkMovedCA looks for a CA that another centre may have recovered from shares. That invites nobody until it is replaced, and cannot be

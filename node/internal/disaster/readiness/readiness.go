@@ -88,6 +88,7 @@ type assessment struct {
 
 	grade           grade
 	means, problems []*nodepb.RecoveryNote
+	cautions        []*nodepb.RecoveryNote
 	tasks           []*nodepb.DueItem
 }
 
@@ -95,7 +96,7 @@ type assessment struct {
 func (s *Service) Assess(ctx context.Context) *nodepb.Recoverability {
 	a := s.assess(ctx)
 	state, answer := a.grade.describe()
-	reply := &nodepb.Recoverability{State: state, Answer: noteOf(answer, noTopic), Problems: a.problems}
+	reply := &nodepb.Recoverability{State: state, Answer: noteOf(answer, noTopic), Problems: a.problems, Cautions: a.cautions}
 	if a.grade < blocked {
 		reply.Means = a.means
 	}
@@ -145,7 +146,7 @@ func (a *assessment) run(ctx context.Context) (err error) {
 	if len(a.Losses.Alarms()) > 0 {
 		a.problem(partial, noTopic, message.New("recoverable.lost_records"))
 	}
-	if err := errors.Join(a.checkKeys(), a.checkRoute(), a.checkCA(ctx)); err != nil {
+	if err := errors.Join(a.checkKeys(), a.checkTrials(), a.checkRoute(), a.checkCA(ctx)); err != nil {
 		return err
 	}
 	if a.route.Way == replacement.WayFromSet {

@@ -38,6 +38,9 @@ type holder struct {
 	Downloads []download `json:"downloads,omitempty"`
 	Stored    string     `json:"share,omitempty"` // only release 0.3 has written it
 
+	SlipDigest string    `json:"slip_digest,omitempty"` // empty without an envelope, and up to release 0.5
+	SlipTried  time.Time `json:"slip_tried,omitzero"`
+
 	// In memory only, until an hour after the first download.
 	share *identity.Share
 	file  *nodepb.ShareFile // never changed; the same for both shares that are in it
@@ -70,6 +73,8 @@ type handouts struct {
 
 	CentreCopies bundleCopies `json:"centre_copies,omitzero"`
 	CACopies     bundleCopies `json:"ca_copies,omitzero"`
+
+	SheetUpToMillis int64 `json:"sheet_up_to_millis,omitempty"` // enrolment of the newest member on the printed recovery sheet
 }
 
 func (h *handouts) of(ca bool) *handout {

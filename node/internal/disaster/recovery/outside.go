@@ -19,7 +19,7 @@ func (s *Service) AtSuperior() (states map[string]string, recovering bool) {
 		case !strings.Contains(h.GetAccount(), "@"), h.GetLost():
 		case len(h.GetDownloads()) == 0:
 			states[h.GetAccount()] = "ready"
-		case untriedSince(all.GetCentre(), i+1, time.Now()) != 0:
+		case NeverTried(all.GetCentre(), i+1), untriedSince(all.GetCentre(), i+1, time.Now()) != 0:
 			states[h.GetAccount()] = "untried"
 		default:
 			states[h.GetAccount()] = "collected"

@@ -65,6 +65,9 @@ func (s *Service) makeFiles(all *handouts) error {
 		if x.share != nil {
 			x.file = files[x.Account]
 		}
+		if slip := x.file.GetSlip(); slip != "" {
+			x.SlipDigest = escrow.SlipDigest(slip)
+		}
 		if x.Account == Envelope {
 			x.share = nil
 		}
@@ -172,5 +175,5 @@ func (s ShareFilesServer) Try(ctx context.Context, req *nodepb.TryShareRequest) 
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, err
 	}
-	return s.TryAs(rpc.CallerOf(ctx).Subject.Account, req.GetShares())
+	return s.tryFile(rpc.CallerOf(ctx).Subject.Account, req.GetShares(), req.GetSlip())
 }

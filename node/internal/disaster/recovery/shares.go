@@ -116,6 +116,9 @@ func (s *Service) statusOf(ca bool, e *registrypb.Escrow, all handouts, presente
 	}
 	if s.describes(h, e) {
 		v.EarlierHeld = s.suffices(h.Earlier)
+		if t := h.envelopeTrial(); t != nil {
+			v.Trials = append(v.Trials, t)
+		}
 		for i := range h.Holders {
 			v.Holders = append(v.Holders, s.holderView(h, e, i))
 		}
@@ -145,6 +148,7 @@ func (s *Service) holderView(h handout, e *registrypb.Escrow, i int) *nodepb.Sha
 	a, _ := s.accounts.Get(x.Account)
 	downloads, available := h.state(x)
 	v := &nodepb.ShareHolder{Name: cmp.Or(a.FullName, x.Account), Account: x.Account, Closed: a.Closed, Available: available, Lost: s.isLost(h, x)}
+	v.SlipUntried = x.SlipDigest != "" && x.SlipTried.IsZero()
 	if isOutside(x.Account) && i < len(e.GetHolders()) {
 		v.Name = e.GetHolders()[i]
 	}
@@ -178,13 +182,24 @@ func ownSplitsOf(all *nodepb.SharesReply) []*nodepb.SplitStatus {
 	return []*nodepb.SplitStatus{all.GetCentre()}
 }
 
+// TooFew says what to do about a split that is not held. After a departure a new split is not enough: the old share would open new records.
+func TooFew(x *nodepb.SplitStatus, ca bool) error {
+	switch departed, _ := Unheld(x); {
+	case len(departed) > 0:
+		return message.New("share.too_few_remain")
+	case ca:
+		return message.New("share.too_few_of_ca")
+	}
+	return message.New("share.too_few")
+}
+
 // ShareAlarms names the splits of which too few shares are in the hands of officers, unless an earlier split of the same keys is. It also
 // names new keys that are not in force yet.
 func (s *Service) ShareAlarms() (alarms []error, err error) {
 	splits, err := s.ownSplits()
 	for i, x := range splits {
 		if x != nil && !Held(x) && !x.GetEarlierHeld() {
-			alarms = append(alarms, []error{message.New("share.too_few"), message.New("share.too_few_of_ca")}[i])
+			alarms = append(alarms, TooFew(x, i > 0))
 		}
 	}
 	if r := s.handedOut().Retirement; s.awaitsSplit(r) {
@@ -195,7 +210,8 @@ func (s *Service) ShareAlarms() (alarms []error, err error) {
 	return alarms, err
 }
 
-// DueShares reminds of the holders whose accounts are closed, who have not collected a share, or who have not tried it for a year.
+// DueShares reminds of the holders whose accounts are closed, who have not collected a share, or who have not tried it yet or for a year.
+// Only the reminder of a closed account has a target.
 func (s *Service) DueShares(now time.Time) (items []*nodepb.DueItem) {
 	splits, _ := s.ownSplits() // the alarms have the error
 	seen := map[string]bool{"": true, Envelope: true}
@@ -207,13 +223,17 @@ func (s *Service) DueShares(now time.Time) (items []*nodepb.DueItem) {
 			case seen[h.GetAccount()]:
 				continue
 			case h.GetClosed():
-				what = message.New("share.holder_closed")
+				what, item.Target = message.New("share.holder_closed"), h.GetAccount()+"@"+s.cfg.Centre
 			case h.GetLost():
 				what = message.New("share.lost")
 			case len(h.GetDownloads()) == 0:
 				what = message.New("share.uncollected")
 			case since > 0:
 				what, item.SinceMillis = message.New("share.untried"), since+openKeysEvery.Milliseconds()
+			case NeverTried(x, i+1):
+				what = message.New("share.never_tried")
+			case h.GetSlipUntried():
+				what = message.New("share.slip_untried")
 			default:
 				continue
 			}
