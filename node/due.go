@@ -96,7 +96,8 @@ func (n *Node) centreReminders(ctx context.Context, now, horizon time.Time) []*n
 		sv.Cluster.DueMoves, sv.Recovery.DueClosures, sv.Offsite.DueProtection, sv.Preservation.DueDisposals, sv.Units.DueUnits,
 		deliveries, sv.Units.DueCases, terms, sv.Checkpoint.DueTimestamps, inspections, sv.Offsite.DueShipments,
 		sv.Units.DueUnitAgreements, sv.Matters.DueMatters, notices, transfers, dueItems,
-		n.base.Storage.DueDeletions, n.base.Storage.DueFormerCopies, sv.Openings.Due, n.chains().Due, sv.Guard.Due, sv.Cluster.DueVoters,
+		n.base.Storage.DueDeletions, n.base.Storage.DueFormerCopies, sv.Openings.Due, n.chains().Due, sv.Guard.Due, n.dueVoters,
+		sv.Recovery.DueSheet,
 	} {
 		items = append(items, n.orFailure(more(now, horizon))...)
 	}
@@ -115,6 +116,13 @@ func (n *Node) centreReminders(ctx context.Context, now, horizon time.Time) []*n
 		return cmp.Or(cmp.Compare(min(a.GetUntilMillis(), 1), min(b.GetUntilMillis(), 1)), cmp.Compare(waits(a), waits(b)))
 	})
 	return items
+}
+
+func (n *Node) dueVoters(now, horizon time.Time) ([]*nodepb.DueItem, error) {
+	if n.services.Offsite.VotersAcknowledgedUntil(now) != 0 {
+		return nil, nil
+	}
+	return n.services.Cluster.DueVoters(now, horizon)
 }
 
 // preparedBy reports whether a reminder is of a second step, and names an officer as the one who took the first.

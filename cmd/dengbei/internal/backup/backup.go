@@ -19,7 +19,7 @@ import (
 func backupCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "backup", Short: "this centre's repositories and what it holds for others"}
 	cmd.AddCommand(safetyCommand(a), backupListCommand(a), backupHoldersCommand(a), backupPlanCommand(a), backupCheckCommand(a), backupPauseCommand(a),
-		backupResumeCommand(a), backupLostCommand(a), volumeCommand(a))
+		backupResumeCommand(a), backupLostCommand(a), acknowledgeCommand(a), volumeCommand(a))
 	return cmd
 }
 

@@ -239,25 +239,21 @@ func lacking(p *nodepb.RepositoryPlan) error {
 }
 
 // DueCopies are repositories of this centre that the centres with an agreement cannot protect as their class wants.
-func (s *Service) DueCopies(_, _ time.Time) ([]*nodepb.DueItem, error) {
-	plans, err := s.Plans(true)
-	var items []*nodepb.DueItem
-	for _, p := range plans {
-		if len(p.GetShortfalls()) > 0 {
-			items = append(items, call.Remind(&nodepb.DueItem{Kind: "copies", Subject: p.GetRepository()}, lacking(p)))
-		}
+// It leaves out what is acknowledged.
+func (s *Service) DueCopies(now, _ time.Time) (items []*nodepb.DueItem, _ error) {
+	warnings, err := s.warnings(true, now)
+	for _, w := range warnings {
+		items = append(items, call.Remind(&nodepb.DueItem{Kind: "copies", Subject: w.repository}, w.what))
 	}
 	return items, err
 }
 
 // FallShort is [Service.DueCopies] for the alarms of the node.
-func (s *Service) FallShort() (alarms []error, err error) {
-	plans, err := s.Plans(false)
-	for _, p := range plans {
-		if len(p.GetShortfalls()) > 0 {
-			alarms = append(alarms, fmt.Errorf("%w: %w: %w", message.New("about.repository", "repository", p.GetRepository()), lacking(p),
-				message.New("protection.see_plan")))
-		}
+func (s *Service) FallShort() (alarms []error, _ error) {
+	warnings, err := s.warnings(false, time.Now())
+	for _, w := range warnings {
+		alarms = append(alarms, fmt.Errorf("%w: %w: %w", message.New("about.repository", "repository", w.repository), w.what,
+			message.New("protection.see_plan")))
 	}
 	return alarms, err
 }

@@ -27,7 +27,9 @@ func (s *Service) Safety(ctx context.Context) (*nodepb.SafetyReply, error) {
 		if err != nil {
 			return nil, err
 		}
-		if reply.Repositories = append(reply.Repositories, p.assess(f, p.needed)); i == 0 || f.provenAt() < reply.GetProvenAtMillis() {
+		r := p.assess(f, p.needed)
+		r.AcknowledgedUntilMillis = s.acknowledgedUntil(r, time.Now())
+		if reply.Repositories = append(reply.Repositories, r); i == 0 || f.provenAt() < reply.GetProvenAtMillis() {
 			reply.ProvenAtMillis = f.provenAt()
 		}
 	}
@@ -81,17 +83,23 @@ func (s *Service) outlook() (*nodepb.RepositorySafety, error) {
 	}
 	r := p.assess(findings{}, 0)
 	r.Repository, r.Copies = "", 0
+	r.AcknowledgedUntilMillis = s.acknowledgedUntil(r, time.Now())
 	return r, nil
 }
 
-// Sufficient reports whether no repository falls short of its class, so that no alarm says so. Before the first record it goes by the outlook.
+// Sufficient reports whether no alarm says that a repository falls short of its class. Before the first record it goes by the outlook.
 func (s *Service) Sufficient() (bool, error) {
 	plans, err := s.plans(false)
-	if err != nil || len(plans) > 0 {
-		return !slices.ContainsFunc(plans, func(p planned) bool { return len(p.GetShortfalls()) > 0 }), err
+	if err != nil {
+		return false, err
 	}
+	if len(plans) > 0 {
+		warnings, _ := s.warningsOf(plans, time.Now()) // the alarms have the error
+		return len(warnings) == 0, nil
+	}
+
 	r, err := s.outlook()
-	return r.GetMet(), err
+	return r.GetMet() || r.GetAcknowledgedUntilMillis() != 0, err
 }
 
 // history is how size and lag have gone, day by day. It serves pictures, and is lost with the machine.

@@ -74,9 +74,12 @@ type Service struct {
 	carriers         carrierCache
 	released         releasedFiles
 	reporting        sync.Mutex // held while a carrier is registered
+
+	acknowledging sync.Mutex // held while acknowledged is replaced
+	acknowledged  atomic.Pointer[acknowledgement]
 }
 
-// New reads the daily history of sizes and lag, and which drives are awaited.
+// New reads the daily history of sizes and lag, what is acknowledged, and which drives are awaited.
 func New(c Config) (*Service, error) {
 	s := &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, network: c.Network, keys: c.Keys, raft: c.Raft,
@@ -87,7 +90,11 @@ func New(c Config) (*Service, error) {
 	if err := datadir.LoadProgress(c.Node, c.Log, datadir.History, "days", &s.history.days); err != nil {
 		return nil, err
 	}
-	var err error
+	known, err := s.acknowledgementFile().Load()
+	if err != nil {
+		return nil, err
+	}
+	s.acknowledged.Store(&known)
 	if s.waits.of, err = s.waitsFile().Load(); err != nil {
 		return nil, err
 	}
