@@ -384,6 +384,7 @@ func TestEverySecondStepIsTested(t *testing.T) {
 		"Verifications/Decide":     "one registrar answers, as she does her own questions",
 		"SuspectVersions/Confirm":  "one officer says that a version is sound",
 		"Uses/Confirm":             "the recipient confirms a restore",
+		"RecoverySheets/Confirm":   "one officer says that she has printed the sheet",
 	}
 	second := regexp.MustCompile(`/(Accept|Acknowledge|Approve|Cancel|Confirm|Decide|Lift|Release|Remove)`)
 	for _, full := range access.Methods() {

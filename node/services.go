@@ -188,6 +188,8 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterSharesServer(s, recovery.SharesServer{Service: n.services.Recovery})
 	nodepb.RegisterShareFilesServer(s, recovery.ShareFilesServer{Service: n.services.Recovery})
 	nodepb.RegisterSealingKeysServer(s, recovery.SealingKeysServer{Service: n.services.Recovery})
+	nodepb.RegisterRecoverySheetsServer(s, recovery.SheetsServer{Service: n.services.Recovery})
+	nodepb.RegisterShortfallsServer(s, offsite.ShortfallsServer{Service: n.services.Offsite})
 	nodepb.RegisterAuthorityChainsServer(s, n.chains())
 	nodepb.RegisterSingleSignOnServer(s, n.services.SingleSignOn)
 	nodepb.RegisterStaffingServer(s, n.services.Staffing)

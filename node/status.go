@@ -87,6 +87,7 @@ func (s networkService) Status(ctx context.Context, _ *nodepb.StatusRequest) (*n
 		reply.Jobs, reply.Busy = n.jobStatus(), n.busy(ctx)
 	}
 	reply.Queues = n.services.Pipeline.Queues(time.Now())
+	reply.VotersAcknowledgedUntilMillis = n.services.Offsite.VotersAcknowledgedUntil(time.Now())
 	for _, q := range reply.GetQueues() {
 		reply.WaitingSubmissions += uint64(q.GetWaiting())
 	}

@@ -63,7 +63,7 @@ func TestArchiveWithoutAShell(t *testing.T) {
 	// One click from the overview says why a copy is no remote one.
 	w.as(city, identity.Registrar, "").click("#safety a").sees("不算异地副本").sees("相距只有 5 公里，须 50 公里以上")
 	w.readEveryPage(city)
-	w.reload(county, identity.Operator, "network", `!document.querySelector("main").innerText.includes("再有一个表决成员")`)
+	w.reload(county, identity.Operator, "network", `!document.querySelector("#no-spare")`)
 
 	city.kill()
 	must(t, os.RemoveAll(city.dir))

@@ -29,6 +29,9 @@ import (
 	"dengbei/node/staff"
 )
 
+// pairJobs are submitted in package node, by TestAHealthyPairHasAnEmptyInbox.
+var pairJobs = []string{"copies/acknowledge", "escrow/sheet"}
+
 // smallJobs are the forms that [TestTwoPeopleRunACounty] submits.
 var smallJobs = []string{"escrow/among", "people/invite", "people/lost", "people/roles", "people/staffing", "people/appoint", "people/read-decision", "reviews/refer",
 	"escrow/lower-collect", "escrow/lower-try", "escrow/lower-present", "copies/guard-on", "copies/guard-off", "copies/countersign",
@@ -363,7 +366,8 @@ func (s *smallCounty) replaceColleague(*testing.T) {
 func (s *smallCounty) splitAgain(*testing.T) {
 	c := s.county
 	s.outdated = c.shares[leaves]
-	s.as(c, stays, "escrow").sees("账户已注销").click("[href$=among]").until(`document.querySelector("[value=liuyang]").checked`).
+	s.as(c, stays, "escrow").sees("账户已注销").until(`document.querySelector("main [href$=retire]")`)
+	s.as(c, stays, "escrow/among").sees("请更换加密密钥").until(`document.querySelector("[value=liuyang]").checked`).
 		press("[value='custodian@430100']").
 		press("[name=holders]:checked:not([value=zhangmin], [value=liuyang], [value*='@'])").until(`document.querySelector("[name=threshold]").value == 2`)
 	s.shot("split")

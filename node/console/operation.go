@@ -14,6 +14,17 @@ type alarmsOfKind struct {
 	Alarms []*nodepb.Alarm
 }
 
+// What is the headline of their kind, unless records have no copy at all: that must not read like a pair's usual shortfall.
+func (a alarmsOfKind) What(lang string) string {
+	const noCopy = "protection.no_copy" // the code of the message, and the key of its headline
+	for _, x := range a.Alarms {
+		if find(x.GetParts(), func(p *nodepb.MessagePart) bool { return p.GetCode() == noCopy }) != nil {
+			return catalogue()[lang].text(noCopy)
+		}
+	}
+	return a.Kind.What(lang)
+}
+
 // Mood is that of their severity.
 func (a alarmsOfKind) Mood() string {
 	return map[alarm.Severity]string{alarm.Critical: "bad", alarm.Warning: "look"}[a.Severity()]

@@ -150,6 +150,8 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterLowerLogbooksServer(server, nodepb.UnimplementedLowerLogbooksServer{})
 	nodepb.RegisterShareFilesServer(server, nodepb.UnimplementedShareFilesServer{})
 	nodepb.RegisterSealingKeysServer(server, nodepb.UnimplementedSealingKeysServer{})
+	nodepb.RegisterRecoverySheetsServer(server, nodepb.UnimplementedRecoverySheetsServer{})
+	nodepb.RegisterShortfallsServer(server, nodepb.UnimplementedShortfallsServer{})
 	nodepb.RegisterSuperiorsServer(server, nodepb.UnimplementedSuperiorsServer{})
 	nodepb.RegisterAccountRescueServer(server, nodepb.UnimplementedAccountRescueServer{})
 	nodepb.RegisterFullTextServer(server, nodepb.UnimplementedFullTextServer{})

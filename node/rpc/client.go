@@ -119,6 +119,8 @@ type Client struct {
 	Shares         nodepb.SharesClient
 	ShareFiles     nodepb.ShareFilesClient
 	SealingKeys    nodepb.SealingKeysClient
+	RecoverySheets nodepb.RecoverySheetsClient
+	Shortfalls     nodepb.ShortfallsClient
 	OfflineSets    nodepb.OfflineSetsClient
 	Seedings       nodepb.SeedingsClient
 	Openings       nodepb.OpeningsClient
@@ -274,6 +276,8 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Shares:         nodepb.NewSharesClient(conn),
 		ShareFiles:     nodepb.NewShareFilesClient(conn),
 		SealingKeys:    nodepb.NewSealingKeysClient(conn),
+		RecoverySheets: nodepb.NewRecoverySheetsClient(conn),
+		Shortfalls:     nodepb.NewShortfallsClient(conn),
 		OfflineSets:    nodepb.NewOfflineSetsClient(conn),
 		Seedings:       nodepb.NewSeedingsClient(conn),
 		Openings:       nodepb.NewOpeningsClient(conn),

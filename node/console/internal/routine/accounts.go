@@ -188,7 +188,7 @@ func closeAccount(r *Request) error {
 	}
 	if first(slices.Concat(shares.GetCentre().GetHolders(), shares.GetCa().GetHolders()), func(h *nodepb.ShareHolder) bool { return h.GetAccount() == r.id() }) != nil {
 		s := r.section("")
-		s.Mood, s.Text, s.Actions = bad, []string{r.Text("account.holds_share")}, r.links("", "escrow/among")
+		s.Mood, s.Text, s.Actions = bad, []string{r.Text("account.holds_share")}, r.links("", "escrow/retire")
 	}
 	f := r.form()
 	if f.Confirm("final"); !f.Accepted() {

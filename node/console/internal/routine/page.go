@@ -56,6 +56,7 @@ type Section struct {
 	Columns []string
 	Rows    [][]Cell
 	Folded  bool   // it is for technicians
+	Summary string // of a folded section that is not only for them
 	Empty   string // in the place of a table without rows
 	Actions []Link
 

@@ -365,6 +365,10 @@ func localStores() []Declaration {
 		Damage:   Damage{Effect: "an alarm asks for a new split", Unreported: Deletion},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "shares",
 	}, {
+		Store: Acknowledged, Name: "[acknowledged shortfall](../operations/shortfalls.md)", Kind: Local,
+		Damage:   Damage{Effect: "an alarm; the shortfall warns again", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "acknowledgement",
+	}, {
 		Store: Escrowed, Name: "list of escrowed keys", Kind: Local,
 		Damage:   Damage{Effect: "an alarm asks for a new split", Alias: "is not in escrow"},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "shares",

@@ -80,6 +80,7 @@ const (
 	Alarms              Store = "alarms.json"
 	Notified            Store = "notified.json"
 	Shares              Store = "shares.json"
+	Acknowledged        Store = "acknowledged.json"
 	Escrowed            Store = "keys/escrowed.json"
 	OrderRequests       Store = "orders/requests.json"
 	SurplusCopies       Store = "orders/surplus-copies.json"
