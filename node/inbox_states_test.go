@@ -13,7 +13,6 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/account"
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/accession/ingest"
@@ -262,8 +261,9 @@ func waitingStates() map[string]func(*testing.T, *office) {
 		},
 		"agreement renewal copies pause removal protection": func(t *testing.T, o *office) {
 			o.RegisteredRecords(t, "一")
-			o.waits("copies", "operator", alarm.Shortfall.What("zh-CN"))
-			if page := o.page("operator", "/due"); strings.Count(page, "<b>"+alarm.Shortfall.What("zh-CN")) != 1 {
+			const noCopy = "有档案在其他中心还没有完整副本"
+			o.waits("copies", "operator", noCopy)
+			if page := o.page("operator", "/due"); strings.Count(page, "<b>"+noCopy) != 1 {
 				t.Errorf("one shortage has several rows:\n%s", page)
 			}
 			m := fixture.MemberOf(t, "330100")
@@ -309,12 +309,21 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			}
 			o.waits("voters", "operator", "宁波市", "members/promote?id=330200")
 		},
-		"share own_share": func(t *testing.T, o *office) {
+		"share own_share sheet departure": func(t *testing.T, o *office) {
 			split := &nodepb.SplitAmongRequest{Holders: []string{"auditor", "registrar", "custodian"}, Threshold: 2}
 			o.do(recovery.SharesServer{Service: o.Recovery}.Split(o.as("operator"), split))
 			o.waits("share", "operator", "姓名auditor")
 			o.waits("own_share", "auditor registrar custodian")
 			o.waits("alarm", "")
+
+			o.holdAll(t, "330300", 120_672_100, 28_000_600)
+			o.waits("sheet", "operator", "/escrow/sheet", "温州市")
+
+			o.add(account.Assignment{Name: "leaver", Role: identity.Custodian}, time.Now())
+			fixture.Must(t, o.Recovery.SplitAmong(t.Context(), []string{"leaver", "registrar", "custodian"}, 2))
+			fixture.Must(t, o.accounts.CloseAccount("leaver"))
+			o.waits("departure", "operator", "/escrow/retire", "!重新分存")
+			o.says(o.page("operator", "/escrow"), "/escrow/retire", "!/escrow/among")
 		},
 		"version inspection offline": func(t *testing.T, o *office) {
 			for i, size := range []int{5000, 5000, 37} {

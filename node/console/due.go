@@ -18,6 +18,8 @@ func (c *console) kindOf(i *nodepb.DueItem, kinds map[string]tasks.Kind) string 
 	switch {
 	case hasOwn && (c.is(identity.Registrant) || subject == c.me.GetAccount()+"@"+c.me.GetCode()):
 		return "own_" + kind
+	case kind == "share" && i.GetTarget() != "":
+		return "departure"
 	case kind == "agreement" && unitID.MatchString(subject):
 		return "unit_agreement"
 	case kind == "agreement" && i.GetUntilMillis() != 0:

@@ -55,7 +55,7 @@ func TestOnlyARecoverableCentreIsGreen(t *testing.T) {
 		n := nodeWithANearCopy(identity.Operator)
 		n.replies["Operation/Safety"] = &nodepb.SafetyReply{Recoverability: answer, Repositories: []*nodepb.RepositorySafety{{Copies: 2, Met: true}}}
 		n.wantPage(t, "copies", []string{`data-live><section class="mood ` + mood, `id="recoverable" class="mood ` + mood,
-			`李明的账户已注销。请重新分存。 <a class="button small" href="/escrow">`}, nil)
+			`李明的账户已注销。请更换加密密钥。 <a class="button small" href="/escrow">`}, nil)
 
 		n = newFakeNode(identity.Registrar)
 		n.replies["Centres/List"] = &nodepb.ListCentresReply{Centres: []*nodepb.LowerCentre{

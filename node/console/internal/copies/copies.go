@@ -97,7 +97,7 @@ func rowOf(c routine.Console, opens func(path string) bool, x *nodepb.CopyStandi
 	if !row.Own && x.GetDistanceKm() >= 0 {
 		row.Place = strings.TrimPrefix(row.Place+" · "+c.Text("copies.distance", x.GetDistanceKm()), " · ")
 	}
-	if x.GetObstacle() == "" && r.GetRemote() >= r.GetRemoteWanted() && len(x.GetNear()) > 0 {
+	if x.GetObstacle() == "" && (r.GetRemote() >= r.GetRemoteWanted() || r.GetAcknowledgedUntilMillis() != 0) && len(x.GetNear()) > 0 {
 		row.Mood = "info"
 	}
 	if r.GetMet() || row.Mood == "info" {

@@ -29,6 +29,7 @@ func escrowJobs() []Job {
 		form("escrow/try-mine", "ShareFiles/Try", "escrow try", tryOwnShare),
 		form("escrow/contacts", "Recovery/ChangePlan", "plan change", changePlan),
 		view("escrow/plan", "Recovery/Plan", "plan print", printPlan),
+		form("escrow/sheet", "RecoverySheets/Confirm", "plan print", renewSheet),
 	}
 }
 
@@ -46,13 +47,13 @@ func showEscrow(r *Request) error {
 	if err != nil {
 		return err
 	}
-	r.page.Actions = append([]Link{{Text: r.Text("share.title"), Href: "share"}}, r.links("", "escrow/among", "escrow/retire", "escrow/plan", "escrow/contacts")...)
-	s := r.split("escrow.own", "escrow.never", all.GetCentre())
-	if all.GetKeysRetiring() {
-		s.Mood, s.Text = look, append(s.Text, r.Text("escrow.retiring"))
-	} else if at := all.GetKeysRetiredAtMillis(); at != 0 {
-		s.Text = append(s.Text, r.Text("escrow.retired", day(at)))
+	if r.Me.GetStaffing() == "small" {
+		r.showSmallEscrow(all)
+		return nil
 	}
+
+	r.page.Actions = r.escrowLinks(all)
+	s := r.ownSplit(all)
 	if r.May("Recovery/Plan") {
 		p, err := r.plan()
 		if err != nil {
@@ -64,21 +65,51 @@ func showEscrow(r *Request) error {
 		r.fact(s, "field.keepers", r.list(p.Shares))
 		r.fact(s, "field.contacts", r.list(p.Contacts))
 	}
-	if s = r.split("escrow.ca", "escrow.ca_never", all.GetCa()); !all.GetCaHere() {
+	r.caSplit(all)
+	s = r.section("escrow.rehearsal")
+	s.Text, s.Actions = []string{r.Text("escrow.rehearsal_steps")}, r.links("", "escrow/try-mine", "escrow/present", "escrow/try")
+	r.showPresented(all)
+	s = r.section("escrow.new")
+	s.Folded, s.Text, s.Actions = true, []string{r.Text("escrow.new_steps")}, r.links("", "escrow/key", "escrow/split")
+	return nil
+}
+
+// escrowLinks offers no plain split after a departure.
+func (r *Request) escrowLinks(all *nodepb.SharesReply) []Link {
+	links := []Link{{Text: r.Text("share.title"), Href: "share"}}
+	if !holderLeft(all) {
+		links = append(links, r.links("", "escrow/among", "escrow/retire")...)
+	}
+	return append(links, r.links("", "escrow/plan", "escrow/contacts")...)
+}
+
+func (r *Request) ownSplit(all *nodepb.SharesReply) *Section {
+	s := r.split("escrow.own", "escrow.never", all.GetCentre())
+	if all.GetKeysRetiring() {
+		s.Mood, s.Text = look, append(s.Text, r.Text("escrow.retiring"))
+	} else if at := all.GetKeysRetiredAtMillis(); at != 0 {
+		s.Text = append(s.Text, r.Text("escrow.retired", day(at)))
+	}
+	if holderLeft(all) {
+		r.adviseRetirement(s)
+	}
+	return s
+}
+
+func (r *Request) caSplit(all *nodepb.SharesReply) *Section {
+	s := r.split("escrow.ca", "escrow.ca_never", all.GetCa())
+	if !all.GetCaHere() {
 		s.Mood, s.Rows, s.Text, s.Actions = "", nil, append(s.Text, r.Text("escrow.ca_elsewhere")), r.links("", "escrow/take-ca")
 	} else if s.Actions = r.links("", "escrow/replace-ca"); all.GetCaReplacing() {
 		s.Mood, s.Text = look, append(s.Text, r.Text("escrow.ca_replacing"))
 	}
-	s = r.section("escrow.rehearsal")
-	s.Text, s.Actions = []string{r.Text("escrow.rehearsal_steps")}, r.links("", "escrow/try-mine", "escrow/present", "escrow/try")
+	return s
+}
+
+func (r *Request) showPresented(all *nodepb.SharesReply) {
 	if len(all.GetCentre().GetPresented()) > 0 {
 		r.page.Sections = append(r.page.Sections, PresentedShares(r.Console, r.Me.GetCode(), all.GetCentre()))
 	}
-	if r.Me.GetStaffing() != "small" {
-		s = r.section("escrow.new")
-		s.Folded, s.Text, s.Actions = true, []string{r.Text("escrow.new_steps")}, r.links("", "escrow/key", "escrow/split")
-	}
-	return nil
 }
 
 func makeOfficerKey(r *Request) error {
@@ -199,7 +230,19 @@ func changePlan(r *Request) error {
 	return r.done(failure(r.Recovery.ChangePlan(r.Ctx, req)))
 }
 
+func renewSheet(r *Request) error {
+	r.page.Actions, r.page.Back = r.links("sheet", "escrow/plan"), "due"
+	f := r.form()
+	if f.Submit = r.Text("escrow.sheet_printed"); !f.Accepted() {
+		return nil
+	}
+	return r.done(failure(r.RecoverySheets.Confirm(r.Ctx, &nodepb.ConfirmSheetRequest{})))
+}
+
 func printPlan(r *Request) error {
+	if r.id() == "sheet" {
+		r.page.Back = "escrow/sheet"
+	}
 	p, err := r.plan()
 	if err == nil {
 		for i, c := range p.Copies {

@@ -28,12 +28,14 @@ func collectLowerShare(r *Request) error {
 	if err == nil {
 		s := r.result(good, r.Text("superior.keep_share", r.Centre(r.id())))
 		s.Secret, s.Files = file.GetPassphrase(), []File{{Name: file.GetName(), Content: file.GetContent()}}
+		s.Actions = r.links(r.id(), "escrow/lower-try")
 	}
 	return err
 }
 
 func tryLowerShare(r *Request) error {
-	return r.tryShares(r.lowerShareForm(), func(shares [][]byte) (*nodepb.TryShareReply, error) {
+	f := r.lowerShareForm()
+	return r.tryShares(f, shareUpload(f, false), func(shares [][]byte) (*nodepb.TryShareReply, error) {
 		return r.Duties.TryShare(r.Ctx, &nodepb.TryLowerShareRequest{Centre: r.id(), Shares: shares})
 	})
 }

@@ -2,6 +2,7 @@ package routine
 
 import (
 	"slices"
+	"strings"
 
 	"dengbei/node/console/internal/sharefile"
 	"dengbei/node/nodepb"
@@ -18,14 +19,39 @@ func shareUpload(f *Form, withEnvelope bool) sharefile.Upload {
 }
 
 func tryOwnShare(r *Request) error {
-	return r.tryShares(r.form(), func(shares [][]byte) (*nodepb.TryShareReply, error) {
-		return r.ShareFiles.Try(r.Ctx, &nodepb.TryShareRequest{Shares: shares})
+	all, err := r.Shares.Show(r.Ctx, &nodepb.ShowSharesRequest{})
+	if err != nil {
+		return err
+	}
+	slipDue := slices.ContainsFunc(allHolders(all), func(h *nodepb.ShareHolder) bool { return h.GetAccount() == r.Me.GetAccount() && h.GetSlipUntried() })
+
+	f := r.form()
+	var upload sharefile.Upload
+	var slip string
+	if slipDue { // such a file needs no key file
+		upload = sharefile.Upload{File: f.File("share", required).Content, Passphrase: f.Password("passphrase")}
+		slip, r.page.Back = strings.TrimSpace(f.Password("slip")), "share"
+	} else {
+		upload = shareUpload(f, false)
+	}
+	err = r.tryShares(f, upload, func(shares [][]byte) (*nodepb.TryShareReply, error) {
+		return r.ShareFiles.Try(r.Ctx, &nodepb.TryShareRequest{Shares: shares, Slip: slip})
 	})
+	passed := first(r.page.Sections, func(s *Section) bool { return s.Mood == good })
+	if passed == nil || !slipDue {
+		return err
+	}
+
+	if slip == "" {
+		passed.Mood, passed.Text, passed.Actions = look, append(passed.Text, r.Text("escrow.slip_left")), r.links("", "escrow/try-mine")
+	} else {
+		passed.Text = append(passed.Text, r.Text("escrow.slip_right"))
+	}
+	return nil
 }
 
-// tryShares asks for a holder's file, and gives try its shares.
-func (r *Request) tryShares(f *Form, try func(shares [][]byte) (*nodepb.TryShareReply, error)) error {
-	upload := shareUpload(f, false)
+// tryShares opens the file of a submitted form, and gives try its shares.
+func (r *Request) tryShares(f *Form, upload sharefile.Upload, try func(shares [][]byte) (*nodepb.TryShareReply, error)) error {
 	if !f.Accepted() {
 		return nil
 	}

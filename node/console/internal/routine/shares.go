@@ -37,7 +37,11 @@ func (r *Request) split(heading, never string, x *nodepb.SplitStatus) *Section {
 			s.Text = append(s.Text, note)
 		}
 		tried := first(x.GetTrials(), func(t *nodepb.ShareTrial) bool { return int(t.GetIndex()) == i+1 })
-		s.row(name, state, text(day(tried.GetAtMillis())))
+		trial := text(day(tried.GetAtMillis()))
+		if tried == nil && state.Mood == good {
+			trial = Cell{Text: r.Text("escrow.untried"), Mood: look}
+		}
+		s.row(name, state, trial)
 	}
 	if len(x.GetHolders()) == 0 { // split by command
 		for _, t := range x.GetTrials() {
@@ -50,6 +54,22 @@ func (r *Request) split(heading, never string, x *nodepb.SplitStatus) *Section {
 		s.Text = append(s.Text, r.Text("escrow.earlier_held"))
 	}
 	return s
+}
+
+// allHolders has a person twice if she also holds a share of the CA.
+func allHolders(all *nodepb.SharesReply) []*nodepb.ShareHolder {
+	if !all.GetCaHere() {
+		return all.GetCentre().GetHolders()
+	}
+	return slices.Concat(all.GetCentre().GetHolders(), all.GetCa().GetHolders())
+}
+
+func holderLeft(all *nodepb.SharesReply) bool {
+	return slices.ContainsFunc(allHolders(all), (*nodepb.ShareHolder).GetClosed)
+}
+
+func (r *Request) adviseRetirement(s *Section) {
+	s.Mood, s.Text, s.Actions = look, append(s.Text, r.Text("escrow.departed")), r.links("", "escrow/retire")
 }
 
 func (p *Page) says(text string) bool {
@@ -109,6 +129,9 @@ func (r *Request) holdersForm() (*Form, *nodepb.SplitAmongRequest, error) {
 	officers, err2 := r.officers(func(*nodepb.Named) bool { return true })
 	if err := cmp.Or(err1, err2); err != nil {
 		return nil, nil, err
+	}
+	if r.job.Method == "Shares/Split" && holderLeft(all) {
+		r.adviseRetirement(r.section(""))
 	}
 	proposed := offered.ShareHolders(all.GetCentre().GetHolders(), officers)
 	note := r.Text("escrow.superior_means") // beside the first of them

@@ -103,6 +103,8 @@ func Kinds() map[string]Kind {
 		"keys":       {"Drills/Open", "escrow", "", "", 0},
 		"share":      {"Shares/Split", "escrow", "", alarm.Escrow, Explained | Merged},
 		"own_share":  {"", "share", "", "", Explained | Merged},
+		"departure":  {"SealingKeys/Retire", "escrow/retire", "", alarm.Escrow, Explained},
+		"sheet":      {"RecoverySheets/Confirm", "escrow/sheet", "", "", Explained},
 		"chain":      {"AuthorityChains/Install", "keys", "", "", 0},
 		"time-stamp": {"Settings/Change", "settings", "", "", Explained},
 		"division":   {"Divisions/Consent", "divisions", "", "", 0},

@@ -1,6 +1,8 @@
 package verdict
 
 import (
+	"slices"
+
 	"dengbei/node/nodepb"
 )
 
@@ -25,7 +27,7 @@ func RecoverableOf(r *nodepb.Recoverability, opens func(path string) bool) *Reco
 	}
 
 	shown := &Recoverable{State: r.GetState(), Mood: recoveryMood(r), Answer: r.GetAnswer(), Means: r.GetMeans()}
-	for _, n := range r.GetProblems() {
+	for _, n := range slices.Concat(r.GetProblems(), r.GetCautions()) {
 		p := RecoveryProblem{What: n}
 		if opens(n.GetTopic()) {
 			p.Page = n.GetTopic()

@@ -34,28 +34,43 @@ func SafetyOf(reply *nodepb.SafetyReply, alarms []*nodepb.Alarm) Safety {
 		s.Verdict = Verdict{"look", "safe.nothing", 0}
 	case recovery == "bad":
 		s.Verdict = Verdict{"bad", "safe.unrecoverable", 0}
-	case r.GetRemote() < r.GetRemoteWanted():
+	case warns(r) && r.GetRemote() < r.GetRemoteWanted():
 		s.Verdict = Verdict{"look", "safe.near", 0}
-	case !r.GetMet():
+	case warns(r):
 		s.Verdict = Verdict{"look", "safe.short", 0}
 	case doubts > 0:
 		s.Verdict = Verdict{"look", "safe.alarms", doubts}
 	case recovery != "good":
 		s.Verdict = Verdict{"look", "safe.unrecoverable", 0}
+	case !r.GetMet():
+		fewest := slices.MinFunc(all, func(a, b *nodepb.RepositorySafety) int { return cmp.Compare(a.GetCounted(), b.GetCounted()) })
+		s.Verdict = Verdict{"good", "safe.acknowledged", int(fewest.GetCounted())}
 	default:
 		s.Verdict = Verdict{"good", "safe.all", 0}
 	}
 	return s
 }
 
+// warns reports whether a repository lacks something that is not acknowledged.
+func warns(r *nodepb.RepositorySafety) bool {
+	return !r.GetMet() && r.GetAcknowledgedUntilMillis() == 0
+}
+
 // lacks ranks what a repository misses, the gravest first.
 func lacks(r *nodepb.RepositorySafety) []int {
-	unmet := 1
-	if r.GetMet() {
-		unmet = 0
+	unmet := 0
+	if warns(r) {
+		unmet = 2
+	} else if !r.GetMet() {
+		unmet = 1
 	}
-	return []int{-min(int(r.GetCopies()), 1), max(int(r.GetRemoteWanted())-int(r.GetRemote()), 0),
-		max(int(r.GetWanted())+1-int(r.GetCounted()), 0), len(r.GetShortfalls()), unmet, -int(r.GetCounted())}
+	return []int{-min(int(r.GetCopies()), 1), unmet, max(int(r.GetRemoteWanted())-int(r.GetRemote()), 0),
+		max(int(r.GetWanted())+1-int(r.GetCounted()), 0), len(r.GetShortfalls()), -int(r.GetCounted())}
+}
+
+// LastingShortfall reports whether every record has a copy elsewhere, but no agreement in force will meet the class.
+func (s Safety) LastingShortfall() bool {
+	return s.Weakest.GetCopies() > 0 && len(s.Weakest.GetShortfalls()) > 0
 }
 
 // Figure is a big number with its caption.
@@ -79,7 +94,7 @@ func (s Safety) Figures() (all []Figure) {
 		all = append(all, Figure{Value: page.Size(s.Stored()), Key: "safe.stored"})
 	}
 	of := func(have, want uint32, key string) {
-		all = append(all, Figure{withCommas(uint64(have)), key, want, have < want})
+		all = append(all, Figure{withCommas(uint64(have)), key, want, have < want && warns(s.Weakest)})
 	}
 	if r := s.Weakest; r != nil {
 		if of(r.GetCounted(), r.GetWanted()+1, "safe.counted"); r.GetRemoteWanted() > 0 {

@@ -45,12 +45,19 @@ func OfNetwork(s *nodepb.StatusReply, h *nodepb.HealthReply, alarms []*nodepb.Al
 		return Verdict{"look", "network.alarms", len(s.GetAlarms())}
 	case ill > 0:
 		return Verdict{"look", "network.ill", ill}
-	case len(h.GetMembers()) == 1:
-		return Verdict{"look", "network.alone", 0}
-	case h.GetFailureTolerance() == 0:
-		return Verdict{"look", "network.no_spare", 0}
 	}
-	return Verdict{"good", "network.whole", 0}
+
+	mood := "good"
+	if h.GetFailureTolerance() == 0 && s.GetVotersAcknowledgedUntilMillis() == 0 {
+		mood = "look"
+	}
+	switch {
+	case len(h.GetMembers()) == 1:
+		return Verdict{mood, "network.alone", 0}
+	case h.GetFailureTolerance() == 0:
+		return Verdict{mood, "network.no_spare", len(h.GetMembers())}
+	}
+	return Verdict{mood, "network.whole", len(h.GetMembers())}
 }
 
 func isStop(a *nodepb.Alarm) bool {
