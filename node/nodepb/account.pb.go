@@ -574,6 +574,7 @@ type MeReply struct {
 	// assessments, centres, media, volumes
 	Features      []string      `protobuf:"bytes,15,rep,name=features,proto3" json:"features,omitempty"`
 	FormerNames   []*FormerName `protobuf:"bytes,16,rep,name=former_names,json=formerNames,proto3" json:"former_names,omitempty"` // of the officers in name_of; for each the oldest first
+	Replaced      bool          `protobuf:"varint,400,opt,name=replaced,proto3" json:"replaced,omitempty"`                        // by a successor: the caller can do nothing but Successors/Undo
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -725,6 +726,13 @@ func (x *MeReply) GetFormerNames() []*FormerName {
 		return x.FormerNames
 	}
 	return nil
+}
+
+func (x *MeReply) GetReplaced() bool {
+	if x != nil {
+		return x.Replaced
+	}
+	return false
 }
 
 // FormerName says who had an account before it was renamed, or before its centre was recovered.
@@ -2239,7 +2247,7 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\aname_of\x18\x02 \x03(\tR\x06nameOf\x12#\n" +
 	"\rwith_officers\x18\x03 \x01(\bR\fwithOfficers\x12\x19\n" +
 	"\bunits_of\x18\x04 \x03(\tR\aunitsOf\x12#\n" +
-	"\rwith_features\x18\x05 \x01(\bR\fwithFeatures\"\x80\x06\n" +
+	"\rwith_features\x18\x05 \x01(\bR\fwithFeatures\"\x9d\x06\n" +
 	"\aMeReply\x12\x18\n" +
 	"\aaccount\x18\x01 \x01(\tR\aaccount\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -2258,7 +2266,8 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x05roles\x18\r \x03(\tR\x05roles\x12\x1a\n" +
 	"\bstaffing\x18\x0e \x01(\tR\bstaffing\x12\x1a\n" +
 	"\bfeatures\x18\x0f \x03(\tR\bfeatures\x12>\n" +
-	"\fformer_names\x18\x10 \x03(\v2\x1b.dengbei.node.v1.FormerNameR\vformerNames\x1a:\n" +
+	"\fformer_names\x18\x10 \x03(\v2\x1b.dengbei.node.v1.FormerNameR\vformerNames\x12\x1b\n" +
+	"\breplaced\x18\x90\x03 \x01(\bR\breplaced\x1a:\n" +
 	"\fColumnsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\x1a8\n" +
