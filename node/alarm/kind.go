@@ -59,6 +59,7 @@ const (
 	Deletion    Kind = "deletion"
 	Purge       Kind = "purge"
 	StandIn     Kind = "stand-in"
+	Successor   Kind = "successor"
 	Import      Kind = "import"
 	Classified  Kind = "classified"
 	Overrun     Kind = "overrun"
@@ -121,6 +122,7 @@ var kinds = map[Kind]struct {
 	Deletion:    {Warning, Security},
 	Purge:       {Critical, Security},
 	StandIn:     {Warning, Security},
+	Successor:   {Warning, Security},
 	Import:      {Warning, Records},
 	Classified:  {Critical, Security},
 	Overrun:     {Warning, Copies},
