@@ -53,7 +53,9 @@ type Account struct {
 	OneTime       bool      `json:"one_time,omitempty"`      // the password is good for nothing but to choose another
 	LockedUntil   time.Time `json:"locked_until,omitzero"`   // after failures
 	Suspended     bool      `json:"suspended,omitempty"`
-	Closed        bool      `json:"closed,omitempty"` // for good; the name stays taken, for it stands in decisions
+	Closed        bool      `json:"closed,omitempty"` // for good unless it is replaced; the name stays taken, for it stands in decisions
+
+	UndoUntil time.Time `json:"undo_until,omitzero"` // a successor has replaced it: although closed, it can sign in for [Store.UndoReplacement]
 }
 
 // entry is an account as it is stored.
@@ -82,6 +84,9 @@ type content struct {
 	Staffing Staffing           `json:"staffing,omitempty"`
 	Accounts map[string]entry   `json:"accounts"`
 	Sessions map[string]Session `json:"sessions"` // by the SHA-256 of their secret, hex
+
+	Replacements    []Replacement `json:"replacements,omitempty"`    // oldest first
+	RestrictedUntil time.Time     `json:"restricted_until,omitzero"` // see [Store.RestrictAll]
 }
 
 // Store is the accounts of a centre. It is safe for concurrent use. A change that returned nil survives a loss of power; after an error
@@ -325,12 +330,16 @@ func (s *Store) CloseAccount(name string) error {
 		if err := c.closable(name); err != nil {
 			return err
 		}
-		e := c.Accounts[name]
-		e.Closed = true
-		c.Accounts[name] = entry{Account: e.Account, FormerNames: e.FormerNames}
-		c.endSessions(name)
+		c.close(name)
 		return nil
 	})
+}
+
+func (c *content) close(name string) {
+	e := c.Accounts[name]
+	e.Closed, e.UndoUntil = true, time.Time{}
+	c.Accounts[name] = entry{Account: e.Account, FormerNames: e.FormerNames}
+	c.endSessions(name)
 }
 
 // Active reports whether a is an account that is neither suspended nor closed.

@@ -21,7 +21,7 @@ type Factors string
 
 // The kinds of links.
 const (
-	Initial  Factors = "initial"  // both, for an officer from the set-up; the link is enough
+	Initial  Factors = "initial"  // both, after the set-up, a replacement or a rescue; the link is enough
 	Both     Factors = "both"     // with the approver's code
 	Password Factors = "password" // with a one-time code
 	Phone    Factors = "phone"    // the seed of one-time codes, with the password
@@ -89,6 +89,15 @@ func (s *Store) OfferReset(name string, lost Factors, secret string, now time.Ti
 	})
 }
 
+// OfferRescue gives an account a link that sets both factors without any proof. A sign-in with its present factors ends the link.
+func (s *Store) OfferRescue(name, secret string, now time.Time) error {
+	return s.alter(name, func(_ *content, e *entry) { e.Link = initialLink(secret, now) })
+}
+
+func initialLink(secret string, now time.Time) link {
+	return link{Hash: hashOf(secret), Until: now.Add(LinkValid), Sets: Initial}
+}
+
 // Confirmation is what the holder of a link sends.
 type Confirmation struct {
 	Account, Secret string
@@ -111,6 +120,9 @@ func (s *Store) Enrol(x Confirmation, now time.Time) error {
 	e, _ := s.entry(x.Account)
 	if err := s.judge(e, opened.Sets, x, now); err != nil {
 		return err
+	}
+	if opened.Sets == Initial { // its holder has proven nothing, and may be another person: she learns nothing of earlier passwords
+		e.Passwords = nil
 	}
 	passwords := e.Passwords
 	if opened.Sets != Phone { // after the proof, for the answer tells of earlier passwords

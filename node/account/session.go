@@ -94,10 +94,10 @@ func (s *Store) AddToken(name string, t Token, life time.Duration, now time.Time
 	return secret, x, nil
 }
 
-// Holder returns the active account that has this role and key, or an error matching [ErrRevoked].
+// Holder returns the active or replaced account that has this role and key, or an error matching [ErrRevoked].
 func (s *Store) Holder(name string, role identity.Role, key string) (Account, error) {
 	a, _ := s.Get(name)
-	if !a.Active() || a.Role != role || a.Key == "" || a.Key != key {
+	if !a.Active() && a.UndoUntil.IsZero() || a.Role != role || a.Key == "" || a.Key != key {
 		return Account{}, fmt.Errorf("%.64s: %w", name, ErrRevoked)
 	}
 	return a, nil

@@ -50,7 +50,7 @@ func (s *Store) SignIn(a Attempt, now time.Time) (secret string, _ Session, err 
 	x := Session{Account: e.Name, Key: e.Key, From: a.From, Began: now, Seen: now, Until: now.Add(s.policy.Session)}
 	err = s.change(func(c *content) error {
 		is := c.Accounts[e.Name]
-		if !is.open(now) || is.password() != e.password() || is.Key != e.Key || is.External != e.External || is.Seed != e.Seed || is.Key == "" && step <= is.Step {
+		if !is.maySignIn(now) || is.password() != e.password() || is.Key != e.Key || is.External != e.External || is.Seed != e.Seed || is.Key == "" && step <= is.Step {
 			return ErrSignIn // it changed while the password was hashed
 		}
 		if a.NewPassword != "" {
@@ -89,6 +89,11 @@ func (s *Store) Present(name, password string, now time.Time) (Account, error) {
 
 func (e entry) open(now time.Time) bool { return e.Active() && !now.Before(e.LockedUntil) }
 
+// maySignIn includes a replaced account even if it is suspended, or whoever replaces it would suspend it first.
+func (e entry) maySignIn(now time.Time) bool {
+	return e.open(now) || now.Before(e.UndoUntil) && !now.Before(e.LockedUntil)
+}
+
 func (e entry) password() string {
 	if len(e.Passwords) == 0 {
 		return ""
@@ -114,7 +119,7 @@ func (s *Store) prove(a Attempt, now time.Time) (e entry, step int64, err error)
 	// One attempt at a time is judged and counted, or a thousand sent at once would all come before the lock.
 	s.judging.Lock()
 	defer s.judging.Unlock()
-	if e, _ = s.entry(a.Account); holder && (!e.open(now) || e.Key != a.Key) {
+	if e, _ = s.entry(a.Account); holder && (!e.maySignIn(now) || e.Key != a.Key) {
 		return e, 0, fmt.Errorf("%s: %w", e.Name, ErrLocked)
 	}
 	hash := e.password()
@@ -127,7 +132,7 @@ func (s *Store) prove(a Attempt, now time.Time) (e entry, step int64, err error)
 	}
 	step, coded := e.stepOf(a.Code, now)
 	switch second := holder || coded; {
-	case !e.open(now) || !first && !second:
+	case !e.maySignIn(now) || !first && !second:
 		return e, 0, ErrSignIn
 	case !first || !second:
 		return e, 0, s.fail(e.Name, now)
