@@ -14,6 +14,8 @@ import (
 	"dengbei/node/access"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/nodepb"
+	"dengbei/node/review"
+	"dengbei/node/rpc"
 )
 
 // Handler runs a method that has one reply, without any check of rights.
@@ -56,6 +58,12 @@ func withoutAssigned(request proto.Message) proto.Message {
 		return put
 	}
 	return request
+}
+
+// CallOf returns the method and the request of a review. One of an earlier build has no request.
+func CallOf(r review.Review) rpc.Call {
+	request, _ := decode(r.Call)
+	return rpc.Call{Method: access.Full(r.Method), Request: request}
 }
 
 // encode is never empty, also for a message without fields.

@@ -44,16 +44,24 @@ func (s *Server) invited(ctx context.Context, req *nodepb.InviteColleagueRequest
 	if err != nil {
 		return a, err
 	}
-	for _, other := range s.cfg.Accounts.List() {
-		if !other.Closed && !req.GetOtherPerson() && account.SimilarNames(other.FullName, req.GetFullName()) {
-			return a, message.New("staffing.similar", "person", other.Name).Wrap(account.ErrRule)
-		}
+	if err := s.checkDistinct(req.GetFullName(), ""); err != nil && !req.GetOtherPerson() {
+		return a, err
 	}
 	a = account.Assignment{Name: req.GetAccount(), FullName: req.GetFullName(), Role: person.Role, Further: person.Further, Replace: there}
 	if err := s.cfg.Accounts.Assignable(a); err != nil {
 		return a, err
 	}
 	return a, s.CheckName(a.Name)
+}
+
+// checkDistinct refuses a full name that resembles that of an open account, other than the one that is leaving.
+func (s *Server) checkDistinct(fullName, leaving string) error {
+	for _, other := range s.cfg.Accounts.List() {
+		if !other.Closed && other.Name != leaving && account.SimilarNames(other.FullName, fullName) {
+			return message.New("staffing.similar", "person", other.Name).Wrap(account.ErrRule)
+		}
+	}
+	return nil
 }
 
 // CheckName refuses an account that would have the name of a unit.
@@ -83,6 +91,34 @@ func (s *Server) Invite(ctx context.Context, req *nodepb.InviteColleagueRequest)
 	}
 	return s.link(func(secret string, now time.Time) error {
 		return s.cfg.Accounts.Invite(rpc.CallerOf(ctx).Subject.Account, a, secret, now)
+	})
+}
+
+// Replace closes a colleague's account, and returns the link of her successor. The request's shares must have been checked.
+func (s *Server) Replace(ctx context.Context, req *nodepb.EnrolSuccessorRequest, next account.FollowUp) (*nodepb.EnrolmentLink, error) {
+	s.changing.Lock()
+	defer s.changing.Unlock()
+
+	if err := s.requireColleague(ctx, req.GetReplaced()); err != nil {
+		return nil, err
+	}
+	if strings.TrimSpace(req.GetFullName()) == "" {
+		return nil, message.New("staffing.name_and_roles").Wrap(rpc.ErrInvalid)
+	}
+	if _, taken := s.cfg.Accounts.Get(req.GetAccount()); taken {
+		return nil, message.New("staffing.taken", "value", req.GetAccount()).Wrap(account.ErrRule)
+	}
+	if err := s.checkDistinct(req.GetFullName(), req.GetReplaced()); err != nil && !req.GetOtherPerson() {
+		return nil, err
+	}
+	if err := s.CheckName(req.GetAccount()); err != nil {
+		return nil, err
+	}
+
+	by := rpc.CallerOf(ctx).Subject.Account
+	return s.link(func(secret string, now time.Time) error {
+		r := account.Replacement{By: by, Replaced: req.GetReplaced(), Successor: req.GetAccount(), At: now, FollowUp: next}
+		return s.cfg.Accounts.Replace(r, req.GetFullName(), secret)
 	})
 }
 

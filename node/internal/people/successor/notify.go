@@ -1,0 +1,87 @@
+package successor
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"dengbei/node/alarm"
+	"dengbei/node/identity"
+	"dengbei/node/internal/host/beijing"
+	"dengbei/node/internal/host/job"
+	"dengbei/node/message"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+)
+
+const notifyTimeout = 5 * time.Second
+
+// Job notifies the centres that do not know of a replacement yet, and ends the replaced accounts whose time is over.
+func (s *Service) Job() job.Job {
+	return job.Job{
+		Name: "successors", Every: 10 * time.Second, Failure: job.Warn("the replacement of an officer was not followed up"),
+		Run: job.Plain(func(ctx context.Context) error {
+			return errors.Join(s.c.Accounts.ExpireReplaced(time.Now()), s.notifyAll(ctx))
+		}),
+	}
+}
+
+func (s *Service) notifyAll(ctx context.Context) error {
+	for _, r := range s.c.Accounts.Replacements() {
+		for _, code := range r.Unnotified {
+			if s.notify(ctx, code, view(r)) != nil { // it is away, or runs an earlier release
+				continue
+			}
+			if err := s.c.Accounts.MarkNotified(r, code); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func (s *Service) notify(ctx context.Context, code string, r *nodepb.OfficerReplacement) error {
+	if code == s.c.Centre {
+		return s.raise(code, r)
+	}
+
+	m, err := s.c.Ledger.State().Member(code)
+	if err != nil {
+		return err
+	}
+	conn, err := s.c.Dial(registry.MemberID(m))
+	if err != nil {
+		return err
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
+	defer cancel()
+	_, err = nodepb.NewSuccessorsClient(conn).Notify(ctx, r)
+	return err
+}
+
+// Notify implements [nodepb.SuccessorsServer].
+func (s *Service) Notify(ctx context.Context, r *nodepb.OfficerReplacement) (*nodepb.NotifySuccessorReply, error) {
+	for _, name := range []string{r.GetBy(), r.GetReplaced(), r.GetSuccessor()} {
+		if !identity.ValidAccount(name) {
+			return nil, fmt.Errorf("account %.64q: %w", name, rpc.ErrInvalid)
+		}
+	}
+	return &nodepb.NotifySuccessorReply{}, s.raise(rpc.CallerOf(ctx).Subject.Code, r)
+}
+
+// raise returns once the alarm is on disk, since it is not sent again.
+func (s *Service) raise(code string, r *nodepb.OfficerReplacement) error {
+	date := day(time.UnixMilli(r.GetAtMillis()))
+	what := message.New("successor.enrolled", "centre", code, "date", date, "by", r.GetBy(), "old", r.GetReplaced(), "new", r.GetSuccessor())
+	if r.GetUndone() {
+		what = message.New("successor.undone", "centre", code, "date", date, "by", r.GetBy(), "old", r.GetReplaced(), "new", r.GetSuccessor())
+	}
+
+	s.c.Alarms.RaiseError(alarm.Successor, "", what, time.Now())
+	return s.c.Alarms.Save()
+}
+
+func day(t time.Time) string { return t.In(beijing.Zone).Format(time.DateOnly) }
