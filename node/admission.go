@@ -133,6 +133,9 @@ func (s accountsService) Visitor(_ context.Context, req *nodepb.VisitorRequest) 
 	copy(p.Key[:], req.GetKey())
 	p, err := s.n.admitOwn(rpc.Arrival{Caller: p, Secret: req.GetSecret()}, req.GetBare())
 	if err == nil {
+		err = s.n.services.Successors.Restrict(rpc.Call{Method: req.GetMethod(), Caller: p}, time.Now())
+	}
+	if err == nil {
 		err = s.n.restrictIndirect(req.GetMethod(), p.Subject.Roles)
 	}
 	if err != nil {

@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"net/netip"
 	"os"
 	"slices"
+	"strings"
 	"time"
 
 	"dengbei/node/access"
@@ -75,6 +77,11 @@ func (s accountsService) Me(ctx context.Context, req *nodepb.MeRequest) (me *nod
 	}
 	if p.Subject.Officer() && !me.GetVisitor() {
 		me.Staffing = string(s.n.accounts.Staffing())
+		if a, _ := s.n.accounts.Get(p.Subject.Account); a.Closed {
+			me.Replaced = true
+			maps.DeleteFunc(me.Names, func(id, _ string) bool { return !strings.HasSuffix(id, "@"+s.n.cfg.Centre) })
+			return me, nil
+		}
 	}
 	if me.FormerNames, err = s.n.formerNamesFor(p.Subject, req.GetNameOf()); err != nil {
 		return nil, err

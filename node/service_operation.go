@@ -124,6 +124,9 @@ func (n *Node) serveMetrics(w http.ResponseWriter, r *http.Request) {
 func (n *Node) oversee(c rpc.Call, refused error) (rpc.End, error) {
 	began := time.Now()
 	if refused == nil {
+		refused = n.services.Successors.Restrict(c, began)
+	}
+	if refused == nil {
 		refused = n.services.Decisions.Restrict(c.Method)
 	}
 	end, err := n.oversight.Call(c, refused)

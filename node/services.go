@@ -193,6 +193,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterAuthorityChainsServer(s, n.chains())
 	nodepb.RegisterSingleSignOnServer(s, n.services.SingleSignOn)
 	nodepb.RegisterStaffingServer(s, n.services.Staffing)
+	nodepb.RegisterSuccessorsServer(s, n.services.Successors)
 	nodepb.RegisterAccountRescueServer(s, rescueService{n: n})
 	nodepb.RegisterReachabilityServer(s, reach.Server{Service: n.services.Reach})
 	nodepb.RegisterReinstatementServer(s, reinstate.Server{Service: n.services.Reinstate})

@@ -24,7 +24,7 @@ func nodeGroups() []group {
 		{"store", []string{"volumes", "objectstore", "filestore", "fetch", "storedbag", "earlyread", "orderhandoff", "storage", "loss", "payload", "guard"}},
 		{"network", []string{"reach", "checkpoint", "cluster", "witnessing", "integrity", "offsite"}},
 		{"holdings", []string{"inspection", "suspect", "scheduling", "visibility", "recordinfo", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
-		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "settings"}},
+		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "successor", "settings"}},
 		{"accession", []string{"importfolder", "importplan", "importreport", "exclusion", "amendment", "series", "ingest", "conversion", "rescan", "importer"}},
 		{"access", []string{"verification", "papercheck", "retrieval", "viewer"}},
 		{"custody", []string{"preservation", "transfer", "opening", "correction", "carryover", "purge"}},

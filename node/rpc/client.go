@@ -106,6 +106,7 @@ type Client struct {
 	Endpoints     nodepb.EndpointsClient
 	AccountRescue nodepb.AccountRescueClient
 	Staffing      nodepb.StaffingClient
+	Successors    nodepb.SuccessorsClient
 	SingleSignOn  nodepb.SingleSignOnClient
 
 	AuthorityChains nodepb.AuthorityChainsClient
@@ -263,6 +264,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Endpoints:     nodepb.NewEndpointsClient(conn),
 		AccountRescue: nodepb.NewAccountRescueClient(conn),
 		Staffing:      nodepb.NewStaffingClient(conn),
+		Successors:    nodepb.NewSuccessorsClient(conn),
 		SingleSignOn:  nodepb.NewSingleSignOnClient(conn),
 
 		AuthorityChains: nodepb.NewAuthorityChainsClient(conn),

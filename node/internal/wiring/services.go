@@ -59,6 +59,7 @@ import (
 	"dengbei/node/internal/people/sso"
 	"dengbei/node/internal/people/staffing"
 	"dengbei/node/internal/people/succession"
+	"dengbei/node/internal/people/successor"
 	"dengbei/node/internal/people/superior"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/render"
@@ -372,6 +373,10 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Staffing = staffing.New(staffing.Config{
 		Centre: c.Config.Centre, Accounts: p.Accounts, Ledger: c.Ledger, Auditor: s.Superior.Auditor, StandIn: s.Superior.StandIn,
 		Link: func(secret string) string { return weburl.Origin(c.Config.Web.Advertise) + setup.LinkPath(secret) },
+	})
+	s.Successors = successor.New(successor.Config{
+		Centre: c.Config.Centre, Alarms: c.Alarms, Accounts: p.Accounts, Reviews: p.Reviews, Ledger: c.Ledger, Staffing: s.Staffing,
+		Shares: s.Recovery, StandIn: s.Superior.StandIn, ShowPurge: purge.Server{Service: s.Purge}.Show, Dial: p.DialPeer,
 	})
 	s.Openings = opening.New(opening.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Lists: s.Lists,

@@ -58,6 +58,7 @@ import (
 	"dengbei/node/internal/people/sso"
 	"dengbei/node/internal/people/staffing"
 	"dengbei/node/internal/people/succession"
+	"dengbei/node/internal/people/successor"
 	"dengbei/node/internal/people/superior"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/render"
@@ -184,6 +185,7 @@ type Services struct {
 	Transfers      *transfer.Service
 	SingleSignOn   *sso.Server
 	Staffing       *staffing.Server
+	Successors     *successor.Service
 	Openings       *opening.Service
 	Corrections    *correction.Service
 	Offline        *offline.Service

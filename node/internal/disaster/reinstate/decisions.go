@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/logbook"
@@ -107,6 +108,9 @@ func (s *Service) restrict(p profile) error {
 	}
 
 	failed := []error{once(datadir.Configuration, func() (bool, error) { return s.tightenSettings(p.Proposals), nil })}
+	if time.Now().Before(p.RestrictedUntil) {
+		failed = append(failed, once(datadir.Accounts, func() (bool, error) { return true, s.c.Accounts.RestrictAll(p.RestrictedUntil) }))
+	}
 	for _, store := range slices.Sorted(maps.Keys(p.Decisions)) {
 		if d := s.c.Decisions[store]; d != nil {
 			failed = append(failed, once(store, func() (bool, error) { return d.Reinstate(p.Decisions[store]) }))

@@ -27,6 +27,8 @@ type profile struct {
 	People    []person          `json:"people,omitempty"`
 
 	Decisions map[datadir.Store]json.RawMessage `json:"decisions,omitempty"`
+
+	RestrictedUntil time.Time `json:"restricted_until,omitzero"` // the end of the last successor's restrictions
 }
 
 // officers returns the accounts that were active.
@@ -46,7 +48,7 @@ func signedText(text []byte) []byte { return append([]byte("dengbei/profile/v1\n
 func (s *Service) Changed(method string) {
 	service, _, _ := strings.Cut(access.Short(method), "/")
 	services := []string{"Accounts", "Staffing", "Settings", "Statements", "Volumes", "Backups", "Reinstatement", "Imports", "ImportChecks", "FullText",
-		"Transport"}
+		"Transport", "Successors"}
 	if !slices.Contains(services, service) && method != nodepb.Network_AutoApprove_FullMethodName {
 		return
 	}
@@ -105,7 +107,7 @@ func (s *Service) publish(ctx context.Context) error {
 	if s.last.Imports, err = s.c.Imports.Export(); err != nil {
 		return err
 	}
-	s.last.People = s.people()
+	s.last.People, s.last.RestrictedUntil = s.people(), s.c.Accounts.RestrictedUntil("")
 	var unexported error
 	s.last.Decisions, unexported = s.exportDecisions(s.last.Decisions)
 	text, err := json.Marshal(s.last)

@@ -98,8 +98,12 @@ func (l Lost) Suspended() []string {
 	names := map[string]bool{}
 	for _, e := range l.Changes {
 		switch "/" + e.Action {
-		case nodepb.Accounts_Suspend_FullMethodName, nodepb.Accounts_Close_FullMethodName:
+		case nodepb.Accounts_Suspend_FullMethodName, nodepb.Accounts_Close_FullMethodName, nodepb.Successors_Enrol_FullMethodName:
 			names[e.Object] = true
+		case nodepb.Successors_Undo_FullMethodName:
+			names[e.Object] = true
+			returned, _, _ := strings.Cut(e.Actor, "@")
+			delete(names, returned)
 		case nodepb.Accounts_Unlock_FullMethodName:
 			delete(names, e.Object)
 		}
