@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/admin/setup"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/host/weburl"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
@@ -93,19 +94,33 @@ func (n *Node) equip(name string, role identity.Role, why string) error {
 // RescueAccount lets an officer in again whom nobody else can help, as the only security administrator. It works on the
 // stopped node, stands in the logbook, and returns the file with the one-time password, beside which the credential lies once the node runs.
 func RescueAccount(cfg config.Config, name string) (file string, err error) {
+	file, _, err = RescueAccountWithLink(cfg, name)
+	return file, err
+}
+
+// RescueAccountWithLink is [RescueAccount], and also returns an enrolment link for the browser, which needs no CA.
+// Using either ends the other.
+func RescueAccountWithLink(cfg config.Config, name string) (file, link string, err error) {
 	s, err := openStopped(cfg)
 	if err != nil {
-		return "", err
+		return "", "", err
 	}
 	defer func() { err = errors.Join(err, s.close()) }()
+
 	a, there := s.accounts.Get(name)
 	if !there || a.Closed || !cluster.BesideNode(name) {
-		return "", fmt.Errorf("account %.64q: %w", name, account.ErrUnknown)
+		return "", "", fmt.Errorf("account %.64q: %w", name, account.ErrUnknown)
 	}
 	if err := s.equip(name, a.Role, "RESCUE"); err != nil {
-		return "", err
+		return "", "", err
 	}
-	return account.OneTimeFile(datadir.CredentialsDir(cfg), name), s.accounts.Unlock(name)
+
+	secret := account.NewLinkSecret()
+	if err := s.accounts.OfferRescue(name, secret, time.Now()); err != nil {
+		return "", "", err
+	}
+	link = weburl.Origin(cfg.Web.Advertise) + setup.LinkPath(secret)
+	return account.OneTimeFile(datadir.CredentialsDir(cfg), name), link, s.accounts.Unlock(name)
 }
 
 // Presence is an officer who stands at the machine of a stopped node.

@@ -222,19 +222,22 @@ func accountRescueCommand(a *cli.App) *cobra.Command {
 		Use:   "rescue ACCOUNT --config FILE",
 		Short: "let an officer in again whom nobody else can help",
 		Long: `Put a one-time password and a credential for the account into the data directory of the stopped node, as its first start did. Have the auditor
-there: it stands in the logbook, and the account's holder finds his password gone. A centre with two people in each role never needs it.`,
+there: it stands in the logbook, and the account's holder finds his password gone. A centre with two people in each role never needs it.
+
+It also prints an enrolment link for the browser, which works without the network's CA. Using the link or the password ends the other.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, err := loadConfig(file)
 			if err != nil {
 				return err
 			}
-			path, err := node.RescueAccount(c, args[0])
+			path, link, err := node.RescueAccountWithLink(c, args[0])
 			if err != nil {
 				return err
 			}
-			return a.Print(map[string]string{"account": args[0], "password_file": path}, func(w io.Writer) {
+			return a.Print(map[string]string{"account": args[0], "password_file": path, "link": link}, func(w io.Writer) {
 				fmt.Fprintf(w, "the one-time password is in %s; start the node, and the credential lies beside it\n", path)
+				fmt.Fprintf(w, "or start the node, and open this link in a browser within seven days:\n%s\n", link)
 			})
 		},
 	}
