@@ -59,6 +59,7 @@ func showUnapprovedLoss(r *Request) (bool, error) {
 
 	s := r.result(look, r.Text("loss.unapproved"))
 	s.Progress, s.Actions = &Progress{Stage: "unapproved"}, []Link{{Text: r.Text("menu.due"), Href: "reviews"}}
+	s.Actions = append(s.Actions, Link{Text: r.Text("successor.way"), Href: "accounts/successor", Plain: true})
 	return true, nil
 }
 

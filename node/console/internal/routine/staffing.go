@@ -12,6 +12,7 @@ func staffingJobs() []Job {
 		collected(form("people/lost", "Staffing/Reset", "account lost ACCOUNT password|phone|both", resetFactor), showColleagueLink),
 		form("people/roles", "Staffing/SetRoles", "account roles ACCOUNT ROLE...", setRoles),
 		form("people/staffing", "Staffing/Change", "account staffing small|separate", changeStaffing),
+		form("accounts/successor", "Successors/Enrol", "account rescue ACCOUNT", someoneLeft),
 	}
 }
 
@@ -33,16 +34,21 @@ func (r *Request) chooseRoles(f *Form, initial []string) []string {
 	return roles
 }
 
-func inviteColleague(r *Request) error {
+// askIfOtherPerson adds a check box if a new name resembles that of an officer, other than one who is leaving.
+func (r *Request) askIfOtherPerson(f *Form, fullName, leaving string) (confirmed bool, _ error) {
+	similar, err := r.officers(func(o *nodepb.Named) bool { return o.GetId() != leaving && account.SimilarNames(o.GetName(), fullName) })
+	if len(similar) > 0 {
+		confirmed = f.Check("other_person", false)
+		f.Want(confirmed, "staffing.similar", similar[0].Text)
+	}
+	return confirmed, err
+}
+
+func inviteColleague(r *Request) (err error) {
 	f := r.form()
 	req := &nodepb.InviteColleagueRequest{FullName: f.Text("full_name", "", required)}
-	similar, err := r.officers(func(o *nodepb.Named) bool { return account.SimilarNames(o.GetName(), req.GetFullName()) })
-	if err != nil {
+	if req.OtherPerson, err = r.askIfOtherPerson(f, req.GetFullName(), ""); err != nil {
 		return err
-	}
-	if len(similar) > 0 {
-		req.OtherPerson = f.Check("other_person", false)
-		f.Want(req.GetOtherPerson(), "staffing.similar", similar[0].Text)
 	}
 	req.Account, req.Roles = accountName(f), r.chooseRoles(f, nil)
 	if !f.Accepted() {
