@@ -93,6 +93,9 @@ func routes(mux *http.ServeMux, handler func(page func(*console, *visit) error) 
 					counts.forget() // for the page that answers the form
 					defer counts.forget()
 				}
+				if c.me.GetReplaced() {
+					return c.replaced(v)
+				}
 				return c.open(v, p)
 			}
 			if c.browser && rpc.Refused(err) {

@@ -51,7 +51,7 @@ func Sections() []Section {
 			optional("volumes", "Volumes/Drain"), rare("recovery"), rare("dossier"),
 		}, []string{"share"}},
 		{"network", []Tab{page("network"), rare("addresses"), rare("divisions"), rare("keys")}, []string{"members"}},
-		{"people", []Tab{page("people")}, nil},
+		{"people", []Tab{page("people")}, []string{"accounts"}},
 		{"audit", []Tab{page("audit")}, nil},
 		{"settings", []Tab{page("settings"), page("recipients")}, nil},
 	}

@@ -117,6 +117,7 @@ func Kinds() map[string]Kind {
 		"enrolment":   {"Accounts/Add", "people/replace?id={}", "", "", 0},
 		"invitation":  {"Staffing/Reset", "people/lost", "", "", 0},
 		"stand-in":    {"", "people/superior", "", alarm.StandIn, Explained},
+		"successor":   {"SealingKeys/Retire", "escrow/retire", "", "", Explained},
 		"appointment": {"Appointments/Appoint", "people/appoint", "", "", 0},
 		"proposal":    {"Reinstatement/Decide", "due/recovered", "", "", 0},
 		"receipt":     {"Submissions/Confirm", "due/recovered", "", "", InBatches},
