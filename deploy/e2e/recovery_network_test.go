@@ -189,6 +189,11 @@ func (n *consoleNetwork) writeSet(c *consoleCentre) {
 
 // signIn gives an officer a new session.
 func (n *consoleNetwork) signIn(c *consoleCentre, who identity.Role) {
+	n.sendSignIn(c, who)
+	n.keepSession(c.started, who)
+}
+
+func (n *consoleNetwork) sendSignIn(c *consoleCentre, who identity.Role) {
 	account := map[identity.Role]string{firstOfficer: "staff1", secondOfficer: "staff2"}[who]
 	password, seed := c.factors[who][0], c.factors[who][1]
 	code, err := totp.GenerateCode(seed, time.Now().Add(30*time.Second)) // the present step may be the one that enrolled
@@ -197,7 +202,6 @@ func (n *consoleNetwork) signIn(c *consoleCentre, who identity.Role) {
 	n.b.do(cdpnetwork.DeleteCookies(officerCookie).WithURL(c.site)).open(c.site+"/console/").
 		fill("[name=account]", account, "[name=password]", password, "[name=code]", code)
 	n.submit(".main")
-	n.keepSession(c.started, who)
 }
 
 // await is [walk.reload] for what takes seconds: it leaves the processors to the nodes meanwhile.

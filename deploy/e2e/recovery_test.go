@@ -13,8 +13,8 @@ import (
 	"dengbei/deploy/internal/release"
 )
 
-// recoveryJobs are the pages that [TestEveryNetworkRecovers] and [TestFounderIsPutBack] use.
-var recoveryJobs = []string{"members/lost", "members/withdraw-loss", "members/later-decisions", "members/put-back"}
+// recoveryJobs are the pages that [TestEveryNetworkRecovers], [TestFounderIsPutBack] and [TestPartnerOfOneRecoversTheFounder] use.
+var recoveryJobs = []string{"members/lost", "members/withdraw-loss", "members/later-decisions", "members/put-back", "accounts/successor"}
 
 // TestTwoCentresRecoverInBrowser burns the founder of the smallest network: a county whose only partner is its city.
 func TestTwoCentresRecoverInBrowser(t *testing.T) {

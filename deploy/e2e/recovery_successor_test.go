@@ -1,0 +1,61 @@
+//go:build e2e
+
+package e2e
+
+import "testing"
+
+// TestPartnerOfOneRecoversTheFounder burns the only voter, and the CA with it, after one of the partner's two officers has left.
+func TestPartnerOfOneRecoversTheFounder(t *testing.T) {
+	n := newConsoleNetwork(t, 1)
+	n.build(pingjiang, fenghuang)
+	founder, partner := n.centres[0], n.centres[1]
+	absent := partner.factors[secondOfficer]
+
+	old := n.burn(founder)
+	n.restart(partner)
+	n.openLostCentres(partner).until(`document.querySelector("[name=lost_centre]").value == %q`, founder.code).
+		fill("[name=reason]", "机房失火").press("[name=lost_for_good]")
+	n.submit("#job .main").sees("同事已离岗")
+	n.follow("main section [href$='accounts/successor']")
+	n.enrolSuccessor(partner)
+
+	n.restart(partner)
+	n.as(partner.started, secondOfficer, "due").sees("机房失火")
+	n.submit("[value=approve]").until(`!document.querySelector("[role=alert]")`)
+
+	n.recoverFrom(founder, old, loss{at: partner})
+	n.awaitRecords(founder)
+	n.finishRecovery(founder)
+	for _, c := range n.centres {
+		n.enterLaterDecisions(c)
+	}
+	n.wantRecords(founder)
+	n.await(founder, "due", `document.body.textContent.includes("由 sunli 接任 staff2")`)
+
+	const task = `document.body.innerText.includes("密封信封已经拆开")`
+	n.await(partner, "due", task)
+	n.b.look("successor-task")
+	n.follow("#due [href$='escrow/retire']")
+	n.byTwo(partner.started, secondOfficer)
+	n.saveShares(partner.started)
+	n.await(partner, "escrow", `document.body.textContent.includes("加密密钥已于")`)
+	n.await(partner, "due", "!"+task)
+
+	// The absent officer returns, and objects.
+	partner.factors[secondOfficer] = absent
+	n.sendSignIn(partner, secondOfficer)
+	n.b.sees("由孙丽接任").look("successor-undo")
+	n.submit(".main").sees("有人离岗").look("successor-undone")
+	n.await(partner, "due", task)
+	n.await(founder, "due", `document.body.textContent.includes("已被撤销")`)
+}
+
+// enrolSuccessor sends the open form with the first officer's share and the envelope. The successor is the second officer from then on.
+func (n *consoleNetwork) enrolSuccessor(c *consoleCentre) {
+	slips := []string{textOf(n.t, c.shares[firstOfficer]+slipSuffix), textOf(n.t, c.shares[secondOfficer]+slipSuffix)}
+	n.b.look("successor-form").chooseShare(c.shares[firstOfficer]).
+		fill("[name=full_name]", "孙丽", "[name=account]", "sunli", "[name=first_slip]", slips[0], "[name=second_slip]", slips[1])
+
+	link := n.submit("#job .main").look("successor-link").text(`document.querySelector("#secret").innerText`)
+	n.enrol(c.started, secondOfficer, link, "").look("successor-enrolled")
+}

@@ -1,0 +1,29 @@
+package integration
+
+import (
+	"testing"
+	"time"
+
+	"dengbei/node/account"
+	"dengbei/node/identity"
+	"dengbei/node/nodepb"
+)
+
+func TestASuccessorStaysRestrictedUnderAnyNameAfterARecovery(t *testing.T) {
+	t.Parallel()
+	c, lost, _ := escrowedCity(t, "")
+	r := account.Replacement{By: "stays", Replaced: "leaves", Successor: "comes", At: time.Now()}
+	for _, name := range []string{r.By, r.Replaced} {
+		must(t, errorOf(lost.accounts.Assign(account.Assignment{Name: name, Role: identity.Registrar}, r.At)))
+	}
+	must(t, lost.accounts.Replace(r, "孙丽", account.NewLinkSecret()))
+	lost.Changed(nodepb.Successors_Enrol_FullMethodName)
+
+	n := enrolCity(t, c, lost.id, "")
+	must(t, n.keys.AddRecovered(lost.keys.SealingSecrets()))
+	n.restrictEarly(t)
+
+	if until := n.accounts.RestrictedUntil("renamed"); !until.Equal(r.Until()) {
+		t.Errorf("restricted until %s; want %s", until, r.Until())
+	}
+}
