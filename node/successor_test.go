@@ -13,6 +13,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
 )
 
 // pairShares are those of one split among Zhang, Li and the envelope.
@@ -120,6 +121,10 @@ func TestANewSuccessorIsRestricted(t *testing.T) {
 	approval := &nodepb.DecideReviewRequest{Id: path.Base(a.waiting()), Approve: true}
 	a.wantRefusal("she approves an account", errorOf(sun.client().Reviews.Decide(ctx, approval)), restricted)
 	a.wantRefusal("she prepares one", errorOf(sun.client().Staffing.Invite(ctx, &nodepb.InviteColleagueRequest{})), restricted)
+
+	expiring := &nodepb.ProposeUnitAgreementRequest{Retention: &registrypb.RetentionRule{}}
+	a.wantRefusal("she lets versions expire", errorOf(sun.client().Registrants.Propose(ctx, expiring)), restricted)
+	a.wantRefusal("she withdraws items", errorOf(sun.client().Amendments.Withdraw(ctx, &nodepb.WithdrawLeftOutRequest{})), restricted)
 
 	s := a.splitWithEnvelope("sun")
 	a.wantRefusal("she replaces the other", errorOf(sun.replace(zhang, "zhou", s.other, s.envelope)), restricted)

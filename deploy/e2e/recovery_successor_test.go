@@ -30,6 +30,8 @@ func TestPartnerOfOneRecoversTheFounder(t *testing.T) {
 		n.enterLaterDecisions(c)
 	}
 	n.wantRecords(founder)
+	n.as(founder.started, secondOfficer, "audit?text=Network/Invite").sees("恢复之前的服务器").look("audit-before-recovery")
+	n.as(founder.started, secondOfficer, "audit?text=Accounts/SignIn").until(`!document.querySelector("#audit td:nth-child(2)").innerText.includes("未登录")`)
 	n.await(founder, "due", `document.body.textContent.includes("由 sunli 接任 staff2")`)
 
 	const task = `document.body.innerText.includes("密封信封已经拆开")`

@@ -1,7 +1,6 @@
 package console
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -25,7 +24,10 @@ func explanation(reason, translated string) string {
 
 // refusal returns the one message about a failure. general is what is said of all failures of its kind.
 func (c *console) refusal(v *visit, m *message.Message, reason, general string) *detail {
-	d := cmp.Or(c.detail(v, m, reason), &detail{})
+	d := c.detail(v, m, reason)
+	if d == nil {
+		d = &detail{}
+	}
 	if m != nil && c.me != nil {
 		d.Links = c.waysOn(v, m, reason)
 	}

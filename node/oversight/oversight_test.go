@@ -145,6 +145,7 @@ func callers(t *testing.T, o *overseer) map[string]*grpc.ClientConn {
 	nodepb.RegisterAuthorityChainsServer(server, nodepb.UnimplementedAuthorityChainsServer{})
 	nodepb.RegisterSingleSignOnServer(server, nodepb.UnimplementedSingleSignOnServer{})
 	nodepb.RegisterStaffingServer(server, nodepb.UnimplementedStaffingServer{})
+	nodepb.RegisterSuccessorsServer(server, nodepb.UnimplementedSuccessorsServer{})
 	nodepb.RegisterAppointmentsServer(server, nodepb.UnimplementedAppointmentsServer{})
 	nodepb.RegisterDutiesServer(server, nodepb.UnimplementedDutiesServer{})
 	nodepb.RegisterLowerLogbooksServer(server, nodepb.UnimplementedLowerLogbooksServer{})

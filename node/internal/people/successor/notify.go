@@ -64,6 +64,9 @@ func (s *Service) notify(ctx context.Context, code string, r *nodepb.OfficerRepl
 
 // Notify implements [nodepb.SuccessorsServer].
 func (s *Service) Notify(ctx context.Context, r *nodepb.OfficerReplacement) (*nodepb.NotifySuccessorReply, error) {
+	if r.GetAtMillis() <= 0 {
+		return nil, fmt.Errorf("a replacement without its time: %w", rpc.ErrInvalid)
+	}
 	for _, name := range []string{r.GetBy(), r.GetReplaced(), r.GetSuccessor()} {
 		if !identity.ValidAccount(name) {
 			return nil, fmt.Errorf("account %.64q: %w", name, rpc.ErrInvalid)

@@ -22,6 +22,7 @@ var restricted = []string{
 	nodepb.Disposals_Appraise_FullMethodName, nodepb.Disposals_Approve_FullMethodName, nodepb.Disposals_Release_FullMethodName,
 	nodepb.Disposals_Lift_FullMethodName, nodepb.Placement_Prepare_FullMethodName, nodepb.Placement_Decide_FullMethodName,
 	nodepb.Records_PrepareCancellation_FullMethodName, nodepb.Records_Cancel_FullMethodName, nodepb.ImportChecks_Cancel_FullMethodName,
+	nodepb.Amendments_Withdraw_FullMethodName,
 
 	// The guard, and the members, among which the guardian is chosen.
 	nodepb.Guards_TurnOn_FullMethodName, nodepb.Guards_TurnOff_FullMethodName, nodepb.Guards_Decide_FullMethodName,
@@ -78,6 +79,9 @@ func (s *Service) isRestricted(c rpc.Call, now time.Time) bool {
 
 	if req, ok := c.Request.(*nodepb.PutAgreementRequest); ok { // a copy may be deleted once its agreement has ended
 		return req.GetAgreement().GetEnded() || req.GetAgreement().GetAmends() != ""
+	}
+	if req, ok := c.Request.(*nodepb.ProposeUnitAgreementRequest); ok { // under a rule of retention, versions are deleted without an appraisal
+		return req.GetRetention() != nil
 	}
 	return slices.Contains(restricted, c.Method)
 }
