@@ -64,6 +64,12 @@ func waitingStates() map[string]func(*testing.T, *office) {
 				o.waits(kind, staff, "某单位")
 			}
 		},
+		"successor": func(t *testing.T, o *office) {
+			r := account.Replacement{By: "registrar", Replaced: "leaver", Successor: "next", At: time.Now()}
+			o.add(account.Assignment{Name: r.Replaced, Role: identity.Custodian}, r.At)
+			fixture.Must(t, o.accounts.Replace(r, "孙丽", account.NewLinkSecret()))
+			o.waits("successor", "operator", "/escrow/retire")
+		},
 		"break_in": func(_ *testing.T, o *office) {
 			o.injected = []*nodepb.DueItem{{Kind: "break_in", Subject: "330000", SinceMillis: 1}}
 			o.waits("break_in", staff, "/members/later-decisions")

@@ -28,8 +28,8 @@ func TestEveryPageLeadsIntoTheHandbook(t *testing.T) {
 			}
 		}
 	}
-	if len(languages) != 20 {
-		t.Errorf("pages link to %v; want the contents and the nine tasks after the installation, in both languages", languages)
+	if len(languages) != 22 {
+		t.Errorf("pages link to %v; want the contents and ten tasks, in both languages", languages)
 	}
 
 	for file, lang := range languages {
