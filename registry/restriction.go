@@ -71,6 +71,7 @@ func (all restrictions) applyToRegistrant(r *registrypb.Registrant) {
 		}
 		if next := c.GetPutRegistrant().GetRegistrant(); bytes.Equal(next.GetCredentialSha256(), RevokedCredential(r.GetCredentialSha256())) {
 			r.CredentialSha256, r.PublicKey, r.Browsers = bytes.Clone(next.GetCredentialSha256()), bytes.Clone(next.GetPublicKey()), nil
+			r.CredentialUntilMillis = next.GetCredentialUntilMillis()
 		}
 	}
 }

@@ -156,6 +156,7 @@ func (s guideShell) continueNetwork() {
 	s.run(s.command(lossRunbook, "policy get"))
 
 	s.reload(s.c, identity.Operator, "escrow", `document.querySelector("[href$=replace-ca]")`)
+	s.b.press("details:has([href$=replace-ca]) > summary")
 	s.follow("[href$=replace-ca]")
 	s.walk.byTwo(s.c, identity.Security)
 	for _, who := range s.c.officers() {

@@ -158,7 +158,7 @@ func (j jobConsole) NameAt(id string, millis int64) string {
 // Explain implements [routine.Console].
 func (j jobConsole) Explain(err error) string {
 	_, key := classify(err)
-	return cmp.Or(strings.Join(j.c.detail(j.v, messageOf(err), "").Lines, " "), j.Text(key))
+	return cmp.Or(strings.Join(j.c.detail(j.v, messageOf(err), reasonIfUnsaid(err)).Lines, " "), j.Text(key))
 }
 
 // Note implements [routine.Console].

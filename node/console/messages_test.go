@@ -9,6 +9,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 )
 
 func TestPagesTranslateByCode(t *testing.T) {
@@ -39,5 +40,17 @@ func TestARefusalHasOneMessageAndALink(t *testing.T) {
 		if strings.Count(cause, "<p>") != 1 || strings.Contains(cause, "权限范围") || !strings.Contains(cause, link+`"`) {
 			t.Errorf("want one message and a link to %s:\n%s", link, cause)
 		}
+	}
+}
+
+func TestARefusalAtAFieldHasItsReason(t *testing.T) {
+	w, c, said := httptest.NewRecorder(), &console{Client: &rpc.Client{Network: dueNode{}}, me: &nodepb.MeReply{Role: "registrar"}}, ""
+	c.serve(w, httptest.NewRequest("GET", "/", nil), func(c *console, v *visit) error {
+		said = c.entered(v, message.New("about.record", "record", "7").Wrap(refusedFor(registry.ErrBlocked)), "numbers").Problem
+		return nil
+	})
+
+	if !strings.Contains(said, "封存") {
+		t.Errorf("the field says %q; want that the record is blocked", said)
 	}
 }

@@ -22,6 +22,14 @@ func explanation(reason, translated string) string {
 	return rpc.Explain(reason)
 }
 
+// reasonIfUnsaid returns the public reason of an error whose message only names what it is about.
+func reasonIfUnsaid(err error) string {
+	if slices.ContainsFunc(messageOf(err).Parts, func(p message.Part) bool { return p.Code != "" && !strings.HasPrefix(string(p.Code), "about.") }) {
+		return ""
+	}
+	return rpc.Reason(err)
+}
+
 // refusal returns the one message about a failure. general is what is said of all failures of its kind.
 func (c *console) refusal(v *visit, m *message.Message, reason, general string) *detail {
 	d := c.detail(v, m, reason)
@@ -50,7 +58,7 @@ var namedJobs = []string{"members/later-decisions", "members/lost", "due/reinsta
 var pageOfReason = map[string]string{
 	"NO_LEADER": "network", "CENTRE_AWAY": "network", "LEVEL": "network", "FEW_VOTERS": "network", "LAST_COPY": "agreements",
 	"NO_AGREEMENT": "agreements", "DUTY_CONFLICT": "people", "ACCOUNT_RULE": "people", "USE_NOT_APPROVED": "uses", "USE_EXPIRED": "uses",
-	"USE_SPENT": "uses", "RECORD_HELD": "disposals", "VOLUME_UNREACHABLE": "volumes", "DELETION_STALLED": "due", "RECOVERING": "recovery",
+	"USE_SPENT": "uses", "RECORD_HELD": "records", "VOLUME_UNREACHABLE": "volumes", "DELETION_STALLED": "due", "RECOVERING": "recovery",
 }
 
 // waysOn returns links to the pages that a message names, as far as the reader may open them. The Chinese text quotes their titles.

@@ -36,6 +36,7 @@ type UnitEntry struct {
 	Undisclosed   bool                   `protobuf:"varint,7,opt,name=undisclosed,proto3" json:"undisclosed,omitempty"` // contact, person, reason and by are left out: they are not for the caller
 	Versions      []*UnitEntry           `protobuf:"bytes,8,rep,name=versions,proto3" json:"versions,omitempty"`        // Show only: oldest first, the present one among them
 	Priority      uint32                 `protobuf:"varint,9,opt,name=priority,proto3" json:"priority,omitempty"`       // in every queue, from 1
+	Lapsed        bool                   `protobuf:"varint,10,opt,name=lapsed,proto3" json:"lapsed,omitempty"`          // its credential is revoked or has expired, and it has no browser
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -131,6 +132,13 @@ func (x *UnitEntry) GetPriority() uint32 {
 		return x.Priority
 	}
 	return 0
+}
+
+func (x *UnitEntry) GetLapsed() bool {
+	if x != nil {
+		return x.Lapsed
+	}
+	return false
 }
 
 type ListUnitsRequest struct {
@@ -851,7 +859,7 @@ var File_node_nodepb_registrants_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_registrants_proto_rawDesc = "" +
 	"\n" +
-	"\x1dnode/nodepb/registrants.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\x1a\x1eregistry/registrypb/unit.proto\"\xaa\x02\n" +
+	"\x1dnode/nodepb/registrants.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\x1a\x1eregistry/registrypb/unit.proto\"\xc2\x02\n" +
 	"\tUnitEntry\x12-\n" +
 	"\x04unit\x18\x01 \x01(\v2\x19.dengbei.registry.v1.UnitR\x04unit\x12\x18\n" +
 	"\acontact\x18\x02 \x01(\tR\acontact\x12\x16\n" +
@@ -863,7 +871,9 @@ const file_node_nodepb_registrants_proto_rawDesc = "" +
 	"registrant\x12 \n" +
 	"\vundisclosed\x18\a \x01(\bR\vundisclosed\x126\n" +
 	"\bversions\x18\b \x03(\v2\x1a.dengbei.node.v1.UnitEntryR\bversions\x12\x1a\n" +
-	"\bpriority\x18\t \x01(\rR\bpriority\"\xb4\x01\n" +
+	"\bpriority\x18\t \x01(\rR\bpriority\x12\x16\n" +
+	"\x06lapsed\x18\n" +
+	" \x01(\bR\x06lapsed\"\xb4\x01\n" +
 	"\x10ListUnitsRequest\x12\x12\n" +
 	"\x04area\x18\x01 \x01(\tR\x04area\x12\x14\n" +
 	"\x05scope\x18\x02 \x01(\tR\x05scope\x12\x12\n" +

@@ -145,6 +145,9 @@ func TestKeysOfAUnitAreRevokedWithoutAQuorum(t *testing.T) {
 	if r := current(); bytes.Equal(r.GetPublicKey(), old.GetPublicKey()) || bytes.Equal(r.GetCredentialSha256(), old.GetCredentialSha256()) {
 		t.Error("the replaced keys still count")
 	}
+	if e, err := (units.RegistrantsServer{Service: c.Units}).Show(officer, &nodepb.ShowUnitRequest{Id: unit}); !e.GetLapsed() {
+		t.Errorf("the unit is shown as %v, %v; want that it cannot submit", e, err)
+	}
 
 	c.FailProposals(nil)
 	must(t, replace(), c.Base.Outbox.Flush(t.Context()), os.Remove(datadir.Outbox.Path(c.Config)))

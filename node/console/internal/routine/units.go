@@ -169,6 +169,8 @@ func showUnit(r *Request) error {
 	}
 	if u.GetUntilMillis() != 0 {
 		s.Text[0] = r.Text("unit.has_ended")
+	} else if e.GetLapsed() {
+		s.Text[0] = r.Text("unit.lapsed")
 	} else if e.GetRegistrant() {
 		s.Text[0] = r.Text("unit.has_credential")
 	}

@@ -124,19 +124,13 @@ func (s *Service) knownUse(id []byte) (knownUse, error) {
 	return b.merged(id, registered), nil
 }
 
-// sealedMillis is 0 for a field that is not there.
-func sealedMillis(h keyring.Hidden, name string) int64 {
-	at, _ := strconv.ParseInt(h.Fields[name], 10, 64)
-	return at
-}
-
 // backdate gives a request that was registered late the times at which it was made and decided.
 func (a *asked) backdate(request keyring.Hidden) {
-	if at := sealedMillis(request, sealedServedAt); at != 0 {
+	if at := request.Millis(sealedServedAt); at != 0 {
 		a.RequestedAtMillis, a.ExpiresAtMillis = at, min(a.GetExpiresAtMillis(), at+useWaits.Milliseconds())
 	}
 
-	at := sealedMillis(a.decision, sealedServedAt)
+	at := a.decision.Millis(sealedServedAt)
 	if at == 0 {
 		return
 	}
@@ -144,7 +138,7 @@ func (a *asked) backdate(request keyring.Hidden) {
 		a.RequestedAtMillis = at
 	}
 	a.Decision.DecidedAtMillis = cmp.Or(a.Decision.GetDecidedAtMillis(), at) // the registry's time says whether it was during a break-in
-	a.Decision.UntilMillis = min(a.Decision.GetUntilMillis(), cmp.Or(sealedMillis(a.decision, sealedUntil), at+openedValid.Milliseconds()))
+	a.Decision.UntilMillis = min(a.Decision.GetUntilMillis(), cmp.Or(a.decision.Millis(sealedUntil), at+openedValid.Milliseconds()))
 }
 
 // keepRequest puts a request into the outbox. Of two with one ID the first stays, as in the registry.

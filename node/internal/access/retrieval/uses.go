@@ -312,7 +312,7 @@ func (s *Service) shownUse(caller identity.Subject, u knownUse) (*nodepb.Use, bo
 	d := u.GetDecision()
 	v := &nodepb.Use{
 		Id: hex.EncodeToString(u.GetId()), By: a.by, RequestedAtMillis: u.GetRequestedAtMillis(), ExpiresAtMillis: u.GetExpiresAtMillis(),
-		DecidedAtMillis: cmp.Or(sealedMillis(a.decision, sealedServedAt), d.GetDecidedAtMillis()),
+		DecidedAtMillis: cmp.Or(a.decision.Millis(sealedServedAt), d.GetDecidedAtMillis()),
 		UntilMillis:     d.GetUntilMillis(), MostRestores: d.GetRestores(), Begun: u.GetRestores(), Pending: u.pending,
 	}
 	if err == nil {

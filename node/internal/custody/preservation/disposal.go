@@ -727,6 +727,7 @@ func (s DisposalsServer) Hold(ctx context.Context, req *nodepb.HoldRecordRequest
 	}
 
 	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{ledger.EventBy: by, ledger.EventNote: why}}
+	hidden.Fields[keyring.HiddenEnteredAt] = fmt.Sprint(s.ledger.Now().UnixMilli())
 	h := &registrypb.HoldRecord{Id: make([]byte, 16), Centre: s.cfg.Centre, Seq: rec.GetSeq()}
 	rand.Read(hidden.Seed)
 	rand.Read(h.Id)
@@ -812,6 +813,7 @@ func holdsOf(k *keyring.Keys, rec *registrypb.Record) (out []*nodepb.RecordHold)
 		v := &nodepb.RecordHold{Centre: h.GetCentre(), HeldAtMillis: h.GetHeldAtMillis(), LiftedAtMillis: h.GetLiftedAtMillis()}
 		if hidden, err := k.OpenHidden(h.GetSealed()); err == nil {
 			v.By, v.Reason = hidden.Fields[ledger.EventBy], hidden.Fields[ledger.EventNote]
+			v.HeldAtMillis = hidden.EnteredAt(h.GetHeldAtMillis())
 		}
 		if hidden, err := k.OpenHidden(h.GetLifting().GetSealed()); err == nil {
 			v.LiftingBy, v.LiftingWhy = hidden.Fields[ledger.EventBy], hidden.Fields[ledger.EventNote]

@@ -134,6 +134,7 @@ func (s *Service) block(ctx context.Context, rec *registrypb.Record, reason stri
 		return nil, err
 	}
 	hidden.Fields[recordinfo.SealedFigures] = string(figures)
+	hidden.Fields[keyring.HiddenEnteredAt] = fmt.Sprint(s.c.Ledger.Now().UnixMilli())
 	c := &registrypb.BlockRecord{Authority: s.c.Node.Centre, Seq: rec.GetSeq(), Id: make([]byte, tlog.SeedSize)}
 	rand.Read(hidden.Seed)
 	rand.Read(c.Id)

@@ -49,9 +49,10 @@ func (s *Service) field(sealed []byte, name string) string {
 }
 
 func (s *Service) view(ctx context.Context, rec *registrypb.Record, p *registrypb.Purge) (*nodepb.RecordPurge, error) {
+	block, _ := s.c.Keys.OpenHidden(p.GetBlock().GetSealed()) // empty if this centre has lost the key
 	v := &nodepb.RecordPurge{
-		Number: rec.GetNumber(), Id: idOf(p), State: stateOf(p), Reason: s.field(p.GetBlock().GetSealed(), keyring.HiddenReason),
-		BlockedBy: s.field(p.GetBlock().GetSealed(), keyring.HiddenPreparedBy), BlockedAtMillis: p.GetBlockedAtMillis(),
+		Number: rec.GetNumber(), Id: idOf(p), State: stateOf(p), Reason: block.Fields[keyring.HiddenReason],
+		BlockedBy: block.Fields[keyring.HiddenPreparedBy], BlockedAtMillis: block.EnteredAt(p.GetBlockedAtMillis()),
 		ApprovedBy: s.field(p.GetApproval().GetSealed(), keyring.HiddenDecidedBy), ApprovedAtMillis: p.GetApprovedAtMillis(),
 		UnblockedBy: s.field(p.GetUnblocking().GetSealed(), keyring.HiddenDecidedBy), UnblockedAtMillis: p.GetUnblockedAtMillis(),
 		PurgedAtMillis: p.GetPurgedAtMillis(), Pending: s.isPending(rec, p),

@@ -66,7 +66,7 @@ func (s *Service) tryFile(holder string, shares [][]byte, slip string) (*nodepb.
 
 func (s *Service) try(name string, share identity.Share, slip string) (*nodepb.TriedShare, error) {
 	if share.Network != s.network.GetNetwork() || share.Code != s.cfg.Centre {
-		return nil, fmt.Errorf("%w: it is of centre %s in network %s: %w", rpc.ErrInvalid, share.Code, share.Network, identity.ErrForeignShare)
+		return nil, message.New("share.not_yours").Wrap(fmt.Errorf("%w: it is of centre %s in network %s: %w", rpc.ErrInvalid, share.Code, share.Network, identity.ErrForeignShare))
 	}
 	all, split := s.handedOut(), share.SplitID()
 	ca := split == all.CA.Split || s.caEscrowOf(split) != nil

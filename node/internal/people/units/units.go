@@ -96,8 +96,9 @@ func (s *Service) Units(area string) ([]*registrypb.Unit, error) {
 func (s *Service) entryOf(caller identity.Subject, u *registrypb.Unit) *nodepb.UnitEntry {
 	shown := proto.CloneOf(u)
 	shown.Sealed = nil
-	_, err := s.c.Ledger.State().Registrant(u.GetId())
+	r, err := s.c.Ledger.State().Registrant(u.GetId())
 	e := &nodepb.UnitEntry{Unit: shown, Registrant: err == nil, Priority: uint32(registry.Scope(u.GetScope()).Priority())}
+	e.Lapsed = r.GetCredentialUntilMillis() != 0 && r.GetCredentialUntilMillis() <= time.Now().UnixMilli() && len(r.GetBrowsers()) == 0
 	if len(u.GetSealed()) == 0 {
 		return e
 	}

@@ -67,6 +67,23 @@ const (
 	HiddenDecidedBy  = "decided_by"
 )
 
+// HiddenEnteredAt is when a block or hold began to count at its own centre, which without a quorum is long before its registration.
+const HiddenEnteredAt = "entered_at"
+
+// Millis returns a field that is a time, or 0 if it is not there.
+func (h Hidden) Millis(name string) int64 {
+	at, _ := strconv.ParseInt(h.Fields[name], 10, 64)
+	return at
+}
+
+// EnteredAt returns [HiddenEnteredAt], unless that is missing or later than the registration.
+func (h Hidden) EnteredAt(registeredAtMillis int64) int64 {
+	if at := h.Millis(HiddenEnteredAt); at != 0 {
+		return min(at, registeredAtMillis)
+	}
+	return registeredAtMillis
+}
+
 // SealHidden seals values to this centre and those above it.
 func (k *Keys) SealHidden(state *registry.State, h Hidden) ([]byte, error) {
 	return SealFor(state, h, k.code)
