@@ -117,7 +117,7 @@ func (w *walk) replaceHolder(c *started) (outdated string) {
 	w.as(c, identity.Operator, "people/close?id=custodian").sees("此人保管着密钥份额").look("close-holder").press("[name=final]")
 	w.byTwo(c, identity.Security)
 	w.as(c, identity.Operator, "due").sees("这位分存人的账户已注销").sees("周平")
-	w.as(c, identity.Operator, "copies").sees("分存人周平的账户已注销").sees("有分存人离任").look("holder-left")
+	w.as(c, identity.Operator, "copies").sees("分存人周平的账户已注销").sees("有分存人离岗").look("holder-left")
 	w.as(c, identity.Operator, "escrow").sees("账户已注销").look("escrow").click("[href$=retire]").until(`document.querySelector("[value=wangfang]").checked`).
 		until(`document.querySelector("[name=threshold]").value == 3`).look("split")
 	w.byTwo(c, identity.Registrar)
