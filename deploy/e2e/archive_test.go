@@ -58,7 +58,7 @@ func TestArchiveWithoutAShell(t *testing.T) {
 	for _, c := range []*started{county, city} {
 		w.reload(c, identity.Operator, "copies", `document.querySelector("#recoverable.good")`)
 	}
-	w.b.sees("网络根密钥的份额").look("recoverable")
+	w.b.sees("网络根密钥也凭这些文件取回").look("recoverable")
 	w.as(province, identity.Registrar, "centres").sees("能恢复").look("recoverable-centres")
 	// One click from the overview says why a copy is no remote one.
 	w.as(city, identity.Registrar, "").click("#safety a").sees("不算异地副本").sees("相距只有 5 公里，须 50 公里以上")
