@@ -63,6 +63,7 @@ func (b *badNetwork) record(t *testing.T, seed string) (number, dir string, gain
 		}
 	}
 	slices.Sort(gained)
+	b.Settle(t) // a job that still reads the record would repair its files before the test has seen the damage
 	return s.Submission.Numbers[0], dir, gained
 }
 
