@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu"
@@ -24,9 +23,6 @@ const (
 	maxPDFBytes   = 32 << 20
 	maxPDFObjects = 1_000_000
 )
-
-// withoutFiles keeps the PDF reader from making a folder with its settings in somebody's home.
-var withoutFiles = sync.OnceFunc(func() { model.ConfigPath = "disable" })
 
 // pdfStart returns where the header of a PDF is, or -1. Readers accept up to 1,024 bytes before it.
 func pdfStart(head []byte) int {
@@ -96,8 +92,7 @@ func (x *examiner) pdf(whole File, head []byte) []Remark {
 	case f.Size > maxPDFBytes:
 		return x.largePDF(f)
 	}
-	withoutFiles()
-	conf := model.NewDefaultConfiguration()
+	conf := model.NewStatelessConfiguration()
 	conf.Cmd, conf.Offline, conf.Optimize = model.VALIDATE, true, false
 	conf.Limits.MaxStreamBytes, conf.Limits.MaxDecodeBytes = maxPDFBytes, 2*maxPDFBytes
 	conf.Limits.MaxObjectCount, conf.Limits.MaxXRefEntries = maxPDFObjects, maxPDFObjects
@@ -137,7 +132,7 @@ func readPDF(ctx context.Context, f File, conf *model.Configuration) (_ *model.C
 			err = errors.New("the PDF reader has stopped")
 		}
 	}()
-	return pdfcpu.ReadWithContext(ctx, &guarded{in: io.NewSectionReader(&patient{f.Content, ctx}, 0, f.Size), left: 1<<20 + 8*f.Size}, conf)
+	return pdfcpu.Read(ctx, &guarded{in: io.NewSectionReader(&patient{f.Content, ctx}, 0, f.Size), left: 1<<20 + 8*f.Size}, conf)
 }
 
 // unreadPDF is for a damaged PDF, whose signatures must not go unmentioned.

@@ -2,6 +2,7 @@ package structure
 
 import (
 	"bytes"
+	"context"
 	"io"
 	"regexp"
 	"strconv"
@@ -31,7 +32,7 @@ func (x *examiner) largePDF(f pdfFile) []Remark {
 		if at += int64(end); head == nil {
 			continue
 		}
-		if sd, ok := readStream(f.File, at, string(head[2])); ok {
+		if sd, ok := readStream(x.ctx, f.File, at, string(head[2])); ok {
 			number, _ := strconv.Atoi(string(head[1])) // for the message only
 			streams.check(number, &sd)
 			at += int64(len(sd.Raw))
@@ -44,8 +45,8 @@ func (x *examiner) largePDF(f pdfFile) []Remark {
 }
 
 // readStream reads the stream that begins at an offset, or returns false if that takes other objects or too much memory.
-func readStream(f File, at int64, dictionary string) (sd types.StreamDict, ok bool) {
-	o, err := model.ParseObject(&dictionary)
+func readStream(ctx context.Context, f File, at int64, dictionary string) (sd types.StreamDict, ok bool) {
+	o, err := model.ParseObject(ctx, &dictionary, 0)
 	if sd.Dict, ok = o.(types.Dict); !ok || err != nil {
 		return sd, false
 	}

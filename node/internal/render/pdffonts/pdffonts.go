@@ -4,13 +4,13 @@ package pdffonts
 
 import (
 	"bytes"
+	"context"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"regexp"
 	"slices"
-	"sync"
 
 	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu"
 	"github.com/pdfcpu/pdfcpu/pkg/pdfcpu/model"
@@ -26,9 +26,6 @@ type Changes struct {
 	// Installed returns the PostScript name of the font in a file of some name, or "". It is needed with ForPDFA.
 	Installed func(fileName string) string
 }
-
-// withoutFiles keeps the library from making a folder with its settings.
-var withoutFiles = sync.OnceFunc(func() { model.ConfigPath = "disable" })
 
 var startXRef = regexp.MustCompile(`(?s).*startxref\s+(\d+)`)
 
@@ -47,11 +44,10 @@ func Update(content *io.SectionReader, c Changes) (_ []byte, err error) {
 	if errHead != nil || errTail != nil || start < 0 || previous == nil {
 		return nil, errors.New("read the fonts: the file has no header or no startxref")
 	}
-	withoutFiles()
-	conf := model.NewDefaultConfiguration()
+	conf := model.NewStatelessConfiguration()
 	conf.Cmd, conf.Offline, conf.Optimize = model.VALIDATE, true, false
 	size := content.Size() - start // offsets count from the header
-	doc, err := pdfcpu.Read(io.NewSectionReader(content, start, size), conf)
+	doc, err := pdfcpu.Read(context.Background(), io.NewSectionReader(content, start, size), conf)
 	switch {
 	case err != nil:
 		return nil, fmt.Errorf("read the fonts: %w", err)
