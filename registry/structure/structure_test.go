@@ -110,10 +110,10 @@ func replaced(t testing.TB, b []byte, old, with string) []byte {
 
 func encryptedPDF(t testing.TB, password string) []byte {
 	t.Helper()
-	withoutFiles()
-	conf := model.NewAESConfiguration(password, "owner", 256)
+	conf := model.NewStatelessConfiguration()
+	conf.UserPW, conf.OwnerPW, conf.EncryptUsingAES, conf.EncryptKeyLength = password, "owner", true, 256
 	var b bytes.Buffer
-	if err := api.Encrypt(bytes.NewReader(corpus.File(t, "pdfa-1b.pdf")), &b, conf); err != nil {
+	if err := api.Encrypt(t.Context(), bytes.NewReader(corpus.File(t, "pdfa-1b.pdf")), &b, conf); err != nil {
 		t.Fatal(err)
 	}
 	return b.Bytes()

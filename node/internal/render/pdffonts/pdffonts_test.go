@@ -49,10 +49,9 @@ func inForm(descriptor string) []byte {
 }
 
 func TestUpdate(t *testing.T) {
-	withoutFiles()
 	read := func(file []byte) *model.Context {
 		t.Helper()
-		doc, err := pdfcpu.Read(bytes.NewReader(file), model.NewDefaultConfiguration())
+		doc, err := pdfcpu.Read(t.Context(), bytes.NewReader(file), model.NewStatelessConfiguration())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -62,7 +61,7 @@ func TestUpdate(t *testing.T) {
 		return Update(io.NewSectionReader(bytes.NewReader(file), 0, int64(len(file))), Changes{ForPDFA: true, Installed: withCarlito})
 	}
 	var packed bytes.Buffer // with streams of objects and of cross-references
-	if err := api.WriteContext(read(inForm("")), &packed); err != nil {
+	if err := api.WriteContext(t.Context(), read(inForm("")), &packed); err != nil {
 		t.Fatal(err)
 	}
 	for name, file := range map[string][]byte{"plain": inForm(""), "packed": packed.Bytes()} {
