@@ -14,6 +14,8 @@ import (
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/programs"
+	"dengbei/node/internal/render"
 	"dengbei/node/message"
 	"dengbei/node/metrics"
 	"dengbei/node/nodepb"
@@ -73,13 +75,17 @@ func (s operationService) Notify(ctx context.Context, _ *nodepb.NotifyRequest) (
 }
 
 // Settings implements [nodepb.OperationServer].
-func (s operationService) Settings(ctx context.Context, _ *nodepb.SettingsRequest) (*nodepb.SettingsReply, error) {
+func (s operationService) Settings(ctx context.Context, req *nodepb.SettingsRequest) (*nodepb.SettingsReply, error) {
 	if err := call.RequireOwnCentre(ctx, s.n.cfg.Centre); err != nil {
 		return nil, err
 	}
 	reply := &nodepb.SettingsReply{File: s.n.cfg.File(), Version: version.String(), Changed: s.n.cfg.NeedsRestart(s.n.base.VolumeSet.Configured())}
 	for _, x := range s.n.cfg.Settings() {
 		reply.Settings = append(reply.Settings, &nodepb.Setting{Key: x.Key, Value: x.Value, Usual: x.Default, Line: uint32(x.Line)})
+	}
+	if req.GetConfinement() {
+		confinement, unreadable := render.Probe(ctx, s.n.cfg.DataDir, programs.Needed(s.n.cfg)...)
+		reply.Confinement, reply.Unreadable = string(confinement), unreadable
 	}
 	return reply, nil
 }

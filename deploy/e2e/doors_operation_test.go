@@ -114,7 +114,7 @@ func (d *doors) doctor(t *testing.T) {
 		t.Error("nothing is to be mended, with keys in no escrow")
 	}
 	for check, want := range map[string]doctor.Verdict{"config": doctor.Good, "ports": doctor.Good, "network": doctor.Good, "clock": doctor.Good,
-		"versions": doctor.Good, "credentials": doctor.Look, "alarms": doctor.Bad, "jobs": doctor.Good} {
+		"versions": doctor.Good, "credentials": doctor.Look, "alarms": doctor.Bad, "jobs": doctor.Good, "confinement": doctor.Look} {
 		if !slices.ContainsFunc(got.Findings, func(f doctor.Finding) bool { return f.Check == check && f.Verdict == want }) {
 			t.Errorf("%s is not %s: %+v", check, want, got)
 		}

@@ -51,6 +51,7 @@ func TestPackage(t *testing.T) {
 	m := s.boot()
 	number := m.upgradeFromRelease()
 	m.viewAndConvert(number)
+	m.confineWithoutLandlock()
 	m.addVolume(number)
 	m.reachSockets()
 	m.run(`grep -q pkg:golang/github.com/hashicorp/raft@ /usr/share/doc/dengbei/sbom.cdx.json`)
@@ -69,14 +70,18 @@ func (m *machine) upgradeFromRelease() string {
 	m.downgrade().configure("330102").follow("Found 1", "")
 	m.signIn()
 	m.addUnit()
-	number := regexp.MustCompile(`330102-\d{4}-\d+-\w`).FindString(m.run(asUnit("submit record --wait published")))
+	number := m.submitFolder("record")
 	m.says("dengbei --version", fmt.Sprintf(" %s, level %d", release.Newest().Version, release.Newest().Level))
 	m.follow("Install 1", "")
 	// The level may be that of the release, so it does not show that the node runs the new program.
 	m.run("cmp " + runtime.GOARCH + "/dengbei /proc/$(systemctl show --property MainPID --value dengbei)/exe")
 	m.says(dengbei("network members --json"), fmt.Sprint(`"level": `, registry.BuildLevel))
-	m.run(`for unit in dengbei dengbei-agent; do test -z "$(systemd-analyze verify $unit.service 2>&1 | tee /dev/stderr)"; done`)
+	m.run(`for unit in dengbei{,-agent,-render@1}.service dengbei-render.socket; do test -z "$(systemd-analyze verify $unit 2>&1 | tee /dev/stderr)"; done`)
 	return number
+}
+
+func (m *machine) submitFolder(name string) (number string) {
+	return regexp.MustCompile(`330102-\d{4}-\d+-\w`).FindString(m.run(asUnit("submit %s --wait published", name)))
 }
 
 // viewAndConvert uses LibreOffice and Tesseract, which no file names.
@@ -138,5 +143,5 @@ func (m *machine) setUpOnPort443() {
 }
 
 func (m *machine) wantRemoved() {
-	m.run("test ! -e /usr/bin/dengbei && test -s /var/lib/dengbei/credentials/node.key && ! pgrep -u dengbei")
+	m.run("test ! -e /usr/bin/dengbei && test -s /var/lib/dengbei/credentials/node.key && ! pgrep -u dengbei,dengbei-render && test ! -e /run/dengbei-render.socket")
 }

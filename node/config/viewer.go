@@ -11,7 +11,7 @@ type Viewer struct {
 	MemoryBytes int64 `yaml:"memory_bytes"`
 
 	// CacheDir keeps the compiled PDF engine, which saves some seconds whenever a worker starts. It may be deleted at any time, and nobody
-	// else may be able to write to it. Default: /var/cache/dengbei under systemd, otherwise ~/.cache/dengbei.
+	// else may be able to write to it. Default: ~/.cache/dengbei. The package's render service always uses /var/cache/dengbei-render.
 	CacheDir string `yaml:"cache_dir" is:"path"`
 
 	// FontDir is searched for Chinese fonts beside /usr/share/fonts. Default /usr/local/share/fonts.

@@ -36,7 +36,7 @@ func jobKeys(t *testing.T) (keys []string) {
 		"set_kind":   "encrypted readable trade_secrets", "verifier": "dengbei-verify dengbei-verify.exe",
 		"change":      "entered corrected renamed ended applied approved refused proposed agreed withdrawn",
 		"conversion":  "counting running stopping stopped done",
-		"unconverted": "not_installed disk_full cannot_start time memory unembedded pdfa validator shared comments unread unreadable unsupported damaged encrypted limit font converter pages text formula glyph overflow cut_off changed added appearance inspection withdrawn",
+		"unconverted": "not_installed disk_full temp_full cannot_start time memory unembedded pdfa validator shared comments unread unreadable unsupported damaged encrypted limit font converter pages text formula glyph overflow cut_off changed added appearance inspection withdrawn",
 		"near":        "same_city too_near own_place place same_zone own_zone zone zone_taken",
 		"load_run":    "reading done stopped failed",
 		"obstacle":    "silent doubted incomplete ended draining full spare no_receipt behind seeding failed unheard shared unsound drive old own.failed own.unreachable own.damaged set.unsound set.spare",

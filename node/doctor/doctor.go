@@ -29,7 +29,7 @@ const (
 
 // Finding is one. It names paths and addresses, but no secret, record or person.
 type Finding struct {
-	Check   string  `json:"check"` // config, disk, credentials, ports, volumes, network, clock, versions, alarms or jobs
+	Check   string  `json:"check"` // config, disk, credentials, ports, volumes, network, clock, confinement, versions, alarms or jobs
 	Verdict Verdict `json:"verdict"`
 	Text    string  `json:"text"`
 	Advice  string  `json:"advice,omitempty"`

@@ -74,6 +74,7 @@ func (e *examination) node(ctx context.Context) {
 	}
 	e.volumes(volumes.GetVolumes(), time.Now())
 	e.clock(e.peers(ctx, members.GetMembers()))
+	e.confinement(ctx)
 	if err != nil {
 		e.find("versions", Look, "restart the node: it may be older than this program", "it does not tell its alarms and settings: %v", err)
 		e.find("alarms", Unknown, "", "not checked")
@@ -94,7 +95,7 @@ func (e *examination) stopped(why error) {
 			l.Close()
 		}
 	}
-	for _, check := range []string{"volumes", "network", "clock", "versions", "alarms", "jobs"} {
+	for _, check := range []string{"volumes", "network", "clock", "confinement", "versions", "alarms", "jobs"} {
 		e.find(check, Unknown, "", "not checked while the node does not answer")
 	}
 }

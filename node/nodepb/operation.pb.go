@@ -890,6 +890,7 @@ func (x *RecoveryProgress) GetLost() uint64 {
 
 type SettingsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	Confinement   bool                   `protobuf:"varint,1,opt,name=confinement,proto3" json:"confinement,omitempty"` // measure it too, which may take 20 seconds
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -924,12 +925,21 @@ func (*SettingsRequest) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_operation_proto_rawDescGZIP(), []int{12}
 }
 
+func (x *SettingsRequest) GetConfinement() bool {
+	if x != nil {
+		return x.Confinement
+	}
+	return false
+}
+
 type SettingsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	File          string                 `protobuf:"bytes,1,opt,name=file,proto3" json:"file,omitempty"`
 	Settings      []*Setting             `protobuf:"bytes,2,rep,name=settings,proto3" json:"settings,omitempty"`
-	Version       string                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`  // of the program
-	Changed       bool                   `protobuf:"varint,4,opt,name=changed,proto3" json:"changed,omitempty"` // the file says something else now
+	Version       string                 `protobuf:"bytes,3,opt,name=version,proto3" json:"version,omitempty"`         // of the program
+	Changed       bool                   `protobuf:"varint,4,opt,name=changed,proto3" json:"changed,omitempty"`        // the file says something else now
+	Confinement   string                 `protobuf:"bytes,5,opt,name=confinement,proto3" json:"confinement,omitempty"` // of converters, OCR and workers: service, landlock, none, weak or unavailable
+	Unreadable    []string               `protobuf:"bytes,6,rep,name=unreadable,proto3" json:"unreadable,omitempty"`   // programs and fonts that the render service cannot read
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -990,6 +1000,20 @@ func (x *SettingsReply) GetChanged() bool {
 		return x.Changed
 	}
 	return false
+}
+
+func (x *SettingsReply) GetConfinement() string {
+	if x != nil {
+		return x.Confinement
+	}
+	return ""
+}
+
+func (x *SettingsReply) GetUnreadable() []string {
+	if x != nil {
+		return x.Unreadable
+	}
+	return nil
 }
 
 type Setting struct {
@@ -1227,13 +1251,18 @@ const file_node_nodepb_operation_proto_rawDesc = "" +
 	"\x05total\x18\x03 \x01(\x04R\x05total\x12!\n" +
 	"\fsince_millis\x18\x04 \x01(\x03R\vsinceMillis\x12\x18\n" +
 	"\afailure\x18\x05 \x01(\tR\afailure\x12\x12\n" +
-	"\x04lost\x18\x06 \x01(\x04R\x04lost\"\x11\n" +
-	"\x0fSettingsRequest\"\x8d\x01\n" +
+	"\x04lost\x18\x06 \x01(\x04R\x04lost\"3\n" +
+	"\x0fSettingsRequest\x12 \n" +
+	"\vconfinement\x18\x01 \x01(\bR\vconfinement\"\xcf\x01\n" +
 	"\rSettingsReply\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\tR\x04file\x124\n" +
 	"\bsettings\x18\x02 \x03(\v2\x18.dengbei.node.v1.SettingR\bsettings\x12\x18\n" +
 	"\aversion\x18\x03 \x01(\tR\aversion\x12\x18\n" +
-	"\achanged\x18\x04 \x01(\bR\achanged\"[\n" +
+	"\achanged\x18\x04 \x01(\bR\achanged\x12 \n" +
+	"\vconfinement\x18\x05 \x01(\tR\vconfinement\x12\x1e\n" +
+	"\n" +
+	"unreadable\x18\x06 \x03(\tR\n" +
+	"unreadable\"[\n" +
 	"\aSetting\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\x12\x14\n" +

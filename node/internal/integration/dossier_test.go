@@ -48,7 +48,7 @@ func TestDossier(t *testing.T) {
 	}
 	signed := want(t, nil, map[string]string{
 		"registration": "met", "article-3": "met", "article-18": "met", "log": "met",
-		"offsite": "not_met", "escrow": "not_met", "plan": "not_met", "duties": "not_met", "article-26": "not_met",
+		"offsite": "not_met", "escrow": "not_met", "plan": "not_met", "duties": "not_met", "article-26": "not_met", "confinement": "not_met",
 		"drill": "not_measured", "notices": "not_measured", "site": "not_measured", "article-21": "not_measured",
 	}).GetFile()
 

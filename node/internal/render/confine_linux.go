@@ -21,10 +21,7 @@ import (
 // A converter is started by a supervisor: the running executable with an environment mark. The supervisor confines the converter, and ends
 // all its processes when the node closes the supervisor's standard input, as it also does by dying.
 
-const (
-	supervisorMark = "DENGBEI_CONVERTER_MEMORY" // its value is the limit in bytes
-	maxOutputBytes = 2 << 30                    // of any file that a converter writes
-)
+const supervisorMark = "DENGBEI_CONVERTER_MEMORY" // its value is the limit in bytes
 
 // Like the worker's switch, this is not in main, so that every program with a node has it. Initialisation runs on one thread, which is the
 // one that gets confined.
@@ -228,6 +225,15 @@ func systemFiles() []string {
 	)
 }
 
+// landlockVersion is 0 if this process cannot use Landlock.
+func landlockVersion() int {
+	version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION)
+	if errno != 0 {
+		return 0
+	}
+	return int(version)
+}
+
 // restrictFiles leaves the working directory and the system's files, if the kernel has Landlock. See landlock(7).
 func restrictFiles(workDir string, readable []string) error {
 	const (
@@ -237,8 +243,8 @@ func restrictFiles(workDir string, readable []string) error {
 			unix.LANDLOCK_ACCESS_FS_MAKE_REG | unix.LANDLOCK_ACCESS_FS_MAKE_SYM
 	)
 	handled := uint64(all)
-	switch version, _, errno := unix.Syscall(unix.SYS_LANDLOCK_CREATE_RULESET, 0, 0, unix.LANDLOCK_CREATE_RULESET_VERSION); {
-	case errno != 0:
+	switch version := landlockVersion(); {
+	case version == 0:
 		return nil
 	case version >= 3:
 		handled |= unix.LANDLOCK_ACCESS_FS_REFER | unix.LANDLOCK_ACCESS_FS_TRUNCATE

@@ -18,3 +18,7 @@ func runConfined(context.Context, string, int64, string, []string) (outcome, err
 func confinedStart(cmd *exec.Cmd, _, _ string) error { return cmd.Start() }
 
 func memoryFile() (*os.File, error) { return nil, errors.New("OCR runs on Linux only") }
+
+func landlockVersion() int { return 0 }
+
+func delegate(context.Context, job, pipes) (report, error) { return report{}, errService }

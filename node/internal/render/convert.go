@@ -97,12 +97,17 @@ func (c Converter) ToPDFA(ctx context.Context, t Tool, content io.Reader, dir st
 	if err != nil {
 		return "", err
 	}
+	result := filepath.Join(dir, "document.pdf")
+	if hasService() {
+		_, err := toolJob{c, t}.delegate(ctx, content, result)
+		return result, err
+	}
+
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return "", err
 	}
 	// LibreOffice tells the exact format from the content.
 	source := filepath.Join(dir, map[Tool]string{Writer: "document.doc", Calc: "document.xls", Impress: "document.ppt", Ghostscript: "source.pdf"}[t])
-	result := filepath.Join(dir, "document.pdf")
 	if err := writeNew(source, content); err != nil {
 		return "", err
 	}

@@ -48,7 +48,7 @@ func TestOCRHasTheLowestPriority(t *testing.T) {
 		t.Fatal(err)
 	}
 	// The system call returns 20 less the lowest nice value of any thread.
-	if got, err := syscall.Getpriority(syscall.PRIO_PGRP, r.fullText.proc.cmd.Process.Pid); got != 1 || err != nil {
+	if got, err := syscall.Getpriority(syscall.PRIO_PGRP, processOf(t, r.fullText).Pid); got != 1 || err != nil {
 		t.Errorf("nice %d, %v; want 19", 20-got, err)
 	}
 }

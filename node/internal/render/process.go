@@ -2,75 +2,43 @@ package render
 
 import (
 	"bufio"
+	"cmp"
 	"context"
-	"crypto/rand"
 	"encoding/gob"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
-	"path/filepath"
-	"runtime"
-	"strings"
 	"time"
 )
 
-// process is a running worker process.
+// process is the node's connection to a worker process.
 type process struct {
-	cmd     *exec.Cmd
-	tempDir string
-	stdin   io.Closer
-	stdout  io.Closer
+	stop    context.CancelFunc
+	stdin   *os.File
+	stdout  *os.File
 	answers *io.LimitedReader
 	enc     *gob.Encoder
 	dec     *gob.Decoder
-	stderr  prefixWriter // complete when exited is closed
-	exited  chan struct{}
+
+	exited chan struct{} // closed when the fields below are set
+	exit   workerExit
+	err    error // why there is no exit; never the file's fault
 }
 
-func startProcess(ctx context.Context, c Config) (*process, error) {
-	self, err := executable()
+func startProcess(ctx context.Context, c Config, background bool) (*process, error) {
+	own, workers, err := newPipes()
 	if err != nil {
 		return nil, err
 	}
-	p := &process{cmd: exec.Command(self), exited: make(chan struct{})}
-	p.cmd.Args = []string{"dengbei-render"}
-	// The worker creates the directory only if it runs LibreOffice.
-	p.tempDir = filepath.Join(os.TempDir(), "dengbei-render-"+rand.Text())
-	// The node's environment may hold passwords.
-	p.cmd.Env = []string{workerMark + "=" + p.tempDir, "LANG=C.UTF-8"}
-	for _, name := range []string{"PATH", "TESSDATA_PREFIX"} {
-		if value, ok := os.LookupEnv(name); ok {
-			p.cmd.Env = append(p.cmd.Env, name+"="+value)
-		}
-	}
-	p.cmd.Stderr, p.cmd.WaitDelay = &p.stderr, time.Second
-	isolate(p.cmd)
-	stdin, err := p.cmd.StdinPipe()
-	if err != nil {
-		return nil, err
-	}
-	stdout, err := p.cmd.StdoutPipe()
-	if err != nil {
-		return nil, errors.Join(err, stdin.Close())
-	}
-	p.stdin, p.stdout, p.answers = stdin, stdout, &io.LimitedReader{R: stdout, N: maxAnswerBytes}
-	p.enc, p.dec = gob.NewEncoder(stdin), gob.NewDecoder(bufio.NewReader(p.answers))
-	started := make(chan error)
+	running, stop := context.WithCancel(context.Background())
+	p := &process{stop: stop, stdin: own.out, stdout: own.in, answers: &io.LimitedReader{R: own.in, N: maxAnswerBytes}, exited: make(chan struct{})}
+	p.enc, p.dec = gob.NewEncoder(p.stdin), gob.NewDecoder(bufio.NewReader(p.answers))
 	go func() {
-		// Linux signals the child when the thread that started it ends, so keep this one.
-		runtime.LockOSThread()
-		defer runtime.UnlockOSThread()
 		defer close(p.exited)
-		err := p.cmd.Start()
-		if started <- err; err == nil {
-			_ = p.cmd.Wait() // crash reads the exit status
-		}
+		defer workers.close()
+		p.exit, p.err = workerJob{MemoryBytes: c.MemoryBytes, Background: background}.run(running, workers)
 	}()
-	if err := <-started; err != nil {
-		return nil, err
-	}
+
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	defer context.AfterFunc(ctx, p.kill)()
@@ -78,8 +46,10 @@ func startProcess(ctx context.Context, c Config) (*process, error) {
 		err = p.dec.Decode(&message{})
 	}
 	if err != nil {
-		p.end()
-		return nil, fmt.Errorf("%w: %s", err, p.stderr.firstLine())
+		if p.end(); p.exit.OverLimit != 0 {
+			return nil, p.exit.blame()
+		}
+		return nil, fmt.Errorf("%w %s", cmp.Or(p.err, err), p.exit.firstLine())
 	}
 	return p, nil
 }
@@ -122,26 +92,12 @@ func (p *process) exchange(req request, content io.ReaderAt, timer *time.Timer) 
 	}
 }
 
-// watchMemory calls exceeded if the process uses more than limit before ctx ends.
-func (p *process) watchMemory(ctx context.Context, limit int64, exceeded func(error)) {
-	for tick := time.Tick(10 * time.Millisecond); ctx.Err() == nil; {
-		select {
-		case <-ctx.Done():
-		case <-tick:
-			if memoryOf(p.cmd.Process) > limit {
-				exceeded(fmt.Errorf("%w: it needs more than %d MiB of memory", ErrLimit, limit>>20))
-			}
-		}
-	}
-}
-
 // crash says why the worker stopped answering.
 func (p *process) crash() error {
-	p.end()
-	if text := string(p.stderr.text); strings.Contains(text, "out of memory") || strings.Contains(text, "cannot allocate memory") {
-		return fmt.Errorf("%w: it needs too much memory", ErrLimit)
+	if p.end(); p.err != nil {
+		return p.err
 	}
-	return fmt.Errorf("%w: the render worker crashed (%s) %s", ErrDamaged, p.cmd.ProcessState, p.stderr.firstLine())
+	return p.exit.blame()
 }
 
 func (p *process) hasExited() bool {
@@ -155,9 +111,7 @@ func (p *process) hasExited() bool {
 
 // kill ends the process and unblocks whoever talks to it.
 func (p *process) kill() {
-	if !p.hasExited() {
-		killGroup(p.cmd.Process)
-	}
+	p.stop()
 	_ = p.stdin.Close()
 	_ = p.stdout.Close()
 }
@@ -165,18 +119,4 @@ func (p *process) kill() {
 func (p *process) end() {
 	p.kill()
 	<-p.exited
-	_ = os.RemoveAll(p.tempDir) // the system clears its temporary directory too
-}
-
-// prefixWriter keeps the beginning of what is written to it.
-type prefixWriter struct{ text []byte }
-
-func (w *prefixWriter) Write(b []byte) (int, error) {
-	w.text = append(w.text, b[:min(len(b), 4096-len(w.text))]...)
-	return len(b), nil
-}
-
-func (w *prefixWriter) firstLine() string {
-	line, _, _ := strings.Cut(string(w.text), "\n")
-	return fmt.Sprintf("%.200s", line)
 }

@@ -27,9 +27,9 @@ func lowerPriority(p *os.Process) {
 // memoryOf returns the resident memory of a process that is not backed by files, or 0 if it is unknown. See proc_pid_statm(5).
 //
 // It is polled, because a resource limit does not hold for Go: the runtime reserves its heap beforehand.
-func memoryOf(p *os.Process) int64 {
+func memoryOf(pid int) int64 {
 	var size, resident, shared int64
-	if statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", p.Pid)); err == nil {
+	if statm, err := os.ReadFile(fmt.Sprintf("/proc/%d/statm", pid)); err == nil {
 		_, _ = fmt.Sscan(string(statm), &size, &resident, &shared)
 	}
 	return (resident - shared) * int64(os.Getpagesize())

@@ -48,6 +48,8 @@ type result struct {
 	Frozen  []byte
 	Failure string
 	Cause   int // of Failure: an index into causes, from 1; 0 if the file is not the cause
+
+	MemoryBytes int64 // that the worker holds afterwards
 }
 
 func causes() []error {

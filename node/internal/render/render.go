@@ -2,7 +2,7 @@
 //
 // Files are untrusted, so they are parsed in a worker process with limits on time and memory. The worker is the running executable, started
 // again with an environment mark. It starts on first use, serves one file after another, and is replaced after a crash or a limit. It reads a
-// file through its parent, and only the parts that it needs.
+// file through its parent, and only the parts that it needs. Under the package, workers and converters run in the render service.
 //
 // The package does not decide who may see a file.
 package render
@@ -90,7 +90,7 @@ func (r *Renderer) FallbackFont() string {
 }
 
 func defaultCacheDir() string {
-	if dir := os.Getenv("CACHE_DIRECTORY"); dir != "" { // set by systemd
+	if dir := os.Getenv(cacheVariable); dir != "" {
 		return dir
 	}
 	dir, err := os.UserCacheDir()

@@ -59,6 +59,9 @@ func serve(in io.Reader, out io.Writer, tempDir string) error {
 	// If the machine runs out of memory, Linux should end the worker and not the node.
 	_ = os.WriteFile("/proc/self/oom_score_adj", []byte("1000"), 0)
 	debug.SetMemoryLimit(c.MemoryBytes / 2)
+	if dir := os.Getenv(cacheVariable); dir != "" { // the render service cannot reach the node's
+		c.CacheDir = dir
+	}
 	engine := document.NewEngine(document.Config{
 		Timeout: c.Timeout, MemoryBytes: c.MemoryBytes, CacheDir: c.CacheDir, TempDir: tempDir, FontDirs: [2]string{"/usr/share/fonts", c.FontDir},
 		Tesseract: c.Tesseract, LibreOffice: c.LibreOffice, Start: confinedStart, MemoryFile: memoryFile,
@@ -71,6 +74,7 @@ func serve(in io.Reader, out io.Writer, tempDir string) error {
 		}
 		content := &remoteFile{parent: p, sizeBytes: req.SizeBytes, blocks: map[int64][]byte{}}
 		res := answer(engine, p, req, document.File{Name: req.Name, Kind: req.Kind, Content: io.NewSectionReader(content, 0, req.SizeBytes)})
+		res.MemoryBytes = memoryOf(os.Getpid())
 		p.send(message{Result: &res})
 	}
 	return p.err

@@ -15,6 +15,7 @@ type Cause string
 // The causes.
 const (
 	CauseDiskFull    Cause = "disk_full"
+	CauseTempFull    Cause = "temp_full"
 	CauseCannotStart Cause = "cannot_start"
 	CauseTime        Cause = "time"
 	CauseMemory      Cause = "memory"
@@ -38,6 +39,8 @@ func (e *ToolError) Unwrap() error {
 	}
 	return ErrConverter
 }
+
+const maxOutputBytes = 2 << 30 // of any file that a converter writes
 
 // shortOfMemory ends the output of a program that came near its limit, or was killed as Linux does when memory runs out.
 const shortOfMemory = "dengbei: short of memory"

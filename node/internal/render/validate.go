@@ -32,6 +32,10 @@ func (c Converter) Validate(ctx context.Context, content io.Reader, dir string) 
 	if err != nil {
 		return "", err
 	}
+	if hasService() {
+		return toolJob{c, VeraPDF}.delegate(ctx, content, filepath.Join(dir, name))
+	}
+
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return "", err
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"sync"
 	"time"
 )
 
@@ -92,7 +91,7 @@ func (w *worker) do(ctx context.Context, req request, content io.ReaderAt) (resu
 	defer context.AfterFunc(w.closed, cancel)()
 	res, err := w.run(limited, req, content)
 	switch {
-	case err == nil && memoryOf(w.proc.cmd.Process) > w.cfg.MemoryBytes/2: // the next file should have room
+	case err == nil && res.MemoryBytes > w.cfg.MemoryBytes/2: // the next file should have room
 		w.discard()
 		return res, res.err()
 	case err == nil:
@@ -110,21 +109,15 @@ func (w *worker) do(ctx context.Context, req request, content io.ReaderAt) (resu
 // run returns an error if the process cannot be used again.
 func (w *worker) run(ctx context.Context, req request, content io.ReaderAt) (_ result, err error) {
 	if w.proc == nil {
-		if w.proc, err = startProcess(ctx, w.cfg); err != nil {
+		if w.proc, err = startProcess(ctx, w.cfg, w.background); err != nil {
 			return result{}, fmt.Errorf("start render worker: %w", err)
-		}
-		if w.background {
-			lowerPriority(w.proc.cmd.Process)
 		}
 	}
 	p := w.proc
 	ctx, cancel := context.WithCancelCause(ctx)
 	timer := time.AfterFunc(w.cfg.Timeout, func() { cancel(fmt.Errorf("%w: it takes longer than %s", ErrLimit, w.cfg.Timeout)) })
 	defer timer.Stop()
-	var watcher sync.WaitGroup
-	defer watcher.Wait()
 	defer cancel(nil)
-	watcher.Go(func() { p.watchMemory(ctx, w.cfg.MemoryBytes, cancel) })
 	keep := context.AfterFunc(ctx, p.kill)
 	res, err := p.exchange(req, content, timer)
 	if !keep() {

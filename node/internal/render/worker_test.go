@@ -6,7 +6,9 @@ import (
 	"errors"
 	"io"
 	"os"
+	"path/filepath"
 	"runtime"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -30,6 +32,25 @@ func (w *watched) ReadAt(b []byte, offset int64) (int, error) {
 	return w.ReaderAt.ReadAt(b, offset)
 }
 
+// processOf finds a worker's process by its standard input.
+func processOf(t *testing.T, w *worker) *os.Process {
+	t.Helper()
+	if runtime.GOOS != "linux" {
+		t.Skip("needs /proc")
+	}
+	pipe, _ := w.proc.stdin.Stat()
+	inputs, _ := filepath.Glob("/proc/[0-9]*/fd/0")
+	for _, input := range inputs {
+		if info, err := os.Stat(input); err == nil && os.SameFile(info, pipe) {
+			pid, _ := strconv.Atoi(strings.Split(input, "/")[2])
+			p, _ := os.FindProcess(pid)
+			return p
+		}
+	}
+	t.Fatal("the worker has no process")
+	return nil
+}
+
 func TestTheWorkerIsReusedAndReplaced(t *testing.T) {
 	r, doc := open(t, Config{}), structuretest.TextOFD("通知")
 	works := func() int {
@@ -37,7 +58,7 @@ func TestTheWorkerIsReusedAndReplaced(t *testing.T) {
 		if got, err := textOf(t, r, "a.ofd", doc); got != "通知" || err != nil {
 			t.Fatalf("Text = %q, %v", got, err)
 		}
-		return r.texts.proc.cmd.Process.Pid
+		return processOf(t, r.texts).Pid
 	}
 	during := func(ctx context.Context, before func() error) error {
 		_, err := r.Extract(ctx, "a.ofd", &watched{ReaderAt: bytes.NewReader(doc), before: before}, int64(len(doc)), nil, Part{})
@@ -47,10 +68,10 @@ func TestTheWorkerIsReusedAndReplaced(t *testing.T) {
 	if _, err := textOf(t, r, "cut.ofd", doc[:99]); !errors.Is(err, ErrDamaged) || works() != first || first == os.Getpid() {
 		t.Errorf("a damaged file gives %v, and should leave the worker in use", err)
 	}
-	if err := during(t.Context(), func() error { return r.texts.proc.cmd.Process.Kill() }); !errors.Is(err, ErrDamaged) || works() == first {
+	if err := during(t.Context(), func() error { return processOf(t, r.texts).Kill() }); !errors.Is(err, ErrDamaged) || works() == first {
 		t.Errorf("a crash gives %v, and should be followed by a new worker", err)
 	}
-	if err := r.texts.proc.cmd.Process.Kill(); err != nil {
+	if err := processOf(t, r.texts).Kill(); err != nil {
 		t.Fatal(err)
 	}
 	<-r.texts.proc.exited

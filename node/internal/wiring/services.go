@@ -400,7 +400,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Dossiers = &dossier.Server{
 		Centre: c.Config.Centre, ServerID: c.ServerID, Keys: c.Keys, Accounts: p.Accounts, Logbook: p.Logbook, Ledger: c.Ledger,
 		Offsite: s.Offsite, Matters: s.Matters, Units: s.Units, Recovery: s.Recovery, Repositories: l.Repos, Preservation: s.Preservation,
-		Transfers: s.Transfers, Offline: s.Offline, Openings: s.Openings,
+		Transfers: s.Transfers, Offline: s.Offline, Openings: s.Openings, DataDir: c.Config.DataDir,
 	}
 	s.Features.Probes = s.featureProbes(p)
 	return err

@@ -75,6 +75,7 @@ func (f conversionFailure) why() string {
 	text, ok := map[string]string{
 		"not_installed": "its converter is missing: install {} on the node",
 		"disk_full":     "the node's disk is full: make room, and convert again",
+		"temp_full":     "the converter's temporary files need more than half of the server's memory",
 		"cannot_start":  "the converter cannot start on the node: {}",
 		"time":          "it takes longer than conversion.timeout ({})",
 		"memory":        "the converter ran out of memory: conversion.memory_bytes is {}",

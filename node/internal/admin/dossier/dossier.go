@@ -42,6 +42,7 @@ var localeFiles embed.FS
 type Server struct {
 	nodepb.UnimplementedDossiersServer
 	Centre, ServerID string
+	DataDir          string
 	Keys             *keyring.Keys
 	Accounts         *account.Store
 	Logbook          *logbook.Book

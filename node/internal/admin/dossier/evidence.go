@@ -12,6 +12,7 @@ import (
 	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/recovery"
+	"dengbei/node/internal/render"
 	"dengbei/node/logbook"
 	"dengbei/registry"
 	"dengbei/registry/drill"
@@ -39,7 +40,8 @@ func (r *report) requirements() []requirement {
 		{"registration", r.registration}, {"offsite", r.offsite}, {"class", r.atSigning(r.class)},
 		{"fixity", r.checks(life.FixityOK, life.FixityFailed)}, {"audits", r.checks(life.Audited, life.AuditFailed)},
 		{"drill", r.drills(drill.Copies)}, {"escrow", r.atSigning(r.escrow)}, {"shares", r.drills(drill.Keys)}, {"plan", r.atSigning(r.plan)},
-		{"duties", r.atSigning(r.duties)}, {"log", r.log}, {"notices", r.notices}, {"site", onSite}, {"people", onSite},
+		{"duties", r.atSigning(r.duties)}, {"confinement", r.atSigning(r.confinement)}, {"log", r.log}, {"notices", r.notices},
+		{"site", onSite}, {"people", onSite},
 	}, r.articles()...)
 }
 
@@ -203,6 +205,15 @@ func (r *report) duties(context.Context) (measurement, error) {
 	operator, security, auditor := inUse[identity.Operator], inUse[identity.Security], inUse[identity.Auditor]
 	evidence := r.T("duties.is", "operator", operator, "security", security, "auditor", auditor, "alike", alike)
 	return judge(min(operator, security, auditor) > 0 && alike == 0, evidence), nil
+}
+
+func (r *report) confinement(ctx context.Context) (measurement, error) {
+	found, _ := render.Probe(ctx, r.s.DataDir)
+	m := judge(found == render.ByService, r.T("confinement."+string(found)))
+	if found == render.NoAnswer {
+		m.verdict = drill.NotMeasured
+	}
+	return m, nil
 }
 
 // logCount is what was found in the audit logs of a period.

@@ -4,6 +4,7 @@ package programs
 import (
 	"cmp"
 	"context"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
@@ -81,6 +82,24 @@ func InUse(c config.Config) (names []string) {
 		names = append(names, "ClamAV")
 	}
 	return names
+}
+
+// Needed returns the programs, fonts and language data of the viewer and the conversion that this process can see.
+func Needed(c config.Config) (paths []string) {
+	for _, command := range []string{
+		c.Viewer.Tesseract, c.Viewer.LibreOffice, c.Conversion.LibreOffice, cmp.Or(c.Conversion.Ghostscript, "gs"), cmp.Or(c.Conversion.VeraPDF, "verapdf"),
+	} {
+		if path, err := exec.LookPath(command); err == nil && !slices.Contains(paths, path) {
+			paths = append(paths, path)
+		}
+	}
+
+	for _, dir := range []string{c.Viewer.FontDir, os.Getenv("TESSDATA_PREFIX")} {
+		if _, err := os.Stat(dir); err == nil {
+			paths = append(paths, dir)
+		}
+	}
+	return paths
 }
 
 func installed(command string) bool {

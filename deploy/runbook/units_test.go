@@ -1,0 +1,27 @@
+package runbook
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// systemd ignores a key that it does not know. A new key belongs in the first list if the manual of version 239 has it, and in the second
+// only if the unit is sound without it.
+func TestUnitsSuitSystemd239(t *testing.T) {
+	known := strings.Fields(`Accept After AmbientCapabilities CacheDirectory CacheDirectoryMode CapabilityBoundingSet CollectMode
+		ConfigurationDirectory Description Documentation Environment EnvironmentFile ExecStart ExecStartPre Group InaccessiblePaths KillMode
+		KillSignal LimitCORE LimitNOFILE ListenStream LockPersonality LogsDirectory MaxConnections MemoryMax NoNewPrivileges OOMScoreAdjust
+		PartOf PrivateDevices PrivateNetwork PrivateTmp ProtectControlGroups ProtectHome ProtectKernelModules ProtectKernelTunables
+		ProtectSystem ReadWritePaths RemoveIPC RemoveOnStop Restart RestartPreventExitStatus RestartSec RestrictAddressFamilies
+		RestrictNamespaces RestrictRealtime SocketGroup SocketMode StandardInput StandardOutput StartLimitBurst StartLimitIntervalSec
+		StateDirectory StateDirectoryMode SystemCallArchitectures SystemCallErrorNumber SystemCallFilter TemporaryFileSystem TimeoutStopSec
+		TriggerLimitIntervalSec Type UMask User WantedBy Wants`)
+	optional := strings.Fields("OOMPolicy ProtectClock ProtectHostname ProtectKernelLogs ProtectProc RestrictSUIDSGID")
+
+	for _, m := range found(t, "../systemd/dengbei*", `(?m)^(\w+)=.*`) {
+		if m[0] == "Type=exec" || !slices.Contains(known, m[1]) && !slices.Contains(optional, m[1]) {
+			t.Errorf("not known to work under systemd 239: %s", m[0])
+		}
+	}
+}
