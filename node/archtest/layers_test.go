@@ -18,7 +18,7 @@ type group struct {
 func nodeGroups() []group {
 	return []group{
 		{"host", []string{"declaration", "areacode", "incident", "job", "datadir", "throughput", "call", "reserve",
-			"programs", "forwarded", "webcert", "syslog", "heap"}},
+			"programs", "forwarded", "webcert", "cafile", "syslog", "heap"}},
 		{"render", []string{"."}},
 		{"trust", []string{"signer", "keyring", "approval", "ledger", "chain", "replica"}},
 		{"store", []string{"volumes", "objectstore", "filestore", "fetch", "storedbag", "earlyread", "orderhandoff", "storage", "loss", "payload", "guard"}},

@@ -6,23 +6,20 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
-	"errors"
 	"fmt"
 	"io"
 	"net"
-	"os"
 	"sync/atomic"
 	"time"
 
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
+	"dengbei/node/internal/host/cafile"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
-	"dengbei/registry/typed"
 )
 
 // Syslog has no acknowledgements. A new connection therefore repeats more entries than can have been under way on the last.
@@ -173,9 +170,9 @@ func (s *Sender) disconnect() {
 func (s *Sender) tlsConfig() (*tls.Config, error) {
 	conf := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: config.HostOf(s.cfg.Server)}
 	if s.cfg.CAFile != "" {
-		roots, err := os.ReadFile(s.cfg.CAFile)
-		if conf.RootCAs = x509.NewCertPool(); !conf.RootCAs.AppendCertsFromPEM(typed.PEM(roots)) {
-			return nil, fmt.Errorf("ca_file: %w", cmp.Or(err, errors.New("it has no certificate")))
+		var err error
+		if conf.RootCAs, err = cafile.Read(s.cfg.CAFile); err != nil {
+			return nil, fmt.Errorf("ca_file: %w", err)
 		}
 	}
 	if s.cfg.CertificateFile != "" {

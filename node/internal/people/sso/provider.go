@@ -4,12 +4,10 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
 	"net/http"
-	"os"
 	"strings"
 	"time"
 
@@ -19,6 +17,7 @@ import (
 	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/internal/host/cafile"
 	"dengbei/node/internal/host/weburl"
 	"dengbei/registry/typed"
 )
@@ -40,9 +39,8 @@ func discover(ctx context.Context, cfg config.Config) (*provider, error) {
 	}
 	secret, _ = typed.Decode(secret)
 	if o.CAFile != "" {
-		roots, err := os.ReadFile(o.CAFile)
-		if conf.RootCAs = x509.NewCertPool(); !conf.RootCAs.AppendCertsFromPEM(typed.PEM(roots)) {
-			return nil, fmt.Errorf("oidc.ca_file: %w", cmp.Or(err, errors.New("it has no certificate")))
+		if conf.RootCAs, err = cafile.Read(o.CAFile); err != nil {
+			return nil, fmt.Errorf("oidc.ca_file: %w", err)
 		}
 	}
 	p := &provider{client: &http.Client{Timeout: providerTimeout, Transport: bounded{&http.Transport{TLSClientConfig: conf, DisableKeepAlives: true}}}}
