@@ -39,6 +39,7 @@ type bucket struct {
 	spool    string
 	capacity int64
 	used     atomic.Int64
+	byMarker atomic.Bool // continuation tokens have failed, and markers have worked
 
 	configs sync.Mutex // held while a config is compared and stored; the node is the only writer
 
@@ -64,9 +65,12 @@ func (b *bucket) ReadMark(ctx context.Context) ([]byte, error) {
 	return b.getSmall(ctx, b.prefix+volumes.MarkName)
 }
 
-// WriteMark first tries what deletion needs, so that a missing permission shows now and not at the first disposal.
+// WriteMark first tries the store, so that a fault or a missing permission shows now and not at the first restore or disposal.
 func (b *bucket) WriteMark(ctx context.Context, mark []byte) error {
 	if err := b.TryWrite(ctx); err != nil {
+		return err
+	}
+	if err := b.tryStore(ctx); err != nil {
 		return err
 	}
 	return b.putBytes(ctx, b.prefix+volumes.MarkName, mark)
@@ -137,7 +141,7 @@ func (b *bucket) Remove(ctx context.Context, o chunkstore.Owner) error {
 			return err
 		}
 	}
-	return locks.Result(os.RemoveAll(f.spool))
+	return locks.Result(errors.Join(b.sweepTrial(ctx), os.RemoveAll(f.spool)))
 }
 
 func (b *bucket) List(ctx context.Context) (all []volumes.Found, err error) {

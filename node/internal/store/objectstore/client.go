@@ -2,15 +2,14 @@
 //
 // A file is collected in a local spool directory and stored by one PUT that carries its SHA-256 and MD5. The store thus refuses damaged
 // bytes, an object is whole or absent, and a crash leaves no multipart upload behind. Throttling and server errors are retried with
-// back-off. An object that a working store cannot read is damaged. Every other failure but "no such key", "no room" and object lock is a
-// [volumes.ErrUnreachable], and says nothing about the object.
+// back-off. An object that a working store cannot read is damaged. Every other failure but "no such key", "no room", object lock and
+// retention is a [volumes.ErrUnreachable], and says nothing about the object.
 package objectstore
 
 import (
 	"cmp"
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"net"
@@ -25,7 +24,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/registry/typed"
+	"dengbei/node/internal/host/cafile"
 )
 
 const (
@@ -51,17 +50,12 @@ func newClient(v config.Volume) (*minio.Core, *http.Transport, error) {
 		MaxIdleConnsPerHost: 16, IdleConnTimeout: stallTimeout / 2,
 	}
 	if v.CAFile != "" {
-		pem, err := os.ReadFile(v.CAFile)
-		if err != nil {
+		if transport.TLSClientConfig.RootCAs, err = cafile.Read(v.CAFile); err != nil {
 			return nil, nil, fmt.Errorf("ca_file: %w", err)
-		}
-		transport.TLSClientConfig.RootCAs = x509.NewCertPool()
-		if !transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(typed.PEM(pem)) {
-			return nil, nil, fmt.Errorf("ca_file %s has no PEM certificate", v.CAFile)
 		}
 	}
 	options := &minio.Options{
-		Creds: credentials.NewStaticV4(id, secret, ""), Secure: endpoint.Scheme == "https", Transport: transport,
+		Creds: credentials.NewStaticV4(id, secret, ""), Secure: endpoint.Scheme == "https", Transport: pageChecker{transport},
 		Region: cmp.Or(v.Region, "us-east-1"), BucketLookup: minio.BucketLookupPath, MaxRetries: attempts,
 	}
 	if v.VirtualHosted {

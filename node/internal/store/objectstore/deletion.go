@@ -149,5 +149,5 @@ func (f *files) Sweep(ctx context.Context, needed func(chunkstore.Name) bool, be
 			return err
 		}
 	}
-	return locks.Result(nil)
+	return locks.Result(f.bucket.sweepTrial(ctx))
 }

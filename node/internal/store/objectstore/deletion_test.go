@@ -81,4 +81,6 @@ func testLock(t *testing.T, store *network.ObjectStore) {
 
 	chunktest.Must(t, b.WriteMark(ctx, []byte("mark")))
 	versions("the mark and its trial", volumes.MarkName, 1)
+	versions("the locked trial objects", trialDir, 6)
+	chunktest.Must(t, b.tryStore(ctx)) // they do not disturb another trial
 }

@@ -61,12 +61,24 @@ func (d *download) request() error {
 	case info.Size >= 0 && info.Size < d.end-d.off:
 		err = fmt.Errorf("read %s at %d: %w", d.key, d.off, io.ErrUnexpectedEOF)
 	case d.off > 0 && header.Get("Content-Range") == "":
-		err = volumes.Unreachable(d.key, errors.New("the store does not serve ranges"))
+		err = d.rangeIgnored()
 	}
 	if d.body = body; err != nil {
 		body.Close()
 	}
 	return err
+}
+
+// rangeIgnored says why the whole object came in place of a range. Aliyun OSS answers so if the range ends beyond the object.
+func (d *download) rangeIgnored() error {
+	size, err := d.bucket.stat(d.ctx, d.key)
+	if err != nil {
+		return err
+	}
+	if size < d.end {
+		return fmt.Errorf("read %s at %d: %w", d.key, d.off, io.ErrUnexpectedEOF)
+	}
+	return volumes.Unreachable(d.key, errors.New("the store does not serve ranges"))
 }
 
 // failed returns nil if a failed read is to be repeated. It blames the object only if the store serves the volume's mark after each failure.

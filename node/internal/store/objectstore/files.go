@@ -192,7 +192,7 @@ func (f *files) List(ctx context.Context, kind chunkstore.Kind) iter.Seq2[chunks
 			if key, _ := f.key(name); err != nil || key != object.Key {
 				continue
 			}
-			if object.Key <= last { // a store that repeats a page would never end
+			if object.Key <= last {
 				yield(chunkstore.Entry{}, volumes.Unreachable(f.dir, errors.New("its listing is not in ascending order")))
 				return
 			}

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"iter"
 	"math"
 	"net/http"
 	"slices"
@@ -43,6 +42,8 @@ func (b *bucket) failure(ctx context.Context, key string, err error) error {
 		return fmt.Errorf("%s: %w", key, io.ErrUnexpectedEOF)
 	case reply.StatusCode == http.StatusInsufficientStorage || slices.Contains(fullCodes, reply.Code):
 		return fmt.Errorf("%s: %w: %v", key, chunkstore.ErrFull, err)
+	case reply.Code == "FileImmutable": // Aliyun OSS
+		return fmt.Errorf("%s: %w", key, volumes.ErrRetention)
 	default:
 		return volumes.Unreachable(b.name+"/"+key, err)
 	}
@@ -126,23 +127,6 @@ func (b *bucket) stat(ctx context.Context, key string) (sizeBytes int64, err err
 		}
 		if err := d.failed(err); err != nil {
 			return 0, err
-		}
-	}
-}
-
-// list yields the objects of every page. After an error it ends.
-func (b *bucket) list(ctx context.Context, options minio.ListObjectsOptions) iter.Seq2[minio.ObjectInfo, error] {
-	return func(yield func(minio.ObjectInfo, error) bool) {
-		for object := range b.client.ListObjectsIter(ctx, b.name, options) {
-			if object.Err != nil && minio.ToErrorResponse(object.Err).Code == minio.NoSuchKey { // some stores say so of an empty prefix
-				return
-			}
-			if !yield(object, b.failure(ctx, options.Prefix, object.Err)) || object.Err != nil {
-				return
-			}
-		}
-		if err := ctx.Err(); err != nil { // the client ends a cancelled listing as if it were complete
-			yield(minio.ObjectInfo{}, b.failure(ctx, options.Prefix, err))
 		}
 	}
 }

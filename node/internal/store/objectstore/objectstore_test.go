@@ -131,13 +131,16 @@ func testStore(t *testing.T, store *network.ObjectStore, volume func(name, prefi
 			g.Go(func() error { return f.bucket.putBytes(t.Context(), key, nil) })
 		}
 		chunktest.Must(t, g.Wait())
-		listed := 0
-		for _, err := range f.List(t.Context(), chunkstore.Snapshot) {
-			chunktest.Must(t, err)
-			listed++
-		}
-		if listed != count {
-			t.Errorf("List yields %d files; want %d", listed, count)
+		for _, byMarker := range []bool{false, true} {
+			f.bucket.byMarker.Store(byMarker)
+			listed := 0
+			for _, err := range f.List(t.Context(), chunkstore.Snapshot) {
+				chunktest.Must(t, err)
+				listed++
+			}
+			if listed != count {
+				t.Errorf("List yields %d files (by marker: %t); want %d", listed, byMarker, count)
+			}
 		}
 	})
 	t.Run("stock restic reads the bucket", func(t *testing.T) {

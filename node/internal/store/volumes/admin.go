@@ -78,6 +78,9 @@ func initialise(ctx context.Context, v *volume, m mark) error {
 	if _, locked := errors.AsType[*LockedError](err); locked {
 		return message.New("volume.lock_unknown", "volume", v.Name).Wrap(rpc.ErrState)
 	}
+	if errors.Is(err, ErrRetention) {
+		return message.New("volume.retention", "volume", v.Name).Wrap(rpc.ErrState)
+	}
 	if err != nil {
 		return Unreachable(v.Name, err)
 	}

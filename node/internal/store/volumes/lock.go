@@ -30,6 +30,10 @@ func (e *LockedError) Coded() *message.Message {
 	return message.New("deletion.locked_until", "date", e.Until.In(beijing.Zone).Format(time.DateOnly))
 }
 
+// ErrRetention is returned when a bucket without versions refuses to delete or replace a file. It is no [LockedError], because the file
+// stays in use: a deletion that went on could remove packs that a retained index still names.
+var ErrRetention = fmt.Errorf("%w: the bucket's retention policy (合规保留策略) forbids deleting and replacing files", rpc.ErrVolume)
+
 // IgnoreLock returns err unless it is a [LockedError].
 func IgnoreLock(err error) error { return new(Locks).Add(err) }
 
