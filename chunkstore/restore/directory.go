@@ -283,9 +283,7 @@ func (r *restorer) place(d *dir, fd int) error {
 			}
 			r.makeWritable(d, fd, &st)
 			if st.Dev != r.device {
-				r.plan.mu.Lock()
-				r.plan.mounts[st.Dev] = d
-				r.plan.mu.Unlock()
+				r.noteMount(d, fd, st.Dev)
 			}
 			return nil
 		case err == nil && kind(&st) == unix.S_IFLNK && !p.adopted:

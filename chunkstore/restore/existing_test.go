@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"dengbei/chunkstore/repository"
+	"dengbei/chunkstore/syncfs"
 )
 
 func inode(t *testing.T, p string) uint64 {
@@ -273,11 +274,11 @@ func TestNoSync(t *testing.T) {
 	write(t, src, map[string][]byte{"d/f": noise("f", 2<<20), "g": noise("g", 100)})
 	r := backup(t, repo, src)
 	syncs := 0
-	syncfs = func(fd int) error {
+	flush = func(fd int) error {
 		syncs++
-		return unix.Syncfs(fd)
+		return syncfs.Flush(fd)
 	}
-	defer func() { syncfs = unix.Syncfs }()
+	defer func() { flush = syncfs.Flush }()
 	target := filepath.Join(t.TempDir(), "t")
 	for range 2 {
 		_, err := Restore(t.Context(), repo, r.SnapshotID, target, Options{NoSync: true})

@@ -11,6 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"dengbei/chunkstore/repository"
+	"dengbei/chunkstore/syncfs"
 )
 
 // Entries get their names in batches, after one sync of the file system for all of them: a sync for each of many small
@@ -77,22 +78,37 @@ func (r *restorer) commitDue() error {
 	return nil
 }
 
-var syncfs = unix.Syncfs // tests count its calls
+var flush = syncfs.Flush // tests count its calls
 
 // sync makes everything written durable, on each file system that is mounted in the target, unless that is not wished.
 func (r *restorer) sync() error {
 	if r.options.NoSync {
 		return nil
 	}
-	if err := syncfs(r.root.fd); err != nil {
+	if err := flush(r.root.fd); err != nil {
 		return fmt.Errorf("sync target: %w", err)
 	}
 	for _, d := range r.mounts() {
-		if err := r.dirs.in(d, syncfs); err != nil {
+		if err := r.dirs.in(d, flush); err != nil {
 			return fmt.Errorf("sync %s in the target: %w", d.path(), err)
 		}
 	}
 	return nil
+}
+
+// noteMount notes that d, whose parent is open as parent, is on a further file system.
+func (r *restorer) noteMount(d *dir, parent int, device uint64) {
+	r.plan.mu.Lock()
+	r.plan.mounts[device] = d
+	r.plan.mu.Unlock()
+
+	fd, err := openDirAt(parent, d.name)
+	if err == nil {
+		defer unix.Close(fd)
+	}
+	if err != nil || !syncfs.Suffices(fd) {
+		r.syncEach.Store(true)
+	}
 }
 
 // mounts returns a directory of each further file system.

@@ -15,6 +15,7 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
+	"dengbei/chunkstore/syncfs"
 )
 
 // Overwrite says what becomes of files that exist in the target. The names are stock restic's.
@@ -179,8 +180,8 @@ type restorer struct {
 	process  process
 	begun    time.Time
 	root     *dir
-	device   uint64 // of the target's file system
-	overFUSE bool   // it does not pass a syncfs on, so each file is synced
+	device   uint64      // of the target's file system
+	syncEach atomic.Bool // on some file system of the target, each file needs its own sync
 	dirs     dirs
 	plan     plan
 	named    names
@@ -220,8 +221,7 @@ func (r *restorer) openTarget(target string) error {
 		return errors.Join(fmt.Errorf("open %s: %w", target, err), unix.Close(fd))
 	}
 	r.root.fd, r.root.ready, r.device = fd, true, st.Dev
-	var fs unix.Statfs_t
-	r.overFUSE = unix.Fstatfs(fd, &fs) != nil || uint32(fs.Type) == unix.FUSE_SUPER_MAGIC
+	r.syncEach.Store(!syncfs.Suffices(fd))
 	return nil
 }
 

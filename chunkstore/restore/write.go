@@ -446,7 +446,7 @@ func (r *restorer) complete(f *file, fd int, st *unix.Stat_t) error {
 	if err := r.set(fd, &f.attrs, st, f.was >= 0); err != nil {
 		return err
 	}
-	if r.overFUSE && !r.options.NoSync {
+	if r.syncEach.Load() && !r.options.NoSync {
 		if err := unix.Fsync(fd); err != nil {
 			return fmt.Errorf("sync: %w", err)
 		}

@@ -19,7 +19,7 @@ const module = "dengbei"
 // comment and a reason in the commit; a new arrow must point down and needs a reason too. A row may end in "/..." for all below; an
 // allowed name may too.
 //
-// registry, chunkstore and replication never meet but in chunkstore/digest: TestTreesNeverMeet holds that, whatever stands here.
+// registry, chunkstore and replication never meet but in chunkstore/digest and chunkstore/syncfs: TestTreesNeverMeet holds that, whatever stands here.
 func arrows() map[string][]string {
 	table := map[string][]string{
 		"chunkstore":            {"chunkstore/digest", "chunkstore/internal/atomicfile"},
@@ -254,10 +254,10 @@ func arrows() map[string][]string {
 		"docs/...":   {},
 	}
 	maps.Copy(table, nodeArrows())
-	// These import nothing of ours, and are open to their whole tree.
+	// These import nothing of ours, and are open to their whole tree; the last one to all trees.
 	leaves := []string{"registry/internal/beijing", "registry/internal/checkbox", "registry/internal/clip", "node/internal/host/beijing", "node/internal/host/clip",
 		"node/internal/host/stall", "registry/internal/codepage",
-		"node/internal/host/weburl"}
+		"node/internal/host/weburl", "chunkstore/syncfs"}
 	for name, allowed := range table {
 		table[name] = slices.Concat(allowed, leaves)
 	}
@@ -409,11 +409,11 @@ func checkTrees(all []pkg) []string {
 		from := tree(p.name())
 		for _, i := range p.Imports {
 			target, ours := strings.CutPrefix(i, module+"/")
-			if !ours || from == "" || target == "chunkstore/digest" {
+			if !ours || from == "" || target == "chunkstore/digest" || target == "chunkstore/syncfs" {
 				continue
 			}
 			if to := tree(target); to != from {
-				out = append(out, p.name()+" imports "+target+": "+from+" may import nothing of ours but itself and chunkstore/digest")
+				out = append(out, p.name()+" imports "+target+": "+from+" may import nothing of ours but itself, chunkstore/digest and chunkstore/syncfs")
 			}
 		}
 	}

@@ -94,6 +94,15 @@ func whatIsAnItem() question {
 	}
 }
 
+func doesOneSyncSuffice() question {
+	return question{
+		answer: "syncfs.Try or syncfs.Suffices",
+		home:   "chunkstore/syncfs/",
+		raw:    []string{"unix.Syncfs"},
+		others: map[string]string{"deploy/bench/backup/main.go": "how long does the disk take"},
+	}
+}
+
 // endName is [lastName], also for the call of a method.
 func endName(x ast.Expr) string {
 	if call, ok := x.(*ast.CallExpr); ok {
@@ -130,7 +139,7 @@ func (q question) uses(s source) (positions []string) {
 }
 
 func TestEachQuestionHasOneAnswer(t *testing.T) {
-	for _, q := range []question{whoHasACopy(), whereIsAFile(), whatIsAnItem()} {
+	for _, q := range []question{whoHasACopy(), whereIsAFile(), whatIsAnItem(), doesOneSyncSuffice()} {
 		for _, s := range sources(t) {
 			switch uses := q.uses(s); {
 			case q.home != "" && strings.HasPrefix(s.path, q.home):

@@ -41,25 +41,6 @@ func setTimes(f *os.File, t time.Time) error {
 	return unix.UtimesNanoAt(int(f.Fd()), "", []unix.Timespec{ts, ts}, unix.AT_EMPTY_PATH)
 }
 
-// SyncFileSystem syncs all that is on the file system of dir. It returns [errors.ErrUnsupported] unless that is a local one: over FUSE or a
-// network, syncfs may not reach the disk.
-func SyncFileSystem(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	var fs unix.Statfs_t
-	if err := unix.Fstatfs(int(f.Fd()), &fs); err != nil {
-		return err
-	}
-	switch uint32(fs.Type) {
-	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC:
-		return unix.Syncfs(int(f.Fd()))
-	}
-	return errors.ErrUnsupported
-}
-
 // dropCache makes the next read of f come from the disk instead of from memory. It is advice: on failure the read is
 // only less of a proof.
 func dropCache(f *os.File) {

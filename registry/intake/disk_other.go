@@ -16,9 +16,6 @@ func openBeneath(string, string, int, os.FileMode) (*os.File, error) {
 
 func setTimes(*os.File, time.Time) error { return errors.ErrUnsupported }
 
-// SyncFileSystem returns [errors.ErrUnsupported]: only Linux has such a call.
-func SyncFileSystem(string) error { return errors.ErrUnsupported }
-
 func dropCache(*os.File) {}
 
 func dropCacheOf(*os.File, int64, int64) {}

@@ -8,6 +8,8 @@ import (
 	"slices"
 
 	"golang.org/x/sync/errgroup"
+
+	"dengbei/chunkstore/syncfs"
 )
 
 // settleBytes is how much arrives between two times that something is written down. A crash of the node has at most about twice as
@@ -90,6 +92,10 @@ func (in *Incoming) sync(begun ...arrival) error {
 	in.synced, in.unread = append(in.synced, lines...), append(in.unread, files...)
 	return nil
 }
+
+// SyncFileSystem syncs all that is on the file system of dir. It returns [errors.ErrUnsupported] where that may not reach the disk or
+// report a failed write, as over FUSE or before Linux 5.8.
+func SyncFileSystem(dir string) error { return syncfs.Try(dir) }
 
 func (in *Incoming) syncAll(names []string) error {
 	if len(names) > maxSingleSyncs {

@@ -5,8 +5,6 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
-
-	"dengbei/replication/internal/durable"
 )
 
 // forget has the system drop what it remembers of a file. It is a hint: where it is not taken, a reading right after the writing may
@@ -21,26 +19,6 @@ func Room(dir string) (uint64, error) {
 		return 0, fmt.Errorf("room on %s: %w", dir, err)
 	}
 	return s.Bavail * uint64(s.Bsize), nil
-}
-
-// syncTree syncs all files and names below a directory. One syncfs does that only on a local file system: FUSE, which LTFS and ntfs-3g
-// use, does not pass the call on, and reports success.
-func syncTree(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-
-	var s unix.Statfs_t
-	if err := unix.Fstatfs(int(f.Fd()), &s); err != nil {
-		return fmt.Errorf("sync %s: %w", dir, err)
-	}
-	switch uint32(s.Type) {
-	case unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRFS_SUPER_MAGIC:
-		return unix.Syncfs(int(f.Fd()))
-	}
-	return durable.SyncEach(dir)
 }
 
 // SameFileSystem reports whether two paths are known to be on one.

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/chunkstore/syncfs"
+	"dengbei/replication/internal/durable"
 )
 
 const (
@@ -137,6 +139,14 @@ func (m *MediumWriter) Finish(contents Contents, parts []Carrier, x Extras, inst
 		return c, err
 	}
 	return c, syncTree(m.w.dir)
+}
+
+// syncTree syncs all files and names below a directory.
+func syncTree(dir string) error {
+	if err := syncfs.Try(dir); !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+	return durable.SyncEach(dir)
 }
 
 // eachListed reads a manifest line by line.

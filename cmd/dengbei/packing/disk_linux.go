@@ -5,19 +5,19 @@ import (
 	"os"
 
 	"golang.org/x/sys/unix"
+
+	"dengbei/chunkstore/syncfs"
 )
 
-// syncFile leaves the work to syncAll, which takes a moment where a sync of each of 100,000 files takes minutes. FUSE does not
-// pass that call on.
+// syncFile leaves the work to syncAll if it can. That takes a moment where a sync of each of 100,000 files takes minutes.
 func syncFile(f *os.File) error {
-	var fs unix.Statfs_t
-	if err := unix.Fstatfs(int(f.Fd()), &fs); err != nil || uint32(fs.Type) == unix.FUSE_SUPER_MAGIC {
+	if !syncfs.Suffices(int(f.Fd())) {
 		return f.Sync()
 	}
 	return nil
 }
 
 // syncAll has everything on the disk that f lies on.
-func syncAll(f *os.File) error { return unix.Syncfs(int(f.Fd())) }
+func syncAll(f *os.File) error { return syncfs.Flush(int(f.Fd())) }
 
 func isFull(err error) bool { return errors.Is(err, unix.ENOSPC) || errors.Is(err, unix.EDQUOT) }

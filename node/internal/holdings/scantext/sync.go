@@ -1,5 +1,3 @@
-//go:build !linux
-
 package scantext
 
 import (
@@ -8,10 +6,16 @@ import (
 	"os"
 	"path/filepath"
 
+	"dengbei/chunkstore/syncfs"
 	"dengbei/node/durable"
 )
 
+// syncTree syncs the whole file system where it can: a sync for each of a million files may take hours.
 func syncTree(dir string) error {
+	if err := syncfs.Try(dir); !errors.Is(err, errors.ErrUnsupported) {
+		return err
+	}
+
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
 		if err != nil {
 			return err

@@ -1,0 +1,2 @@
+// Package syncfs decides whether one sync of a file system can replace a sync of each file.
+package syncfs
