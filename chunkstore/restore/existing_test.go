@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"dengbei/chunkstore/repository"
-	"dengbei/chunkstore/syncfs"
+	"dengbei/node/durable"
 )
 
 func inode(t *testing.T, p string) uint64 {
@@ -276,9 +276,9 @@ func TestNoSync(t *testing.T) {
 	syncs := 0
 	flush = func(fd int) error {
 		syncs++
-		return syncfs.Flush(fd)
+		return durable.Syncfs(fd)
 	}
-	defer func() { flush = syncfs.Flush }()
+	defer func() { flush = durable.Syncfs }()
 	target := filepath.Join(t.TempDir(), "t")
 	for range 2 {
 		_, err := Restore(t.Context(), repo, r.SnapshotID, target, Options{NoSync: true})

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"dengbei/chunkstore/repository"
-	"dengbei/chunkstore/syncfs"
+	"dengbei/node/durable"
 )
 
 // Entries get their names in batches, after one sync of the file system for all of them: a sync for each of many small
@@ -78,7 +78,7 @@ func (r *restorer) commitDue() error {
 	return nil
 }
 
-var flush = syncfs.Flush // tests count its calls
+var flush = durable.Syncfs // tests count its calls
 
 // sync makes everything written durable, on each file system that is mounted in the target, unless that is not wished.
 func (r *restorer) sync() error {
@@ -106,7 +106,7 @@ func (r *restorer) noteMount(d *dir, parent int, device uint64) {
 	if err == nil {
 		defer unix.Close(fd)
 	}
-	if err != nil || !syncfs.Suffices(fd) {
+	if err != nil || !durable.SyncfsSuffices(fd) {
 		r.syncEach.Store(true)
 	}
 }

@@ -15,7 +15,7 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
-	"dengbei/chunkstore/syncfs"
+	"dengbei/node/durable"
 )
 
 // Overwrite says what becomes of files that exist in the target. The names are stock restic's.
@@ -221,7 +221,7 @@ func (r *restorer) openTarget(target string) error {
 		return errors.Join(fmt.Errorf("open %s: %w", target, err), unix.Close(fd))
 	}
 	r.root.fd, r.root.ready, r.device = fd, true, st.Dev
-	r.syncEach.Store(!syncfs.Suffices(fd))
+	r.syncEach.Store(!durable.SyncfsSuffices(fd))
 	return nil
 }
 

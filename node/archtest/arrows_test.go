@@ -19,7 +19,7 @@ const module = "dengbei"
 // comment and a reason in the commit; a new arrow must point down and needs a reason too. A row may end in "/..." for all below; an
 // allowed name may too.
 //
-// registry, chunkstore and replication never meet but in chunkstore/digest and chunkstore/syncfs: TestTreesNeverMeet holds that, whatever stands here.
+// registry, chunkstore and replication never meet but in chunkstore/digest and node/durable: TestTreesNeverMeet holds that, whatever stands here.
 func arrows() map[string][]string {
 	table := map[string][]string{
 		"chunkstore":            {"chunkstore/digest", "chunkstore/internal/atomicfile"},
@@ -122,7 +122,7 @@ func arrows() map[string][]string {
 
 		"node/alarm":   {"node/durable", "registry/page"},
 		"node/config":  {"registry/typed", "node/alarm", "registry/locale", "registry/page"}, // rules name their words
-		"node/notify":  {"node/alarm", "node/config", "node/durable", "node/identity", "registry/page", "registry/typed"},
+		"node/notify":  {"node/alarm", "node/config", "node/durable", "node/identity", "node/internal/host/cafile", "registry/page", "registry/typed"},
 		"node/metrics": {"node/access", "node/alarm", "node/nodepb", "node/rpc", "node/version"},
 		"node/doctor": {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/space", "node/version", "registry",
 			"node/internal/render"},
@@ -257,7 +257,7 @@ func arrows() map[string][]string {
 	// These import nothing of ours, and are open to their whole tree; the last one to all trees.
 	leaves := []string{"registry/internal/beijing", "registry/internal/checkbox", "registry/internal/clip", "node/internal/host/beijing", "node/internal/host/clip",
 		"node/internal/host/stall", "registry/internal/codepage",
-		"node/internal/host/weburl", "chunkstore/syncfs"}
+		"node/internal/host/weburl", "node/durable"}
 	for name, allowed := range table {
 		table[name] = slices.Concat(allowed, leaves)
 	}
@@ -409,11 +409,11 @@ func checkTrees(all []pkg) []string {
 		from := tree(p.name())
 		for _, i := range p.Imports {
 			target, ours := strings.CutPrefix(i, module+"/")
-			if !ours || from == "" || target == "chunkstore/digest" || target == "chunkstore/syncfs" {
+			if !ours || from == "" || target == "chunkstore/digest" || target == "node/durable" {
 				continue
 			}
 			if to := tree(target); to != from {
-				out = append(out, p.name()+" imports "+target+": "+from+" may import nothing of ours but itself, chunkstore/digest and chunkstore/syncfs")
+				out = append(out, p.name()+" imports "+target+": "+from+" may import nothing of ours but itself, chunkstore/digest and node/durable")
 			}
 		}
 	}

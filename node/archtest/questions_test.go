@@ -96,8 +96,8 @@ func whatIsAnItem() question {
 
 func doesOneSyncSuffice() question {
 	return question{
-		answer: "syncfs.Try or syncfs.Suffices",
-		home:   "chunkstore/syncfs/",
+		answer: "durable.TrySyncfs or durable.SyncfsSuffices",
+		home:   "node/durable/",
 		raw:    []string{"unix.Syncfs"},
 		others: map[string]string{"deploy/bench/backup/main.go": "how long does the disk take"},
 	}

@@ -3,7 +3,6 @@ package notify
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -18,7 +17,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/durable"
-	"dengbei/registry/typed"
+	"dengbei/node/internal/host/cafile"
 )
 
 // appendTo opens the file each time, so that it can be rotated.
@@ -100,9 +99,8 @@ func mailClient(ctx context.Context, server config.SMTP) (*mail.Client, error) {
 	}
 	conf := &tls.Config{ServerName: host, MinVersion: tls.VersionTLS12}
 	if server.Roots != "" {
-		pem, err := os.ReadFile(server.Roots)
-		if conf.RootCAs = x509.NewCertPool(); !conf.RootCAs.AppendCertsFromPEM(typed.PEM(pem)) {
-			return nil, errors.Join(err, fmt.Errorf("%s has no certificate", server.Roots))
+		if conf.RootCAs, err = cafile.Read(server.Roots); err != nil {
+			return nil, err
 		}
 	}
 	options := []mail.Option{mail.WithTLSConfig(conf), mail.WithoutRset(), mail.WithDialContextFunc(func(context.Context, string, string) (net.Conn, error) {

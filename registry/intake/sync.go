@@ -9,7 +9,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"dengbei/chunkstore/syncfs"
+	"dengbei/node/durable"
 )
 
 // settleBytes is how much arrives between two times that something is written down. A crash of the node has at most about twice as
@@ -95,7 +95,7 @@ func (in *Incoming) sync(begun ...arrival) error {
 
 // SyncFileSystem syncs all that is on the file system of dir. It returns [errors.ErrUnsupported] where that may not reach the disk or
 // report a failed write, as over FUSE or before Linux 5.8.
-func SyncFileSystem(dir string) error { return syncfs.Try(dir) }
+func SyncFileSystem(dir string) error { return durable.TrySyncfs(dir) }
 
 func (in *Incoming) syncAll(names []string) error {
 	if len(names) > maxSingleSyncs {

@@ -18,7 +18,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/chunkstore/syncfs"
+	nodedurable "dengbei/node/durable"
 	"dengbei/replication/internal/durable"
 )
 
@@ -143,7 +143,7 @@ func (m *MediumWriter) Finish(contents Contents, parts []Carrier, x Extras, inst
 
 // syncTree syncs all files and names below a directory.
 func syncTree(dir string) error {
-	if err := syncfs.Try(dir); !errors.Is(err, errors.ErrUnsupported) {
+	if err := nodedurable.TrySyncfs(dir); !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
 	return durable.SyncEach(dir)

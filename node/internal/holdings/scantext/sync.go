@@ -6,13 +6,12 @@ import (
 	"os"
 	"path/filepath"
 
-	"dengbei/chunkstore/syncfs"
 	"dengbei/node/durable"
 )
 
 // syncTree syncs the whole file system where it can: a sync for each of a million files may take hours.
 func syncTree(dir string) error {
-	if err := syncfs.Try(dir); !errors.Is(err, errors.ErrUnsupported) {
+	if err := durable.TrySyncfs(dir); !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
 

@@ -1,4 +1,4 @@
-package syncfs
+package durable
 
 import (
 	"errors"
@@ -8,17 +8,17 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Suffices reports whether syncfs reaches the disk that fd lies on, and reports failed writes. If not, each file needs its own sync.
-func Suffices(fd int) bool {
+// SyncfsSuffices reports whether syncfs reaches the disk that fd lies on, and reports failed writes. If not, each file needs its own sync.
+func SyncfsSuffices(fd int) bool {
 	var system unix.Utsname
 	var fs unix.Statfs_t
 	if unix.Uname(&system) != nil || unix.Fstatfs(fd, &fs) != nil {
 		return false
 	}
-	return suffices(unix.ByteSliceToString(system.Release[:]), uint32(fs.Type))
+	return syncfsSuffices(unix.ByteSliceToString(system.Release[:]), uint32(fs.Type))
 }
 
-func suffices(release string, fileSystem uint32) bool {
+func syncfsSuffices(release string, fileSystem uint32) bool {
 	// Before Linux 5.8 syncfs succeeds whatever became of the writes. Probing another call of 5.8 would not tell: vendors backport them singly.
 	var major, minor int
 	if _, err := fmt.Sscanf(release, "%d.%d", &major, &minor); err != nil || major < 5 || major == 5 && minor < 8 {
@@ -33,22 +33,22 @@ func suffices(release string, fileSystem uint32) bool {
 	return false
 }
 
-// Try syncs the file system of dir if that [Suffices]. Otherwise it returns [errors.ErrUnsupported], and the caller syncs each file.
-func Try(dir string) error {
+// TrySyncfs syncs the file system of dir if that [SyncfsSuffices]. Otherwise it returns [errors.ErrUnsupported], and the caller syncs each file.
+func TrySyncfs(dir string) error {
 	f, err := os.Open(dir)
 	if err != nil {
 		return err
 	}
 	defer f.Close()
 
-	if !Suffices(int(f.Fd())) {
+	if !SyncfsSuffices(int(f.Fd())) {
 		return errors.ErrUnsupported
 	}
-	return Flush(int(f.Fd()))
+	return Syncfs(int(f.Fd()))
 }
 
-// Flush syncs the file system of fd. Unless that [Suffices], it serves only for names and attributes, and the caller has synced each file.
-func Flush(fd int) error {
+// Syncfs syncs the file system of fd. Unless that [SyncfsSuffices], it serves only for names and attributes, and the caller has synced each file.
+func Syncfs(fd int) error {
 	if err := unix.Syncfs(fd); err != nil {
 		return os.NewSyscallError("syncfs", err)
 	}

@@ -1,4 +1,4 @@
-package syncfs
+package durable
 
 import (
 	"testing"
@@ -21,8 +21,8 @@ func TestSuffices(t *testing.T) {
 		{"6.1.0", unix.NFS_SUPER_MAGIC, false},
 		{"unknown", unix.EXT4_SUPER_MAGIC, false},
 	} {
-		if got := suffices(tt.release, tt.fileSystem); got != tt.want {
-			t.Errorf("suffices(%q, %#x) = %t; want %t", tt.release, tt.fileSystem, got, tt.want)
+		if got := syncfsSuffices(tt.release, tt.fileSystem); got != tt.want {
+			t.Errorf("syncfsSuffices(%q, %#x) = %t; want %t", tt.release, tt.fileSystem, got, tt.want)
 		}
 	}
 }
