@@ -14,13 +14,13 @@ import (
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/host/diskspace"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/host/stall"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/notify"
-	"dengbei/node/space"
 	"dengbei/replication"
 )
 
@@ -159,8 +159,11 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	add(alarm.Volume, s.Volumes.Alarms)
 	add(alarm.Space, s.Volumes.SpaceAlarms)
 	try(alarm.Space, func() ([]error, error) {
-		free, err := space.Free(n.cfg.DataDir)
-		return condition(free < n.cfg.ReserveBytes, message.New("disk.reserve", "path", n.cfg.DataDir)), err
+		disk, err := diskspace.Of(n.cfg.DataDir)
+		if disk.NoInodes {
+			return []error{message.New("disk.no_inodes", "path", n.cfg.DataDir)}, nil
+		}
+		return condition(disk.FreeBytes < n.cfg.ReserveBytes, message.New("disk.reserve", "path", n.cfg.DataDir)), err
 	})
 	add(alarm.Undelivered, func() (found []error) {
 		for _, o := range n.notifier.Load().Outcomes() {

@@ -124,7 +124,7 @@ func arrows() map[string][]string {
 		"node/config":  {"registry/typed", "node/alarm", "registry/locale", "registry/page"}, // rules name their words
 		"node/notify":  {"node/alarm", "node/config", "node/durable", "node/identity", "node/internal/host/cafile", "registry/page", "registry/typed"},
 		"node/metrics": {"node/access", "node/alarm", "node/nodepb", "node/rpc", "node/version"},
-		"node/doctor": {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/space", "node/version", "registry",
+		"node/doctor": {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/version", "registry",
 			"node/internal/render"},
 		"node/tracing":  {"node/config", "node/version"},
 		"node/space":    {},
@@ -256,7 +256,7 @@ func arrows() map[string][]string {
 	maps.Copy(table, nodeArrows())
 	// These import nothing of ours, and are open to their whole tree; the last one to all trees.
 	leaves := []string{"registry/internal/beijing", "registry/internal/checkbox", "registry/internal/clip", "node/internal/host/beijing", "node/internal/host/clip",
-		"node/internal/host/stall", "registry/internal/codepage",
+		"node/internal/host/stall", "node/internal/host/diskspace", "registry/internal/codepage",
 		"node/internal/host/weburl", "node/durable"}
 	for name, allowed := range table {
 		table[name] = slices.Concat(allowed, leaves)

@@ -13,7 +13,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/space"
+	"dengbei/node/internal/host/diskspace"
 )
 
 // Verdict is what came of a check.
@@ -99,9 +99,9 @@ const slowSync = 500 * time.Millisecond
 func (e *examination) disk() {
 	dir := e.cfg.DataDir
 	info, err := os.Stat(dir)
-	var free int64
+	var usage diskspace.Usage
 	if err == nil {
-		free, err = space.Free(dir)
+		usage, err = diskspace.Of(dir)
 	}
 	if err != nil {
 		e.find("disk", Bad, "mount the disk of data_dir; on a new machine run `dengbei node enrol`", "%v", err)
@@ -110,7 +110,11 @@ func (e *examination) disk() {
 	if mode := info.Mode().Perm(); mode&0o077 != 0 {
 		e.find("disk", Bad, "chmod 0700 "+dir, "%s has mode %04o, and keys lie there", dir, mode)
 	}
-	reserve := e.cfg.ReserveBytes
+	if usage.NoInodes {
+		e.find("disk", Bad, "enlarge the disk, or remove files outside data_dir; `df -i` counts them", "the disk is full: it has run out of inodes")
+		return
+	}
+	free, reserve := usage.FreeBytes, e.cfg.ReserveBytes
 	e.find("disk", verdict(free < reserve, free/5 < reserve), "enlarge the disk; delete nothing in data_dir",
 		"%.1f GiB are free; below %.1f deliveries are refused", float64(free)/(1<<30), float64(reserve)/(1<<30))
 	if took, err := timeSync(dir); err != nil {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,6 +13,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/durable"
+	"dengbei/node/internal/host/diskspace"
 	"dengbei/replication/manifest"
 )
 
@@ -182,16 +182,12 @@ func (d directory) Space(dir string) (Space, error) {
 	if errors.Is(err, fs.ErrNotExist) && dir != "" {
 		return d.Space("")
 	}
-	var st syscall.Statfs_t
-	if err == nil {
-		err = syscall.Statfs(path, &st)
-	}
 	if err != nil {
 		return Space{}, fmt.Errorf("free space at %s: %w", path, err)
 	}
-	size := uint64(max(st.Bsize, 1))
-	bytes := func(blocks uint64) int64 { return int64(min(blocks, math.MaxInt64/1024/size) * size) } // sums must not overflow
-	return Space{FreeBytes: bytes(st.Bavail), UsedBytes: bytes(st.Blocks - st.Bfree), Device: uint64(file.Dev)}, nil
+
+	usage, err := diskspace.Of(path)
+	return Space{FreeBytes: usage.FreeBytes, UsedBytes: usage.UsedBytes, Device: uint64(file.Dev)}, err
 }
 
 func (directory) Recount(context.Context) error { return nil }

@@ -1,2 +1,0 @@
-// Package space says how much room a disk has.
-package space
