@@ -296,8 +296,9 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	}
 	cred, err := identity.Load(datadir.CredentialsDir(n.cfg), cluster.NodeCredential)
 	if err != nil {
-		return fmt.Errorf("node credential: %w; if node.key or node.crt in %s is damaged, put it back from a copy, or have the centre enrolled again", err,
+		err = fmt.Errorf("node credential: %w; if node.key or node.crt in %s is damaged, put it back from a copy, or have the centre enrolled again", err,
 			datadir.CredentialsDir(n.cfg))
+		return datadir.WarnOfBreakIn(err)
 	}
 	n.cred, n.trust = identity.NewCurrent(cred), identity.NewTrust(n.network.GetNetwork(), cred.CA)
 	n.trust.Follow(cred.CA, cred.Former)

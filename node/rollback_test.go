@@ -109,7 +109,7 @@ func TestReleaseDropsOnlyAlarmsAboutRefetchedFiles(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
 	release := &nodepb.ReleaseNodeRequest{Rollback: c.rollBack(t)}
-	c.incidents.RaiseCause(alarm.Healed, alarm.Refetched, message.New("file.replaced"), os.ErrNotExist)
+	c.incidents.RaiseFile(alarm.Healed, alarm.Refetched, "config", message.New("file.replaced"), os.ErrNotExist)
 	c.incidents.Raise(alarm.Healed, message.New("file.rewritten"), os.ErrNotExist)
 	if _, err := (rollback.Server{Service: c.services.Rollbacks}).Release(c.Caller(t, "operator", identity.Operator), release); err != nil {
 		t.Fatal(err)

@@ -197,7 +197,7 @@ func (n *diskNetwork) wantWhole(t *testing.T, all []*delivery) {
 
 	for _, c := range n.Centres {
 		byTwo(t, n.Network, c, "backup check --read-data")
-		alarms := alarmsOf(t, c, "damaged", "healed", "lost", "disk", "logbook", "rollback", "put-back", "peer-put-back", "duplicate", "diverged", "left-out")
+		alarms := alarmsOf(t, c, "damaged", "healed", "mass-damage", "lost", "disk", "logbook", "rollback", "put-back", "peer-put-back", "duplicate", "diverged", "left-out")
 		if len(alarms) > 0 {
 			t.Errorf("%s has the alarms %q", c.Code, alarms)
 		}

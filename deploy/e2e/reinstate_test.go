@@ -113,7 +113,7 @@ func TestWholeCentreComesBack(t *testing.T) {
 				t.Errorf("without the earlier log the dossier is\n%s", got)
 			}
 		}
-		if texts := alarmsOf(t, c, "healed", "damaged"); len(texts) > 0 {
+		if texts := alarmsOf(t, c, "healed", "mass-damage", "damaged"); len(texts) > 0 {
 			t.Errorf("alarms of damage: %q", texts)
 		}
 	}

@@ -96,7 +96,7 @@ func rollBack(t *testing.T, n *network.Network, c *network.Centre) {
 		t.Errorf("lost receipts %v; want only %s", r.GetReceipts(), lost.ID)
 	}
 	network.Until(t, 10*time.Second, "there is one alarm, which names the receipt", func(context.Context) error {
-		if texts := alarmsOf(t, c, "rollback", "logbook", "healed", "diverged"); len(texts) != 1 || !strings.Contains(texts[0], lost.ID) {
+		if texts := alarmsOf(t, c, "rollback", "logbook", "healed", "mass-damage", "diverged"); len(texts) != 1 || !strings.Contains(texts[0], lost.ID) {
 			return fmt.Errorf("%q", texts)
 		}
 		return nil

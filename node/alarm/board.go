@@ -110,6 +110,9 @@ func (b *Board) RaiseError(kind Kind, cause Cause, what error, now time.Time) {
 	for i, x := range b.incidents {
 		if x.Kind == kind && x.Text == a.Text {
 			x.Message = cmp.Or(a.Message, x.Message)
+			if x.Cause != cause { // no one cause explains it any more
+				x.Cause = ""
+			}
 			a, gone = x, i
 		} else if x.Kind == kind {
 			others = append(others, i)

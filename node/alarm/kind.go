@@ -15,6 +15,7 @@ type Kind string
 const (
 	Lost        Kind = "lost"
 	Damaged     Kind = "damaged"
+	MassDamage  Kind = "mass-damage"
 	Inspection  Kind = "inspection"
 	Stuck       Kind = "stuck"
 	Recovering  Kind = "recovering"
@@ -108,6 +109,7 @@ var kinds = map[Kind]struct {
 	Quorum: {Critical, Network}, Diverged: {Critical, Network}, LeftOut: {Critical, Network}, Draining: {Notice, Network}, Keys: {Warning, Network},
 	Web:   {Warning, Network}, // not the node's: it casts no doubt on records
 	Space: {Critical, Node}, Healed: {Warning, Node}, Clock: {Warning, Node}, Build: {Critical, Node}, Failure: {Warning, Node}, Undelivered: {Warning, Node},
+	MassDamage:  {Critical, Records},
 	KeyFile:     {Critical, Node},
 	Disk:        {Critical, Node},
 	Reduced:     {Warning, Node},

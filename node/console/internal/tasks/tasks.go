@@ -128,7 +128,7 @@ func Kinds() map[string]Kind {
 // AlarmPage returns the path of the page where alarms of a kind are remedied, or "" if the remedy is an act at the server or on the telephone.
 func AlarmPage(k alarm.Kind) string {
 	return map[alarm.Kind]string{
-		alarm.Shortfall: "copies", alarm.Holder: "copies", alarm.Lag: "copies", alarm.Damaged: "copies", alarm.Lost: "media",
+		alarm.Shortfall: "copies", alarm.Holder: "copies", alarm.Lag: "copies", alarm.Damaged: "copies", alarm.MassDamage: "copies", alarm.Lost: "media",
 		alarm.Escrow: "escrow", alarm.Recovering: "recovery", alarm.Space: "volumes", alarm.Volume: "volumes",
 		alarm.Inspection: "records", alarm.Version: "series", alarm.Conversion: "conversions",
 		alarm.Stuck: "submissions", alarm.Secrecy: "submissions", alarm.Import: "imports", alarm.Classified: "imports",

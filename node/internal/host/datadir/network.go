@@ -37,7 +37,8 @@ func LoadNetwork(cfg config.Config) (*nodepb.EnrolReply, error) {
 		err = errors.New("it names no member")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("network file %s is damaged: put it back from a copy, or enrol again with a new token: %w", NetworkPath(cfg), err)
+		err = fmt.Errorf("network file %s is damaged: put it back from a copy, or enrol again with a new token: %w", NetworkPath(cfg), err)
+		return nil, WarnOfBreakIn(err)
 	}
 	return &n, nil
 }

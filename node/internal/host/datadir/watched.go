@@ -3,6 +3,7 @@ package datadir
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"os"
 
 	"dengbei/node/alarm"
@@ -48,6 +49,14 @@ func (f WatchedFile[T]) Save(value T) error { return jsonFile[T](f.Path).Save(va
 // ReportDamage raises the alarm about a damaged file of the data directory.
 func ReportDamage(incidents *incident.Reporter, path string, effect *message.Message) {
 	incidents.Raise(alarm.Failure, message.New("file.damaged", "path", path), effect)
+}
+
+// WarnOfBreakIn adds to the error about an unreadable key or credential when its remedy would do harm.
+func WarnOfBreakIn(err error) error {
+	if errors.Is(err, os.ErrPermission) {
+		return err
+	}
+	return fmt.Errorf("%w; %w", err, message.New("key.break_in"))
 }
 
 // IsSound reports whether a JSON file is there and matches its checksum.

@@ -3,6 +3,7 @@ package incident
 
 import (
 	"log/slog"
+	"sync"
 	"time"
 
 	"dengbei/node/alarm"
@@ -13,6 +14,9 @@ import (
 type Reporter struct {
 	log   *slog.Logger
 	board *alarm.Board
+
+	mu    sync.Mutex        // guards files
+	files map[string]string // which file an incident is about, by its text
 }
 
 // NewReporter returns a reporter that logs to log and raises alarms on board.
@@ -22,13 +26,8 @@ func NewReporter(log *slog.Logger, board *alarm.Board) *Reporter {
 
 // Raise logs an incident and keeps it until somebody acknowledges it.
 func (r *Reporter) Raise(kind alarm.Kind, what *message.Message, err error) {
-	r.RaiseCause(kind, "", what, err)
-}
-
-// RaiseCause is [Reporter.Raise] for an incident with a cause.
-func (r *Reporter) RaiseCause(kind alarm.Kind, cause alarm.Cause, what *message.Message, err error) {
 	r.log.Error(what.Text, "alarm", kind, "err", err)
-	r.board.RaiseError(kind, cause, what.Wrap(err), time.Now())
+	r.board.RaiseError(kind, "", what.Wrap(err), time.Now())
 }
 
 // Halt is [Reporter.Raise] for a fault that lasts until the process ends. It cannot be acknowledged.

@@ -141,7 +141,7 @@ func (k *Checker) Escrowed(ctx context.Context) (datadir.Findings, error) {
 }
 
 func (k *Checker) report(path string) {
-	k.c.Incidents.Raise(alarm.Healed, message.New("file.rewritten"), errors.New(path))
+	k.c.Incidents.RaiseFile(alarm.Healed, "", path, message.New("file.rewritten"), errors.New(path))
 }
 
 // load reads what the next start will read, and returns why that would fail or go wrong.

@@ -69,13 +69,12 @@ func (h *healer) Note(ctx context.Context, x Healed) {
 	if h.repos.awaitsRecovery(x.Repository) {
 		return // fetched before its turn, not damaged
 	}
-	h.log.Warn("repository file healed", "repository", x.Repository, "file", x.File, "peer", x.Source)
 	if l, ok := ctx.Value(healedKey{}).(*HealedList); ok {
 		l.mu.Lock()
 		l.list = append(l.list, x)
 		l.mu.Unlock()
 	}
-	h.incidents.RaiseCause(alarm.Healed, alarm.Refetched, message.New("file.replaced"),
+	h.incidents.RaiseFile(alarm.Healed, alarm.Refetched, x.Repository+"/"+x.File, message.New("file.replaced"),
 		message.New("file.replaced_from", "path", x.File, "repository", x.Repository, "centre", x.Source))
 }
 

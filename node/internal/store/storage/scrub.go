@@ -103,7 +103,7 @@ func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress,
 			s.repos.noteSound(id, f.Name)
 		}
 		if err != nil && ctx.Err() == nil && !errors.Is(err, registry.ErrClosed) && !chunkstore.Unreached(err) { // the others are to be read all the same
-			s.incidents.Raise(alarm.Damaged, message.New("file.irreplaceable"), message.New("about.file", "path", f.Name, "repository", id).Wrap(err))
+			s.reportFile(alarm.Damaged, message.New("file.irreplaceable"), id, f.Name, err)
 			at.Left, err = at.Left || !errors.Is(err, rpc.ErrLost), nil
 		}
 		if err != nil {
@@ -165,9 +165,13 @@ func (s *Service) scrubFile(ctx context.Context, store *filestore.Store, own boo
 		}
 	}
 	if err == nil {
-		s.incidents.Raise(alarm.Healed, message.New("file.corrupt"), message.New("about.file", "path", f.Name, "repository", store.ID).Wrap(errRot))
+		s.reportFile(alarm.Healed, message.New("file.corrupt"), store.ID, f.Name, errRot)
 	}
 	return false, err
+}
+
+func (s *Service) reportFile(kind alarm.Kind, what *message.Message, repository, name string, err error) {
+	s.incidents.RaiseFile(kind, "", repository+"/"+name, what, message.New("about.file", "path", name, "repository", repository).Wrap(err))
 }
 
 func (s *Service) healOwn(ctx context.Context, store *filestore.Store, f manifest.File) error {
@@ -202,7 +206,7 @@ type suspect struct{ repository, name string }
 // ReportSuspect has a file looked at that could not be served, and does not wait for that.
 func (s *Service) ReportSuspect(repository, name string, err error) {
 	if !errors.Is(err, fs.ErrNotExist) { // else it may never have been here
-		s.incidents.Raise(alarm.Healed, message.New("file.held_damaged"), message.New("about.file", "path", name, "repository", repository).Wrap(err))
+		s.reportFile(alarm.Healed, message.New("file.held_damaged"), repository, name, err)
 	}
 	select {
 	case s.suspects <- suspect{repository, name}:
@@ -220,8 +224,7 @@ func (s *Service) watchSuspects(ctx context.Context) {
 		case file = <-s.suspects:
 		}
 		if err := s.lookAt(ctx, file); err != nil && ctx.Err() == nil {
-			s.incidents.Raise(alarm.Damaged, message.New("file.irreplaceable"),
-				message.New("about.file", "path", file.name, "repository", file.repository).Wrap(err))
+			s.reportFile(alarm.Damaged, message.New("file.irreplaceable"), file.repository, file.name, err)
 		}
 		job.Sleep(ctx, suspectPause)
 	}

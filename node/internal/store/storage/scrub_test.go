@@ -177,3 +177,21 @@ func TestScrubGoesAsFarAsTheManifests(t *testing.T) {
 		t.Errorf("events %v, %v; want none", noted, err)
 	}
 }
+
+func TestScrubOfAWipedRepositoryRaisesOneAlarm(t *testing.T) {
+	t.Parallel()
+	o, _, packs := storagetest.NewScrubbed(t, strings.Fields("a b c d e f g h i j k l")...)
+	_, err := o.Holdings.Store(fixture.Owned, true)
+	fixture.Must(t, err)
+	fixture.Must(t, o.Storage.KeepScrubbed(fixture.Owned, storage.ScrubProgress{Next: time.Now()}))
+
+	_, err = o.Storage.ScrubOldest(t.Context())
+	fixture.Must(t, err)
+
+	if texts := o.IncidentTexts(); len(texts) != 1 || !strings.Contains(texts[0], "or more files") {
+		t.Errorf("alarms: %q; want one about all files", texts)
+	}
+	if !o.Here(t)[packs[len(packs)-1].Name] {
+		t.Error("the last file was not replaced")
+	}
+}

@@ -71,11 +71,11 @@ func Load(cfg config.Config, origin string, registered func() *registrypb.Member
 	if err := k.loadSigning(); errors.Is(err, rpc.ErrSigner) {
 		return nil, err
 	} else if err != nil {
-		return nil, fmt.Errorf("%w; if the file is damaged, %s", err, signingRemedy)
+		return nil, datadir.WarnOfBreakIn(fmt.Errorf("%w; if the file is damaged, %s", err, signingRemedy))
 	}
 	own, err := identity.LoadOrCreateSealingKey(filepath.Join(k.dir, sealingKeyFile))
 	if err != nil {
-		return nil, fmt.Errorf("sealing key: %w; if the file is damaged, %s", err, sealingRemedy)
+		return nil, datadir.WarnOfBreakIn(fmt.Errorf("sealing key: %w; if the file is damaged, %s", err, sealingRemedy))
 	}
 	k.sealing = []*identity.SealingKey{own}
 	recovered, err := filepath.Glob(filepath.Join(k.dir, recoveredKeyPrefix+"*.key"))
@@ -85,7 +85,7 @@ func Load(cfg config.Config, origin string, registered func() *registrypb.Member
 	for _, p := range recovered {
 		old, err := identity.LoadOrCreateSealingKey(p)
 		if err != nil {
-			return nil, fmt.Errorf("recovered sealing key: %w; if the file is damaged, %s", err, sealingRemedy)
+			return nil, datadir.WarnOfBreakIn(fmt.Errorf("recovered sealing key: %w; if the file is damaged, %s", err, sealingRemedy))
 		}
 		k.sealing = append(k.sealing, old)
 	}
