@@ -13,6 +13,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/admin/move"
 	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/host/programs"
 	"dengbei/node/internal/trust/replica"
@@ -38,6 +39,10 @@ func Run(ctx context.Context, cfg config.Config, log *slog.Logger, ready func(Ad
 
 // run takes over web, unless that is nil, as the web port's listener. shares are those of the set-up form.
 func run(ctx context.Context, cfg config.Config, web net.Listener, shares replacement.Shares, log *slog.Logger, ready func(Addresses)) error {
+	if err := datadir.CheckPresent(cfg); err != nil {
+		return err
+	}
+
 	var repaired *registry.DamageError
 	var previous *config.Config // until the one after it has served
 	for rebuilds := 0; ; rebuilds++ {

@@ -41,6 +41,7 @@ func NewSetupToken(dir string) (SetupAccess, error) {
 type Prepared struct {
 	Config config.Config
 
+	dir      string
 	web      net.Listener       // of the set-up pages, for the node to go on with; may be nil
 	shares   replacement.Shares // that the form of a recovery has taken
 	announce func(SetupAccess)  // nil if a token was announced already
@@ -57,7 +58,7 @@ func Prepare(ctx context.Context, o StartOptions, log *slog.Logger, announce fun
 	if err != nil {
 		return nil, err
 	}
-	p := &Prepared{announce: announce}
+	p := &Prepared{dir: dir, announce: announce}
 	if file == "" {
 		return p, p.setUp(ctx, dir, cmp.Or(o.Listen, "127.0.0.1:7443"), log)
 	}
@@ -87,6 +88,9 @@ func (p *Prepared) setUp(ctx context.Context, dir, listen string, log *slog.Logg
 // Run is [Run] for this centre. It may be called once.
 func (p *Prepared) Run(ctx context.Context, log *slog.Logger, ready func(Addresses)) error {
 	return run(ctx, p.Config, p.web, p.shares, log, func(a Addresses) {
+		if err := setup.Remember(p.dir, p.Config); err != nil {
+			log.Warn("only /etc/fstab will tell if the data disk is not mounted", "err", err)
+		}
 		if p.announce != nil && setup.UnderWay(p.Config) {
 			if access, err := setup.Resume(p.Config, a.Web); err != nil {
 				log.Error("set-up cannot continue in a new browser", "err", err)

@@ -21,6 +21,9 @@ type stopped struct {
 }
 
 func openStopped(cfg config.Config) (s *stopped, err error) {
+	if err := cfg.CheckDataDir(); err != nil {
+		return nil, err
+	}
 	if err := move.Check(cfg); err != nil {
 		return nil, err
 	}

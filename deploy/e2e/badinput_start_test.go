@@ -44,7 +44,7 @@ func badStarts(t *testing.T, b *badNetwork) {
 	})
 	t.Run("data directory open to others", func(t *testing.T) {
 		c := writeConfig(t, "330000", "")
-		if err := errors.Join(os.Mkdir(c.DataDir, 0o700), os.Chmod(c.DataDir, 0o755)); err != nil {
+		if err := errors.Join(os.MkdirAll(filepath.Join(c.DataDir, "keys"), 0o700), os.Chmod(c.DataDir, 0o755)); err != nil {
 			t.Fatal(err)
 		}
 		b.dengbei(t, "node", "run", "--config", c.File).want(t, 3, c.DataDir, "has mode 0755", "run chmod 0700 on it")

@@ -121,7 +121,7 @@ func arrows() map[string][]string {
 		"node/consensus/logstore": {"node/durable"},
 
 		"node/alarm":   {"node/durable", "registry/page"},
-		"node/config":  {"registry/typed", "node/alarm", "registry/locale", "registry/page"}, // rules name their words
+		"node/config":  {"registry/typed", "node/alarm", "node/internal/host/datadisk", "registry/locale", "registry/page"}, // rules name their words
 		"node/notify":  {"node/alarm", "node/config", "node/durable", "node/identity", "node/internal/host/cafile", "registry/page", "registry/typed"},
 		"node/metrics": {"node/access", "node/alarm", "node/nodepb", "node/rpc", "node/version"},
 		"node/doctor": {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/version", "registry",

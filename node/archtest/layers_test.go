@@ -17,7 +17,7 @@ type group struct {
 // nodeGroups returns the groups from the bottom up, as in docs/architecture.md.
 func nodeGroups() []group {
 	return []group{
-		{"host", []string{"declaration", "areacode", "incident", "job", "datadir", "throughput", "call", "reserve",
+		{"host", []string{"declaration", "areacode", "incident", "job", "datadisk", "datadir", "throughput", "call", "reserve",
 			"programs", "forwarded", "webcert", "cafile", "syslog", "heap"}},
 		{"render", []string{"."}},
 		{"trust", []string{"signer", "keyring", "approval", "ledger", "chain", "replica"}},
@@ -66,6 +66,7 @@ func nodeArrows() map[string][]string {
 	}
 	table["node/internal/host/declaration"] = []string{"node/nodepb", "registry/locale"}                 // clients link it
 	table["node/internal/host/areacode"] = []string{"registry", "registry/registrypb", "registry/typed"} // the console links it
+	table["node/internal/host/datadisk"] = []string{"node/durable"}                                      // the configuration links it
 	// Registration must not depend on the derived catalogue and index.
 	const ingest = "node/internal/accession/ingest"
 	derived := []string{"records", "itemindex", "search"}

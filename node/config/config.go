@@ -17,6 +17,8 @@ import (
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"dengbei/node/internal/host/datadisk"
 )
 
 // ErrInvalid is returned for a configuration that cannot work; the text names the key.
@@ -691,8 +693,14 @@ func (c Config) ProxyURL() string {
 	return "http://" + c.Proxy
 }
 
-// MakeDataDir creates DataDir with mode 0700 and refuses one that others may read.
+// CheckDataDir returns an error if DataDir is empty or missing, as when its disk is not mounted. It writes nothing.
+func (c Config) CheckDataDir() error { return datadisk.Check(c.DataDir) }
+
+// MakeDataDir creates DataDir with mode 0700. It refuses one that others may read, or whose disk is known not to be mounted.
 func (c Config) MakeDataDir() error {
+	if err := datadisk.CheckNew(c.DataDir); err != nil {
+		return err
+	}
 	if err := os.MkdirAll(c.DataDir, 0o700); err != nil {
 		return fmt.Errorf("create data_dir: %w", err)
 	}
@@ -701,7 +709,8 @@ func (c Config) MakeDataDir() error {
 		return fmt.Errorf("data_dir: %w", err)
 	}
 	if info.Mode().Perm()&0o077 != 0 {
-		return invalid("data_dir", "data_dir %s has mode %04o: run chmod 0700 on it, keys lie there", c.DataDir, info.Mode().Perm())
+		return invalid("data_dir", "data_dir %s has mode %04o: see that its disk is mounted, then run chmod 0700 on it, keys lie there",
+			c.DataDir, info.Mode().Perm())
 	}
 	return nil
 }

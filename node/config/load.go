@@ -16,6 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"dengbei/node/internal/host/datadisk"
 	"dengbei/registry/typed"
 )
 
@@ -52,6 +53,9 @@ func Load(path string) (c Config, err error) {
 		c.file, err = filepath.Abs(path)
 	}
 	if err != nil {
+		if unmounted := datadisk.CheckMounted(filepath.Dir(path)); unmounted != nil {
+			err = fmt.Errorf("%w; %w", err, unmounted)
+		}
 		return Config{}, fmt.Errorf("read configuration %s: %w", path, err)
 	}
 	c, err = fromText(c.file, string(text))

@@ -98,6 +98,11 @@ const slowSync = 500 * time.Millisecond
 
 func (e *examination) disk() {
 	dir := e.cfg.DataDir
+	if err := e.cfg.CheckDataDir(); err != nil {
+		e.find("disk", Bad, "see that the disk of data_dir is mounted", "%v", err)
+		return
+	}
+
 	info, err := os.Stat(dir)
 	var usage diskspace.Usage
 	if err == nil {
@@ -141,6 +146,8 @@ func (e *examination) credentials(now time.Time) {
 		e.find("credentials", verdict(now.After(end), now.After(soon)), advice, "%s ends on %s", what, end.Format(time.DateOnly))
 	}
 	switch cred, err := identity.Load(e.cfg.Path("credentials"), "node"); {
+	case err != nil && e.cfg.CheckDataDir() != nil:
+		e.find("credentials", Bad, "see that the disk of data_dir is mounted; on a new machine run `dengbei node enrol`", "this node has no credential")
 	case errors.Is(err, fs.ErrNotExist):
 		e.find("credentials", Bad, "run `dengbei node enrol`, or `dengbei network init` for a new network", "this node has no credential")
 	case err != nil:

@@ -26,7 +26,7 @@ func TestANodeThatCannotStart(t *testing.T) {
 	cfg, free := config.Default(), config.Endpoint{Listen: "127.0.0.1:0"}
 	cfg.DataDir, cfg.ReserveBytes, cfg.WebCertificate = t.TempDir(), 1<<62, "absent"
 	cfg.Peer, cfg.Gossip, cfg.Web = free, free, config.Endpoint{Listen: taken.Addr().String(), Advertise: "0.0.0.0:7443"}
-	if err := os.Chmod(cfg.DataDir, 0o755); err != nil {
+	if err := errors.Join(os.Chmod(cfg.DataDir, 0o755), os.Mkdir(cfg.Path("keys"), 0o700)); err != nil {
 		t.Fatal(err)
 	}
 	all := Examine(t.Context(), cfg)
@@ -36,7 +36,7 @@ func TestANodeThatCannotStart(t *testing.T) {
 			t.Errorf("%q is not %s: %v", text, want, all)
 		}
 	}
-	if left, err := os.ReadDir(cfg.DataDir); len(left) > 0 || err != nil {
+	if left, err := os.ReadDir(cfg.DataDir); len(left) > 1 || err != nil {
 		t.Errorf("it has left %v, %v", left, err)
 	}
 }

@@ -98,7 +98,7 @@ func (t TargetFlags) resolve(env func(string) string, def Role, choose func(conf
 		target := TargetOf(c, def)
 		if t.Credential != "" {
 			target.CredentialDir, target.Name = t.Credential, CredentialName(t.Credential, t.As, def)
-		} else {
+		} else if err = c.CheckDataDir(); err == nil {
 			err = choose(c, &target)
 		}
 		return target, err

@@ -41,7 +41,8 @@ func ErrorInChinese(err error, exitCode int) string {
 	if own := (*term.CodeError)(nil); errors.As(err, &own) { // its code has a meaning of its own
 		kind = ""
 	}
-	return cmp.Or(cause(err), text(kind), text("error.unknown")) + "\n" + textWith("error.detail", err.Error())
+	return cmp.Or(sentence(err, "data_disk."), sentence(err, "key.break_in"), cause(err), text(kind), text("error.unknown")) +
+		"\n" + textWith("error.detail", err.Error())
 }
 
 // lockWarning returns the line that tells the first officer what a volume's object lock means, if err has it.
@@ -95,8 +96,13 @@ func cause(err error) string {
 	if reason := rpc.ReasonOf(err); reason != "INTERNAL" { // found here, and not by a node
 		return rpc.Explain(reason)
 	}
+	return sentence(err, "agent.")
+}
+
+// sentence translates the first part of err whose code has a prefix. Such parts must be whole sentences.
+func sentence(err error, prefix string) string {
 	for _, p := range message.Of(err).Parts {
-		if strings.HasPrefix(string(p.Code), "agent.") { // these are whole sentences
+		if strings.HasPrefix(string(p.Code), prefix) {
 			text, _ := message.Translator{}.Detail(&message.Message{Text: p.Text, Parts: []message.Part{p}})
 			return text
 		}

@@ -27,7 +27,7 @@ func markFile(cfg config.Config) durable.JSONFile[mark] {
 func markOf(cfg config.Config) (mark, error) {
 	var stat syscall.Stat_t
 	if err := syscall.Stat(datadir.NetworkPath(cfg), &stat); err != nil {
-		return mark{}, &fs.PathError{Op: "stat", Path: datadir.NetworkPath(cfg), Err: err}
+		return mark{}, errors.Join(&fs.PathError{Op: "stat", Path: datadir.NetworkPath(cfg), Err: err}, cfg.CheckDataDir())
 	}
 	return mark{Inode: stat.Ino}, nil
 }

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -12,6 +13,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"dengbei/node/config"
+	"dengbei/node/internal/host/datadisk"
 )
 
 var (
@@ -44,7 +46,7 @@ func NewToken(dir string) (Access, error) {
 	}
 	address := newGate(dir).read().Address
 	if address == "" || !underWay {
-		return Access{}, fmt.Errorf("%s: %w", dir, ErrNotUnderWay)
+		return Access{}, cmp.Or(datadisk.CheckNew(dir), fmt.Errorf("%s: %w", dir, ErrNotUnderWay))
 	}
 	return issue(dir, address, false)
 }
@@ -61,7 +63,7 @@ func Resume(c config.Config, listen string) (Access, error) {
 }
 
 // FindConfig returns the configuration file of a centre: own if that names a centre, else the one that set-up has written into dir. It
-// returns nothing if there is neither.
+// returns nothing if there is neither, and an error if the disk of dir is not mounted.
 func FindConfig(dir, own string) (string, error) {
 	if own != "" {
 		if blank, err := isBlank(own); err != nil || !blank {
@@ -70,15 +72,29 @@ func FindConfig(dir, own string) (string, error) {
 	}
 	file := filepath.Join(dir, configName)
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
-		return "", nil
+		return "", datadisk.CheckMounted(dir)
+	} else if err != nil {
+		return "", cmp.Or(datadisk.CheckMounted(dir), err)
 	}
 	return file, removePlan(dir) // a crash may have left it, with the invitation
+}
+
+// Remember notes where a centre that was started in dir has its files, so that a later start takes no bare mount point for a new server.
+func Remember(dir string, c config.Config) error {
+	err := datadisk.Remember(c.DataDir, c.Centre)
+	if err == nil && filepath.Dir(c.File()) == dir {
+		err = datadisk.Remember(dir, c.Centre)
+	}
+	return err
 }
 
 // isBlank reports whether a configuration file is missing or names no centre, as the one that a package installs.
 func isBlank(file string) (bool, error) {
 	if _, err := config.Load(file); !errors.Is(err, config.ErrInvalid) {
-		return errors.Is(err, fs.ErrNotExist), nil // loading it again reports any other error
+		if errors.Is(err, fs.ErrNotExist) {
+			return true, datadisk.CheckMounted(filepath.Dir(file))
+		}
+		return false, nil // loading it again reports any other error
 	}
 	text, err := os.ReadFile(file)
 	var keys map[string]yaml.Node

@@ -17,6 +17,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/internal/host/datadisk"
 	"dengbei/node/message"
 	"dengbei/registry"
 	"dengbei/registry/typed"
@@ -224,6 +225,9 @@ func checkStorage(storage, dir, used string) error {
 	}
 	if storage == dir || storage == used {
 		return nil
+	}
+	if err := datadisk.CheckMounted(storage); err != nil {
+		return &problem{Key: "problem.storage_unmounted", Value: storage, Detail: err.Error()}
 	}
 	switch other, err := foreignEntry(storage); {
 	case err != nil:

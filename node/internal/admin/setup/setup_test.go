@@ -19,6 +19,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/host/datadisk"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/launch"
 )
@@ -288,5 +289,18 @@ func TestOversizedFormIsNamed(t *testing.T) {
 	r.SetPathValue("way", "found")
 	if got := ask(http.HandlerFunc(newWizard(t, t.TempDir()).submit), r).Code; got != http.StatusRequestEntityTooLarge {
 		t.Errorf("status %d; want 413", got)
+	}
+}
+
+func TestOnlyRecoveryIsProposedWhereACentreRan(t *testing.T) {
+	t.Setenv("CACHE_DIRECTORY", t.TempDir())
+	w := newWizard(t, t.TempDir())
+	must(t, datadisk.Remember(w.Dir, "330100"))
+
+	for address, founds := range map[string]bool{prefix: false, prefix + "?anew": true} {
+		page := ask(http.HandlerFunc(w.show), get(address)).Body.String()
+		if strings.Contains(page, "/setup/found") != founds || strings.Contains(page, "330100") == founds || !strings.Contains(page, "/setup/recover") {
+			t.Errorf("%s: %s", address, page)
+		}
 	}
 }

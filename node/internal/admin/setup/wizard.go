@@ -22,6 +22,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/areacode"
+	"dengbei/node/internal/host/datadisk"
 	"dengbei/node/internal/network/reach"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -163,6 +164,20 @@ func (w *Wizard) handler() http.Handler {
 	return newGate(w.Dir).guard(http.NewCrossOriginProtection().Handler(pages))
 }
 
+// waysPage is the first page.
+type waysPage struct {
+	Ways   []way
+	Former string // the centre that ran in this directory before
+}
+
+// waysPage proposes only a recovery where there was a centre, unless the operator has asked to begin anew.
+func (w *Wizard) waysPage(anew bool) waysPage {
+	if former := datadisk.FormerCentre(w.Dir); former != "" && !anew {
+		return waysPage{Ways: []way{wayRecover}, Former: former}
+	}
+	return waysPage{Ways: ways()}
+}
+
 // formPage is the form of one way.
 type formPage struct {
 	form
@@ -198,7 +213,7 @@ func (w *Wizard) show(out http.ResponseWriter, r *http.Request) {
 	case w.last != nil && !w.last.reported:
 		w.report(out, r)
 	case chosen == "":
-		render(out, r, http.StatusOK, "ways", ways())
+		render(out, r, http.StatusOK, "ways", w.waysPage(r.URL.Query().Has("anew")))
 	case !slices.Contains(ways(), chosen):
 		refuse(out, r)
 	default:

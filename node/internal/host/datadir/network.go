@@ -2,6 +2,7 @@ package datadir
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
@@ -12,20 +13,34 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/config"
+	"dengbei/node/internal/host/datadisk"
 	"dengbei/node/nodepb"
 )
 
 // The file that enrolment leaves: what the node must know of the network before it has a state of its own.
 func NetworkPath(cfg config.Config) string { return Enrolment.Path(cfg) }
 
+// CheckPresent refuses an empty data directory. It proposes a network, with [ErrNotEnrolled], only if nothing tells of an earlier centre.
+func CheckPresent(cfg config.Config) error {
+	err := cfg.CheckDataDir()
+	if _, unknown := errors.AsType[datadisk.EmptyError](err); unknown {
+		return fmt.Errorf("%w; only if the centre is new: %s: %w", err, cfg.DataDir, ErrNotEnrolled)
+	}
+	return err
+}
+
 // LoadNetwork reads what enrolment or founding left. [ErrNotEnrolled] if there is none.
 func LoadNetwork(cfg config.Config) (*nodepb.EnrolReply, error) {
+	if err := CheckPresent(cfg); err != nil {
+		return nil, err
+	}
+
 	b, err := os.ReadFile(NetworkPath(cfg))
 	if errors.Is(err, fs.ErrNotExist) {
 		if _, err := os.Stat(State.Path(cfg)); err == nil {
 			return nil, fmt.Errorf("%s is missing; if this centre was a member, put it back from a copy, else it is %w", NetworkPath(cfg), ErrNotEnrolled)
 		}
-		return nil, fmt.Errorf("%s: %w", cfg.DataDir, ErrNotEnrolled)
+		return nil, cmp.Or(datadisk.CheckMounted(cfg.DataDir), fmt.Errorf("%s: %w", cfg.DataDir, ErrNotEnrolled))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read network file: %w", err)
