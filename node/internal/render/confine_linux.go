@@ -16,6 +16,8 @@ import (
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"dengbei/node/internal/host/diskspace"
 )
 
 // A converter is started by a supervisor: the running executable with an environment mark. The supervisor confines the converter, and ends
@@ -80,8 +82,8 @@ func runConfined(ctx context.Context, dir string, memoryBytes int64, program str
 
 func diskFull(dir string) bool {
 	const minFreeBytes = 1 << 20
-	var disk unix.Statfs_t
-	return unix.Statfs(dir, &disk) == nil && (disk.Blocks > 0 && disk.Bavail*uint64(disk.Bsize) < minFreeBytes || disk.Files > 0 && disk.Ffree == 0)
+	disk, err := diskspace.Of(dir)
+	return err == nil && (disk.NoInodes || disk.UsedBytes > 0 && disk.FreeBytes < minFreeBytes) // some file systems report no size
 }
 
 // tailWriter keeps the end of what is written to it.
