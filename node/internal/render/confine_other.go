@@ -21,4 +21,4 @@ func memoryFile() (*os.File, error) { return nil, errors.New("OCR runs on Linux 
 
 func landlockVersion() int { return 0 }
 
-func delegate(context.Context, job, pipes) (report, error) { return report{}, errService }
+func delegate(context.Context, job, pipes) (report, error) { return report{}, ErrUnavailable }

@@ -60,7 +60,8 @@ func (p *process) exchange(req request, content io.ReaderAt, timer *time.Timer) 
 		p.answers.N += req.SizeBytes
 	}
 	if err := p.enc.Encode(req); err != nil {
-		return result{}, fmt.Errorf("render worker has ended: %w", err)
+		p.end()
+		return result{}, fmt.Errorf("render worker has ended: %w", cmp.Or(p.err, err))
 	}
 	buf := make([]byte, min(blockBytes, req.SizeBytes))
 	for {

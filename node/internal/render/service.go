@@ -14,7 +14,8 @@ const (
 	cacheVariable  = "CACHE_DIRECTORY"       // set by systemd
 )
 
-var errService = errors.New("dengbei-render.socket does not answer")
+// ErrUnavailable is returned while the render service does not work. It says nothing about the file, which is to be tried again.
+var ErrUnavailable = errors.New("no answer from dengbei-render.socket")
 
 func hasService() bool { return os.Getenv(socketVariable) != "" }
 

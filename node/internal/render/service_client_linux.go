@@ -16,7 +16,7 @@ func delegate(ctx context.Context, j job, std pipes) (report, error) {
 	done, err := callService(ctx, j, std)
 	switch {
 	case err != nil:
-		return report{}, fmt.Errorf("%w: %v", errService, err) // not wrapped: callers would take EOF or ENOENT for the file's
+		return report{}, fmt.Errorf("%w: %v", ErrUnavailable, err) // not wrapped: callers would take EOF or ENOENT for the file's
 	case done.Failure != "":
 		return report{}, fmt.Errorf("dengbei-render@.service: %.300s", done.Failure)
 	}

@@ -78,7 +78,7 @@ func TestServiceStopBlamesNoFile(t *testing.T) {
 		return err
 	}}
 
-	if _, err := r.Extract(t.Context(), "a.ofd", stopping, int64(len(doc)), nil, Part{}); !errors.Is(err, errService) || errors.Is(err, ErrDamaged) {
+	if _, err := r.Extract(t.Context(), "a.ofd", stopping, int64(len(doc)), nil, Part{}); !errors.Is(err, ErrUnavailable) || errors.Is(err, ErrDamaged) {
 		t.Errorf("Extract = %v; want the service's error", err)
 	}
 	if got, err := textOf(t, r, "a.ofd", doc); got != "通知" || err != nil {
@@ -109,7 +109,7 @@ func TestServiceGetsWholeFiles(t *testing.T) {
 func TestNothingRunsWithoutTheService(t *testing.T) {
 	t.Setenv(socketVariable, filepath.Join(t.TempDir(), "absent"))
 
-	if _, err := textOf(t, open(t, Config{}), "a.ofd", structuretest.TextOFD("通知")); !errors.Is(err, errService) {
+	if _, err := textOf(t, open(t, Config{}), "a.ofd", structuretest.TextOFD("通知")); !errors.Is(err, ErrUnavailable) {
 		t.Errorf("the worker: %v", err)
 	}
 	_, err := convertWith(t, time.Minute, t.TempDir(), "echo pdf >document.pdf")

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/logbook"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -109,7 +110,12 @@ func (s *Server) draw(ctx context.Context, files *payload.Files, path string, vi
 		return render.Page{}, err
 	}
 	defer f.Close()
-	return s.c.Renderer.Page(ctx, path, f, f.Size(), view)
+
+	page, err := s.c.Renderer.Page(ctx, path, f, f.Size(), view)
+	if errors.Is(err, render.ErrUnavailable) {
+		err = message.New("render.unavailable").Wrap(rpc.ErrState)
+	}
+	return page, err
 }
 
 // problemOf returns the API's word for an error that describes the file, and "" for any other.

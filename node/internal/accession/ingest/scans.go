@@ -17,6 +17,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
+	"dengbei/node/message"
 	"dengbei/registry/delivery"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
@@ -265,6 +266,9 @@ func (r *scanReader) recognise(ctx context.Context, key scanKey, name string, co
 		heads, err := r.OCR(ctx, name, content, content.Size(), key.HeadQuery)
 		if ctx.Err() != nil {
 			return ctx.Err()
+		}
+		if errors.Is(err, render.ErrUnavailable) { // a question about every file would hide the true ones
+			return message.New("render.unavailable").Wrap(err)
 		}
 		if err != nil {
 			heads = render.Heads{Pages: 1, Heads: []render.Head{{Failure: err.Error()}}}

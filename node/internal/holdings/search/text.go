@@ -134,7 +134,7 @@ func (r *recordFiles) warn(e *itemindex.Extraction, err error) {
 
 // text notes in e the text of an item's files and their scanned pages. Before that, it withholds the item for the marks on those pages.
 //
-// An error means that it is to be tried again: for ever if the repository cannot be read, and a
+// An error means that it is to be tried again: for ever if the repository or the render service cannot be reached, and a
 // few times if the extractor fails for a reason that may pass. Any other file that fails has no text.
 func (r *recordFiles) text(ctx context.Context, e *itemindex.Extraction) error {
 	if err := r.open(ctx, e.Record); err != nil || registry.ItemDestroyedAt(r.opened, e.Ordinal) != 0 {
@@ -213,6 +213,8 @@ func (r *recordFiles) read(f item.File, extractor func(io.ReaderAt) error) (errR
 	err = extractor(watched)
 	if failed := watched.err.Load(); failed != nil {
 		errRead = *failed
+	} else if errors.Is(err, render.ErrUnavailable) {
+		errRead, err = err, nil
 	}
 	return errRead, err
 }
