@@ -24,6 +24,10 @@ type Viewer struct {
 	// LibreOffice is the program that turns Word and PowerPoint files into pages. Without this key, it is used if it is installed. With off
 	// or "", they are displayed as text.
 	LibreOffice string `yaml:"libreoffice"`
+
+	// OCRWorkers is how many pages OCR reads at once after registration, at most 64. Default: one for each processor, as far as their
+	// memory_bytes fit into half of the server's memory.
+	OCRWorkers int `yaml:"ocr_workers"`
 }
 
 // validate accepts zero, which stands for the default.
@@ -33,6 +37,8 @@ func (v Viewer) validate() error {
 		return invalid("timeout", "timeout %s, want at least 1s", v.Timeout)
 	case v.MemoryBytes != 0 && v.MemoryBytes < 512<<20:
 		return invalid("memory_bytes", "memory_bytes %d, want at least 512 MiB", v.MemoryBytes)
+	case v.OCRWorkers < 0 || v.OCRWorkers > 64:
+		return invalid("ocr_workers", "ocr_workers %d, want 1 to 64", v.OCRWorkers)
 	}
 	return nil
 }

@@ -72,8 +72,12 @@ func (p *process) exchange(req request, content io.ReaderAt, timer *time.Timer) 
 		switch {
 		case m.Result != nil:
 			return *m.Result, nil
+		case m.Claim != nil:
+			if !req.Recognise || p.enc.Encode(req.pages.Claim(*m.Claim)) != nil {
+				return result{}, p.crash()
+			}
 		case m.Scan != nil:
-			if !req.Recognise || p.enc.Encode(req.keep(*m.Scan)) != nil {
+			if !req.Recognise || p.enc.Encode(req.pages.Keep(*m.Scan)) != nil {
 				return result{}, p.crash()
 			}
 		case m.Read == nil:

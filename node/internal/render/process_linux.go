@@ -34,3 +34,19 @@ func memoryOf(pid int) int64 {
 	}
 	return (resident - shared) * int64(os.Getpagesize())
 }
+
+// serverMemory returns the memory of the machine or container, or 0 if it is unknown.
+func serverMemory() int64 {
+	var system syscall.Sysinfo_t
+	_ = syscall.Sysinfo(&system)
+	total := int64(system.Totalram) * int64(system.Unit)
+
+	for _, file := range []string{"/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"} {
+		var limit int64
+		text, _ := os.ReadFile(file)
+		if _, err := fmt.Sscan(string(text), &limit); err == nil {
+			total = min(total, limit)
+		}
+	}
+	return total
+}

@@ -19,3 +19,5 @@ func killGroup(p *os.Process) {
 
 // memoryOf is unknown outside Linux, where only the limits on image size and on the PDF engine's memory apply.
 func memoryOf(int) int64 { return 0 }
+
+func serverMemory() int64 { return 0 }

@@ -27,13 +27,14 @@ type request struct {
 	Known     []Scan // with the text
 	Part      Part   // likewise
 	Recognise bool   // has OCR read the other scanned pages
-	keep      func(Scan) bool
+	pages     PageSink
 }
 
 // message has one of its fields set.
 type message struct {
 	Read   *read         // the parent answers with the block's bytes
 	Step   time.Duration // a new step begins, which may take so long
+	Claim  *Scan         // the parent answers whether to read that page
 	Scan   *Scan         // the parent answers whether to go on
 	Result *result
 }

@@ -48,16 +48,16 @@ type Config struct {
 	FontDir     string        // searched beside /usr/share/fonts; default /usr/local/share/fonts
 	Tesseract   string        // the program; empty: scans have no text
 	LibreOffice string        // the program; empty: Office files are displayed as text
+	OCRWorkers  int           // calls of [Renderer.Recognise] that run at once; the default depends on processors and memory
 }
 
 // Renderer draws pages and extracts text. It is safe for concurrent use.
 type Renderer struct {
 	cfg Config
 	// Separate workers, so that neither a person nor a submission waits behind background indexing.
-	pages, texts, fullText *worker
-	scans                  []*worker
-	idleScans              chan *worker
-	fallbackFont           atomic.Pointer[string]
+	pages, texts    *worker
+	heads, fullText *pool
+	fallbackFont    atomic.Pointer[string]
 }
 
 // New returns a renderer. It starts no process yet.
@@ -66,13 +66,18 @@ func New(c Config) *Renderer {
 	c.MemoryBytes = cmp.Or(c.MemoryBytes, 1<<30)
 	c.CacheDir = cmp.Or(c.CacheDir, defaultCacheDir())
 	c.FontDir = cmp.Or(c.FontDir, "/usr/local/share/fonts")
-	r := &Renderer{cfg: c, pages: newWorker(c), texts: newWorker(c), fullText: newBackgroundWorker(c), idleScans: make(chan *worker, HeadReaders())}
-	for i := range cap(r.idleScans) {
-		r.scans = append(r.scans, newWorker(c))
-		r.idleScans <- r.scans[i]
+	if c.OCRWorkers == 0 {
+		c.OCRWorkers = defaultOCRWorkers(runtime.GOMAXPROCS(0), serverMemory(), c.MemoryBytes)
 	}
-	return r
+
+	return &Renderer{
+		cfg: c, pages: newWorker(c), texts: newWorker(c),
+		heads: newPool(HeadReaders(), c, newWorker), fullText: newPool(c.OCRWorkers, c, newBackgroundWorker),
+	}
 }
+
+// OCRWorkers is how many calls of [Renderer.Recognise] run at once.
+func (r *Renderer) OCRWorkers() int { return r.cfg.OCRWorkers }
 
 // FontDirs returns the system's font directories and the configured one.
 func (r *Renderer) FontDirs() []string { return append(certificatepdf.FontDirs(), r.cfg.FontDir) }
@@ -105,9 +110,7 @@ func (r *Renderer) Close() error {
 	r.fullText.close()
 	r.pages.close()
 	r.texts.close()
-	for _, w := range r.scans {
-		w.close()
-	}
+	r.heads.close()
 	return nil
 }
 
@@ -117,7 +120,7 @@ type Extract = document.Extract
 // Extract returns the text of a file and of the files inside it as valid UTF-8, cut at [MaxTextBytes]. It runs no OCR: a scanned page
 // has text only if it is known. An unsupported format gives an empty, partial text and no error. Plain text needs no process.
 func (r *Renderer) Extract(ctx context.Context, name string, content io.ReaderAt, size int64, known []Scan, part Part) (Extract, error) {
-	return r.extract(ctx, r.texts, request{Name: name, SizeBytes: size, Known: known, Part: part}, content)
+	return r.extract(ctx, request{Name: name, SizeBytes: size, Known: known, Part: part}, content)
 }
 
 // The pages of a file whose text is wanted. The zero Part is the whole file.
@@ -129,14 +132,21 @@ type (
 // Scan is what OCR has read on one page.
 type Scan = document.Scan
 
-// Recognise has Tesseract read the scanned pages of a file that are not known, at the lowest priority. It gives each to keep, and ends
-// when that reports false.
-func (r *Renderer) Recognise(ctx context.Context, name string, content io.ReaderAt, size int64, known []Scan, part Part, keep func(Scan) bool) error {
-	_, err := r.extract(ctx, r.fullText, request{Name: name, SizeBytes: size, Known: known, Part: part, Recognise: true, keep: keep}, content)
+// PageSink takes the pages that OCR reads.
+type PageSink struct {
+	// Claim gets the place of a page, and reports whether this call is to read it. So several calls can share a file.
+	Claim func(Scan) bool
+	// Keep gets the page that was claimed last, unless reading it has failed. It reports whether to go on.
+	Keep func(Scan) bool
+}
+
+// Recognise has Tesseract read the scanned pages of a file that are not known, at the lowest priority.
+func (r *Renderer) Recognise(ctx context.Context, name string, content io.ReaderAt, size int64, known []Scan, part Part, pages PageSink) error {
+	_, err := r.extract(ctx, request{Name: name, SizeBytes: size, Known: known, Part: part, Recognise: true, pages: pages}, content)
 	return err
 }
 
-func (r *Renderer) extract(ctx context.Context, w *worker, req request, content io.ReaderAt) (Extract, error) {
+func (r *Renderer) extract(ctx context.Context, req request, content io.ReaderAt) (Extract, error) {
 	name, size := req.Name, req.SizeBytes
 	kind, err := document.Detect(name, content, size)
 	switch {
@@ -150,8 +160,13 @@ func (r *Renderer) extract(ctx context.Context, w *worker, req request, content 
 	case kind.IsImage() && kind != document.TIFF && req.Known == nil && !req.Recognise:
 		return Extract{Partial: true, Scanned: 1, Waiting: 1, Unread: 1}, nil
 	}
+
 	req.Kind = kind
-	res, err := w.do(ctx, req, content)
+	do := r.texts.do
+	if req.Recognise {
+		do = r.fullText.do
+	}
+	res, err := do(ctx, req, content)
 	return res.Extract, err
 }
 
@@ -178,14 +193,8 @@ func (r *Renderer) ReadHeads(ctx context.Context, name string, content io.Reader
 	case q.Later && !q.Every && (kind == document.Image || kind == document.JPEG2000):
 		return Heads{Pages: 1}, nil
 	}
-	select {
-	case w := <-r.idleScans:
-		defer func() { r.idleScans <- w }()
-		res, err := w.do(ctx, request{Name: name, Kind: kind, SizeBytes: size, Heads: &q}, content)
-		return res.Heads, err
-	case <-ctx.Done():
-		return Heads{}, ctx.Err()
-	}
+	res, err := r.heads.do(ctx, request{Name: name, Kind: kind, SizeBytes: size, Heads: &q}, content)
+	return res.Heads, err
 }
 
 // View says which page to draw, and how.

@@ -52,12 +52,17 @@ func textOf(t *testing.T, r *Renderer, name string, b []byte) (string, error) {
 	return got.Text, err
 }
 
+// everyPage claims all pages for a function that keeps them.
+func everyPage(keep func(Scan) bool) PageSink {
+	return PageSink{Claim: func(Scan) bool { return true }, Keep: keep}
+}
+
 // fullTextOf includes what OCR reads, if it is configured.
 func fullTextOf(t *testing.T, r *Renderer, name string, b []byte) (Extract, error) {
 	var known []Scan
 	if r.cfg.Tesseract != "" {
 		keep := func(s Scan) bool { known = append(known, s); return true }
-		if err := r.Recognise(t.Context(), name, bytes.NewReader(b), int64(len(b)), nil, Part{}, keep); err != nil {
+		if err := r.Recognise(t.Context(), name, bytes.NewReader(b), int64(len(b)), nil, Part{}, everyPage(keep)); err != nil {
 			return Extract{}, err
 		}
 	}

@@ -42,11 +42,11 @@ func (p *parent) send(m message) {
 	}
 }
 
-func (p *parent) keep(s Scan) (more bool) {
-	if p.send(message{Scan: &s}); p.err == nil {
-		p.err = p.dec.Decode(&more)
+func (p *parent) ask(m message) (yes bool) {
+	if p.send(m); p.err == nil {
+		p.err = p.dec.Decode(&yes)
 	}
-	return more
+	return yes
 }
 
 // serve answers requests until the parent closes the connection.
@@ -97,7 +97,8 @@ func answer(engine *document.Engine, p *parent, req request, f document.File) (r
 	} else {
 		scans := document.Scans{Known: req.Known, Part: req.Part}
 		if req.Recognise {
-			scans.Keep = p.keep
+			scans.Claim = func(s Scan) bool { return p.ask(message{Claim: &s}) }
+			scans.Keep = func(s Scan) bool { return p.ask(message{Scan: &s}) }
 		}
 		res.Extract, err = engine.Extract(f, scans)
 	}

@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"strings"
+	"time"
 
 	"golang.org/x/sys/unix"
 )
@@ -27,10 +28,6 @@ func init() {
 }
 
 func serveJob(conn *os.File) error {
-	// Converters have the same user, and must not open the pipes through /proc.
-	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
-		return err
-	}
 	std, err := receivePipes(conn)
 	if err != nil {
 		return err
@@ -38,6 +35,14 @@ func serveJob(conn *os.File) error {
 	defer std.close()
 	var j job
 	if err := gob.NewDecoder(conn).Decode(&j); err != nil {
+		return err
+	}
+
+	if j.Worker != nil && j.Worker.Background {
+		lowerSessionPriority()
+	}
+	// Converters have the same user, and must not open the pipes through /proc.
+	if err := unix.Prctl(unix.PR_SET_DUMPABLE, 0, 0, 0, 0); err != nil {
 		return err
 	}
 
@@ -52,6 +57,17 @@ func serveJob(conn *os.File) error {
 		done.Failure = err.Error()
 	}
 	return gob.NewEncoder(conn).Encode(done)
+}
+
+// lowerSessionPriority is needed because each instance is a session, and a nice value may count only within one. See "autogroup" in sched(7).
+func lowerSessionPriority() {
+	const interval, attempts = 100 * time.Millisecond, 100 // Linux allows the whole machine one change in each interval
+	for range attempts {
+		if err := os.WriteFile("/proc/self/autogroup", []byte("19"), 0); !errors.Is(err, unix.EAGAIN) {
+			return
+		}
+		time.Sleep(interval)
+	}
 }
 
 func receivePipes(conn *os.File) (pipes, error) {

@@ -435,7 +435,7 @@ func (s *Services) SearchConfig(p *Parts) search.Config {
 		},
 	}
 	if c.Config.Viewer.Tesseract != "" {
-		cfg.Recognise = s.Renderer.Recognise
+		cfg.Recognise, cfg.Readers = s.Renderer.Recognise, s.Renderer.OCRWorkers()
 	}
 	return cfg
 }

@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -174,9 +175,12 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest) (*aske
 	} else if len(found.records) == 0 {
 		return nil, fmt.Errorf("centre %s has no such records (%s): %w", s.cfg.Centre, use.Words(req.GetSelection()), rpc.ErrNotFound)
 	}
-	if _, err := s.entries(ctx, req.GetSelection().GetItems()...); err != nil {
+	items, err := s.entries(ctx, req.GetSelection().GetItems()...)
+	if err != nil {
 		return nil, err
 	}
+	s.readFirst(req.GetSelection().GetNumbers(), items)
+
 	text, err := protojson.MarshalOptions{UseProtoNames: true}.Marshal(req)
 	if err != nil {
 		return nil, fmt.Errorf("request for use: %w", err)
@@ -191,6 +195,21 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest) (*aske
 	}
 	a.Use = u
 	return a, nil
+}
+
+// readFirst has OCR begin with the records and items that a request names, so that it may find a secrecy mark before they are given out.
+func (s *Service) readFirst(numbers []string, items []*itemlist.Current) {
+	for _, number := range numbers {
+		if rec, err := s.ledger.State().RecordByNumber(number); err == nil {
+			s.search.ReadFirst(rec.GetSeq(), 0)
+		}
+	}
+
+	for _, c := range items {
+		for _, part := range c.Renditions.Present() {
+			s.search.ReadFirst(part.Record.GetSeq(), part.ID.Ordinal)
+		}
+	}
 }
 
 // Decide approves a request of somebody else, refuses it, or withdraws the approval.

@@ -132,6 +132,7 @@ func (d *document) add(ctx context.Context, e *itemlist.Entry) error {
 	}
 
 	d.number(sections, e.SamePages(pages))
+	d.c.Search.ReadFirst(rec.GetSeq(), e.ID.Ordinal)
 	return nil
 }
 

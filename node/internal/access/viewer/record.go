@@ -190,6 +190,9 @@ func (s *Server) pageOfRecord(ctx context.Context, rec *registrypb.Record, hidde
 	if err != nil {
 		return nil, err
 	}
+	if id, err := item.ParseID(sight.Item); err == nil && id.Record == rec.GetNumber() {
+		s.c.Search.ReadFirst(rec.GetSeq(), id.Ordinal)
+	}
 	return s.show(ctx, files, req, subject{
 		owner: rec.GetNumber(), reference: recordReference(hidden, req.GetPath()), sight: sight, rotation: int(req.GetRotation()),
 	})

@@ -1,6 +1,7 @@
 package itemindex
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"math"
@@ -10,7 +11,7 @@ import (
 
 // scanSchema is added to an index of any schema. scanned has the items with scanned pages, and is the queue of OCR; those that wait in it
 // stay pending, but are [never] due there. read_file has the files of which an item has recognised text, so that another item
-// with the same file is not read again.
+// with the same file is not read again. An item that somebody has asked for is due at the negated time of that request.
 const scanSchema = `
 CREATE TABLE IF NOT EXISTS scanned (
 	id INTEGER PRIMARY KEY, unit TEXT, pages INTEGER, waiting INTEGER, unread INTEGER, file INTEGER, due INTEGER, failures INTEGER
@@ -36,12 +37,31 @@ const never = math.MaxInt64
 // ofUnits keeps the rows of scanned_unit to the units in the first parameter, or to all.
 const ofUnits = "(?1 IN ('null', '[]') OR unit IN (SELECT value FROM json_each(?1)))"
 
-// NextScanned returns an item of some units, or of any, with pages that wait for OCR and are due: the newest, or none.
-func (x *Index) NextScanned(ctx context.Context, units []string, now time.Time) ([]Extraction, error) {
+// NextScanned returns items of some units, or of any, with pages that wait for OCR and are due: those last asked for, then the newest.
+func (x *Index) NextScanned(ctx context.Context, units []string, now time.Time, limit int) ([]Extraction, error) {
 	return view(ctx, x, func(tx *sql.Tx) ([]Extraction, error) {
-		return extractions(ctx, tx, `SELECT id, failures, json, pages, waiting, unread, file FROM scanned CROSS JOIN item USING (id) WHERE id = (
-			SELECT min((SELECT id FROM scanned s WHERE s.unit = u.unit AND s.waiting > 0 AND due <= ?2 ORDER BY due, id LIMIT 1))
-			FROM scanned_unit u WHERE `+ofUnits+")", jsonOf(units), now.UnixMilli())
+		return extractions(ctx, tx, `SELECT id, failures, json, pages, waiting, unread, file FROM (
+			SELECT next.* FROM (SELECT unit FROM scanned_unit WHERE `+ofUnits+`) u CROSS JOIN scanned next
+			WHERE next.id IN (SELECT id FROM scanned s WHERE s.unit = u.unit AND s.waiting > 0 AND s.due <= ?2 ORDER BY s.due, s.id LIMIT ?3)
+			ORDER BY min(due, 0), id LIMIT ?3
+		) CROSS JOIN item USING (id) ORDER BY min(due, 0), id`, jsonOf(units), now.UnixMilli(), limit)
+	})
+}
+
+// ScanFirst moves an item to the front of the queue of OCR, and reports whether that was a change. Ordinal 0 means all items of the record.
+func (x *Index) ScanFirst(ctx context.Context, record uint64, ordinal int, now time.Time) (moved bool, _ error) {
+	const inOrder = "id BETWEEN ?1 AND ?2 AND waiting > 0 AND due = 0"
+	first, last := keyOf(record, ordinal), keyOf(record, cmp.Or(ordinal, maxOrdinal))
+	found, err := view(ctx, x, func(tx *sql.Tx) ([]key, error) {
+		return column[key](ctx, tx, "SELECT id FROM scanned WHERE "+inOrder+" LIMIT 1", first, last)
+	})
+	if len(found) == 0 {
+		return false, err
+	}
+
+	return true, x.update(ctx, func(w *writer) error {
+		w.exec("UPDATE scanned SET due = ?3 WHERE "+inOrder, first, last, -now.UnixMilli())
+		return nil
 	})
 }
 

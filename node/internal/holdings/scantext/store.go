@@ -50,7 +50,7 @@ func (s *Store) Keep(number, file string, p render.Scan, wanted func() bool) err
 
 // Copy is [Store.Keep] for pages that are also kept elsewhere. They may not survive a power failure before [Store.Sync].
 func (s *Store) Copy(number, file string, pages []render.Scan, wanted func() bool) error {
-	return s.add(number, file, Missing(s.Pages(number, file), pages), wanted, false)
+	return s.add(number, file, pages, wanted, false)
 }
 
 func (s *Store) add(number, file string, pages []render.Scan, wanted func() bool, synced bool) error {
@@ -60,7 +60,10 @@ func (s *Store) add(number, file string, pages []render.Scan, wanted func() bool
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !wanted() {
+	if !synced { // under the lock, because several readers may copy the same pages
+		pages = Missing(s.Pages(number, file), pages)
+	}
+	if len(pages) == 0 || !wanted() {
 		return nil
 	}
 

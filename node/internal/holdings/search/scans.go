@@ -3,63 +3,166 @@ package search
 import (
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"slices"
+	"sync/atomic"
 	"time"
 
-	"dengbei/node/config"
 	"dengbei/node/internal/holdings/itemindex"
-	"dengbei/node/internal/host/call"
-	"dengbei/node/internal/render"
-	"dengbei/node/nodepb"
-	"dengbei/node/rpc"
 )
 
-// scanTurn is how long OCR stays with one item before it looks for a newer one.
-const scanTurn = 5 * time.Minute
+const (
+	// scanTurn is how long OCR stays with its items before it looks for newer ones.
+	scanTurn = 5 * time.Minute
+	// pagesPerReader keeps readers from sharing a short item while others wait: each reader opens all its files.
+	pagesPerReader = 16
+	// maxPreferred bounds the requests that have not reached the index.
+	maxPreferred = 1024
+)
 
-// ReadScans has OCR read pages of one item, and returns 1 if there was one. It stores each page, so it can stop after any.
+// itemKey is an item by its record's position and its ordinal.
+type itemKey struct {
+	record  uint64
+	ordinal int
+}
+
+// ReadFirst has OCR read an item before others, or with ordinal 0 all of a record. It never waits, so it may drop the request.
+func (s *Service) ReadFirst(record uint64, ordinal int) {
+	select {
+	case s.preferred <- itemKey{record, ordinal}:
+	default:
+	}
+}
+
+// applyPreferred takes those requests to the index, and reports whether its queue has changed.
+func (s *Service) applyPreferred(ctx context.Context) (changed bool, _ error) {
+	for range len(s.preferred) {
+		k := <-s.preferred
+		moved, err := s.cfg.Index.ScanFirst(ctx, k.record, k.ordinal, time.Now())
+		if err != nil {
+			return changed, err
+		}
+		changed = changed || moved
+	}
+	return changed, nil
+}
+
+// scanRound is one turn of OCR. One goroutine starts readers, each of which goes through the files of one item.
+type scanRound struct {
+	*Service
+	units    []string
+	began    time.Time
+	claims   pageClaims
+	ending   atomic.Bool  // readers stop after their present page
+	lastPage atomic.Int64 // when one was last read, as a duration since began
+	ended    chan readerEnd
+
+	// Only the starting goroutine uses these.
+	items            map[itemKey]*scannedItem
+	running, started int
+}
+
+type readerEnd struct {
+	item itemKey
+	last bool // of that item's readers
+	err  error
+}
+
+// ReadScans keeps the workers of OCR busy for a turn, and returns how many readers it started. It stores each page, so it can stop after any.
 func (s *Service) ReadScans(ctx context.Context) (int, error) {
 	settings, err := s.scanSettings()
-	if err != nil || settings.stops() != "" {
-		s.reading.Store(false)
+	if err != nil {
 		return 0, err
 	}
-	next, err := s.cfg.Index.NextScanned(ctx, settings.Units, time.Now())
-	s.reading.Store(len(next) > 0)
-	if err != nil || len(next) == 0 || s.scansYield.to(s.cfg.Busy()) {
-		return 0, err
+	r := &scanRound{Service: s, units: settings.Units, began: time.Now(), ended: make(chan readerEnd), items: map[itemKey]*scannedItem{}}
+
+	failed := r.startReaders(ctx, settings)
+	for tick := time.Tick(time.Second); r.running > 0; {
+		select {
+		case <-tick: // items may have come for idle workers
+		case end := <-r.ended:
+			r.running--
+			if failed = errors.Join(failed, end.err); end.last {
+				delete(r.items, end.item)
+			}
+		}
+
+		if failed == nil && r.goesOn() {
+			failed = r.startReaders(ctx, settings)
+		} else {
+			r.ending.Store(true)
+		}
 	}
-	if recovering, err := s.cfg.Repositories.Recovering(); err != nil || recovering {
-		return 0, err
+	return r.started, failed
+}
+
+func (r *scanRound) goesOn() bool {
+	now, err := r.scanSettings()
+	if err != nil || now.stops() != "" || !slices.Equal(now.Units, r.units) || time.Since(r.began) > scanTurn || r.cfg.Busy() {
+		r.ending.Store(true)
 	}
-	if behind, err := s.isCounting(ctx); err != nil || behind { // an item that is not indexed yet may have the same file, with its text
-		return 0, err
+	return !r.ending.Load()
+}
+
+// startReaders gives work to all idle workers: in the order of the queue, and at its end down to a page each.
+func (r *scanRound) startReaders(ctx context.Context, settings scanSettings) error {
+	next, err := r.queue(ctx, settings)
+
+	for _, pages := range []int{pagesPerReader, 1} {
+		for _, e := range next {
+			key := itemKey{e.Record, e.Ordinal}
+			it := r.items[key]
+			if it == nil {
+				it = new(scannedItem)
+			}
+
+			for r.running < r.cfg.Readers && it.join(max(1, e.Waiting/pages)) {
+				r.items[key] = it
+				r.running++
+				r.started++
+				go func() {
+					last, err := r.readItem(ctx, it, e)
+					r.ended <- readerEnd{key, last, err}
+				}()
+			}
+		}
 	}
-	e, files, began := &next[0], recordFiles{Service: s}, time.Now()
-	defer files.close()
-	stopped, err := files.recognise(ctx, e, func() bool {
-		now, err := s.scanSettings()
-		return err == nil && now.stops() == "" && slices.Equal(now.Units, settings.Units) && time.Since(began) < scanTurn && !s.cfg.Busy()
-	})
-	if stopped || ctx.Err() != nil {
-		return 1, errors.Join(err, ctx.Err())
+	return err
+}
+
+// queue returns the first items that wait for OCR, or none if no reader is to start now.
+func (r *scanRound) queue(ctx context.Context, settings scanSettings) ([]itemindex.Extraction, error) {
+	if changed, err := r.applyPreferred(ctx); err != nil || changed && r.running > 0 {
+		r.ending.Store(true) // the next turn begins with the preferred items
+		return nil, err
 	}
-	if err == nil {
-		err = files.text(ctx, e)
+	if settings.stops() != "" {
+		r.reading.Store(false)
+		return nil, nil
 	}
-	if e.Failures++; err == nil && e.Failures >= textAttempts { // the rest stays unread
-		e.Waiting = 0
+	if r.running == r.cfg.Readers {
+		return nil, nil
 	}
-	e.RetryAt, e.Partial = retryAt(e.Failures), e.Partial || err != nil
-	if e.Waiting == 0 {
-		e.RetryAt = time.Time{}
+
+	next, err := r.cfg.Index.NextScanned(ctx, r.units, time.Now(), r.cfg.Readers)
+	r.reading.Store(len(next) > 0)
+	if err != nil || len(next) == 0 || r.scansYield.to(r.cfg.Busy()) {
+		return nil, err
 	}
-	if s.knownAbsent(e.Record, err) {
-		err = nil
+	if recovering, err := r.cfg.Repositories.Recovering(); err != nil || recovering {
+		return nil, err
 	}
-	return 1, errors.Join(err, files.putText(ctx, next))
+	if behind, err := r.isCounting(ctx); err != nil || behind { // an item that is not indexed yet may have the same file, with its text
+		return nil, err
+	}
+	return next, nil
+}
+
+// countPage measures the rate of all readers together.
+func (r *scanRound) countPage() {
+	now := time.Since(r.began)
+	before := time.Duration(r.lastPage.Swap(int64(now)))
+	r.scanPages.Add(1)
+	r.scanMillis.Add((now - before).Milliseconds())
 }
 
 // isCounting reports whether items wait to be indexed, whose scanned pages are not known yet.
@@ -67,121 +170,4 @@ func (s *Service) isCounting(ctx context.Context) (bool, error) {
 	uncounted, errPending := s.cfg.Index.Pending(ctx, time.Now(), 1)
 	unlisted, errLists := s.cfg.Index.Waiting(ctx, time.Now(), 1)
 	return len(uncounted)+len(unlisted) > 0, errors.Join(errPending, errLists)
-}
-
-// recognise reads an item's pages from where it was stopped, as long as more says so. What is wrong with a file is no error.
-func (r *recordFiles) recognise(ctx context.Context, e *itemindex.Extraction, more func() bool) (stopped bool, err error) {
-	if err := r.open(ctx, e.Record); err != nil {
-		return false, err
-	}
-	for ; e.File < len(e.Files) && err == nil && !stopped; e.File++ {
-		f, last := e.Files[e.File], time.Now()
-		known, unknown := r.findPages(ctx, e, f.SHA256, r.cfg.Pages.Pages(r.opened.GetNumber(), f.SHA256))
-		part, errPart := r.partOf(ctx, e, f)
-		if err := errors.Join(unknown, errPart); err != nil {
-			return false, err
-		}
-		keep := func(scan render.Scan) bool {
-			r.scanPages.Add(1)
-			r.scanMillis.Add(time.Since(last).Milliseconds())
-			if err = r.ask(ctx, e, e.File, scan); err == nil {
-				err = r.cfg.Pages.Keep(r.opened.GetNumber(), f.SHA256, scan, r.stillKept(e))
-			}
-			if err == nil {
-				err = r.cfg.Index.NoteScan(ctx, e)
-			}
-			last, stopped = time.Now(), err == nil && !more()
-			return err == nil && !stopped
-		}
-		errRead, failed := r.read(f, func(content io.ReaderAt) error {
-			return r.cfg.Recognise(ctx, f.Path, content, f.SizeBytes, known, part, keep)
-		})
-		if err = errors.Join(err, errRead); !isFinal(failed) && !errors.Is(failed, render.ErrLimit) {
-			err = errors.Join(err, failed)
-		}
-	}
-	return stopped, err
-}
-
-// FullTextServer answers the calls of the FullText service.
-type FullTextServer struct {
-	*Service
-	nodepb.UnimplementedFullTextServer
-}
-
-// Show implements [nodepb.FullTextServer].
-func (s FullTextServer) Show(ctx context.Context, req *nodepb.ShowFullTextRequest) (*nodepb.FullTextStatus, error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
-		return nil, err
-	}
-	settings, errSettings := s.scanSettings()
-	pages, waiting, errChosen := s.cfg.Index.ScannedPages(ctx, settings.Units)
-	_, all, errAll := s.cfg.Index.ScannedPages(ctx, nil)
-	counting, errCounting := s.isCounting(ctx)
-	withheld, err := s.listWithheld(ctx, req.GetItem())
-	v := &nodepb.FullTextStatus{
-		State: settings.stops(), Limits: &nodepb.FullTextLimits{Hours: settings.Hours, Units: settings.Units}, Pages: pages,
-		WaitingPages: waiting, OtherPages: all - min(all, waiting), Counting: counting, Withheld: withheld,
-	}
-	if n := s.scanPages.Load(); n > 0 {
-		v.SecondsPerPage = float64(s.scanMillis.Load()) / 1000 / float64(n)
-	}
-	switch {
-	case s.cfg.Recognise == nil:
-		v.State = "off"
-	case v.GetState() != "":
-	case waiting == 0:
-		v.State = "idle"
-	case s.cfg.Busy():
-		v.State = "yielding"
-	default:
-		v.State = "reading"
-	}
-	return v, errors.Join(errSettings, errChosen, errAll, errCounting, err)
-}
-
-func (s FullTextServer) change(ctx context.Context, change func(*scanSettings)) (*nodepb.FullTextStatus, error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
-		return nil, err
-	}
-	s.changing.Lock()
-	defer s.changing.Unlock()
-	settings, err := s.scanSettings()
-	if change(&settings); err == nil {
-		err = s.settingsFile().Save(settings)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return s.Show(ctx, &nodepb.ShowFullTextRequest{})
-}
-
-// Pause implements [nodepb.FullTextServer].
-func (s FullTextServer) Pause(ctx context.Context, _ *nodepb.PauseFullTextRequest) (*nodepb.FullTextStatus, error) {
-	return s.change(ctx, func(v *scanSettings) { v.Paused = true })
-}
-
-// Resume implements [nodepb.FullTextServer].
-func (s FullTextServer) Resume(ctx context.Context, _ *nodepb.PauseFullTextRequest) (*nodepb.FullTextStatus, error) {
-	return s.change(ctx, func(v *scanSettings) { v.Paused = false })
-}
-
-// Limit implements [nodepb.FullTextServer].
-func (s FullTextServer) Limit(ctx context.Context, req *nodepb.FullTextLimits) (*nodepb.FullTextStatus, error) {
-	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
-		return nil, err
-	}
-	valid := false // hours that cannot be read fit none
-	for hour := range int64(24) {
-		valid = valid || config.Link{Hours: req.GetHours()}.Fits(time.Unix(hour*3600, 0))
-	}
-	if !valid {
-		return nil, fmt.Errorf("hours %.20q, want two hours such as 20-6: %w", req.GetHours(), rpc.ErrInvalid)
-	}
-	for _, unit := range req.GetUnits() {
-		if _, err := s.cfg.Ledger.State().Unit(unit); err != nil {
-			return nil, err
-		}
-	}
-	return s.change(ctx, func(v *scanSettings) { v.Hours, v.Units = req.GetHours(), req.GetUnits() })
 }

@@ -46,7 +46,8 @@ type Config struct {
 
 	// Text and Recognise are [render.Renderer.Extract] and [render.Renderer.Recognise]. Without OCR the second is nil.
 	Text      func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan, part render.Part) (render.Extract, error)
-	Recognise func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan, part render.Part, keep func(render.Scan) bool) error
+	Recognise func(ctx context.Context, name string, content io.ReaderAt, size int64, known []render.Scan, part render.Part, pages render.PageSink) error
+	Readers   int // calls of Recognise that run at once
 
 	// Busy reports whether deliveries, off-site copies or restores are under way.
 	Busy func() bool
@@ -68,6 +69,7 @@ type Service struct {
 	lastAwaited                       atomic.Int64 // when a search last waited for the index, in Unix milliseconds
 	scanPages, scanMillis             atomic.Int64 // what OCR has read since the start, and in what time
 	reading                           atomic.Bool  // OCR has more to read
+	preferred                         chan itemKey // what people have opened or asked for
 
 	events   ledger.SignedEvents[markEvent]
 	settling sync.Mutex // held while the index's questions are brought up to date
@@ -79,7 +81,7 @@ type Service struct {
 // New returns the service. Nothing is indexed before its jobs are started.
 func New(c Config) *Service {
 	events := ledger.SignedEvents[markEvent]{Outbox: c.Outbox, Keys: c.Keys, Kind: life.MarkReviewed, Domain: "dengbei/mark/v1"}
-	return &Service{cfg: c, events: events, listFailures: map[uint64]int{}, lastOrders: map[string]uint64{}}
+	return &Service{cfg: c, events: events, listFailures: map[uint64]int{}, lastOrders: map[string]uint64{}, preferred: make(chan itemKey, maxPreferred)}
 }
 
 // IndexOptions lets an index follow a centre's registry.
@@ -111,7 +113,7 @@ func (s *Service) Jobs() []job.Job {
 			Run: s.textJob, Failure: job.Log(slog.LevelError, "the text of items is not indexed"),
 		},
 		{
-			Name: "item-scans", Every: 5 * time.Second, Retry: retry, When: func() bool { return s.cfg.Recognise != nil },
+			Name: "item-scans", Every: 2 * time.Second, Retry: retry, When: func() bool { return s.cfg.Recognise != nil },
 			Run: job.Batches(s.ReadScans), Failure: job.Warn("the text of scans is not read"),
 		},
 		{

@@ -14,7 +14,8 @@ type Precedence struct {
 	last  time.Time     // when some last ended
 	moved int           // bytes since then
 
-	turnEnds time.Time
+	fastSince, fastUntil time.Time // the latest period of fast transfers
+	turnEnds             time.Time
 }
 
 // Begin notes that such work is under way until the function that it returns is called, once.
@@ -40,12 +41,27 @@ const (
 	linger      = 5 * time.Second // also bridges the steps of a delivery
 )
 
+// Nobody waits for a transfer that goes on and on, such as a first copy. It counts as work only at its beginning, and again after a pause.
+const (
+	longTransfer  = 10 * time.Minute
+	transferPause = 5 * time.Minute
+)
+
 // Moved notes bytes of an upload or of an off-site copy.
 func (p *Precedence) Moved(sizeBytes int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.moved += sizeBytes; p.moved >= movedAtOnce {
-		p.moved, p.last = 0, time.Now()
+	if p.moved += sizeBytes; p.moved < movedAtOnce {
+		return
+	}
+
+	now := time.Now()
+	if now.Sub(p.fastUntil) > transferPause {
+		p.fastSince = now
+	}
+	p.moved, p.fastUntil = 0, now
+	if now.Sub(p.fastSince) < longTransfer {
+		p.last = now
 	}
 }
 

@@ -17,6 +17,14 @@ func TestOnlyFastTransfersKeepACentreBusy(t *testing.T) {
 			{"a little has arrived", func() { p.Moved(movedAtOnce - 1) }, false},
 			{"much has", func() { p.Moved(1) }, true},
 			{"a while later", func() { time.Sleep(linger) }, false},
+			{"a first copy has run for an hour", func() {
+				for range 3600 {
+					time.Sleep(time.Second)
+					p.Moved(movedAtOnce)
+				}
+			}, false},
+			{"another begins the next day", func() { time.Sleep(24 * time.Hour); p.Moved(movedAtOnce) }, true},
+			{"it is over", func() { time.Sleep(linger) }, false},
 			{"a restore has just ended", func() { p.Begin()() }, true},
 			{"one lasts", func() { p.Begin(); time.Sleep(time.Hour) }, true},
 		} {

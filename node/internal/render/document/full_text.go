@@ -22,6 +22,8 @@ type Scans struct {
 	Part  Part // the zero value reads all
 	// Keep gets each other page when Tesseract has read it, and reports whether to go on. If it is nil, they wait.
 	Keep func(Scan) (more bool)
+	// Claim, unless it is nil, gets the place of each such page first. One for which it reports false is left to another worker.
+	Claim func(Scan) bool
 }
 
 // scan returns the reading of a scanned page, which is empty if the page waits.
@@ -36,7 +38,7 @@ func (x *extractor) scan(doc document, page int) (s Scan, err error) {
 	switch {
 	case known >= 0:
 		s = x.scans.Known[known]
-	case x.scans.Keep == nil:
+	case x.scans.Keep == nil, x.scans.Claim != nil && !x.scans.Claim(s):
 		return s, nil
 	default:
 		var notes Notes
