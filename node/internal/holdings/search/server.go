@@ -266,6 +266,13 @@ func (s *Service) await(ctx context.Context, scope itemindex.Scope, text bool) e
 		}
 		lists := status.Due <= awaitedLists && (status.Due > 0 || status.Behind)
 		texts := text && status.PendingText > 0 && status.PendingText <= awaitedTexts && time.Since(time.UnixMilli(s.lastAdded.Load())) < awaitedTextIn
+		if texts { // OCR is too slow to wait for
+			due, err := s.cfg.Index.Pending(ctx, time.Now().Add(maxWait), 1)
+			if err != nil {
+				return err
+			}
+			texts = len(due) > 0
+		}
 		if !lists && !texts {
 			return nil
 		}
