@@ -122,6 +122,10 @@ func runs(dengbei string) []run {
 			rows: []string{"large record: peak memory of the node", "first page after a restart", "first page of another item: read and written"},
 		},
 		{
+			name: "fulltext", program: "fulltext", args: []string{"--dengbei", dengbei},
+			rows: []string{"until searchable, for each page", "a search during OCR: median", "a page during OCR: median"},
+		},
+		{
 			name: "replication", program: "replication", args: []string{"--size", "4", "--files", "1000"}, rows: replicationRows(1000),
 			peers: []string{"rsync", "rclone", "restic"},
 		},

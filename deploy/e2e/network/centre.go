@@ -8,6 +8,7 @@ import (
 	"net"
 	"os"
 	"strconv"
+	"strings"
 	"sync"
 	"syscall"
 	"testing"
@@ -53,6 +54,10 @@ func newCentre(n *Network, s Spec, ports []int) (*Centre, error) {
 		}
 		advertise, linked = loopback(ports[3]), fmt.Sprintf("proxy: %q\n", loopback(ports[4]))
 	}
+	viewer := n.viewer
+	if strings.Contains(s.More, "viewer:") {
+		viewer = ""
+	}
 	text := fmt.Sprintf(`data_dir: %q
 centre: %q
 peer:
@@ -72,7 +77,7 @@ failure_domain:
 timing: %s
 reserve_bytes: 0
 %s`, n.Path("centres", s.Code), s.Code, at(ports[0]), advertise, at(ports[1]), at(ports[2]),
-		s.Longitude, s.Latitude, s.Code, s.Code, s.Code, s.Code, cmp.Or(s.Timing, "lan"), n.viewer+linked+s.More)
+		s.Longitude, s.Latitude, s.Code, s.Code, s.Code, s.Code, cmp.Or(s.Timing, "lan"), viewer+linked+s.More)
 	err := os.WriteFile(c.File, []byte(text), 0o600)
 	if err == nil {
 		c.Config, err = config.Load(c.File)
