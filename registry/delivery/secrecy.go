@@ -58,8 +58,9 @@ type nesting struct {
 
 	outermost, within string // the path of that container, and the path from there to the innermost
 
-	everyFile bool     // is looked at for a table, whatever its name
-	found     *reading // takes the faults
+	everyFile bool      // is looked at for a table, whatever its name
+	found     *reading  // takes the faults
+	single    *Searched // set by [Searched.Search], which sees no other file
 }
 
 // refuse notes a declaration; params are names and values by turns.
@@ -114,6 +115,9 @@ func (r *reading) searchFile(i int, at nesting) error {
 	}
 	if kind := r.archiveKind(i); kind != "" {
 		r.entered++
+		if at.single != nil {
+			return nil
+		}
 		if err := r.searchWithin(i, string(kind), at); err != nil || unpack.KindByName(f.Path) != "" { // any other may be a workbook too
 			return err
 		}

@@ -59,6 +59,9 @@ func (r *reading) searchDescription(i int, at nesting) (bool, error) {
 		return false, err
 	case r.isEEP(i):
 		r.entered++
+		if at.single != nil {
+			return true, nil
+		}
 		own, v.end = true, nil
 		text := &eepText{open: func() (io.ReadCloser, error) { return r.open(i) }}
 		defer text.close()

@@ -34,6 +34,14 @@ func (r *reading) searchTable(i int, at nesting) error {
 	isText := table.Sniff(content) == table.Text
 	var sheets []Sheet
 	if content != nil && (!isText || table.MayBeMarked(content, names) || named && !table.IsKnownText(content)) {
+		if at.single != nil {
+			if table.MemoExtension(content) != "" { // some cells are in another file
+				r.entered++
+				return nil
+			}
+			at.single.parsing.Lock()
+			defer at.single.parsing.Unlock()
+		}
 		budget := table.Budget(table.MaxMemory)
 		sheets, _, err = r.readSheets(i, content, &budget)
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/registry/intake"
 	"dengbei/registry/internal/unpack"
 )
 
@@ -70,4 +71,21 @@ func Foresee(ctx context.Context, p Package) ([]Question, error) {
 		return nil, err
 	}
 	return slices.DeleteFunc(report.Questions(), func(q Question) bool { return !q.Suspects() }), nil
+}
+
+// Unmarked reports that [Foresee] would find no mark in the content of a small file, so that the file can be withheld from it as a missing
+// one. Its name is still searched then.
+func Unmarked(ctx context.Context, name string, content []byte) bool {
+	if !worthForeseeing(name, int64(len(content))) {
+		return true
+	}
+	if len(content) > edgeBytes || unpack.KindByName(name) != "" { // an archive may be a package
+		return false
+	}
+
+	one := &intake.Submission{Records: make([]intake.Record, 1)}
+	in := inspection{p: Package{Submission: one}, opt: Options{Formats: &Formats{disabled: true}}, looking: ctx}
+	e := examined{file: &intake.File{Path: name}, size: int64(len(content)), format: new(FileFormat)}
+	in.look(&e, &reader{capture: &capture{head: content, size: e.size}}, bytes.NewReader(content), false)
+	return ctx.Err() == nil && !slices.ContainsFunc(e.problems, func(p problem) bool { return p.item == "X-1" || p.item == "X-2" })
 }

@@ -61,6 +61,9 @@ type Package struct {
 	Items func(record int, visit func(Described) error) error
 	// Classified returns the paths of a record's files that declare a classified level. It is asked if X-1 is checked. Nil: none do.
 	Classified func(ctx context.Context, record int) ([]string, error)
+	// Small, if set, may be shown local files up to [intake.SmallFileBytes] before Classified is asked, which then need not open them.
+	// It is called concurrently, and must not keep content.
+	Small func(ctx context.Context, record, file int, content []byte)
 	// SecrecyDoubts returns what Classified found in a record: the questions of X-1, and as failures the places in the files that it named.
 	// Nil: nothing.
 	SecrecyDoubts func(record int) []Finding
@@ -184,6 +187,8 @@ type inspection struct {
 	here      int             // files that were there
 	bytes     int64           // that they have
 	beyond    [][]string      // by record, what is stored and not described
+
+	sharesReads bool // see searchSharesReads
 
 	classified []fileOf // files that say of something that it is
 	described  *describing
@@ -340,7 +345,7 @@ func (in *inspection) read(ctx context.Context) error {
 const hashRoomBytes = 32 << 20
 
 // examineAll has the workers take one file after the other. The first of them searches for secrecy levels before; in local files that is
-// done beside them, for it mostly waits for the disk.
+// done beside them, for it mostly waits for the disk. If it shares their reads, it comes last and opens only what is left.
 func (in *inspection) examineAll(ctx context.Context, prog Progress) error {
 	var (
 		mu   sync.Mutex // guards prog, next and in.contained
@@ -359,21 +364,23 @@ func (in *inspection) examineAll(ctx context.Context, prog Progress) error {
 			in.opt.Progress(prog)
 		}
 	}
+	in.sharesReads = in.searchSharesReads()
+	searching := ctx // that of the group ends with its Wait
 	g, ctx := errgroup.WithContext(ctx)
 	workers := cmp.Or(max(in.opt.Workers, 0), runtime.GOMAXPROCS(0))
-	search := func() (err error) {
+	search := func(ctx context.Context) (err error) {
 		in.classified, err = in.search(ctx)
 		return err
 	}
-	if in.p.Local {
-		g.Go(search)
+	if in.p.Local && !in.sharesReads {
+		g.Go(func() error { return search(ctx) })
 	}
 	turn, end := in.turns(ctx)
 	defer end()
 	for worker := range workers {
 		g.Go(func() error {
 			if worker == 0 && !in.p.Local {
-				if err := search(); err != nil {
+				if err := search(ctx); err != nil {
 					return err
 				}
 			}
@@ -393,7 +400,27 @@ func (in *inspection) examineAll(ctx context.Context, prog Progress) error {
 			return ctx.Err()
 		})
 	}
-	return g.Wait()
+	if err := g.Wait(); err != nil || !in.sharesReads {
+		return err
+	}
+	return search(searching)
+}
+
+// searchSharesReads reports whether the search for secrecy levels is shown what the workers read. Containers take it long and gain
+// nothing from that, so it does not wait for the workers if they are more than a tenth of the bytes.
+func (in *inspection) searchSharesReads() bool {
+	if !in.p.Local || in.p.Small == nil || !in.runs("X-1") {
+		return false
+	}
+
+	var all, packed int64
+	for i := range in.seen {
+		f := in.seen[i].file
+		if all += f.SizeBytes; unpack.KindByName(f.Path) != "" || strings.HasSuffix(strings.ToLower(f.Path), ".eep") {
+			packed += f.SizeBytes
+		}
+	}
+	return packed <= all/10
 }
 
 // What files within containers take of the memory and of the report: there may be as many in each record as in a whole delivery.
@@ -620,6 +647,9 @@ func (in *inspection) examine(ctx context.Context, o opened, r *reader) error {
 	e.others = others.hex()
 	if in.looking.Err() != nil {
 		return nil
+	}
+	if in.sharesReads && e.size <= min(edgeBytes, intake.SmallFileBytes) {
+		in.p.Small(ctx, e.record, int(e.ordinal), r.capture.head)
 	}
 	again, _ := f.(io.ReaderAt)
 	largest := in.look(e, r, again, in.isPackage(e))

@@ -1,6 +1,7 @@
 package intake
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -32,7 +33,13 @@ type FolderOptions struct {
 	// Copy, if set, opens what a file is copied to while it is hashed, and its error ends the reading. Calls are concurrent, unless Workers is 1:
 	// then they come in path order, each after the copy before was closed.
 	Copy func(f *File) (io.WriteCloser, error)
+	// Small, if set, is shown the bytes that were hashed of each file up to [SmallFileBytes], and must not keep them. Calls are concurrent,
+	// so it may read only files[file], whose digests are not there yet.
+	Small func(files []File, file int, content []byte)
 }
+
+// SmallFileBytes is the size of the largest file that is held in memory so that several checks share one read.
+const SmallFileBytes = 1 << 20
 
 // WarnEmptyFolder is given for a folder without files: it is not part of the description, as in BagIt (RFC 8493).
 const WarnEmptyFolder PathWarning = "empty_folder"
@@ -272,8 +279,17 @@ func hashFiles(ctx context.Context, root *os.Root, files []File, opt FolderOptio
 				sums.RoomBytes = hashRoomBytes / workers
 			}
 			defer sums.Flush()
+			var content bytes.Buffer
 			for i := taken.Add(1) - 1; i < int64(len(files)) && gctx.Err() == nil; i = taken.Add(1) - 1 {
-				if err := done(&files[i], hashFile(gctx, root, &files[i], &sums, opt.Copy)); err != nil {
+				keep, small := io.Discard, opt.Small != nil && files[i].SizeBytes <= SmallFileBytes
+				if content.Reset(); small {
+					keep = &content
+				}
+				err := hashFile(gctx, root, &files[i], &sums, keep, opt.Copy)
+				if err == nil && small {
+					opt.Small(files, int(i), content.Bytes())
+				}
+				if err := done(&files[i], err); err != nil {
 					return err
 				}
 			}
@@ -303,7 +319,7 @@ var errEnough = errors.New("enough refusals")
 
 // hashFile hashes one file, copies it if that is asked for, and proves that it was the same before and after: same object, size and time,
 // and as many bytes read as the size says. f has its digests once sums is flushed.
-func hashFile(ctx context.Context, root *os.Root, f *File, sums *digest.Pairs, copyTo func(*File) (io.WriteCloser, error)) (err error) {
+func hashFile(ctx context.Context, root *os.Root, f *File, sums *digest.Pairs, keep io.Writer, copyTo func(*File) (io.WriteCloser, error)) (err error) {
 	changed := func() error {
 		return &RuleError{Rule: RuleContent, Item: f.Path, Code: "changed", What: "file changed while it was read", Way: "close the program that writes it, then try again"}
 	}
@@ -326,7 +342,7 @@ func hashFile(ctx context.Context, root *os.Root, f *File, sums *digest.Pairs, c
 		return changed()
 	}
 	sums.Begin()
-	to := &copying{hash: sums}
+	to := &copying{hash: io.MultiWriter(sums, keep)}
 	if copyTo != nil {
 		if to.file, err = copyTo(f); err != nil {
 			return fmt.Errorf("copy %s: %w", f.Path, err)

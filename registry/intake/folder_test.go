@@ -3,6 +3,7 @@ package intake
 import (
 	"context"
 	"errors"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -171,7 +172,7 @@ func TestUnreadableFile(t *testing.T) {
 		must(t, os.Chmod(filepath.Join(dir, "closed"), 0))
 	}
 	f := File{Path: "closed", SizeBytes: info.Size(), ModTime: info.ModTime().UTC()}
-	if err := hashFile(t.Context(), root, &f, new(digest.Pairs), nil); !errors.As(err, &refusal) || refusal.Rule != RuleContent || !strings.Contains(err.Error(), "cannot be opened") {
+	if err := hashFile(t.Context(), root, &f, new(digest.Pairs), io.Discard, nil); !errors.As(err, &refusal) || refusal.Rule != RuleContent || !strings.Contains(err.Error(), "cannot be opened") {
 		t.Fatalf("hashFile = %v; want rule 2-7", err)
 	}
 }
@@ -201,7 +202,7 @@ func TestFileChangesWhileRead(t *testing.T) {
 			// The change falls between the two looks at the file: the context is asked once per block that is read.
 			ctx := &hooked{Context: t.Context(), hook: func() { must(t, change(p)) }}
 			var refusal *RuleError
-			if err := hashFile(ctx, root, &f, new(digest.Pairs), nil); !errors.As(err, &refusal) || refusal.Rule != RuleContent || !strings.Contains(err.Error(), "changed") {
+			if err := hashFile(ctx, root, &f, new(digest.Pairs), io.Discard, nil); !errors.As(err, &refusal) || refusal.Rule != RuleContent || !strings.Contains(err.Error(), "changed") {
 				t.Fatalf("hashFile = %v; want rule 2-7 saying that it changed", err)
 			}
 		})

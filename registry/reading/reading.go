@@ -50,13 +50,20 @@ func (s Searched) Add(ctx context.Context, p *fournature.Package) error {
 			classified[i] = true
 		}
 	}
+	searches := make([]*delivery.Searched, len(records)) // made before the concurrent calls
+	for i := range searches {
+		searches[i] = s.of(i)
+	}
+	p.Small = func(ctx context.Context, record, file int, content []byte) {
+		searches[record].Search(ctx, records[record].Files, file, content, delivery.Columns(records[record].Metadata))
+	}
 	doubts := map[int][]fournature.Finding{}
 	p.Classified = func(ctx context.Context, record int) (paths []string, err error) {
 		if classified[record] {
 			return nil, nil
 		}
 		t := tree(record, &records[record], open)
-		t.Searched = s.of(record)
+		t.Searched = searches[record]
 		faults, err := delivery.Secrecy(ctx, t, delivery.Columns(records[record].Metadata))
 		delete(doubts, record)
 		for i := range faults {
@@ -85,7 +92,7 @@ func (s Searched) Add(ctx context.Context, p *fournature.Package) error {
 	}
 	p.Inside = func(ctx context.Context, record int, visit func(fournature.Inner) error) error {
 		t := tree(record, &records[record], open)
-		t.Searched = s.of(record)
+		t.Searched = searches[record]
 		return Inside(ctx, t, records[record].Form, visit)
 	}
 	return nil

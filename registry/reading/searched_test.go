@@ -3,6 +3,7 @@ package reading
 import (
 	"io"
 	"reflect"
+	"strings"
 	"testing"
 
 	"dengbei/registry/delivery"
@@ -19,7 +20,7 @@ func afterTheGate(t *testing.T, all files, shared bool) (*fournature.Report, map
 		return open(record, name)
 	}
 	_ = searched.Bar(t.Context(), p.Submission, p.Open) // what it refuses must be found again too
-	if !shared {
+	if p.Local = shared; !shared {                      // only local files share their read with the search
 		clear(searched)
 	}
 
@@ -51,6 +52,7 @@ func TestWhatTheGateHasSearchedChangesNoReport(t *testing.T) {
 	deliveries := generatedDeliveries(t)
 	deliveries["marks"] = files{"a.csv": marked, "b.txt": "正文", "c.pdf": marked, "d.txt": marked, "交换目录.xml": "<a><密级>机密</密级></a>"}
 	deliveries["a table that the gate does not open, in an archive"] = files{"a.zip": zipped(t, files{"c.pdf": marked}), "b.txt": "正文"}
+	deliveries["an archive among larger files"] = files{"a.zip": zipped(t, files{"c.pdf": marked}), "b.pdf": strings.Repeat("正文", 2000), "c.pdf": marked}
 	for name, all := range deliveries {
 		got, _ := afterTheGate(t, all, true)
 		if want, _ := afterTheGate(t, all, false); !reflect.DeepEqual(got, want) {
