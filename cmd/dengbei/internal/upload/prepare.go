@@ -89,7 +89,7 @@ func Prepare(ctx context.Context, d Request, k Sender) (*Prepared, error) {
 	d.Metadata = slices.Concat(d.Metadata, statement)
 	p := &Prepared{Submission: s, later: d.Later}
 	for i, path := range d.Folders {
-		from, err := readSource(ctx, path, k)
+		from, err := readSource(ctx, path, d.Columns, k)
 		if err != nil {
 			return nil, err
 		}

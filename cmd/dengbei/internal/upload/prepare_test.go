@@ -175,7 +175,7 @@ func TestWhatIsClassifiedStaysHereAsAFolderToo(t *testing.T) {
 	dir := t.TempDir()
 	clitest.WriteFile(t, filepath.Join(dir, "目录.csv"), []byte("题名,密级\n通知,机密\n"))
 	clitest.WriteFile(t, filepath.Join(dir, "通知.txt"), []byte("正文"))
-	from, err := readSource(t.Context(), dir, Sender{})
+	from, err := readSource(t.Context(), dir, nil, Sender{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"path"
 
 	"dengbei/cmd/dengbei/term"
@@ -19,13 +20,25 @@ func (p *Prepared) questions(ctx context.Context) ([]fournature.Question, error)
 	for _, from := range p.sources {
 		searched = append(searched, &from.searched)
 	}
-	return searched.Questions(ctx, p.Submission, func(record int, name string) (io.ReadCloser, error) {
+	open := func(record int, name string) (io.ReadCloser, error) {
 		from := p.sources[record]
 		if from.holes[name] {
 			return io.NopCloser(bytes.NewReader(nil)), nil
 		}
 		return from.Open(name)
-	})
+	}
+
+	all := fournature.Package{Submission: p.Submission, Open: open}
+	if err := searched.Add(ctx, &all); err != nil {
+		return nil, err
+	}
+	all.Open = func(record int, name string) (io.ReadCloser, error) { // the readers of forms keep open, and see every file
+		if p.sources[record].unmarked[name] {
+			return nil, fs.ErrNotExist
+		}
+		return open(record, name)
+	}
+	return fournature.Foresee(ctx, all)
 }
 
 // WarnOfSecrecy gives warn a line for each of the first files that seem classified, and a last one that counts them. With stop, any such

@@ -2,7 +2,9 @@ package upload
 
 import (
 	"errors"
+	"io"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -10,7 +12,9 @@ import (
 
 	"dengbei/cmd/dengbei/internal/clitest"
 	"dengbei/cmd/dengbei/packing"
+	reader "dengbei/registry/delivery"
 	"dengbei/registry/intake"
+	"dengbei/registry/reading"
 )
 
 func TestAPackageBringsItsStatementAndIsStillWarnedOf(t *testing.T) {
@@ -36,5 +40,53 @@ func TestAPackageBringsItsStatementAndIsStillWarnedOf(t *testing.T) {
 				t.Errorf("%s, stop %t: %v after %q", o.Layout, stop, err, said)
 			}
 		}
+	}
+}
+
+func TestCleanSmallFilesAreNotReadAgainAfterHashing(t *testing.T) {
+	const marked = "题名,密级\n通知,机密★10年\n"
+	dir, names := t.TempDir(), []string{"正文.txt", "元数据.xml", "附件.pdf", "数据"}
+	for _, name := range names {
+		clitest.WriteFile(t, filepath.Join(dir, name), []byte(strings.Repeat("a", len(marked))))
+	}
+	from, err := readSource(t.Context(), dir, nil, Sender{})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, name := range names { // a second read would find this
+		clitest.WriteFile(t, filepath.Join(dir, name), []byte(marked))
+	}
+	record, err := Request{Form: reader.FormFolder}.record(t.Context(), 0, from, Sender{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	p := Prepared{Submission: &intake.Submission{Records: []intake.Record{*record}}, sources: []*Source{from}}
+	if found, err := p.questions(t.Context()); err != nil || len(found) > 0 {
+		t.Errorf("files were read again: %v, %v", found, err)
+	}
+}
+
+func TestSearchingWhileHashingLosesNoQuestion(t *testing.T) {
+	dir := t.TempDir()
+	marked := map[string]string{
+		"通知.txt":     "机密★10年\n通知\n",
+		"机密★10年.txt": "正文",
+		"表.csv":      "题名,密级\n报告,机密\n",
+		"表.jpg":      "题名,密级\n报告,机密\n",
+		"交换目录.xml":   "<a><密级>机密</密级></a>",
+		"长文.txt":     "机密★10年\n" + strings.Repeat("a\n", intake.SmallFileBytes/2),
+	}
+	for name, content := range marked {
+		clitest.WriteFile(t, filepath.Join(dir, name), []byte(content))
+	}
+	p := packFolders(t, dir)
+
+	want, err := reading.Questions(t.Context(), p.Submission, func(_ int, name string) (io.ReadCloser, error) { return p.sources[0].Open(name) })
+	if err != nil || len(want) < len(marked) {
+		t.Fatalf("a search of its own gives %v, %v; want a question for each file", want, err)
+	}
+	if got, err := p.questions(t.Context()); err != nil || !reflect.DeepEqual(got, want) {
+		t.Errorf("questions: %v, %v; want %v", got, err, want)
 	}
 }

@@ -8,10 +8,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"dengbei/cmd/dengbei/packing"
 	"dengbei/cmd/dengbei/term"
 	reader "dengbei/registry/delivery"
+	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 )
 
@@ -22,7 +24,8 @@ type Source struct {
 	Files []intake.File
 	holes map[string]bool // paths of files that lie elsewhere and are to come later
 
-	searched reader.Searched // by Examine, for the search before it is sent
+	searched reader.Searched // while it is hashed and by Examine, for the search before it is sent
+	unmarked map[string]bool // paths of small files in which no secrecy mark was found while they were hashed
 }
 
 // fillHoles describes the files too that a bag only lists, if it is the catalogue of a larger delivery. The list of them is left out then: with
@@ -35,6 +38,7 @@ func (s *Source) fillHoles(ctx context.Context) error {
 	if err != nil || len(absent) == 0 {
 		return err
 	}
+	s.searched = reader.Searched{} // it knows files by their places
 	s.holes = map[string]bool{}
 	for _, f := range absent {
 		s.holes[f.Path] = true
@@ -44,17 +48,30 @@ func (s *Source) fillHoles(ctx context.Context) error {
 	return nil
 }
 
-func readSource(ctx context.Context, path string, k Sender) (*Source, error) {
+func readSource(ctx context.Context, path string, columns map[string]string, k Sender) (*Source, error) {
+	s := &Source{Path: path, Root: path, unmarked: map[string]bool{}}
+	var mu sync.Mutex // guards s.unmarked
 	opt := intake.FolderOptions{Workers: k.Workers, Progress: k.Progress, Warn: k.Warn}
+	opt.Small = func(files []intake.File, file int, content []byte) {
+		s.searched.Search(ctx, files, file, content, columns)
+		if name := files[file].Path; fournature.Unmarked(ctx, name, content) {
+			mu.Lock()
+			defer mu.Unlock()
+			s.unmarked[name] = true
+		}
+	}
+
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() {
-		files, err := intake.ReadFile(ctx, path, opt)
-		return &Source{Path: path, Root: filepath.Dir(path), Files: files}, err
+		s.Root = filepath.Dir(path)
+		s.Files, err = intake.ReadFile(ctx, path, opt)
+		return s, err
 	}
 	files, err := intake.ReadFolder(ctx, path, opt)
 	if err != nil {
 		return nil, fmt.Errorf("folder %s: %w", path, err)
 	}
-	return &Source{Path: path, Root: path, Files: files}, nil
+	s.Files = files
+	return s, nil
 }
 
 // Open opens one of its files.
