@@ -26,11 +26,13 @@ type gate struct {
 	units  sync.Map // by registrant, a channel with one element while it is at the gate
 
 	searches *searches
+	ocr      func() bool // reports whether scans will be looked for
 }
 
 // Gate returns the check that every delivery passes before the quarantine takes it.
 func (d *Pipeline) Gate() intake.Gate {
-	return (&gate{state: d.ledger.State, time: d.timeFor, places: make(chan struct{}, maxAtGate), searches: &d.searches}).Check
+	ocr := func() bool { return d.OCR != nil }
+	return (&gate{state: d.ledger.State, time: d.timeFor, places: make(chan struct{}, maxAtGate), searches: &d.searches, ocr: ocr}).Check
 }
 
 // Check is an [intake.Gate].
@@ -53,7 +55,7 @@ func (g *gate) Check(ctx context.Context, id digest.Digest, sub *intake.Submissi
 	limit := g.time(sub)
 	inTime, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	searched := make(reading.Searched, len(sub.Records))
+	searched := searchSmallFiles(inTime, sub, open, g.ocr())
 	err := searched.Bar(inTime, sub, open)
 	if err == nil {
 		g.searches.keep(id, searched)

@@ -66,11 +66,12 @@ func (d *Pipeline) journalPath(id digest.Digest) string {
 // scanReader is one turn at the scans of a submission. One goroutine goes through the files, and others wait for OCR.
 type scanReader struct {
 	*Pipeline
-	id      digest.Digest
-	journal *os.File // not synced: what a power failure loses is read again
-	began   time.Time
-	scans   []scan
-	calls   errgroup.Group
+	id       digest.Digest
+	journal  *os.File // not synced: what a power failure loses is read again
+	began    time.Time
+	searched search
+	scans    []scan
+	calls    errgroup.Group
 
 	mu    sync.Mutex // guards the rest
 	known map[scanKey]scanResult
@@ -102,7 +103,8 @@ func (d *Pipeline) readScans(ctx context.Context, id digest.Digest, sub *intake.
 		return found, err
 	}
 	defer journal.Close()
-	r := scanReader{Pipeline: d, id: id, journal: journal, began: time.Now()}
+	r := scanReader{Pipeline: d, id: id, journal: journal, began: time.Now(), searched: d.searches.take(id, sub)}
+	defer d.searches.keep(id, r.searched)
 	r.calls.SetLimit(render.HeadReaders())
 	lines, err := io.ReadAll(journal)
 	r.known = parseJournal(lines)
@@ -164,6 +166,7 @@ func (r *scanReader) files(ctx context.Context, record int) *payload.Files {
 
 func (r *scanReader) record(ctx context.Context, n int, record *intake.Record) error {
 	tree := delivery.Tree{Files: record.Files, Open: func(path string) (io.ReadCloser, error) { return r.quarantine.Open(r.id, n, path) }}
+	tree.Searched = r.searched.Searched[n]
 	files := r.files(ctx, n)
 	defer files.Close()
 	later := sync.OnceValue(func() map[string]bool { return laterFiles(ctx, tree, record) })
@@ -173,7 +176,10 @@ func (r *scanReader) record(ctx context.Context, n int, record *intake.Record) e
 		}
 		return at == structure.Location{} && later()[path]
 	}
-	for _, f := range record.Files {
+	for i, f := range record.Files {
+		if r.searched.scanless[n][i] {
+			continue
+		}
 		if err := r.file(ctx, files, scanKey{Record: n, Path: f.Path}, isLater); err != nil {
 			return err
 		}
@@ -208,7 +214,7 @@ func (r *scanReader) file(ctx context.Context, files *payload.Files, key scanKey
 	return err
 }
 
-// start has a scan read beside others. content does not outlast this call, so a file is opened again and a member is copied.
+// start has a scan read beside others. content does not outlast this call, so a large file is opened again, and a small one or a member is copied.
 func (r *scanReader) start(ctx context.Context, s scan, content *io.SectionReader) error {
 	const maxCopyBytes = 16 << 20
 	key, due, err := r.due(s.first)
@@ -216,7 +222,7 @@ func (r *scanReader) start(ctx context.Context, s scan, content *io.SectionReade
 		return err
 	}
 	name := cmp.Or(s.at.Attachment, s.at.Member, key.Path)
-	if s.at == (structure.Location{}) {
+	if s.at == (structure.Location{}) && content.Size() > intake.SmallFileBytes {
 		r.calls.Go(func() error {
 			files := r.files(ctx, key.Record)
 			defer files.Close()
