@@ -149,13 +149,18 @@ func newSample(fonts []*opentype.Font, seed uint64, item, page int, style string
 		p.print(p.words(oneOf(r, 28, 28, 28, 4+r.IntN(20))), 70, y+29*float64(i), 0, 16, 0, blackInk, 0)
 	}
 	grain := oneOf(r, 0, 0, 12, 40)
+	return sample{fmt.Sprintf("item %d page %d: %q, %d dpi, turned %d°, paper %d, grain %d", item, page, style, dpi, 90*turn, paper.B, grain), p.scanned(grain)}
+}
+
+// scanned darkens each pixel by up to grain of 256 parts, and returns the page as JPEG.
+func (p samplePage) scanned(grain int) []byte {
 	for i := 0; grain > 0 && i < len(p.img.Pix); i += 4 {
-		shade := 256 - r.IntN(grain)
+		shade := 256 - p.IntN(grain)
 		for c := i; c < i+3; c++ {
 			p.img.Pix[c] = uint8(int(p.img.Pix[c]) * shade >> 8)
 		}
 	}
 	var b bytes.Buffer
 	_ = jpeg.Encode(&b, p.img, nil) // a buffer takes all
-	return sample{fmt.Sprintf("item %d page %d: %q, %d dpi, turned %d°, paper %d, grain %d", item, page, style, dpi, 90*turn, paper.B, grain), b.Bytes()}
+	return b.Bytes()
 }
