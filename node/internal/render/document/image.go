@@ -141,19 +141,22 @@ func orient(src *image.RGBA, orientation uint32) *image.RGBA {
 		w, h = h, w
 	}
 	dst := image.NewRGBA(image.Rect(0, 0, w, h))
-	for y := range h {
-		for x := range w {
-			sx, sy := x, y
-			if flipX {
-				sx = w - 1 - x
+	first, right, down := 0, 4, src.Stride // in src: the first pixel of dst, and the steps to its neighbours
+	if transposed {
+		right, down = down, right
+	}
+	if flipX {
+		first, right = first+(w-1)*right, -right
+	}
+	if flipY {
+		first, down = first+(h-1)*down, -down
+	}
+	const band = 64 // columns, whose source stays in the processor's cache
+	for left := 0; left < w; left += band {
+		for y := range h {
+			for x := left; x < min(left+band, w); x++ {
+				*(*[4]byte)(dst.Pix[y*dst.Stride+4*x:]) = [4]byte(src.Pix[first+y*down+x*right:])
 			}
-			if flipY {
-				sy = h - 1 - y
-			}
-			if transposed {
-				sx, sy = sy, sx
-			}
-			dst.SetRGBA(x, y, src.RGBAAt(sx, sy))
 		}
 	}
 	return dst

@@ -20,8 +20,8 @@ const (
 type ocrLine struct {
 	text       string
 	box        image.Rectangle
-	chars, sum int  // sum is of the characters' confidences
-	doubtful   bool // a word has a low confidence
+	chars, sum int               // sum is of the characters' confidences
+	doubts     []image.Rectangle // the words with a low confidence
 }
 
 func (l ocrLine) reaches(confidence int) bool { return l.sum >= confidence*l.chars }
@@ -36,7 +36,7 @@ type reading struct {
 // recognise reads a page. Tesseract's layout analysis drops or garbles short lines, stamps and table cells, so what it has not read well is
 // cut out and read again line by line.
 func (e *Engine) recognise(page *image.RGBA) (r reading, err error) {
-	page, lines, err := e.readUpright(page)
+	page, lines, err := e.readUpright(deskew(page))
 	blank := err == nil && len(lines) == 0 && !removeGrain(page)
 	if err == nil && len(lines) == 0 && !blank { // Tesseract may have taken the grain of the paper for ink
 		page, lines, err = e.readUpright(page)
@@ -44,16 +44,9 @@ func (e *Engine) recognise(page *image.RGBA) (r reading, err error) {
 	if err != nil {
 		return r, err
 	}
-	var more []ocrLine
-	for _, strip := range unreadLines(page, lines) {
-		read, err := e.ocr(segmentRawLine, strip)
-		if err != nil {
-			return r, err
-		}
-		for _, l := range read {
-			l.box = strip.Rect
-			more = append(more, l)
-		}
+	more, err := e.readAgain(page, lines)
+	if err != nil {
+		return r, err
 	}
 	for _, l := range more {
 		overlaps := func(old ocrLine) bool { return old.box.Overlaps(l.box) }
@@ -82,8 +75,12 @@ func (e *Engine) recognise(page *image.RGBA) (r reading, err error) {
 
 // readUpright turns a page until it reads well. Tesseract's own orientation detection fails on pages with few lines.
 func (e *Engine) readUpright(page *image.RGBA) (upright *image.RGBA, lines []ocrLine, err error) {
+	orientations, err := e.likelyOrientations(page)
+	if err != nil {
+		return nil, nil, err
+	}
 	best := -1
-	for _, orientation := range []uint32{1, 6, 8, 3} {
+	for _, orientation := range orientations {
 		turned := orient(page, orientation)
 		read, err := e.ocr(segmentPage, grey(turned))
 		if err != nil {
@@ -101,11 +98,31 @@ func (e *Engine) readUpright(page *image.RGBA) (upright *image.RGBA, lines []ocr
 		if score > best {
 			best, upright, lines = score, turned, read
 		}
-		if score == best && all.reaches(goodConfidence) && (all.chars > 0 || orientation == 1) {
+		if score == best && all.reaches(goodConfidence) && (all.chars > 0 || orientations[0] == 1 && orientation == 1) {
 			break
 		}
 	}
 	return upright, lines, nil
+}
+
+// likelyOrientations returns the four orientations of a page. The first is that in which a few characters from its middle are legible, or else
+// the present one.
+func (e *Engine) likelyOrientations(page *image.RGBA) ([]uint32, error) {
+	all, middle := []uint32{1, 6, 8, 3}, middleOf(page)
+	for i, orientation := range all {
+		strip := sampleLine(grey(orient(middle, orientation)))
+		if strip == nil {
+			continue
+		}
+		read, err := e.ocr(segmentRawLine, strip)
+		if err != nil {
+			return nil, err
+		}
+		if len(read) > 0 && read[0].chars >= sampleChars-1 && read[0].reaches(poorConfidence) {
+			return slices.Concat(all[i:i+1], all[:i], all[i+1:]), nil
+		}
+	}
+	return all, nil
 }
 
 // parseTSV reads Tesseract's table of lines and words. A wide gap in a line becomes a tab.
@@ -137,7 +154,9 @@ func parseTSV(tsv string) (lines []ocrLine) {
 		case last < utf8.RuneSelf && first < utf8.RuneSelf:
 			l.text += " "
 		}
-		l.doubtful = l.doubtful || number(confidence) < sureConfidence
+		if number(confidence) < sureConfidence {
+			l.doubts = append(l.doubts, box)
+		}
 		l.text, l.chars, l.sum, end = l.text+word, l.chars+chars, l.sum+chars*number(confidence), max(end, box.Max.X)
 	}
 	return slices.DeleteFunc(lines, func(l ocrLine) bool { return l.chars == 0 })

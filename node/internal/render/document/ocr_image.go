@@ -23,34 +23,44 @@ func grey(src *image.RGBA) *image.Gray {
 
 const minCharPixels, speckPixels, framePixels = 12, 6, 36
 
-// redness is by how much red exceeds green in the ink of a stamp.
-const redness = 60
+// cutStrip copies a line with a margin of paper. It keeps its coordinates.
+func cutStrip(img *image.Gray, box image.Rectangle, paper uint8) *image.Gray {
+	strip := image.NewGray(box.Inset(-box.Dy() / 5)) // Tesseract reads worse with a wider or a narrower margin
+	for i := range strip.Pix {
+		strip.Pix[i] = paper
+	}
+	box = box.Inset(-1).Intersect(img.Rect).Intersect(strip.Rect)
+	for y := box.Min.Y; y < box.Max.Y; y++ {
+		copy(strip.Pix[strip.PixOffset(box.Min.X, y):], img.Pix[img.PixOffset(box.Min.X, y):][:box.Dx()])
+	}
+	return strip
+}
 
-// unreadLines cuts out the lines of a page that were not read well, from the top down. Each keeps its coordinates, and comes a
-// second time condensed, where Tesseract makes other mistakes.
-func unreadLines(page *image.RGBA, read []ocrLine) (strips []*image.Gray) {
-	const shortLine, maxStrips = 4, 400
-	img := grey(page)
+// middleOf copies the middle ninth of a page.
+func middleOf(page *image.RGBA) *image.RGBA {
+	third := page.Rect.Size().Div(3)
+	middle := image.NewRGBA(image.Rect(0, 0, third.X+1, third.Y+1))
+	draw.Draw(middle, middle.Rect, page, third, draw.Src)
+	return middle
+}
+
+// sampleChars are enough to tell whether a line is upright.
+const sampleChars = 6
+
+// sampleLine cuts so many characters out of the longest line, or returns nil if no line has them.
+func sampleLine(img *image.Gray) *image.Gray {
 	paper := medianOf(img)
-	for _, l := range read {
-		box := l.box.Inset(-2).Intersect(img.Rect)
-		for y := box.Min.Y; y < box.Max.Y && !l.doubtful && l.chars > shortLine; y++ {
-			for x := box.Min.X; x < box.Max.X; x++ {
-				if c := page.RGBAAt(x, y); int(c.R)-int(c.G) < redness { // a stamp may lie across the line
-					img.Pix[img.PixOffset(x, y)] = paper
-				}
-			}
-		}
-	}
+	var longest image.Rectangle
 	for _, box := range groupIntoLines(strokesOf(img, paper)) {
-		if box.Dy() >= minCharPixels && 2*box.Dx() > 3*box.Dy() && len(strips) < maxStrips {
-			strip := image.NewGray(box.Inset(-box.Dy() / 5)) // Tesseract reads worse with a wider or a narrower margin
-			draw.Draw(strip, strip.Rect, image.NewUniform(color.Gray{Y: paper}), image.Point{}, draw.Src)
-			draw.Draw(strip, box.Inset(-1), img, box.Inset(-1).Min, draw.Src)
-			strips = append(strips, strip, widen(strip, -1))
+		if whole := box.Min.Y > 0 && box.Max.Y < img.Rect.Max.Y; whole && box.Dy() >= minCharPixels && box.Dx() > max(longest.Dx(), sampleChars*box.Dy()) {
+			longest = box
 		}
 	}
-	return strips
+	if longest.Empty() {
+		return nil
+	}
+	longest.Max.X = longest.Min.X + sampleChars*longest.Dy()
+	return cutStrip(img, longest, paper)
 }
 
 // widen makes a strip wider by so many eighths.
