@@ -80,10 +80,10 @@ func descendantsCPU(pid string) (cpu time.Duration) {
 func readByWorker(t *testing.T, r *Renderer, page []byte) (text string, cpu time.Duration) {
 	self := strconv.Itoa(os.Getpid())
 	before := descendantsCPU(self)
-	err := r.Recognise(t.Context(), "a.jpg", bytes.NewReader(page), int64(len(page)), nil, Part{}, func(s Scan) bool {
+	err := r.Recognise(t.Context(), "a.jpg", bytes.NewReader(page), int64(len(page)), nil, Part{}, everyPage(func(s Scan) bool {
 		text = strings.Join(slices.Concat(s.Lines, s.Variants), "\n")
 		return true
-	})
+	}))
 	if err != nil {
 		t.Fatal(err)
 	}

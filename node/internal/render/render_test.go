@@ -24,7 +24,9 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 func open(t *testing.T, c Config) *Renderer {
 	r := New(c)
-	r.fullText.background = false // beside other tests it would get no time
+	for _, w := range r.fullText.all {
+		w.background = false // beside other tests it would get no time
+	}
 	t.Cleanup(func() { r.Close() })
 	return r
 }
