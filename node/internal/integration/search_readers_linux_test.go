@@ -171,6 +171,22 @@ func TestABlockReachesAllPagesInHand(t *testing.T) {
 	}
 }
 
+func TestARequestedItemGetsAllWorkers(t *testing.T) {
+	fixture.Slow(t)
+	c, pages := servicetest.NewCentre(t), stripedPages(t, 2*ocrWorkers)
+	old := itemsOfOneFile(t, c, "zip", longFile(t, pages[:ocrWorkers]))
+	itemsOfOneFile(t, c, "png", pages[ocrWorkers:]...)
+	ocr, officer := newParallelOCR(t, c), c.Caller(t, "registrar", identity.Registrar)
+	ocr.allBusy = func() { must(t, errorOf(search.FullTextServer{Service: ocr.Service}.Pause(officer, nil))) }
+
+	ocr.ReadFirst(old.GetSeq(), 0)
+	must(t, errorOf(ocr.ReadScans(t.Context())))
+	read, _ := filepath.Glob(c.SearchConfig(&c.Services.Parts).Node.Path("text", "*"))
+	if len(read) != 1 || filepath.Base(read[0]) != old.GetNumber() {
+		t.Errorf("the first pages are of %q; want all of the requested record", read)
+	}
+}
+
 func TestAnOpenedItemIsReadFirst(t *testing.T) {
 	t.Parallel()
 	c := servicetest.NewCentre(t)

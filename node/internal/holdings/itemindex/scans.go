@@ -40,7 +40,7 @@ const ofUnits = "(?1 IN ('null', '[]') OR unit IN (SELECT value FROM json_each(?
 // NextScanned returns items of some units, or of any, with pages that wait for OCR and are due: those last asked for, then the newest.
 func (x *Index) NextScanned(ctx context.Context, units []string, now time.Time, limit int) ([]Extraction, error) {
 	return view(ctx, x, func(tx *sql.Tx) ([]Extraction, error) {
-		return extractions(ctx, tx, `SELECT id, failures, json, pages, waiting, unread, file FROM (
+		return extractions(ctx, tx, `SELECT id, failures, json, pages, waiting, unread, file, due < 0 FROM (
 			SELECT next.* FROM (SELECT unit FROM scanned_unit WHERE `+ofUnits+`) u CROSS JOIN scanned next
 			WHERE next.id IN (SELECT id FROM scanned s WHERE s.unit = u.unit AND s.waiting > 0 AND s.due <= ?2 ORDER BY s.due, s.id LIMIT ?3)
 			ORDER BY min(due, 0), id LIMIT ?3

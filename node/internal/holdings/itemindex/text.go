@@ -32,7 +32,8 @@ type Extraction struct {
 
 	// Its scanned pages; those that wait for OCR; and those that were not read in full, whether they wait or not.
 	Scanned, Waiting, Unread int
-	File                     int // at which OCR goes on
+	File                     int  // at which OCR goes on
+	Preferred                bool // by [Index.ScanFirst]
 
 	Read []string // digests of its files that have recognised text
 }
@@ -42,7 +43,7 @@ func (e *Extraction) key() key { return keyOf(e.Record, e.Ordinal) }
 // Pending returns items whose text is not extracted and not postponed beyond now, newest record first.
 func (x *Index) Pending(ctx context.Context, now time.Time, limit int) ([]Extraction, error) {
 	return view(ctx, x, func(tx *sql.Tx) ([]Extraction, error) {
-		return extractions(ctx, tx, "SELECT id, failures, json, 0, 0, 0, 0 FROM pending CROSS JOIN item USING (id) WHERE due <= ? ORDER BY due, id LIMIT ?",
+		return extractions(ctx, tx, "SELECT id, failures, json, 0, 0, 0, 0, 0 FROM pending CROSS JOIN item USING (id) WHERE due <= ? ORDER BY due, id LIMIT ?",
 			now.UnixMilli(), limit)
 	})
 }
@@ -54,7 +55,7 @@ func extractions(ctx context.Context, tx *sql.Tx, query string, args ...any) (ou
 		item item.Item
 	}
 	rows, err := collect(ctx, tx, func(r *row) []any {
-		return []any{&r.id, &r.Failures, inJSON[item.Item]{&r.item}, &r.Scanned, &r.Waiting, &r.Unread, &r.File}
+		return []any{&r.id, &r.Failures, inJSON[item.Item]{&r.item}, &r.Scanned, &r.Waiting, &r.Unread, &r.File, &r.Preferred}
 	}, query, args...)
 	for _, r := range rows {
 		r.Record, r.Ordinal, r.Files = r.id.seq(), r.id.ordinal(), r.item.Files

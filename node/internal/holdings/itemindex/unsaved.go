@@ -18,7 +18,7 @@ const queueAllRead = "INSERT OR REPLACE INTO unsaved SELECT id, 0 FROM scanned W
 // Unsaved returns items whose recognised text may be in no backup. It leaves out those that are withheld, or postponed beyond now.
 func (x *Index) Unsaved(ctx context.Context, now time.Time, limit int) ([]Extraction, error) {
 	return view(ctx, x, func(tx *sql.Tx) ([]Extraction, error) {
-		return extractions(ctx, tx, `SELECT id, 0, json, 0, 0, 0, 0 FROM unsaved CROSS JOIN item USING (id)
+		return extractions(ctx, tx, `SELECT id, 0, json, 0, 0, 0, 0, 0 FROM unsaved CROSS JOIN item USING (id)
 			WHERE due <= ? AND id NOT IN (SELECT id FROM question) ORDER BY due, id LIMIT ?`, now.UnixMilli(), limit)
 	})
 }

@@ -115,7 +115,11 @@ func (r *scanRound) startReaders(ctx context.Context, settings scanSettings) err
 				it = new(scannedItem)
 			}
 
-			for r.running < r.cfg.Readers && it.join(max(1, e.Waiting/pages)) {
+			readers := max(1, e.Waiting/pages)
+			if e.Preferred {
+				readers = e.Waiting
+			}
+			for r.running < r.cfg.Readers && it.join(readers) {
 				r.items[key] = it
 				r.running++
 				r.started++
