@@ -49,6 +49,7 @@ func (t *tx) retireKeys(c *registrypb.RetireKeys) Result {
 
 // admitRetirement tries the key: one that nothing can be sealed to would stop registration at every centre below.
 func admitRetirement(c *registrypb.RetireKeys) error {
+	//lint:ignore SA1019 the released formats have X25519 keys
 	r, err := age.ParseX25519Recipient(c.GetSealingRecipient())
 	if err == nil {
 		_, err = r.Wrap(make([]byte, 16))

@@ -46,7 +46,9 @@ func TestRetireKeys(t *testing.T) {
 
 func TestOnlyAUsableSealingKeyIsAdmitted(t *testing.T) {
 	const zeroPoint = "age1qqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqqq5cu47z"
+	//lint:ignore SA1019 the released formats have X25519 keys
 	must(age.ParseX25519Recipient(zeroPoint))(t)
+	//lint:ignore SA1019 the released formats have X25519 keys
 	usable := must(age.GenerateX25519Identity())(t).Recipient().String()
 	for key, want := range map[string]error{usable: nil, "age1x": ErrMalformed, zeroPoint: ErrMalformed} {
 		if err := admitRetirement(testRetirement(shangcheng, "a", key)); !errors.Is(err, want) {

@@ -193,7 +193,9 @@ func (d *doors) collusion(t *testing.T) {
 	operator.json(t, "POST Accounts/Add", `{"account":"security","role":"custodian","replace":true}`).want(t, http.StatusForbidden, "DUTY_CONFLICT")
 	security.json(t, "POST Accounts/Suspend", `{"account":"auditor"}`).want(t, http.StatusForbidden, "DUTY_CONFLICT")
 	add(`{"account":"puppet","role":"custodian"}`)
+	//lint:ignore SA1019 the released formats have X25519 keys
 	first, err1 := age.GenerateX25519Identity()
+	//lint:ignore SA1019 the released formats have X25519 keys
 	second, err2 := age.GenerateX25519Identity()
 	must(t, err1, err2)
 	split := prepare(operator, "POST Backups/Split", fmt.Sprintf(`{"threshold":2,"officers":[%q,%q]}`, first.Recipient(), second.Recipient()))

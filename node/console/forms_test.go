@@ -220,7 +220,9 @@ func TestPurgeFormsRefuseItemsOfOtherRecords(t *testing.T) {
 
 func TestFormsRefuseBadFiles(t *testing.T) {
 	offer, errOffer := protojson.Marshal(&registrypb.Agreement{ByMedia: &registrypb.MediaHolder{ReceiptKey: []byte("key")}})
+	//lint:ignore SA1019 the released formats have X25519 keys
 	keeper, errKeeper := age.GenerateX25519Identity()
+	//lint:ignore SA1019 the released formats have X25519 keys
 	other, errOther := age.GenerateX25519Identity()
 	if err := errors.Join(errOffer, errKeeper, errOther); err != nil {
 		t.Fatal(err)

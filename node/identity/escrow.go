@@ -275,6 +275,7 @@ func OpenShare(data []byte, identities ...age.Identity) (Share, error) {
 
 // NewOfficerKey returns an age identity file for an officer who will keep a share, and the recipient that the share is sealed to.
 func NewOfficerKey() (recipient string, file []byte, err error) {
+	//lint:ignore SA1019 the released formats have X25519 keys
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", nil, fmt.Errorf("officer's key: %w", err)

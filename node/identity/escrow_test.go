@@ -111,6 +111,7 @@ func TestShareFilesAndBundle(t *testing.T) {
 	var officers []*age.X25519Identity
 	var read []Share
 	for i, s := range shares {
+		//lint:ignore SA1019 the released formats have X25519 keys
 		id, err := age.GenerateX25519Identity()
 		if err != nil {
 			t.Fatal(err)

@@ -45,6 +45,7 @@ type SealingKey struct{ id *age.X25519Identity }
 func LoadOrCreateSealingKey(path string) (*SealingKey, error) {
 	data, err := ReadPrivate(path)
 	if errors.Is(err, fs.ErrNotExist) {
+		//lint:ignore SA1019 the released formats have X25519 keys
 		fresh, genErr := age.GenerateX25519Identity()
 		if genErr != nil {
 			return nil, fmt.Errorf("create sealing key %s: %w", path, genErr)
@@ -88,6 +89,7 @@ func (k *SealingKey) Recipient() *age.X25519Recipient { return k.id.Recipient() 
 func (k *SealingKey) Secret() string { return k.id.String() }
 
 // ParseRecipient reads "age1…".
+//lint:ignore SA1019 the released formats have X25519 keys
 func ParseRecipient(s string) (*age.X25519Recipient, error) { return age.ParseX25519Recipient(s) }
 
 // Open returns what was sealed to k. Errors match [ErrSealed].

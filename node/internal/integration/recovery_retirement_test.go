@@ -121,6 +121,7 @@ func TestRetirementWaitsForASplitByCommand(t *testing.T) {
 	split := func() {
 		req := &nodepb.SplitRequest{Threshold: 2}
 		for range 2 {
+			//lint:ignore SA1019 the released formats have X25519 keys
 			officer, err := age.GenerateX25519Identity()
 			must(t, err)
 			req.Officers = append(req.Officers, officer.Recipient().String())

@@ -122,6 +122,7 @@ func (p *packedRows) pack(first int, rows [][]string) (blocks []block) {
 		}
 
 		if len(plain) >= 4*blockBytes || i == len(rows)-1 {
+			//lint:ignore SA1019 S2 is only superseded, and needs no further module
 			blocks = append(blocks, block{first + begin, slices.Clone(s2.EncodeBetter(nil, plain))})
 			plain, begin = plain[:0], i+1
 		}

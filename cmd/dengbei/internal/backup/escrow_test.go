@@ -35,6 +35,7 @@ func (n escrowNode) Escrow(context.Context, *nodepb.EscrowRequest, ...grpc.CallO
 func TestSplitEscrowKeepsSharesThatMayCount(t *testing.T) {
 	spec := escrowSpec{threshold: 2, shares: 2}
 	for range spec.shares {
+		//lint:ignore SA1019 the released formats have X25519 keys
 		id, err := age.GenerateX25519Identity()
 		if err != nil {
 			t.Fatal(err)

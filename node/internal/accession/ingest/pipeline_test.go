@@ -116,6 +116,7 @@ func TestStuckNamesAFew(t *testing.T) {
 func TestFittingAgreesWithTheCommand(t *testing.T) {
 	var recipients []age.Recipient
 	for range 3 {
+		//lint:ignore SA1019 the released formats have X25519 keys
 		k, err := age.GenerateX25519Identity()
 		if err != nil {
 			t.Fatal(err)

@@ -37,6 +37,7 @@ func recordCipher(rec *registrypb.Record) cipher.AEAD {
 
 // EncryptWith compresses and encrypts what must go with the purge of a record.
 func EncryptWith(rec *registrypb.Record, plain []byte) string {
+	//lint:ignore SA1019 S2 is only superseded, and needs no further module
 	return base64.StdEncoding.EncodeToString(recordCipher(rec).Seal(nil, nil, s2.EncodeBetter(nil, plain), nil))
 }
 

@@ -14,6 +14,7 @@ import (
 
 // NewSealing stores a new sealing key durably, and returns its recipient. Every later split holds it. Nothing uses it until the registry names it.
 func (k *Keys) NewSealing() (string, error) {
+	//lint:ignore SA1019 the released formats have X25519 keys
 	id, err := age.GenerateX25519Identity()
 	if err != nil {
 		return "", err
