@@ -89,6 +89,7 @@ func (k *SealingKey) Recipient() *age.X25519Recipient { return k.id.Recipient() 
 func (k *SealingKey) Secret() string { return k.id.String() }
 
 // ParseRecipient reads "age1…".
+//
 //lint:ignore SA1019 the released formats have X25519 keys
 func ParseRecipient(s string) (*age.X25519Recipient, error) { return age.ParseX25519Recipient(s) }
 
