@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/chunkstore/chunktest"
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/nodepb"
 )
@@ -33,6 +34,10 @@ func TestGoExample(t *testing.T) {
 
 	root, err := network.ModuleRoot()
 	must(t, err)
+
+	// Resolving the client's requirements takes every go.mod of the graph, which building this tree does not download.
+	chunktest.Run(t, exec.CommandContext(t.Context(), "go", "-C", root, "mod", "graph"))
+
 	dir := filepath.Join(t.TempDir(), "client")
 	must(t, os.Mkdir(dir, 0o700))
 	must(t, os.Symlink(root, filepath.Join(dir, "..", "dengbei")))
