@@ -123,7 +123,7 @@ func runs(dengbei string) []run {
 		},
 		{
 			name: "fulltext", program: "fulltext", args: []string{"--dengbei", dengbei},
-			rows: []string{"until searchable, for each page", "a search during OCR: median", "a page during OCR: median"},
+			rows: []string{"until searchable, for each page", "once OCR has begun, for each page", "a search during OCR: median", "a page during OCR: median"},
 		},
 		{
 			name: "replication", program: "replication", args: []string{"--size", "4", "--files", "1000"}, rows: replicationRows(1000),

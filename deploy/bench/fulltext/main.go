@@ -3,8 +3,8 @@
 //	go run ./deploy/bench/fulltext [--quick] [--json] [--pages N] [--dengbei PROGRAM] [--dir DIRECTORY]
 //
 // A real node registers pages of 560 printed characters. The time from then until a search finds them all is compared with that of stock
-// Tesseract, of which one runs on each processor. Then a search and a page of the viewer are timed on the idle node, and while it reads
-// as many other pages. Use taskset for fewer processors.
+// Tesseract, of which one runs on each processor. So is the node's own figure for a page, which leaves out the wait after a registration.
+// Then a search and a page of the viewer are timed on the idle node, and while it reads as many other pages. Use taskset for fewer processors.
 package main
 
 import (
@@ -22,6 +22,7 @@ import (
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/internal/startup"
+	"dengbei/node/nodepb"
 )
 
 type flags struct {
@@ -61,6 +62,11 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 	if err != nil {
 		return err
 	}
+	status, err := c.Registrar.FullText.Show(ctx, &nodepb.ShowFullTextRequest{})
+	if err != nil {
+		return err
+	}
+	reading := time.Duration(status.GetSecondsPerPage() * float64(time.Second))
 	idle, busy, err := c.compareWaits(ctx, filepath.Base(paths[0]), second)
 	if err != nil {
 		return err
@@ -72,6 +78,7 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 		r.Add(report.Row{Name: name, Unit: "ms", Ours: 1000 * ours.Seconds(), Peer: 1000 * peer.Seconds(), PeerName: peerName, Ratio: peer.Seconds() / ours.Seconds()})
 	}
 	add("until searchable, for each page", ours/time.Duration(f.pages), stock/time.Duration(f.pages), "stock Tesseract")
+	add("once OCR has begun, for each page", reading, stock/time.Duration(f.pages), "stock Tesseract")
 	add("a search during OCR: median", median(busy.search), median(idle.search), "the idle node")
 	add("a page during OCR: median", median(busy.page), median(idle.page), "the idle node")
 	return r.Print(os.Stdout, f.JSON)
