@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"unicode"
+
+	"dengbei/registry/item"
 )
 
 // marginLines is how many lines at either end of a page's text may be headers, footers and stamps.
@@ -44,7 +46,8 @@ func acrossPages(pages []pageText) string {
 			continue
 		}
 		if head := []rune(body[0]); tail != nil && (interrupted || pages[i].mixed || body[0] != all[0]) {
-			out.WriteString(string(tail[max(0, len(tail)-reach):]) + "\n" + string(head[:min(len(head), reach)]) + "\t\n")
+			joined := string(tail[max(0, len(tail)-reach):]) + "\n" + string(head[:min(len(head), reach)])
+			out.WriteString(item.TextBoundary + "\t" + joined + "\t" + item.TextBoundary + "\n") // no excerpt shows it beside its lines
 		}
 		tail, interrupted = []rune(body[len(body)-1]), pages[i].mixed || body[len(body)-1] != all[len(all)-1]
 	}
