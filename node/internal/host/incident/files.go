@@ -22,6 +22,18 @@ func (r *Reporter) RaiseFile(kind alarm.Kind, cause alarm.Cause, file string, wh
 	r.raiseFile(kind, cause, file, what.Wrap(err), time.Now())
 }
 
+// NoteUnrepaired takes the number of files that wait for their repair. They have no incidents yet, and raise [alarm.MassDamage] if they are many.
+func (r *Reporter) NoteUnrepaired(files int) {
+	if files < manyFiles {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	now := time.Now()
+	r.merge(r.recentDamage(now), now)
+}
+
 func (r *Reporter) raiseFile(kind alarm.Kind, cause alarm.Cause, file string, what error, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -70,6 +70,16 @@ func (d *damage) change(id string, edit func([]string) []string) {
 	}
 }
 
+// count is of all lists that were read.
+func (d *damage) count() (files int) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, names := range d.files {
+		files += len(names)
+	}
+	return files
+}
+
 // NoteDamaged remembers that files of one of this centre's repositories are damaged or missing.
 func (k *Repositories) NoteDamaged(id string, found ...string) {
 	if k.awaitsRecovery(id) {
@@ -77,15 +87,22 @@ func (k *Repositories) NoteDamaged(id string, found ...string) {
 	}
 	lost := k.lostFiles(id)
 
+	added := false
 	k.damage.change(id, func(names []string) []string {
 		for _, name := range found {
 			if len(names) < maxDamaged && !lost[name] && !slices.Contains(names, name) {
-				names = append(names, name)
+				k.damage.log.Warn("a file is damaged or missing", "repository", id, "file", name)
+				names, added = append(names, name), true
 				k.damageVersion.Add(1)
 			}
 		}
 		return names
 	})
+
+	// Damage that is known already must not bring back an acknowledged alarm.
+	if added {
+		k.incidents.NoteUnrepaired(k.damage.count())
+	}
 }
 
 // ForgetDamage drops the files that are sound again, or no longer belong to the repository.

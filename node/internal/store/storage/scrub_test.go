@@ -195,3 +195,18 @@ func TestScrubOfAWipedRepositoryRaisesOneAlarm(t *testing.T) {
 		t.Error("the last file was not replaced")
 	}
 }
+
+func TestManyFilesThatWaitForRepairRaiseOneAlarm(t *testing.T) {
+	t.Parallel()
+	o, _, _ := storagetest.NewScrubbed(t, strings.Fields("a b c d e f g h i j k l")...)
+	_, err := o.Holdings.Store(fixture.Owned, true)
+	fixture.Must(t, err)
+
+	// A comparison fetches nothing, so this is also the state while no holder answers.
+	_, err = o.Storage.Compare(t.Context(), fixture.Owned)
+	fixture.Must(t, err)
+
+	if texts := o.IncidentTexts(); len(texts) != 1 || !strings.Contains(texts[0], "or more files") {
+		t.Errorf("alarms: %q; want one about all files", texts)
+	}
+}
