@@ -24,7 +24,7 @@ type centres struct {
 	owner   *network.Centre
 }
 
-func startCentres(ctx context.Context, program, dir string) (*centres, error) {
+func startCentres(ctx context.Context, program, dir string, ocr bool) (*centres, error) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		return nil, err
 	}
@@ -34,6 +34,9 @@ func startCentres(ctx context.Context, program, dir string) (*centres, error) {
 	}
 	for i := range 2 { // the third keeps its copies at these
 		specs[i].Holders, specs[i].Bare = nil, true
+	}
+	if ocr {
+		specs[2].More = "viewer: {tesseract: tesseract}\n"
 	}
 	n, err := network.Open(ctx, network.Programs{Dengbei: program}, specs, dir)
 	if err != nil {

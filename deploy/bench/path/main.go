@@ -30,6 +30,7 @@ type flags struct {
 	workloads                     string
 	scansMB, small, dumpMB, many  int
 	largeMB                       int
+	ocr                           bool
 	dengbei, restic, openssl, dir string
 }
 
@@ -42,6 +43,7 @@ func main() {
 	flag.IntVar(&f.dumpMB, "dump", 0, "`megabytes` of the dump; by default 100, with --quick 5")
 	flag.IntVar(&f.many, "many", 0, "how many small `files`; by default 20,000, with --quick 200")
 	flag.IntVar(&f.largeMB, "large", 0, "`megabytes` of the large file; by default 5,000, with --quick 40")
+	flag.BoolVar(&f.ocr, "ocr", false, "the owner reads scans with Tesseract, which the stock tools do not")
 	flag.StringVar(&f.dengbei, "dengbei", "", "the `program` to measure; by default it is built")
 	flag.StringVar(&f.restic, "restic", "restic", "stock restic's `program`")
 	flag.StringVar(&f.openssl, "openssl", "openssl", "OpenSSL's `program`")
@@ -95,6 +97,9 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 	r := report.New("path")
 	r.SetQuick(f.Quick)
 	r.Note("read and written count files and connections; holder is the larger figure of the two; stored is the growth of repositories and their documents")
+	if f.ocr {
+		r.Note("the owner searches scans for secrecy marks, and then reads their full text")
+	}
 	stock, err := findStock(ctx, f.restic, f.openssl, filepath.Join(dir, "stock"))
 	if err != nil {
 		r.NotCompared("restic", err)
@@ -103,7 +108,7 @@ func run(ctx context.Context, f *flags, dir string) (err error) {
 	if err != nil {
 		return err
 	}
-	ours, err := startCentres(ctx, program, filepath.Join(dir, "network"))
+	ours, err := startCentres(ctx, program, filepath.Join(dir, "network"), f.ocr)
 	if err != nil {
 		return err
 	}

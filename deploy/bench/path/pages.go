@@ -30,6 +30,6 @@ func pages(items int) workload {
 		}
 		return []string{folder}, writeFile(filepath.Join(folder, "目录.csv"), catalogue)
 	}
-	about := fmt.Sprintf("one submission of %d JPEG pages in %d items, with a catalogue and without OCR", items*pagesPerItem, items)
+	about := fmt.Sprintf("one submission of %d JPEG pages in %d items, with a catalogue", items*pagesPerItem, items)
 	return workload{name: "pages", about: about, steps: []step{{"pages", write}}}
 }
