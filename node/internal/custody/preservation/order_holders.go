@@ -12,24 +12,36 @@ import (
 // orderHolders is what tells who had the content of an order. Receipts alone do not: they go on changing after its paper is signed.
 type orderHolders struct {
 	order     *registrypb.Release
-	fetchers  []*registrypb.Member
 	deletions []*registrypb.Deletion
-	tooEarly  []string // server IDs of the machines that were revoked before the content was received
-	first     uint64   // see [Service.firstManifest]
+	fetchers  []*registrypb.Member // that an agreement has let fetch the content; they need not have signed a receipt
+	tooEarly  []string             // server IDs of the machines that were revoked before the content was received
+	revoked   []*registrypb.Member // since then
+	first     uint64               // see [Service.firstManifest]
 }
 
-func (s *Service) holdersAt(x *registrypb.Release, fetchers []*registrypb.Member, deletions []*registrypb.Deletion) (orderHolders, error) {
-	since, errSince := s.storedSince(x)
-	members, err := s.ledger.State().AllMembers()
-
+func (s *Service) holdersAt(r *registrypb.Repository, x *registrypb.Release, deletions []*registrypb.Deletion) (orderHolders, error) {
+	state := s.ledger.State()
+	since, errSince := storage.StoredSince(state, storage.OrderedRecords(x))
+	members, errMembers := state.AllMembers()
 	first, errFirst := s.firstManifest(x)
-	holders := orderHolders{order: x, fetchers: fetchers, deletions: deletions, first: first}
+	agreements, errAgreements := state.Agreements("", "")
+
+	holders := orderHolders{order: x, deletions: deletions, first: first}
 	for _, m := range members {
 		if !registry.Active(m) && m.GetRevokedAtMillis() < since {
 			holders.tooEarly = append(holders.tooEarly, registry.MemberID(m))
+		} else if !registry.Active(m) {
+			holders.revoked = append(holders.revoked, m)
+		}
+
+		mayHaveFetched := func(a *registrypb.Agreement) bool {
+			return storage.MayHaveFetched(state, a, m, r, since, x.GetReleasedAtMillis())
+		}
+		if storage.IsDestruction(x) && slices.ContainsFunc(agreements, mayHaveFetched) { // only a destruction is answered by all of them
+			holders.fetchers = append(holders.fetchers, m)
 		}
 	}
-	return holders, errors.Join(errSince, errFirst, err)
+	return holders, errors.Join(errSince, errMembers, errFirst, errAgreements)
 }
 
 // firstManifest returns the sequence of the backup that brought the first of an order's records, or 0 if that is not known.

@@ -2,11 +2,9 @@ package preservation
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 
-	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -31,11 +29,7 @@ func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (*node
 	if err != nil {
 		return nil, err
 	}
-	fetchers, err := s.fetchers(repository, x)
-	if err != nil {
-		return nil, err
-	}
-	holders, err := s.holdersAt(x, fetchers, deletions)
+	holders, err := s.holdersAt(repository, x, deletions)
 	if err != nil {
 		return nil, err
 	}
@@ -65,23 +59,6 @@ func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (*node
 	}
 	r.Carriers, r.DestroyedCarriers, err = s.offsite.CarriersWith(ctx, carriers, x)
 	return r, err
-}
-
-// fetchers returns the members that an agreement has let fetch what an order released. They need not have signed a receipt.
-func (s *Service) fetchers(r *registrypb.Repository, x *registrypb.Release) ([]*registrypb.Member, error) {
-	if !storage.IsDestruction(x) { // only a destruction is answered by all of them
-		return nil, nil
-	}
-	state := s.ledger.State()
-	since, errSince := s.storedSince(x)
-	agreements, errAgreements := state.Agreements("", "")
-	members, err := state.AllMembers()
-
-	return slices.DeleteFunc(members, func(m *registrypb.Member) bool {
-		return !slices.ContainsFunc(agreements, func(a *registrypb.Agreement) bool {
-			return storage.MayHaveFetched(state, a, m, r, since, x.GetReleasedAtMillis())
-		})
-	}), errors.Join(errSince, errAgreements, err)
 }
 
 // deleted lists the copies that had what an order released, or still may have its content, and whose centres have obeyed it.
@@ -196,24 +173,15 @@ func (s *Service) obeysOrders(r *registrypb.Repository, serverID string) (bool, 
 // reaches their disks.
 func (s *Service) formerMachines(holders orderHolders) (ids []string, _ error) {
 	state, x, deletions := s.ledger.State(), holders.order, holders.deletions
-	since, err := s.storedSince(x)
-	if err != nil {
-		return nil, err
-	}
 	owners := map[string]int64{registry.FirstOwner(x.GetRepository()): 0} // since when
 	for _, offer := range state.Handovers(registry.FirstOwner(x.GetRepository())) {
 		owners[offer.GetSuccessor()] = state.Closure(offer.GetCode()).GetClosedAtMillis()
 	}
-	members, err := state.AllMembers()
-	if err != nil {
-		return nil, err
-	}
-	for _, m := range members {
+	for _, m := range holders.revoked {
 		signed := func(d *registrypb.Deletion) bool {
 			return d.GetHolder() == m.GetCode() && d.GetHolderSerial() == m.GetSerial()
 		}
-		if registry.Active(m) || m.GetRevokedAtMillis() < since || m.GetEnrolledAtMillis() > x.GetReleasedAtMillis() ||
-			slices.ContainsFunc(deletions, signed) {
+		if m.GetEnrolledAtMillis() > x.GetReleasedAtMillis() || slices.ContainsFunc(deletions, signed) {
 			continue
 		}
 		history, err := state.ReceiptHistory(x.GetRepository(), m.GetCode())
@@ -230,10 +198,4 @@ func (s *Service) formerMachines(holders orderHolders) (ids []string, _ error) {
 		}
 	}
 	return ids, nil
-}
-
-// storedSince returns when the first of an order's records was received, 0 if that is not known. An order about another repository than
-// theirs names none of them.
-func (s *Service) storedSince(x *registrypb.Release) (millis int64, _ error) {
-	return storage.StoredSince(s.ledger.State(), storage.OrderedRecords(x))
 }
