@@ -290,18 +290,12 @@ func describe(rec *registrypb.Record, c *candidate) intake.Record {
 	add("题名", r.Title)
 	add("转换自", c.id.String())
 	add("原件档号", it.Code)
-	add("责任者", it.Author)
-	add("文件编号", it.DocumentNumber)
-	add("全宗号", it.Fonds)
-	add("案卷号", it.Volume)
-	add("日期", it.Date)
-	if it.Year != 0 {
-		add("年度", strconv.Itoa(it.Year))
+	for _, name := range []string{"责任者", "文件编号", "全宗号"} {
+		add(name, it.Field(name))
 	}
-	if _, err := strconv.Atoi(it.Retention); err == nil {
-		add("保管期限", it.Retention+"年")
-	} else {
-		add("保管期限", strings.Replace(it.Retention, item.Permanent, "永久", 1))
+	add("案卷号", it.Volume)
+	for _, name := range []string{"日期", "年度", "保管期限"} {
+		add(name, it.Field(name))
 	}
 	add("开放利用意见", map[string]string{intake.OpeningOpen: "开放", intake.OpeningControlled: "控制"}[it.Opening])
 	if it.Restricted || it.TradeSecret {
