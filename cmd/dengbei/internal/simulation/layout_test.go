@@ -59,6 +59,18 @@ func randomLayout(seed uint64) layout {
 	return l
 }
 
+// layoutOf is [randomLayout], but with pairs an even seed gives two counties of two people each.
+func layoutOf(seed uint64, pairs bool) layout {
+	l := randomLayout(seed)
+	if pairs && seed%2 == 0 {
+		l.codes, l.voters, l.small = []string{county, district}, 1, true
+		if seed%4 == 0 { // the other one founds the network
+			slices.Reverse(l.codes)
+		}
+	}
+	return l
+}
+
 // String gives a word such as @330282v,330200,small,guard, where v marks a voter.
 func (l layout) String() string {
 	words := slices.Clone(l.codes)

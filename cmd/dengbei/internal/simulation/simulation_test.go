@@ -25,6 +25,7 @@ var (
 	runFor    = flag.Duration("for", 0, "run random histories for so long in place of -histories, and shrink none; the last is cut short")
 	length    = flag.Int("events", 25, "in each random history; ten take a year")
 	without   = flag.String("without", "", "events to leave out of random histories, separated by commas")
+	inPairs   = flag.Bool("pairs", false, "give every even seed two counties of two people")
 	processes = flag.Int64("processes", 10*int64(runtime.NumCPU()), "of the random histories that run at once; each has one, and one for each centre")
 	replay    = flag.String("history", "", "steps to replay in place of random histories")
 	shrinkFor = flag.Duration("shrink", 3*time.Minute, "how long a failing history is shrunk")
@@ -73,12 +74,12 @@ func TestYears(t *testing.T) {
 	var running sync.WaitGroup
 
 	for seed := *firstSeed; *runFor > 0 || seed < *firstSeed+uint64(*histories); seed++ {
-		next := task{Seed: seed, Events: *length, Without: *without}
+		next := task{Seed: seed, Events: *length, Without: *without, Pairs: *inPairs}
 		if *runFor > 0 {
 			next.Until = began + *runFor
 		}
 
-		needed := max(1, min(*processes, int64(1+len(randomLayout(seed).codes))))
+		needed := max(1, min(*processes, int64(1+len(layoutOf(seed, *inPairs).codes))))
 		if free.Acquire(t.Context(), needed) != nil || *runFor > 0 && realTime() > next.Until {
 			break
 		}

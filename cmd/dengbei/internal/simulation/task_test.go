@@ -29,6 +29,7 @@ type task struct {
 	Seed    uint64
 	Events  int
 	Without string
+	Pairs   bool          // see [layoutOf]
 	Until   time.Duration // of [realTime]; 0 means no limit
 
 	Patience time.Duration
@@ -95,7 +96,7 @@ func (t task) plan() (layout, source, error) {
 	if t.Until > 0 {
 		steps = steps.until(t.Until)
 	}
-	return randomLayout(t.Seed), steps, nil
+	return layoutOf(t.Seed, t.Pairs), steps, nil
 }
 
 // run takes a new network through the steps, and at the end has all open procedures finished.
