@@ -273,6 +273,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Holdings: l.Holdings, Catalogue: s.Catalogue, Asks: s.asks, Offsite: s.Offsite, Records: s.Records, Certificates: s.Certificates,
 		Units: s.Units, Lists: s.Lists, Peers: p.Peers, Accounts: p.Accounts, Search: s.Search,
 		Opened:   func(rec *registrypb.Record) (map[int]bool, error) { return s.Openings.Opened(rec) },
+		Reviews:  func(rec *registrypb.Record) (map[int]bool, error) { return s.Openings.Reviews(rec) },
 		Reviewed: func(e *itemlist.Entry) (bool, error) { return s.Openings.Reviewed(e) },
 	})
 	s.Ingest = ingest.New(ingest.Config{

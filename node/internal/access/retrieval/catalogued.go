@@ -3,7 +3,6 @@ package retrieval
 import (
 	"context"
 	"slices"
-	"strconv"
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
@@ -165,10 +164,7 @@ func (s *Service) sendRows(ctx context.Context, records []uint64, g *grant, out 
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case why == nil:
-			itemlist.MarkReplacedPages(l.items)
-			for i := 0; i < len(l.items) && err == nil; i++ {
-				err = out.row(l.items[i])
-			}
+			err = s.sendRowsOf(rec, l.items, out)
 		case !slices.Contains(out.passedOver, rec.GetNumber()):
 			err = out.Missing(rec.GetNumber(), "", why)
 		}
@@ -179,7 +175,22 @@ func (s *Service) sendRows(ctx context.Context, records []uint64, g *grant, out 
 	return nil
 }
 
-func (o *outlet) row(it *itemlist.Current) error {
+func (s *Service) sendRowsOf(rec *registrypb.Record, items []*itemlist.Current, out *outlet) error {
+	decided, err := s.decisionsOn(rec)
+	if err != nil {
+		return err
+	}
+
+	itemlist.MarkReplacedPages(items)
+	for _, it := range items {
+		if err := out.row(it, decided.rowElements(it)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (o *outlet) row(it *itemlist.Current, elements []*nodepb.ItemElement) error {
 	var files []*nodepb.RestorePlace
 	for _, part := range it.Renditions.Present() {
 		for _, f := range part.Item.Files {
@@ -188,7 +199,7 @@ func (o *outlet) row(it *itemlist.Current) error {
 	}
 
 	o.rows++
-	for elements := rowElements(it); elements != nil || len(files) > 0; elements = nil {
+	for ; elements != nil || len(files) > 0; elements = nil {
 		n := min(len(files), filesPerRow)
 		row := &nodepb.RestoredRow{Item: it.ID.String(), Elements: elements, Files: files[:n]}
 		if err := o.stream.Send(&nodepb.RestoreReply{Part: &nodepb.RestoreReply_Row{Row: row}}); err != nil {
@@ -197,22 +208,4 @@ func (o *outlet) row(it *itemlist.Current) error {
 		files = files[n:]
 	}
 	return nil
-}
-
-// appraisedElement tells the next archive of a term that an appraisal has given.
-const appraisedElement = "鉴定后保管至"
-
-// rowElements returns an item's present description.
-func rowElements(it *itemlist.Current) []*nodepb.ItemElement {
-	elements := []*nodepb.ItemElement{}
-	for _, e := range itemlist.Elements(it.Description) {
-		elements = append(elements, &nodepb.ItemElement{Name: e.Name, Value: e.Value})
-	}
-
-	if until := it.AppraisedUntil(); until == registry.KeptForEver {
-		elements = append(elements, &nodepb.ItemElement{Name: appraisedElement, Value: "永久"})
-	} else if until > 0 {
-		elements = append(elements, &nodepb.ItemElement{Name: appraisedElement, Value: strconv.Itoa(registry.Year(until - 1))})
-	}
-	return elements
 }

@@ -46,6 +46,8 @@ type Config struct {
 
 	// Opened returns the ordinals of a record's items that are opened (开放) now.
 	Opened func(*registrypb.Record) (map[int]bool, error)
+	// Reviews is Opened with false for the items that officers have kept closed or withdrawn.
+	Reviews func(*registrypb.Record) (map[int]bool, error)
 	// Reviewed reports whether the opening review has seen the present description of an opened item.
 	Reviewed func(*itemlist.Entry) (bool, error)
 }
@@ -71,6 +73,7 @@ type Service struct {
 	accounts     *account.Store
 	search       *search.Service
 	opened       func(*registrypb.Record) (map[int]bool, error)
+	reviews      func(*registrypb.Record) (map[int]bool, error)
 	reviewed     func(*itemlist.Entry) (bool, error)
 
 	deferring sync.Mutex // held from looking at a request until it, or a restore under it, is in the outbox
@@ -82,6 +85,7 @@ func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses, repos: c.Repositories,
 		holdings: c.Holdings, catalogue: c.Catalogue, asks: c.Asks, offsite: c.Offsite, records: c.Records, certificates: c.Certificates,
-		units: c.Units, lists: c.Lists, peers: c.Peers, accounts: c.Accounts, search: c.Search, opened: c.Opened, reviewed: c.Reviewed,
+		units: c.Units, lists: c.Lists, peers: c.Peers, accounts: c.Accounts, search: c.Search, opened: c.Opened, reviews: c.Reviews,
+		reviewed: c.Reviewed,
 	}
 }

@@ -147,7 +147,8 @@ func (r *run) attempt(ctx context.Context, b *batch, items []*importplan.Item) (
 	}
 	switch rec, err := r.c.Ingest.AwaitImport(ctx, result.Accepted); {
 	case err == nil:
-		return registered(items, rec), false, nil
+		outcomes := registered(items, rec)
+		return outcomes, false, r.holdRegistered(ctx, items, outcomes)
 	case !errors.Is(err, ingest.ErrImportAgain):
 		return nil, false, message.New("imports.not_registered").Wrap(err)
 	case len(items) > 1:

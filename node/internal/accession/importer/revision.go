@@ -66,6 +66,9 @@ func (r *revision) correctAll(ctx context.Context, byRecord [][]*importplan.Chan
 			continue
 		}
 
+		if err := r.holdChanged(ctx, changes, call.AccountOf(r.word.By)); err != nil {
+			return err
+		}
 		refused, err := r.c.Correct(ctx, r.word.Reason, []string{call.AccountOf(r.word.By), call.AccountOf(r.word.Second)}, corrections)
 		if err != nil {
 			return err

@@ -131,6 +131,9 @@ func (r *run) next(ctx context.Context) ([]*importplan.Item, *registrypb.Record,
 		if err != nil {
 			return nil, nil, err
 		}
+		if err := r.holdRegistered(ctx, items, outcomes); err != nil { // a crash may have come before it
+			return nil, nil, err
+		}
 		if items, err = r.settle(items, outcomes); err != nil || len(items) > 0 {
 			return items, lost, err
 		}

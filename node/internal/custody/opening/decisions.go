@@ -64,6 +64,18 @@ func (s *Service) Opened(rec *registrypb.Record) (map[int]bool, error) {
 	return opened, err
 }
 
+// Reviews is [Service.Opened] with false for the items that officers have kept closed or withdrawn.
+func (s *Service) Reviews(rec *registrypb.Record) (map[int]bool, error) {
+	opened, errOpened := s.Opened(rec)
+	last, err := s.decisions(rec.GetSeq())
+
+	reviews := map[int]bool{}
+	for ordinal := range last {
+		reviews[ordinal] = opened[ordinal]
+	}
+	return reviews, errors.Join(errOpened, err)
+}
+
 func checkBatch(ids []string, reason string) error {
 	if len(ids) == 0 || len(ids) > batchSize || strings.TrimSpace(reason) == "" || len(reason) > 900 {
 		return message.New("opening.request").Wrap(rpc.ErrInvalid)

@@ -103,6 +103,13 @@ type entry struct {
 
 func (e entry) isHidden() bool { return e.state == stateWithheld || e.state == stateReplaced }
 
+// wasClosed reports a decision not to open it, here or at the archive that it was imported from.
+func (e entry) wasClosed() bool {
+	return e.state == stateClosed || e.state != stateOpened && slices.ContainsFunc(e.it.Metadata, func(m item.Element) bool {
+		return m.Name == itemlist.ReviewElement && m.Value != itemlist.ReviewOpened
+	})
+}
+
 // DueAt returns when an item is due for its review.
 // It counts from the end of the day, month or year that an item states; without any, from its registration.
 func DueAt(it *item.Item, rec *registrypb.Record) time.Time {
@@ -225,7 +232,7 @@ func (s *Service) view(ctx context.Context, e entry) *nodepb.OpeningItem {
 	for warning, applies := range map[string]bool{
 		"early": e.due.After(time.Now()), "controlled": v.GetOpinion() == intake.OpeningControlled, "no_opinion": v.GetOpinion() == "", "restricted": e.restricted,
 		"personal_catalogue": describesPerson(e.it),
-		"personal_text":      hasPersonal(text), "text_unread": strings.TrimSpace(text) == "" && len(e.it.Files) > 0, "closed_before": e.state == stateClosed,
+		"personal_text":      hasPersonal(text), "text_unread": strings.TrimSpace(text) == "" && len(e.it.Files) > 0, "closed_before": e.wasClosed(),
 		"not_digitised": e.it.IsNotDigitised(), "corrected": e.hasUnreviewedText(),
 	} {
 		if applies {

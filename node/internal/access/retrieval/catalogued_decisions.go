@@ -1,0 +1,90 @@
+package retrieval
+
+import (
+	"slices"
+	"strconv"
+	"time"
+
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/host/beijing"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+)
+
+// recordDecisions is what officers have decided on a record, as far as the next archive must know it. Their reasons stay here, because
+// the next archive shows every element to its readers.
+type recordDecisions struct {
+	holds  []*registrypb.HoldRecord // also lifted ones, and those on its scans
+	opened map[int]bool             // by ordinal; false for an item that was kept closed or withdrawn
+}
+
+func (s *Service) decisionsOn(rec *registrypb.Record) (d recordDecisions, _ error) {
+	scans, err := recordinfo.ScanRecords(s.ledger.State(), rec)
+	if err != nil {
+		return d, err
+	}
+	for _, r := range append(scans, rec) {
+		d.holds = append(d.holds, r.GetHolds()...)
+	}
+
+	d.opened, err = s.reviews(rec)
+	return d, err
+}
+
+// rowElements returns an item's present description with the decisions on it. These replace what an earlier archive has decided.
+func (d recordDecisions) rowElements(it *itemlist.Current) []*nodepb.ItemElement {
+	described := itemlist.Elements(it.Description)
+	replace := func(name, value string) {
+		described = slices.DeleteFunc(described, func(e item.Element) bool { return e.Name == name })
+		if value != "" {
+			described = append(described, item.Element{Name: name, Value: value})
+		}
+	}
+
+	switch until := it.AppraisedUntil(); {
+	case until == registry.KeptForEver:
+		replace(itemlist.AppraisedElement, "永久")
+	case until > 0:
+		replace(itemlist.AppraisedElement, strconv.Itoa(registry.Year(until-1)))
+	case hasCorrectedTerm(it.Item):
+		replace(itemlist.AppraisedElement, "")
+	}
+
+	if len(d.holds) > 0 {
+		replace(itemlist.HeldElement, d.heldSince())
+	}
+
+	if opened, decided := d.opened[it.ID.Ordinal]; opened {
+		replace(itemlist.ReviewElement, itemlist.ReviewOpened)
+	} else if decided {
+		replace(itemlist.ReviewElement, itemlist.ReviewClosed)
+	}
+
+	elements := []*nodepb.ItemElement{}
+	for _, e := range described {
+		elements = append(elements, &nodepb.ItemElement{Name: e.Name, Value: e.Value})
+	}
+	return elements
+}
+
+// heldSince returns the day of the oldest hold in force, or "" if all are lifted.
+func (d recordDecisions) heldSince() string {
+	var millis []int64
+	for _, h := range d.holds {
+		if h.GetLiftedAtMillis() == 0 {
+			millis = append(millis, h.GetHeldAtMillis())
+		}
+	}
+
+	if len(millis) == 0 {
+		return ""
+	}
+	return time.UnixMilli(slices.Min(millis)).In(beijing.Zone).Format(time.DateOnly)
+}
+
+func hasCorrectedTerm(it *item.Item) bool {
+	return slices.ContainsFunc(it.Revisions(), func(r item.Revision) bool { return r.Before != nil && r.Before.Retention != it.Retention })
+}

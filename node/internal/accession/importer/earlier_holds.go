@@ -1,0 +1,84 @@
+package importer
+
+import (
+	"bytes"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"dengbei/node/internal/accession/importplan"
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/internal/trust/ledger"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/tlog"
+)
+
+// A row may say that the archive which it comes from has held its item. The record that takes the item is then held here too.
+
+// holdRegistered holds the records of such items. Call it before the plan stores their outcomes, so that a crash repeats it.
+func (r *run) holdRegistered(ctx context.Context, items []*importplan.Item, outcomes []importplan.Outcome) error {
+	since := map[importplan.Key]string{}
+	for _, it := range items {
+		if i := slices.IndexFunc(it.Metadata, func(e intake.Element) bool { return statesHold(item.Element(e)) }); i >= 0 {
+			since[it.Key] = it.Metadata[i].Value
+		}
+	}
+
+	for _, o := range outcomes {
+		if o.State != importplan.Done || since[o.Key] == "" {
+			continue
+		}
+		if err := r.holdAsEarlier(ctx, o.Record, since[o.Key], strings.Join(r.began.Approval.Names, ", ")); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// holdChanged holds the records whose items get such an element from a take-over.
+func (r *revision) holdChanged(ctx context.Context, changes []*importplan.Change, by string) error {
+	for _, c := range changes {
+		i := slices.IndexFunc(c.Elements, statesHold)
+		if i < 0 {
+			continue
+		}
+		if err := r.holdAsEarlier(ctx, c.ID.Record, c.Elements[i].Value, by); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func statesHold(e item.Element) bool { return e.Name == itemlist.HeldElement && e.Value != "" }
+
+// holdAsEarlier holds a record once. The hold's ID follows from the record, so it does not return after officers have lifted it.
+func (s *Service) holdAsEarlier(ctx context.Context, number, since, by string) error {
+	state := s.c.Ledger.State()
+	rec, err := state.RecordByNumber(number)
+	if err != nil {
+		return err
+	}
+	sum := sha256.Sum256([]byte("dengbei/earlier-hold/v1\n" + number))
+	hold := &registrypb.HoldRecord{Id: sum[:16], Centre: s.c.Node.Centre, Seq: rec.GetSeq()}
+	if slices.ContainsFunc(rec.GetHolds(), func(h *registrypb.HoldRecord) bool { return bytes.Equal(h.GetId(), hold.GetId()) }) {
+		return nil
+	}
+
+	reason := fmt.Sprintf("%s %.100s", itemlist.HeldElement, since)
+	hidden := keyring.Hidden{Seed: make([]byte, tlog.SeedSize), Fields: map[string]string{ledger.EventBy: by, ledger.EventNote: reason}}
+	rand.Read(hidden.Seed)
+	if hold.Sealed, err = keyring.SealFor(state, hidden, s.c.Node.Centre, rec.GetAuthority()); err != nil {
+		return err
+	}
+
+	if _, err := s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_HoldRecord{HoldRecord: hold}}); err != nil {
+		return fmt.Errorf("hold record %s as its earlier archive did: %w", number, err)
+	}
+	return nil
+}
