@@ -8,5 +8,6 @@
 // What other snapshots hold as well, byte for byte, stays: a chunk is not anybody's own.
 //
 // Where files are lost, what cannot be traced to a snapshot may be all that is left of one, and stays. Only what was traced to the paths
-// goes then, and [Plan.Untraced] says if that may not be all. [Salvage] takes what is missing from packs that a rewrite has replaced.
+// goes then, and [Plan.Untraced] says if that may not be all. A lost directory may name some of that too, so ask [Hidden] first.
+// [Salvage] takes what is missing from packs that a rewrite has replaced.
 package removal

@@ -37,12 +37,14 @@ type trace struct {
 	paths   []string
 	present map[chunkstore.Name]bool // packs
 	all     []*repository.Snapshot
+	roots   []repository.ID // of these, and of snapshots that are not there
 
 	seeds [2]maphash.Seed
 	uses  map[blobKey]use
 
 	incomplete bool            // it is not known what some snapshot needs, so what nothing refers to may be needed
 	holes      bool            // a snapshot that may have one of the paths has a lost directory
+	unindexed  bool            // no index names some blob of the paths
 	found      map[string]bool // the paths that were seen, without the leading slash
 }
 
@@ -72,6 +74,7 @@ func (s Store) newTrace(ctx context.Context, paths []string, moves []Move) (*tra
 	}
 	t.incomplete = t.lacksSnapshots()
 	for _, sn := range t.all {
+		t.roots = append(t.roots, sn.Tree)
 		if goes[sn.Name()] {
 			continue
 		}
@@ -190,6 +193,7 @@ func (t *trace) walk(ctx context.Context, id repository.ID, as use) (hole bool, 
 func (t *trace) walkNode(ctx context.Context, n *repository.Node, as use) (hole bool, err error) {
 	for _, id := range n.Content {
 		t.uses[t.key(repository.DataBlob, id)] |= as
+		t.unindexed = t.unindexed || as == removed && len(t.Lost) > 0 && len(t.repo.Locate(repository.DataBlob, id)) == 0
 	}
 	if n.Subtree == nil {
 		return false, nil
@@ -249,6 +253,7 @@ func (t *trace) walkOrphans(ctx context.Context) error {
 	for _, id := range orphans {
 		tree, err := t.loadTree(ctx, t.repo, id)
 		if err == nil && tree != nil && len(tree.Nodes) > 0 && !slices.ContainsFunc(tree.Nodes, foreign) {
+			t.roots = append(t.roots, id)
 			err = t.walkAround(ctx, id, "", relative(t.paths), orphaned)
 		}
 		if err != nil {
@@ -267,7 +272,7 @@ func (t *trace) walkOrphans(ctx context.Context) error {
 	return nil
 }
 
-// untraced returns the paths of which content may be in the packs that stay.
+// untraced returns the paths of which content may be in the packs that stay. A lost pack counts: it may turn up, or lie damaged somewhere.
 func (t *trace) untraced(surplus map[chunkstore.Name]bool) []string {
 	if !t.destroys(t.paths) {
 		return nil
@@ -276,13 +281,18 @@ func (t *trace) untraced(surplus map[chunkstore.Name]bool) []string {
 	unexplained := false
 	for l := range t.repo.Blobs() {
 		u := t.useOf(l.Blob)
-		if !t.present[l.Pack] || surplus[l.Pack] || u&needed != 0 {
+		if surplus[l.Pack] || u&needed != 0 || !t.present[l.Pack] && (!t.Lost[l.Pack] || u&removed == 0) {
 			continue
 		}
-		if u&removed != 0 || !t.keeps(l.Blob) { // an orphan refers to it too, or its pack is damaged and has to stay
+		if u&removed != 0 || !t.keeps(l.Blob) { // an orphan refers to it too, or its pack is damaged or lost and has to stay
 			return t.paths
 		}
 		unexplained = unexplained || u&(orphaned|onTheWay) == 0
+	}
+	for name := range t.Lost {
+		if t.unindexed && name.Kind == chunkstore.Pack && !t.repo.Indexed(name) {
+			return t.paths
+		}
 	}
 	for pack := range t.present {
 		unexplained = unexplained || t.Stays(pack) && !t.repo.Indexed(pack) // its header is damaged
