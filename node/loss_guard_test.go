@@ -74,6 +74,7 @@ func TestPurgedRecordDoesNotComeBackWithAHolder(t *testing.T) {
 	spoil(t, rec, dataLoss, w.Node, other)
 	tree()
 	w.loseWithout(t, holder, again, treeLoss, w.Node, other, holder)
+	w.giveUpRecords(t, again)
 
 	returns := w.silence(holder)
 	paper := byPurge(t, w, w.current(t, rec))()

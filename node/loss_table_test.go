@@ -78,6 +78,11 @@ func TestEverythingWorksOnTheRestAfterALoss(t *testing.T) {
 				d.countsCopies(t)
 			}},
 			{"audits", d.audits}, {"check", d.checks}, {"drill", d.drills}, {"carrier", d.writesCarrier}, {"set", d.writesSet},
+			{"giving up", func(t *testing.T) {
+				if d.lost && kind.name == "tree pack" { // a destruction waits for no other kind
+					d.giveUpRecords(t, d.hit)
+				}
+			}},
 			{"purge", func(t *testing.T) { d.destroys(t, byPurge, d.purged, "classified text", true) }},
 			{"disposal", func(t *testing.T) { d.destroys(t, byDisposal, d.disposed, "expired text", true) }},
 			{"carrier after the orders", d.writesCarrier},

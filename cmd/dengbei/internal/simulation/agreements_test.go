@@ -80,7 +80,7 @@ func (w *world) leavePartner(u *unit, replace func()) {
 		w.awaitSurplusOrder(former, earlier)
 	}
 	if r := oneOf(w, earlier, earlier, later); purges && w.canPurge(r) {
-		r.approvePurge()
+		w.approvePurge(r)
 		w.awaitOrder(r)
 	}
 }

@@ -75,6 +75,7 @@ func (w *world) release(a *appraisal) {
 	}
 	registrar, waited := a.records[0].centre.registrar, today().Sub(a.approved)
 	waits := waited < disposalWait+time.Hour || slices.ContainsFunc(a.records, func(r *record) bool { return r.kept() && (r.onHold() || r.blocked) })
+	w.giveUpAll(a.place())
 	w.eventually(func() {
 		w.agreeToRequests()
 		_, err := registrar.try("disposal release", a.id, "--witness", "甲", "--witness", "乙")
@@ -136,7 +137,7 @@ func (r *record) unblock() {
 // purge erases a record, which may have been destroyed before: its title is still there.
 func (w *world) purge() {
 	r := pick(w, w.records, w.canPurge)
-	r.approvePurge()
+	w.approvePurge(r)
 	w.awaitOrder(r)
 }
 
@@ -144,7 +145,8 @@ func (w *world) canPurge(r *record) bool {
 	return !r.purged && !r.held && !r.lost && !w.isReference(r) && w.canDelete(r.centre)
 }
 
-func (r *record) approvePurge() {
+func (w *world) approvePurge(r *record) {
+	w.giveUpAll(r.centre)
 	if !r.blocked {
 		r.block()
 	}

@@ -189,9 +189,19 @@ func (w *world) submitAgain() {
 }
 
 func (w *world) giveUp() {
-	r := pick(w, w.records, (*record).awaited)
+	pick(w, w.records, (*record).awaited).giveUp()
+}
+
+func (r *record) giveUp() {
 	r.centre.registrar.do("backup lost --reason 原件已毁 --give-up", r.number)
 	r.givenUp = true
+}
+
+// giveUpAll ends a centre's wait for its lost records, which may hold up a disposal or purge.
+func (w *world) giveUpAll(c *centre) {
+	for _, r := range filter(w.recordsOf(c), (*record).awaited) {
+		r.giveUp()
+	}
 }
 
 // deleteCaches deletes all that a stopped node declares as a cache or as progress. No answer may change.

@@ -92,7 +92,7 @@ func (w *world) loseInPurge() {
 	c := oneOf(w, r.centre, r.centre, oneOf(w, r.centre.partners...))
 	w.settle()
 
-	r.approvePurge()
+	w.approvePurge(r)
 	w.loseNow(recoveryPlan{delay: w.upTo(time.Second)}, c)
 	w.awaitOrder(r)
 }

@@ -80,7 +80,7 @@ func (w *world) workPastVolume(c *centre, u *unit, dirs ...string) olderVolume {
 
 	later := w.register(u)
 	if purges && w.canPurge(earlier) {
-		earlier.approvePurge()
+		w.approvePurge(earlier)
 		w.awaitOrder(earlier)
 	}
 	w.check()

@@ -53,7 +53,7 @@ func (w *world) workPastImage(c *centre) lostTime {
 
 	r.block()
 	if purges && w.canPurge(r.record) {
-		r.approvePurge()
+		w.approvePurge(r.record)
 		w.awaitGuardian(r.record)
 	}
 	w.eventually(w.checkCopies)

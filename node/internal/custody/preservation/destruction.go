@@ -43,6 +43,7 @@ func (d *Destruction) removal() storage.Removal {
 		out.Appraisal = d.ID
 	}
 	for _, r := range d.Records {
+		out.DestroyedAtMillis = max(out.DestroyedAtMillis, r.GetDestroyedAtMillis())
 		out.Paths = append(out.Paths, bagPath(r), itemlist.PathOf(r))
 		out.Paths = append(out.Paths, scantext.RecordPaths(d.Service.ledger.State(), r)...)
 		out.Paths = append(out.Paths, itemlist.CorrectionPaths(d.Service.ledger.State(), r)...)

@@ -51,9 +51,9 @@ func (r *round) lostRecords() ([]*registrypb.Record, error) {
 	return slices.DeleteFunc(all, func(rec *registrypb.Record) bool { return !isKept(rec, r.id) }), err
 }
 
-// recordsToTrace returns all records if the files change, and else those about which this centre and the registry may disagree.
+// recordsToTrace returns all records if the files may change, and else those about which this centre and the registry may disagree.
 func (r *round) recordsToTrace(ctx context.Context) ([]*registrypb.Record, error) {
-	if r.changesFiles() {
+	if r.changesFiles() || r.mayGain() {
 		return r.keptRecords(ctx)
 	}
 	lost, err := r.lostRecords()

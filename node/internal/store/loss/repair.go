@@ -49,7 +49,7 @@ func (r *round) repair(ctx context.Context) (view, error) {
 	}
 
 	var err error
-	v.repo, err = r.Repositories.OpenThrough(ctx, r.id, setFiles{r.store.Files, func(name string) bool { _, ok := r.files[name]; return ok }})
+	v.repo, err = r.Repositories.OpenThrough(ctx, r.id, setFiles{r.store.Files, r.isUsable})
 	if err != nil {
 		return v, err
 	}

@@ -22,7 +22,8 @@ const maxFiles = 1000
 type round struct {
 	Config
 	id        string
-	waitedFor []string // codes of the holders that were silent in the round before
+	waitedFor []string                 // codes of the holders that were silent in the round before
+	exhausted map[string]digest.Digest // the service's
 
 	repository *registrypb.Repository
 	head       *registrypb.Manifest
@@ -41,6 +42,9 @@ type round struct {
 	found   []string // declared files that are here again
 	checked []string // files with known damage that this round has read
 	fetched bool     // a file came that was not declared lost
+
+	withheld map[string]bool // see [round.isWithheld]
+	returned []string        // withheld files that are here, ascending
 
 	silent  []string // codes of the holders that the loss waits for
 	unasked bool     // a holder that did not answer may have a declared file
@@ -76,7 +80,10 @@ func (r *round) run(ctx context.Context) (more bool, err error) {
 			return false, err
 		}
 	}
-	return max(len(r.missing), len(r.found)) > maxFiles, r.declare(ctx, c)
+	if err := r.declare(ctx, c); err != nil {
+		return false, err
+	}
+	return max(len(r.missing), len(r.found)) > maxFiles, r.dropReturned(ctx, c)
 }
 
 func (r *round) load(ctx context.Context) (err error) {
@@ -119,7 +126,7 @@ func (r *round) declare(ctx context.Context, c *registrypb.DeclareLoss) error {
 	if err != nil {
 		return err
 	}
-	if len(records) == 0 && !r.changesFiles() {
+	if len(records) == 0 && !r.changesFiles() && !r.mayGain() {
 		r.forgetDamage(c)
 		return nil
 	}
@@ -132,6 +139,9 @@ func (r *round) declare(ctx context.Context, c *registrypb.DeclareLoss) error {
 	var verdicts []verdict
 	err = r.Storage.Exclusive(ctx, r.id, func(propose func(*registrypb.Command) error) error {
 		if err := r.requireSameHead(); err != nil {
+			return err
+		}
+		if err := r.salvageReturned(ctx); err != nil {
 			return err
 		}
 		view, err := r.repair(ctx)

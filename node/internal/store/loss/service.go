@@ -1,6 +1,7 @@
 // Package loss registers which files and records of this centre no centre has, and which of them are back: see docs/design/loss.md.
 //
-// It fetches and writes files, and deletes none. Every step can be repeated: what it wrote and did not register is written again.
+// It fetches and writes files, and deletes only those that bring destroyed content back. Every step can be repeated: what it wrote and did
+// not register is written again.
 package loss
 
 import (
@@ -13,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/filestore"
@@ -51,7 +53,8 @@ type Config struct {
 type Service struct {
 	c Config
 
-	working sync.Mutex // held while a repository is looked at
+	working   sync.Mutex               // guards exhausted; held while a repository is looked at
+	exhausted map[string]digest.Digest // by withheld file: the newest manifest when it was last salvaged
 
 	mu      sync.Mutex          // guards the rest, for an instant
 	waits   map[string]error    // by repository: why its loss is not registered
@@ -61,7 +64,7 @@ type Service struct {
 
 // New returns the service.
 func New(c Config) *Service {
-	return &Service{c: c, waits: map[string]error{}, silent: map[string][]string{}, unasked: map[string]bool{}}
+	return &Service{c: c, exhausted: map[string]digest.Digest{}, waits: map[string]error{}, silent: map[string][]string{}, unasked: map[string]bool{}}
 }
 
 // Jobs returns the background job of the service.
@@ -140,7 +143,7 @@ func (s *Service) Register(ctx context.Context, id string) (err error) {
 
 	var silent []string
 	for range maxRounds {
-		r := &round{Config: s.c, id: id, waitedFor: s.silentHolders()}
+		r := &round{Config: s.c, id: id, waitedFor: s.silentHolders(), exhausted: s.exhausted}
 		more, failure := r.run(ctx)
 		s.noteUnasked(id, r.unasked)
 		if silent, err = r.silent, failure; err != nil || !more {

@@ -1,9 +1,10 @@
 package loss
 
 import (
+	"maps"
+
 	"dengbei/node/internal/store/filestore"
 	"dengbei/registry/registrypb"
-	"dengbei/replication/manifest"
 )
 
 // Sought returns the names of the files that a repository of this centre wants back from a carrier: those that are declared lost,
@@ -11,6 +12,9 @@ import (
 func (s *Service) Sought(id string) (names map[string]bool, err error) {
 	r := &round{Config: s.c, id: id}
 	if r.declared, err = r.Ledger.State().LostFiles(id); err != nil {
+		return nil, err
+	}
+	if r.withheld, err = r.Repositories.Withheld(id); err != nil {
 		return nil, err
 	}
 	if search, err := r.searchesLost(); !search || err != nil {
@@ -30,25 +34,19 @@ func (s *Service) Sought(id string) (names map[string]bool, err error) {
 
 	for name := range r.declared {
 		names[name] = true
-		if len(records) > 0 {
-			for _, f := range r.addedBy(name) {
-				names[f.Name] = true
-			}
+		if len(records) == 0 {
+			continue
+		}
+		added, err := r.Repositories.AddedByLost(id, name)
+		if err != nil {
+			return nil, err
+		}
+		for _, f := range added {
+			names[f.Name] = true
 		}
 	}
-	return names, nil
-}
 
-// addedBy returns the files that a document adds, if it is a manifest and on this disk.
-func (r *round) addedBy(name string) []manifest.File {
-	d, ok := filestore.DocumentDigest(name)
-	if !ok {
-		return nil
-	}
-	text, err := r.Documents.Get(r.id, d)
-	if err != nil {
-		return nil
-	}
-	doc, _ := manifest.Parse(text) // a report adds nothing
-	return doc.Added
+	purged, err := r.Repositories.PurgedReports()
+	maps.DeleteFunc(names, func(name string, _ bool) bool { return purged[name] })
+	return names, err
 }

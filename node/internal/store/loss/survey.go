@@ -37,6 +37,10 @@ func (r *round) survey(ctx context.Context) error {
 		}
 	}
 
+	var err error
+	if r.withheld, err = r.Repositories.Withheld(r.id); err != nil {
+		return err
+	}
 	search, err := r.searchesLost()
 	if err != nil {
 		return err
@@ -46,7 +50,10 @@ func (r *round) survey(ctx context.Context) error {
 			return err
 		}
 	}
-	return r.fetchAbsent(ctx, search)
+	if err := r.fetchAbsent(ctx, search); err != nil {
+		return err
+	}
+	return r.findReturned(ctx)
 }
 
 // readManifests follows the chain to the first document that no centre gives, and takes from the later ones what they add and release.
@@ -234,7 +241,7 @@ func (r *round) searchesLost() (bool, error) {
 		return true, err
 	}
 	orders, err := r.Repositories.Destructions(r.id)
-	return len(orders) == 0, err
+	return len(orders)+len(r.withheld) == 0, err
 }
 
 // addReturned adds the files of lost manifests that have turned up, as far as they can be had.
@@ -243,6 +250,7 @@ func (r *round) addReturned(ctx context.Context) error {
 		return err // their records are whole without them, here or in another repository
 	}
 
+	docs := map[string]manifest.Document{}
 	for _, name := range slices.Sorted(maps.Keys(r.declared)) {
 		d, isDocument := filestore.DocumentDigest(name)
 		if _, inSet := r.files[name]; inSet || !isDocument {
@@ -260,28 +268,45 @@ func (r *round) addReturned(ctx context.Context) error {
 			return err
 		}
 		if ok {
-			if err := r.addFilesOf(ctx, name, doc); err != nil {
-				return err
-			}
+			docs[name] = doc
+		}
+	}
+	if len(docs) == 0 {
+		return nil
+	}
+
+	purged, err := r.Repositories.PurgedReports()
+	if err != nil {
+		return err
+	}
+	if r.withheld, err = r.Repositories.Withheld(r.id); err != nil { // now with the files of these documents
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(docs)) {
+		wanted := slices.DeleteFunc(docs[name].Added, func(f manifest.File) bool { return r.isKnown(f.Name) || purged[f.Name] })
+		if err := r.addFilesOf(ctx, name, wanted); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// addFilesOf counts a manifest as found once all of its files are here.
-func (r *round) addFilesOf(ctx context.Context, name string, doc manifest.Document) error {
-	wanted := slices.DeleteFunc(slices.Clone(doc.Added), func(f manifest.File) bool { return r.isKnown(f.Name) })
-	missing, err := r.gather(ctx, wanted)
+// addFilesOf counts a manifest as found once the set has all of its files that are wanted.
+func (r *round) addFilesOf(ctx context.Context, name string, wanted []manifest.File) error {
+	missing, err := r.gather(ctx, slices.DeleteFunc(slices.Clone(wanted), func(f manifest.File) bool { return r.isExhausted(f.Name) }))
 	if err != nil {
 		return err
 	}
 
+	complete := true
 	for _, f := range wanted {
-		if !slices.Contains(missing, f.Name) {
+		if slices.Contains(missing, f.Name) || r.isWithheld(f.Name) {
+			complete = false
+		} else {
 			r.files[f.Name] = f
 		}
 	}
-	if len(missing) == 0 {
+	if complete {
 		r.found = append(r.found, name)
 	}
 	return nil
@@ -295,7 +320,7 @@ func (r *round) fetchAbsent(ctx context.Context, search bool) (err error) {
 
 	var absent []manifest.File
 	for _, name := range slices.Sorted(maps.Keys(r.files)) {
-		if r.declared[name] && !search {
+		if r.declared[name] && !search || r.isExhausted(name) {
 			continue
 		}
 		var store replication.Store = r.store

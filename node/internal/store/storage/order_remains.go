@@ -52,7 +52,7 @@ func (s *Service) remains(ctx context.Context, x *registrypb.Release) (all []*re
 	if !IsDestruction(x) {
 		return nil, nil
 	}
-	ids, err := s.repositoriesWith(x)
+	ids, err := s.repos.repositoriesWith(x)
 	if err != nil {
 		return nil, err
 	}
@@ -78,8 +78,8 @@ func (s *Service) remains(ctx context.Context, x *registrypb.Release) (all []*re
 
 // repositoriesWith returns the repositories that may have the content of an order. After a revert the owner has no trace of an earlier
 // place, and so issues no order about it.
-func (s *Service) repositoriesWith(x *registrypb.Release) ([]string, error) {
-	state, elsewhere := s.ledger.State(), false
+func (k *Repositories) repositoriesWith(x *registrypb.Release) ([]string, error) {
+	state, elsewhere := k.ledger.State(), false
 	for _, seq := range slices.Concat(x.GetRecords(), x.GetItemRecords()) {
 		rec, err := state.RecordBySeq(seq)
 		if err != nil {

@@ -57,6 +57,9 @@ func (s *Service) Rewrite(ctx context.Context, id string, rewrite func(*Rewriter
 				if err := k.finishDeletions(ctx, id, own.Files, own.set, own.Repo.Reload); err != nil {
 					return err
 				}
+				if err := w.dropWithheld(ctx); err != nil {
+					return err
+				}
 				return rewrite(w)
 			})
 			if newest || err != nil {
@@ -75,6 +78,9 @@ type Removal struct {
 	Paths     []string // in snapshots; none for unused files
 
 	Notes []removal.Note // for the bags that lose some of their files
+
+	// DestroyedAtMillis is set if a lost order is repeated. What was stored after that instant shares nothing with what went then.
+	DestroyedAtMillis int64
 }
 
 // unusedPercent is the share of its packs that a repository may waste unless content has to be destroyed. Without it, every night's expiry
@@ -286,6 +292,11 @@ func (w *Rewriter) current(ctx context.Context, s removal.Store, r Removal) (*Re
 		return nil, w.service.repos.stalled(ctx, w.own.ID, err)
 	}
 	missing := w.fetchMissing(ctx, s.Lost, chunkstore.Pack)
+	if missing == nil {
+		if err := w.checkAwaited(ctx, s, r); err != nil {
+			return nil, err
+		}
+	}
 
 	released := slices.ContainsFunc(x.Surplus, func(name string) bool { _, ok := w.own.set.File(name); return !ok })
 	if slices.Equal(x.Paths, paths) && len(x.Surplus) > 0 && !released && missing == nil {

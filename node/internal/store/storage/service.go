@@ -58,6 +58,8 @@ type Service struct {
 	unsigned   sync.Map                             // by deferralKey: destructions that were obeyed, and whose confirmation waits for earlier orders
 	requesting sync.Mutex                           // held while the file of requests is changed
 
+	awaited sync.Map // by repository, an awaitedAnswer
+
 	disks     disks
 	comparing sync.Mutex // held while the copies are compared
 
