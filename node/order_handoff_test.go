@@ -47,7 +47,7 @@ func (w *orderNetwork) orderOnly(t *testing.T, rec *registrypb.Record) (released
 	return released
 }
 
-// replaceOwner enrols a new machine for the founder. It has what a recovery brings: the password and the files that stay. The
+// replaceOwner enrols a new machine for the founder. It has what a recovery brings: the keys, the password and the files that stay. The
 // documents are only at the holder, and the notes of orders are gone.
 func (w *orderNetwork) replaceOwner(t *testing.T, holder *Node, released []string) *Node {
 	t.Helper()
@@ -66,6 +66,7 @@ func (w *orderNetwork) replaceOwner(t *testing.T, holder *Node, released []strin
 	n := newNode(cfg, slog.New(slog.DiscardHandler))
 	n.keys, err = keyring.Load(cfg, fixture.Origin, nil)
 	fixture.Must(t, err)
+	fixture.Must(t, n.keys.AddRecovered(w.keys.SealingSecrets()))
 	n.docs, err = filestore.OpenDocuments(cfg.Path("documents"))
 	fixture.Must(t, err)
 	m, err := cluster.DescribeMember(cfg, n.keys)
@@ -100,19 +101,53 @@ func (neverBusy) WhilePaused(_ string, f func() error) error { return f() }
 
 func TestDestructionOutlivesTheNodeThatOrderedIt(t *testing.T) {
 	t.Parallel()
+	for name, level := range map[string]func(*config.Config){
+		"among equal builds":    func(*config.Config) {},
+		"beside an older build": func(c *config.Config) { c.Level = 6 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newOrderNetwork(t, level)
+			records := w.Expired(t, "goes", "stays")
+			holder := w.addHolder(t, "330100", 0)
+			released := w.orderOnly(t, records[0])
+			successor := w.replaceOwner(t, holder, released)
+
+			fixture.Must(t, successor.base.Storage.FollowAll(t.Context()))
+			w.fetch(t)
+			fixture.Must(t, holder.base.Storage.FollowAll(t.Context()))
+
+			own, _ := successor.onDisk(t, fixture.Owned)
+			if held, _ := holder.onDisk(t, fixture.Owned); len(released) == 0 || !slices.Equal(own, held) {
+				t.Errorf("the holder has %v; want %v, without %v", held, own, released)
+			}
+		})
+	}
+}
+
+// The holder has fetched the rewritten files, and then goes off line. Another voter countersigns.
+func TestDestructionWaitsUntilAHolderHasItsDocument(t *testing.T) {
+	t.Parallel()
 	w := newOrderNetwork(t)
 	records := w.Expired(t, "goes", "stays")
 	holder := w.addHolder(t, "330100", 0)
-	released := w.orderOnly(t, records[0])
-	successor := w.replaceOwner(t, holder, released)
+	w.enrolHolder(t, "330200", 0)
+	w.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{By: "330000",
+		Agreement: &registrypb.Agreement{Id: "330200", Owner: "330000", Holder: "330200", Ended: true}}}})
+	prepare, release := w.disposal(t, records[0])
+	fixture.Must(t, prepare())
+	w.settle(t)
 
-	fixture.Must(t, successor.base.Storage.FollowAll(t.Context()))
-	w.fetch(t)
-	fixture.Must(t, holder.base.Storage.FollowAll(t.Context()))
+	returns := w.silence(holder)
+	wantRefusal(t, "the order without a holder", release(), "deletion.awaits_holder")
+	if orders, err := w.ledger.State().Releases(fixture.Owned); err != nil || len(orders) > 0 {
+		t.Fatalf("orders %v, %v; want none", orders, err)
+	}
 
-	own, _ := successor.onDisk(t, fixture.Owned)
-	if held, _ := holder.onDisk(t, fixture.Owned); len(released) == 0 || !slices.Equal(own, held) {
-		t.Errorf("the holder has %v; want %v, without %v", held, own, released)
+	returns()
+	fixture.Must(t, release())
+	if w.current(t, records[0]).GetDestroyedAtMillis() == 0 {
+		t.Error("the disposal still waits")
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
+	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/nodepb"
@@ -20,6 +21,14 @@ import (
 
 // sendTimeout bounds the call to one holder, because registration is paused meanwhile.
 const sendTimeout = 10 * time.Second
+
+// keepLevel is that of the first release that takes a document ahead of its order.
+const keepLevel = 7
+
+// CanTake reports whether a member's release takes a document, and whether that fits into a call.
+func CanTake(m *registrypb.Member, document []byte) bool {
+	return registry.LevelOf(m) >= keepLevel && proto.Size(&nodepb.KeepDocumentRequest{Document: document}) <= rpc.MaxMessageBytes
+}
 
 // Dialer reaches another centre.
 type Dialer func(serverID string) (grpc.ClientConnInterface, error)

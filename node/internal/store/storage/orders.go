@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -78,7 +79,7 @@ func (s *Service) Issue(ctx context.Context, c *registrypb.ReleaseRecords) (err 
 	return err
 }
 
-// handOff lets an order finish without this node. Holders that are away do not delay it: a purge must delete here at once.
+// handOff lets an order finish without this node. One holder is enough, as for the rewritten files of a purge.
 func (s *Service) handOff(ctx context.Context, c *registrypb.ReleaseRecords) error {
 	r, err := s.ledger.State().Repository(c.GetManifest().GetRepository())
 	if err != nil {
@@ -90,10 +91,36 @@ func (s *Service) handOff(ctx context.Context, c *registrypb.ReleaseRecords) err
 		return err
 	}
 
-	if err := orderhandoff.Send(ctx, s.holdings.Conn, centres.Likely, document); err != nil {
-		s.log.Warn("no holder has taken the document of an order in advance", "repository", r.GetId(), "err", err)
+	if errSend := orderhandoff.Send(ctx, s.holdings.Conn, centres.Likely, document); errSend != nil {
+		s.log.Warn("no holder has taken the document of an order in advance", "repository", r.GetId(), "err", errSend)
+
+		able, err := s.ableToKeep(r, centres.Likely, document)
+		if err != nil {
+			return err
+		}
+		if len(able) > 0 {
+			return message.New("deletion.awaits_holder", "centres", strings.Join(able, ", ")).Wrap(rpc.ErrState)
+		}
 	}
 	return s.holdings.Handoff.Sign(c)
+}
+
+// ableToKeep returns the codes of those of some members that an order waits for: they get what is new, and could take its document.
+func (s *Service) ableToKeep(r *registrypb.Repository, serverIDs []string, document []byte) (codes []string, _ error) {
+	holders, err := s.Behind(r, math.MaxUint64)
+	if err != nil {
+		return nil, err
+	}
+	for _, id := range serverIDs {
+		m, err := s.ledger.State().MemberByServerID(id)
+		if err != nil {
+			return nil, err
+		}
+		if slices.Contains(holders, m.GetCode()) && orderhandoff.CanTake(m, document) {
+			codes = append(codes, m.GetCode())
+		}
+	}
+	return codes, nil
 }
 
 // countersign adds the countersignature to an order that needs one.
