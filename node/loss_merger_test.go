@@ -7,7 +7,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/disaster/recovery"
+	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/network/cluster"
@@ -78,6 +80,47 @@ func TestMergerAfterLosses(t *testing.T) {
 	if int(closure.GetFaults()) != lost || int(closure.GetRecords()) != len(backups)+1-lost {
 		t.Errorf("the takeover found %v; want %d records lost, and the others verified", closure, lost)
 	}
+}
+
+// Only its own node can purge a centre's records or hand them over, so a removed centre is recovered first.
+func TestRemovedCentreIsClosedIntoASuccessor(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	province, successor, county := newMergerNetwork(t)
+	rec := county.newUnit()("classified")
+	county.awaitCopy(rec)
+	shares := county.escrow()
+	secret, err := identity.Combine(shares[:2])
+	fixture.Must(t, err)
+
+	network := cluster.NetworkServer{Service: province.node().services.Cluster}
+	prepared, err := network.PrepareRemoval(province.as("zhang"), &nodepb.PrepareRemovalRequest{Code: county.cfg.Centre, Reason: "机构撤并"})
+	fixture.Must(t, err)
+	_, err = network.Remove(province.as("li"), &nodepb.RemoveRequest{Code: county.cfg.Centre, Id: prepared.GetMember().GetMember().GetRemoval().GetId()})
+	fixture.Must(t, err)
+	county.stop()
+
+	block := func(c *liveCentre) (*nodepb.RecordPurge, error) {
+		return purge.Server{Service: c.node().services.Purge}.Block(c.as("zhang"), &nodepb.BlockRecordRequest{Number: rec.GetNumber(), Reason: "涉密"})
+	}
+	_, refused := block(province)
+	fixture.Must(t, province.declare(county))
+	wantRefusal(t, "a purge without the centre", refused, "deletion.removed_centre")
+
+	machine := newLiveCentre(t, county.cfg.Centre)
+	fixture.Must(t, machine.recoverWith(province.recoveryCode(replacement.WayInvite), nil))
+	machine.start()
+	awaitWhole(t, province, successor, machine)
+	_, err = machine.node().Recover(t.Context(), &secret, nil, servicetest.Quiet)
+	fixture.Must(t, err)
+	machine.mergeInto(successor, province, machine.escrow())
+	machine.stop()
+
+	blocked, err := block(successor)
+	fixture.Must(t, err)
+	_, err = purge.Server{Service: successor.node().services.Purge}.Approve(successor.as("li"), &nodepb.ApprovePurgeRequest{Number: rec.GetNumber(), Id: blocked.GetId()})
+	fixture.Must(t, err)
+	await(t, "the purge", func() bool { return successor.node().current(t, rec).GetPurgedAtMillis() != 0 })
 }
 
 // newMergerNetwork returns a county, the centre that it can merge into, and the holder of the copies of both.

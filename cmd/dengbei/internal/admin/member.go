@@ -92,7 +92,9 @@ func networkRemoveCommand(a *cli.App) *cobra.Command {
 		Long: `List what depends on the centre CODE. With --reason also prepare its removal, for good or until it is invited again. Nothing happens
 until another registrar of the centre with the network's CA decides with "network approve-removal", which he has to do before the node's
 cancellation_valid is over (a week). The centre's records stay registered and readable, and others keep the copies that they hold; what only
-this centre has must be copied first, or be named with --give-up. Have a running centre's operator drain its node before.`,
+this centre has must be copied first, or be named with --give-up. Have a running centre's operator drain its node before. A merged centre is
+closed instead: see "network division close". Keep the shares of a removed centre: to purge or destroy its records, or to hand them to a
+successor, it is recovered like a lost one.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if cmd.Flags().Changed("reason") && strings.TrimSpace(reason) == "" {

@@ -44,9 +44,20 @@ func (s *Service) record(ctx context.Context, number string) (*registrypb.Record
 	}
 	rec, err := s.c.Records.FindRecord(ctx, &nodepb.ShowRecordRequest{Number: number, Level: nodepb.ReadLevel_LOCAL})
 	if err == nil && !s.c.Ledger.State().Keeps(s.c.Node.Centre, rec) {
-		return nil, fmt.Errorf("record %s is purged by authority %s, at its node: %w", rec.GetNumber(), s.c.Ledger.State().CentreOf(rec.GetAuthority()), rpc.ErrElsewhere)
+		return nil, s.errElsewhere(rec)
 	}
 	return rec, err
+}
+
+// errElsewhere says where a record of another centre is purged.
+func (s *Service) errElsewhere(rec *registrypb.Record) error {
+	centre := s.c.Ledger.State().CentreOf(rec.GetAuthority())
+	if removed, err := s.c.Ledger.State().Removed(centre); err != nil {
+		return err
+	} else if removed {
+		return message.New("deletion.removed_centre", "centre", centre).Wrap(rpc.ErrElsewhere)
+	}
+	return fmt.Errorf("record %s is purged by authority %s, at its node: %w", rec.GetNumber(), centre, rpc.ErrElsewhere)
 }
 
 // find is [Service.record] with the record's newest block.

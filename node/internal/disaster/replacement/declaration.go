@@ -98,7 +98,7 @@ func (s *Service) examine(ctx context.Context, req *nodepb.DeclareLostRequest) (
 
 	return &declaration{
 		Code: req.GetCode(), Lost: serverIDs(route.Lost), Reason: reason, Way: route.Way, Incomplete: route.Incomplete,
-		Voter: others[req.GetCode()].GetVoter(),
+		Voter: others[req.GetCode()].GetVoter() && others[req.GetCode()].GetRemovedBy() == "",
 	}, nil
 }
 
@@ -129,19 +129,34 @@ func (s *Service) checkRoute(ctx context.Context, route Route, voters []string) 
 	return route.Obstacle(s.c.Ledger.State())
 }
 
-// otherCentres returns the newest member of every other centre that can be recovered, by code.
+// otherCentres returns the newest member of every other centre that can be recovered, by code. A removed centre can if it has
+// repositories: only its own node can purge or destroy their records, or hand them to a successor.
 func (s *Service) otherCentres() (map[string]*registrypb.Member, error) {
 	state := s.c.Ledger.State()
 	all, err := state.AllMembers()
+	if err != nil {
+		return nil, err
+	}
 
 	newest := map[string]*registrypb.Member{}
 	for _, m := range all { // by code and serial
 		newest[m.GetCode()] = m
 	}
-	maps.DeleteFunc(newest, func(code string, m *registrypb.Member) bool {
-		return code == s.c.Node.Centre || m.GetRemovedBy() != "" || state.CentreOf(code) != code
+	maps.DeleteFunc(newest, func(code string, _ *registrypb.Member) bool {
+		return code == s.c.Node.Centre || state.CentreOf(code) != code
 	})
-	return newest, err
+
+	for code, m := range newest {
+		if m.GetRemovedBy() == "" {
+			continue
+		}
+		if repositories, err := state.Repositories(code); err != nil {
+			return nil, err
+		} else if len(repositories) == 0 {
+			delete(newest, code)
+		}
+	}
+	return newest, nil
 }
 
 // Withdraw implements [nodepb.LostCentresServer].
