@@ -61,7 +61,7 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 		return nil, fmt.Errorf("keys of centre %s: %w", cfg.Centre, err)
 	}
 
-	terms := replacement.Terms{Reason: o.Reason} // without a restriction, since scripts restore right afterwards
+	terms := replacement.Terms{Reason: o.Reason}
 	for i, raw := range o.Certificates {
 		serial, err := m.LaterSerial(raw)
 		if err != nil {

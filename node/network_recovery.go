@@ -21,7 +21,7 @@ type RecoverOptions struct {
 	From   string   // code of a centre without a vote whose longer log may be taken over
 	Act    bool     // otherwise everything is found out and nothing is changed
 
-	// Restrict has every centre give out and destroy nothing after a jump in the numbers, until it has confirmed its decisions.
+	// Restrict has no effect. After a jump in the numbers, no centre gives out or destroys anything until it has confirmed its decisions.
 	Restrict bool
 
 	// Operator and Security both answer for an Act. They are two people, whatever roles each has.
@@ -65,7 +65,7 @@ func (s *stopped) recoverNetwork(ctx context.Context, o RecoverOptions, connect 
 		Diverged: s.services.Verdict.Diverged(), Connect: connect,
 	}
 	return voter.Recover(ctx, replacement.Request{
-		Lost: o.Lost, Reason: o.Reason, From: o.From, Act: o.Act, Restrict: o.Restrict, Certificates: o.Certificates,
+		Lost: o.Lost, Reason: o.Reason, From: o.From, Act: o.Act, Certificates: o.Certificates,
 	})
 }
 

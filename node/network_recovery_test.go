@@ -269,25 +269,24 @@ func TestNetworkRecoverSkipsNumbers(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	for _, tt := range []struct {
-		name            string
-		level           uint32
-		restrict, jumps bool
+		name  string
+		level uint32
+		jumps bool
 	}{
-		{"by default nothing is restricted", registry.BuildLevel, false, true},
-		{"a restriction can be asked for", registry.BuildLevel, true, true},
-		{"a member on 0.4 could not read a jump", 6, false, false},
+		{"records wait for the lost decisions", registry.BuildLevel, true},
+		{"a member on 0.4 could not read a jump", 6, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			l := leftWith(t, tt.level)
-			o := RecoverOptions{Lost: []string{"330100", "330200", "330300", "330400"}, Reason: "fire", Act: true, Restrict: tt.restrict}
+			o := RecoverOptions{Lost: []string{"330100", "330200", "330300", "330400"}, Reason: "fire", Act: true}
 			s, err := l.recover(t, o, answers{})
 			if err != nil || !s.Done || len(s.Revoked) != 4 || (s.SkippedSerials >= 1_000_000) != tt.jumps || s.NumbersMayRepeat == tt.jumps {
 				t.Fatalf("survey %+v, %v; want it done, with a jump: %t", s, err, tt.jumps)
 			}
 
 			c := startTestCentre(t, l.cfg)
-			if u, err := c.ledger.Unconfirmed("330282"); err != nil || (u.Recoveries == 1) != tt.jumps || u.Restricts != tt.restrict {
-				t.Errorf("Unconfirmed = %+v, %v; want a question: %t, and a restriction: %t", u, err, tt.jumps, tt.restrict)
+			if u, err := c.ledger.Unconfirmed("330282"); err != nil || (u.Recoveries == 1) != tt.jumps || u.Restricts != tt.jumps {
+				t.Errorf("Unconfirmed = %+v, %v; want a question and a restriction: %t", u, err, tt.jumps)
 			}
 			if policy, err := c.ledger.State().Policy(); err != nil || (policy.Spec().Logs[0].VKey != l.vkey) != tt.jumps {
 				t.Errorf("Policy = %v, %v; want a new key of the log: %t", policy, err, tt.jumps)

@@ -270,8 +270,8 @@ func TestBeginAgain(t *testing.T) {
 		t.Fatal(err)
 	}
 	jumps, err := ledger.Jumps(c.ledger.State())
-	if err != nil || len(jumps) != 1 || jumps[0].GetRestricts() {
-		t.Fatalf("jumps %v, %v; want one without a restriction", jumps, err)
+	if err != nil || len(jumps) != 1 || !jumps[0].GetRestricts() {
+		t.Fatalf("jumps %v, %v; want one with a restriction", jumps, err)
 	}
 	if n, err := registry.ParseNumber(rec.GetNumber()); err != nil || n.Serial != 6+jumps[0].GetSkipped() {
 		t.Errorf("record %s at %d, %v; want the sixth, after the jump", rec.GetNumber(), size-1, err)

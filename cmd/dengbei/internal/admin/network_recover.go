@@ -17,7 +17,7 @@ import (
 )
 
 const repeatWarning = `warning: registration numbers can repeat. The last entries may be missing, and numbers are skipped only if the registry has every
-remaining member at release 0.5 or later. --restrict has no effect either: enter later purges, blocks and holds again first.`
+remaining member at release 0.5 or later. No centre withholds its records either: enter later purges, blocks and holds again first.`
 
 func networkRecoverCommand(a *cli.App) *cobra.Command {
 	var file string
@@ -42,7 +42,7 @@ are both at the machine for this, and each gives his password. Where no accounts
 asked; --operator and --security name others.
 
 The centres that answer commit to this recovery, and the public log gets a new key. If the last registrations may be missing, the numbers
-jump, and each centre is asked to enter later purges, blocks and holds again. With --restrict it gives out and destroys nothing until then.
+jump, and each centre gives out and destroys nothing until it has entered later purges, blocks and holds again, and confirmed that.
 None of this happens while a remaining member runs a release before 0.5: the command then warns that numbers can repeat.
 
 Registrants may have certificates of records that only the lost voters had. Bring the newest ones (--certificate): if one proves that this
@@ -98,7 +98,7 @@ The command may be interrupted and repeated at any time.`,
 	f.StringVar(&o.Reason, "reason", "", "what happened, `TEXT` for the registry")
 	f.StringVar(&o.Operator.Account, "operator", string(cli.AsOperator), "`ACCOUNT` of the operator who answers for it")
 	f.StringVar(&o.Security.Account, "security", string(cli.AsSecurity), "`ACCOUNT` of the security administrator who does")
-	f.BoolVar(&o.Restrict, "restrict", false, "if the numbers jump, let no centre give out or destroy records until it has confirmed its decisions")
+	f.Bool("restrict", false, "has no effect: after a jump, every centre waits for its confirmation in any case")
 	f.BoolVar(&o.Act, "yes", false, "do it")
 	return cmd
 }
@@ -220,9 +220,7 @@ func (v surveyView) text(w io.Writer, file string, o node.RecoverOptions) {
 	}
 	if v.Skipped > 0 {
 		fmt.Fprintf(w, "This year's numbers jump by %d. Each centre has to enter later purges, blocks and holds again: see `dengbei node later-decisions`.\n", v.Skipped)
-		if !o.Restrict {
-			fmt.Fprintln(w, "Without --restrict, centres give out and destroy records meanwhile.")
-		}
+		fmt.Fprintln(w, "Until two of its officers confirm that, it gives out and destroys nothing.")
 	}
 	quorum := "a majority of the voters"
 	if v.Quorum > 0 {
@@ -244,9 +242,6 @@ func (v surveyView) text(w io.Writer, file string, o node.RecoverOptions) {
 	}
 	if o.Operator.Account != string(cli.AsOperator) || o.Security.Account != string(cli.AsSecurity) {
 		fmt.Fprintf(w, " --operator %s --security %s", term.Safe(o.Operator.Account), term.Safe(o.Security.Account))
-	}
-	if o.Restrict {
-		fmt.Fprint(w, " --restrict")
 	}
 	fmt.Fprintln(w, " --reason TEXT --yes")
 }

@@ -133,7 +133,8 @@ If every centre of the network is gone, --all-lost begins the network again from
 centres. Besides the export you need the network's CA, as a copy (--ca) or its shares (--ca-share), and shares of that centre's keys with the officers'
 passphrases or keys (--share, --identity). A file from the console has both shares: name it under --share and under --ca-share.
 What was registered after the export is gone. The serial numbers jump, so that none names two records, and the log gets a new key.
-Bring the newest certificates that anybody has (--certificate): the jump goes beyond them.`,
+Bring the newest certificates that anybody has (--certificate): the jump goes beyond them. The centre gives out and destroys nothing
+until two officers confirm that later purges, blocks and holds are entered again (dengbei node later-decisions).`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := loadConfig(file)
@@ -178,7 +179,7 @@ Bring the newest certificates that anybody has (--certificate): the jump goes be
 			return a.Print(v, func(w io.Writer) {
 				fmt.Fprintf(w, "%s is the only centre of its network now, and goes on with the log %s\n", v.ServerID, v.Origin)
 				fmt.Fprintln(w, "next\tstart this node, run `dengbei recover`, split its keys again, and invite the other centres")
-				fmt.Fprintln(w, "\tbefore anything is given out or destroyed, enter later purges, blocks and holds again: `dengbei node later-decisions`")
+				fmt.Fprintln(w, "\tnothing is given out or destroyed until later purges, blocks and holds are entered again: `dengbei node later-decisions`")
 			})
 		},
 	}

@@ -146,7 +146,7 @@ func (s *Source) Rebuild(ctx context.Context, cfg config.Config, now time.Time) 
 	if err != nil {
 		return err
 	}
-	return m.LeadAlone(caDir, keys.Sealing, replacement.Terms{Reason: "凭离线备份恢复 recovered from offline medium " + s.Number, Restricts: true})
+	return m.LeadAlone(caDir, keys.Sealing, replacement.Terms{Reason: "凭离线备份恢复 recovered from offline medium " + s.Number})
 }
 
 func (s *Source) keys() (escrow.Bundle, error) {

@@ -97,7 +97,7 @@ func (s survivor) replace(ctx context.Context, cfg config.Config, declared *node
 		return err
 	}
 
-	secret, terms := s.token.Secret[:], Terms{Lost: declared.GetLost(), Reason: declared.GetReason(), Restricts: true}
+	secret, terms := s.token.Secret[:], Terms{Lost: declared.GetLost(), Reason: declared.GetReason()}
 	ctx, cancel := context.WithTimeout(ctx, stepTimeout)
 	defer cancel()
 	if way == WayJoin {

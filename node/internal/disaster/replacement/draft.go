@@ -130,9 +130,8 @@ func (d *draft) check(lost []string, commitments []*nodepb.RecoveryCommitment) (
 
 // Terms are what people have decided about a recovery.
 type Terms struct {
-	Lost      []string // server IDs
-	Reason    string
-	Restricts bool // after a jump, centres give out and destroy nothing until their officers have confirmed their decisions
+	Lost   []string // server IDs
+	Reason string
 
 	LaterSerial uint64 // the highest of this year that is known to be in the missing entries
 }
@@ -192,7 +191,7 @@ func (d *draft) force(ca *identity.CA, c *registrypb.RecoverNetwork, t Terms, co
 		if incomplete {
 			jump := jumpAfter(d.state.NowMillis(), now)
 			jump.Skipped += t.LaterSerial
-			jump.Restricts = t.Restricts
+			jump.Restricts = true // the missing entries may be purges, blocks and holds
 			c.Continuation.Jump = jump
 		}
 	}

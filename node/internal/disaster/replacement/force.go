@@ -84,7 +84,7 @@ func (s *Service) continueHere(ctx context.Context, d declaration) (err error) {
 		return err
 	}
 
-	terms := Terms{Lost: d.Lost, Reason: d.Reason, Restricts: true}
+	terms := Terms{Lost: d.Lost, Reason: d.Reason}
 	c, err := copied.command(ca, own, terms)
 	if err != nil {
 		return err

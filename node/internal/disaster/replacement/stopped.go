@@ -37,10 +37,10 @@ type ConnectFunc func(context.Context, *registry.State) Others
 
 // Request is what the operator of a [StoppedVoter] asks for. The fields are those of node.RecoverOptions.
 type Request struct {
-	Lost          []string // codes
-	Reason, From  string
-	Act, Restrict bool
-	Certificates  [][]byte
+	Lost         []string // codes
+	Reason, From string
+	Act          bool
+	Certificates [][]byte
 }
 
 // attempt is one run of [StoppedVoter.Recover].
@@ -203,7 +203,7 @@ func (a *attempt) takeLongestLog(ctx context.Context) error {
 
 // continueLog tries the recovery on the draft. If the request is to act, the survivors commit to it, and it is written.
 func (a *attempt) continueLog(ctx context.Context, ca *identity.CA) error {
-	terms := Terms{Lost: a.survey.Revoked, Reason: a.request.Reason, Restricts: a.request.Restrict}
+	terms := Terms{Lost: a.survey.Revoked, Reason: a.request.Reason}
 	c, err := a.command(ca, terms)
 	if err != nil {
 		return err
