@@ -21,6 +21,7 @@ func (n *Node) dualControlConfig() dualcontrol.Config {
 		Checks: n.preconditions(), Handlers: handlers, Name: n.nameInReview, Restrict: n.restrictIndirect, Oversee: n.oversee, Audit: n.oversight.Note, Digest: n.digestOf,
 		MayDescribe: n.services.Info.MayDescribe, DescribeTakeOver: n.services.Imports.DescribeTakeOver,
 		Subject: n.subjectOf, Code: n.services.Staffing.ApprovalCode, StandIn: n.services.Superior.StandIn, Tell: n.services.Superior.Tell,
+		Predecessors: n.services.Reinstate, FirstLift: n.services.Preservation.FirstLift,
 	}
 }
 

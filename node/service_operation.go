@@ -135,6 +135,9 @@ func (n *Node) oversee(c rpc.Call, refused error) (rpc.End, error) {
 	if refused == nil {
 		refused = n.services.Decisions.Restrict(c.Method)
 	}
+	if refused == nil {
+		refused = n.dualControl.Restrict(c)
+	}
 	end, err := n.oversight.Call(c, refused)
 	if err != nil {
 		n.metrics.Call(c.Method, err, time.Since(began))

@@ -235,6 +235,33 @@ func TestNamesOutliveTwoLosses(t *testing.T) {
 	third.wantFormerNames(t, "newcomer")
 }
 
+func TestWhoMayFinishAStepOfALostServer(t *testing.T) {
+	t.Parallel()
+	c, lost, _ := escrowedCity(t, "")
+	for name, fullName := range map[string]string{"zhang": "张敏", "namesake": "张敏2", "first": "", "second": "", "gone": ""} {
+		lost.assign(t, name, fullName)
+	}
+	lost.Changed(nodepb.Accounts_Add_FullMethodName)
+	before := c.Ledger.State().NowMillis()
+	fixture.Until(t, "the next millisecond", func() bool { return time.Now().UnixMilli() > before })
+
+	n := enrolCity(t, c, lost.id, "")
+	must(t, n.keys.AddRecovered(lost.keys.SealingSecrets()))
+	for name, fullName := range map[string]string{"renamed": "张 敏", "namesake": "张敏2", "hired": "王芳", "first": "", "second": "", "third": ""} {
+		n.assign(t, name, fullName)
+	}
+	wantErrors(t, []refusal{
+		{"she herself", n.CheckColleague("renamed", "zhang@330100", before), rpc.ErrState},
+		{"a namesake who has kept her account", n.CheckColleague("namesake", "zhang@330100", before), nil},
+		{"a new colleague", n.CheckColleague("hired", "zhang@330100", before), nil},
+		{"without full names, two kept accounts", n.CheckColleague("second", "first@330100", before), nil},
+		{"without full names, a new account", n.CheckColleague("third", "first@330100", before), rpc.ErrState},
+		{"without full names, the first account is gone", n.CheckColleague("second", "gone@330100", before), rpc.ErrState},
+		{"a step on this server", n.CheckColleague("third", "first@330100", c.Ledger.State().NowMillis()), nil},
+		{"a unit's request", n.CheckColleague("third", "330100/unit", before), nil},
+	})
+}
+
 func TestProfileOfRelease04NamesOnlyActiveAccounts(t *testing.T) {
 	t.Parallel()
 	c, lost, _ := escrowedCity(t, "")

@@ -255,7 +255,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Units = units.New(units.Config{
 		Node: c.Config, ServerID: c.ServerID, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Catalogue: s.Catalogue, Asks: s.asks,
-		Quarantine: p.Quarantine, Cluster: s.Cluster, Info: s.Info,
+		Quarantine: p.Quarantine, Cluster: s.Cluster, Info: s.Info, PresentAccount: s.presentAccount,
 	})
 	s.Matters = matters.New(matters.Config{
 		Node: c.Config, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Units: s.Units,
@@ -326,7 +326,9 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Preservation: s.Preservation, Files: s.FileLists,
 	})
 	s.buildCarryOver(p)
-	s.Guard = guard.New(guard.Config{Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage})
+	s.Guard = guard.New(guard.Config{
+		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Storage: l.Storage, PresentAccount: s.presentAccount,
+	})
 	s.Purge = purge.New(purge.Config{
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Raft: c.Raft, Ledger: c.Ledger, Outbox: l.Outbox,
 		Losses: p.Losses, Repositories: l.Repos, Storage: l.Storage, Catalogue: s.Catalogue, Index: s.ItemIndex, Lists: s.Lists,
@@ -405,6 +407,11 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	}
 	s.Features.Probes = s.featureProbes(p)
 	return err
+}
+
+// presentAccount is for services that are built before the one that it asks.
+func (s *Services) presentAccount(id string, atMillis int64) (string, error) {
+	return s.Reinstate.PresentAccount(id, atMillis)
 }
 
 // CarriedDecisions returns the stores of decisions that travel in the profile as they are.

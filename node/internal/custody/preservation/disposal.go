@@ -747,13 +747,10 @@ func (s DisposalsServer) Lift(ctx context.Context, req *nodepb.HoldRecordRequest
 	if err != nil {
 		return nil, err
 	}
-	i := slices.IndexFunc(rec.GetHolds(), func(h *registrypb.HoldRecord) bool {
-		return s.ledger.State().CentreOf(h.GetCentre()) == s.cfg.Centre && h.GetLiftedAtMillis() == 0
-	})
-	if i < 0 {
+	h := s.holdToLift(rec)
+	if h == nil {
 		return nil, fmt.Errorf("record %s is not held by centre %s: %w", rec.GetNumber(), s.cfg.Centre, rpc.ErrState)
 	}
-	h := rec.GetHolds()[i]
 	hidden, err := s.keys.OpenHidden(h.GetSealed())
 	if err != nil {
 		return nil, fmt.Errorf("hold of record %s cannot be read here: %w", rec.GetNumber(), err)

@@ -52,6 +52,10 @@ type Config struct {
 	// DescribeTakeOver returns a request as it would be carried out, and some of its changes that the caller may know.
 	DescribeTakeOver func(context.Context, *nodepb.TakeOverRequest) (*nodepb.TakeOverRequest, []*message.Message)
 
+	Predecessors Predecessors
+	// FirstLift returns who has taken the first half of ending a hold, and when.
+	FirstLift func(context.Context, *nodepb.HoldRecordRequest) (by string, atMillis int64, _ error)
+
 	StandIn func() string                              // "<account>@<code>"; empty if there is none
 	Tell    func(r review.Review, approved bool) error // the officers, of her decision
 }

@@ -4,11 +4,13 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 
 	"dengbei/node/account"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
 // sealedIssuer is sealed with a unit's entry if its first key was issued by another officer than the one who entered it.
@@ -30,9 +32,15 @@ func (s *Service) Issuer(unit string) (string, error) {
 		return "", err
 	}
 	// An entry that cannot be opened was sealed by another centre or an earlier build, and names none of this centre's officers.
-	first, _ := s.c.Keys.OpenHidden(append(versions, u)[0].GetSealed())
+	versions = append(versions, u)
+	first, _ := s.c.Keys.OpenHidden(versions[0].GetSealed())
 	last, _ := s.c.Keys.OpenHidden(u.GetSealed())
-	return cmp.Or(last.Fields[sealedIssuer], first.Fields[sealedBy]), nil
+
+	noted := slices.IndexFunc(versions, func(v *registrypb.Unit) bool { // later versions repeat it
+		hidden, _ := s.c.Keys.OpenHidden(v.GetSealed())
+		return hidden.Fields[sealedIssuer] == last.Fields[sealedIssuer]
+	})
+	return s.c.PresentAccount(cmp.Or(last.Fields[sealedIssuer], first.Fields[sealedBy]), versions[noted].GetRegisteredAtMillis())
 }
 
 // noteIssuer makes the caller the [Service.Issuer] of a unit that has never had a key.

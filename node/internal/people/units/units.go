@@ -44,6 +44,9 @@ type Config struct {
 	Quarantine *intake.Quarantine
 	Cluster    *cluster.Service
 	Info       *recordinfo.Reader
+
+	// PresentAccount returns the account that an officer has here, if she had another on an earlier server.
+	PresentAccount func(id string, atMillis int64) (string, error)
 }
 
 // Service enters and describes units. It is safe for concurrent use.

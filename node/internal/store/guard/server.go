@@ -103,13 +103,19 @@ func (s Server) Decide(ctx context.Context, req *nodepb.DecideDeletionRequest) (
 // notSecondOfficer refuses whoever has approved a deletion as the stand-in. Only a superior has one, and it can open the approval.
 func (s *Service) notSecondOfficer(r *nodepb.DeletionRequest, officer string) error {
 	d, err := s.c.Ledger.State().Disposal(r.GetCentre(), r.GetOrder())
-	sealed := d.GetApproval().GetSealed()
+	sealed, atMillis := d.GetApproval().GetSealed(), d.GetApprovedAtMillis()
 	if r.GetPurge() {
 		var p *registrypb.Purge
 		p, err = s.c.Ledger.State().Purge(r.GetPurged())
-		sealed = p.GetApproval().GetSealed()
+		sealed, atMillis = p.GetApproval().GetSealed(), p.GetApprovedAtMillis()
 	}
-	if hidden, _ := s.c.Keys.OpenHidden(sealed); hidden.Fields[keyring.HiddenDecidedBy] == officer {
+	if err != nil {
+		return err
+	}
+
+	hidden, _ := s.c.Keys.OpenHidden(sealed)
+	approver, err := s.c.PresentAccount(hidden.Fields[keyring.HiddenDecidedBy], atMillis)
+	if approver == officer {
 		return message.New("deletion.second_officer").Wrap(rpc.ErrState)
 	}
 	return err

@@ -31,6 +31,9 @@ type Config struct {
 	Keys      *keyring.Keys
 	Ledger    *ledger.Ledger
 	Storage   *storage.Service
+
+	// PresentAccount returns the account that an officer has here, if she had another on an earlier server.
+	PresentAccount func(id string, atMillis int64) (string, error)
 }
 
 // Service is safe for concurrent use.
