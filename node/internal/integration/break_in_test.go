@@ -1,10 +1,12 @@
 package integration
 
 import (
+	"crypto/ecdh"
 	"crypto/ed25519"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -18,8 +20,12 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/opening"
+	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/disaster/decisions"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/records"
+	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/store/guard"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
@@ -173,6 +179,103 @@ func TestDecisionsOfABreakInAreListedAndItsApprovalsWait(t *testing.T) {
 	wantState(thiefs, "approved")
 	if withheld, err := c.Search.Withheld(t.Context(), rec); err != nil || !withheld.Has(1) || withheld.Has(2) {
 		t.Errorf("Withheld = %v, %v; want the marked item, whose clearing cannot be read", withheld, err)
+	}
+}
+
+func TestChangesOfABreakInThatLeaveNoEventAreListed(t *testing.T) {
+	t.Parallel()
+	c := newCapturedCentre(t)
+	reportLevel(t, c.Centre)
+	listed := servicetest.NewItemDisposal(t, c.Centre).Listed("table", map[string]string{
+		"目录.csv": "档号,题名,责任者,日期,保管期限\nA,批复,甲科,19900305,10年\n", "A.txt": "正文",
+	})
+	c.Transferred(t, listed.GetNumber())
+	officer, all := c.Caller(t, "registrar", identity.Registrar), append([]*registrypb.Record{listed}, c.Expired(t, "cancelled", "held", "blocked")...)
+	c.Certify(t)
+	cancellations, id := records.RecordsServer{Service: c.Records}, servicetest.ItemID(all[0], 1)
+	prepared, err := cancellations.PrepareCancellation(officer, &nodepb.PrepareCancellationRequest{Number: all[1].GetNumber(), Reason: "重复"})
+	must(t, err)
+	c.Corrected(t, id, "题名=更正在前")
+
+	c.breakIn()
+	c.Corrected(t, id, "题名=更正在后")
+	cancellation := &nodepb.CancelRequest{Number: all[1].GetNumber(), Seed: prepared.GetRecord().GetCancellation().GetSeed()}
+	must(t, errorOf(cancellations.Cancel(c.Caller(t, "deputy", identity.Registrar), cancellation)))
+	must(t, errorOf(preservation.DisposalsServer{Service: c.Preservation}.Hold(officer, &nodepb.HoldRecordRequest{Number: all[2].GetNumber(), Reason: "诉讼"})))
+	c.Block(t, all[3].GetNumber())
+	entry := &nodepb.ChangeUnitRequest{Id: "330000/water", Change: registry.UnitEntered, Name: new("水利局")}
+	must(t, errorOf(units.RegistrantsServer{Service: c.Units}.Change(officer, entry)))
+	c.enrolBrowser(entry.GetId())
+	c.revert()
+
+	reply, err := c.Decisions.Show(officer, nil)
+	must(t, err)
+	var got []string
+	for _, d := range reply.GetBreakIn().GetDecisions() {
+		got = append(got, strings.TrimSpace(fmt.Sprint(d.GetKind(), " ", d.GetSubject(), " ", d.GetNote())))
+	}
+	want := []string{
+		"block " + all[3].GetNumber(), "browser 330000/water", "cancelled " + all[1].GetNumber() + " 重复",
+		"correction " + all[0].GetNumber() + " " + id, "hold " + all[2].GetNumber() + " 诉讼", "unit 330000/water",
+	}
+	if slices.Sort(got); !slices.Equal(got, want) {
+		t.Errorf("the list is %q; want %q", got, want)
+	}
+}
+
+func (c *capturedCentre) enrolBrowser(unit string) {
+	key, err := ecdh.P256().GenerateKey(nil)
+	must(c.t, err)
+
+	id := digest.Of([]byte("code")).Bytes()
+	for _, change := range []*registrypb.ChangeBrowsers{
+		{Code: &registrypb.BrowserCode{Sha256: id, UntilMillis: time.Now().Add(time.Hour).UnixMilli()}},
+		{Enrol: &registrypb.Browser{Id: id, PublicKey: key.PublicKey().Bytes()}},
+	} {
+		change.Registrant, change.Authority = unit, c.Config.Centre
+		c.Propose(c.t, &registrypb.Command{Kind: &registrypb.Command_ChangeBrowsers{ChangeBrowsers: change}})
+	}
+}
+
+// A new command or event fails this test until the list of a break-in has it, or it is named here with the reason why not.
+func TestNoKindOfDecisionIsForgottenAfterABreakIn(t *testing.T) {
+	t.Parallel()
+	commands := map[string]string{
+		"listed": `decide_use put_event prepare_cancellation cancel_record change_left_out put_unit change_browsers decide_appraisal hold_record
+			lift_hold correct_items put_transfer_step assign_records block_record decide_purge register_submission`,
+		"undone by the revert": `put_repository relocate_submission rewrite_backup put_text_backup release_records put_deletion declare_loss give_up
+			put_doubt put_item_roots put_profile`,
+		"ends with the revoked server, or its recovery replaces it": `put_escrow rotate_keys retire_keys note_keys put_sm2_key put_authority_chain
+			rotate_credential change_address put_declaration report_level drain_member confirm_decisions`,
+		"the page names it as not listed": `put_registrant put_agreement prepare_protection decide_protection name_fonds put_verification`,
+		"has no effect until officers take a further step": `request_use put_appraisal prepare_removal`,
+		"only keeps content out, or belongs to a block":    `exclude_items keep_work finish_work`,
+		"records what has happened, and decides nothing": `put_receipt publish_checkpoint sign_statement put_passes put_timestamp note_silence report_copy
+			put_drill put_plan put_logbook_head refund_restore put_restore put_arrival put_step confirm_purge confirm_log_key`,
+		"needs the CA or another centre, and shows among the members": `found_network invite_member enrol_member move_ca change_vote remove_member
+			reseal_record rotate_log_key recover_network put_guard_step rotate_ca rotate_gossip_key change_divisions consent_divisions close_centre`,
+	}
+	known := strings.Fields(strings.Join(slices.Collect(maps.Values(commands)), " "))
+	kinds := (&registrypb.Command{}).ProtoReflect().Descriptor().Oneofs().ByName("kind").Fields()
+	for i := range kinds.Len() {
+		if name := string(kinds.Get(i).Name()); !slices.Contains(known, name) {
+			t.Errorf("command %s: list it after a break-in, or say here why not", name)
+		}
+	}
+
+	others := slices.Concat(
+		[]life.Event{life.Amend, life.Cancel},         // listed by their notices
+		[]life.Event{life.Destroy, life.DestroyItems}, // no revert goes back past them, unless it undoes them
+		life.Events()[:slices.Index(life.Events(), life.Certify)+1], // the steps of a registration
+		[]life.Event{ // decide nothing
+			life.Verified, life.Restored, life.Drilled, life.FixityOK, life.FixityFailed, life.Carried, life.Audited, life.AuditFailed, life.Converted,
+			life.TransferInspected, life.ConversionDiffers, life.ReloadFailed,
+		},
+	)
+	for _, e := range life.Events() {
+		if _, listed := decisions.EventKinds()[e]; listed == slices.Contains(others, e) {
+			t.Errorf("event %s: list it after a break-in, or say here why not", e)
+		}
 	}
 }
 

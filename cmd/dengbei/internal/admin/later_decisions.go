@@ -62,7 +62,7 @@ type breakInView struct {
 type breakInDecisionView struct {
 	At         string `json:"at"`
 	Kind       string `json:"kind"`
-	Subject    string `json:"subject"` // the ID of an access request, else a record's number
+	Subject    string `json:"subject"` // the ID of an access request or a unit, else a record's number
 	By         string `json:"by,omitempty"`
 	Note       string `json:"note,omitempty"`
 	Unreadable bool   `json:"unreadable,omitempty"`
@@ -102,6 +102,8 @@ func (v breakInView) text(w io.Writer) {
 		fmt.Fprintf(w, "  %s  %s  %s  %s  %s\n", d.At, d.Kind, d.Subject, term.Safe(d.By), term.Safe(d.Note))
 	}
 	fmt.Fprintln(w, "access that was approved then gives out nothing until two officers confirm; the other decisions are in force")
+	fmt.Fprintln(w, "only the corrections of that time were undone by the revert: make your own again")
+	fmt.Fprintln(w, "not listed: units' credentials, backup agreements, rules of protection, names of fonds and answers to verifications")
 	fmt.Fprintf(w, "next\tundo those that are not yours, by your papers; then `dengbei node later-decisions --checked %d`\n", v.Number)
 }
 

@@ -49,7 +49,8 @@ func (w Words) Logged(entries []*nodepb.LostEntry) (rows [][]widget.Cell) {
 
 // BreakIn says when the server was in other hands, and what to do.
 func (w Words) BreakIn(b *nodepb.BreakInDecisions) []string {
-	return []string{w.Text("later.break_in", w.Moment(b.GetSinceMillis()), w.Moment(b.GetUntilMillis()), b.GetTotal()), w.Text("later.undo")}
+	return []string{w.Text("later.break_in", w.Moment(b.GetSinceMillis()), w.Moment(b.GetUntilMillis()), b.GetTotal()), w.Text("later.undo"),
+		w.Text("later.unlisted")}
 }
 
 // Decided returns a row for each decision of a break-in.
@@ -57,8 +58,9 @@ func (w Words) Decided(b *nodepb.BreakInDecisions) (rows [][]widget.Cell) {
 	names := map[string]string{
 		"access": "later.access", "mark": "later.mark", "opening": "later.opening", "lift": "later.lift", "unblock": "later.unblock",
 		"appraisal": "later.appraisal", "cancellation": "later.cancellation", "assignment": "later.assignment", "transfer": "later.transfer",
-		"withdrawal": "later.withdrawal",
-		"version":    "later.version",
+		"withdrawal": "later.withdrawal", "version": "later.version", "hold": "later.hold", "block": "later.block",
+		"correction": "later.correction", "cancelled": "later.cancelled", "amendment": "later.amendment", "unit": "later.unit",
+		"browser": "later.browser",
 	}
 	for _, d := range b.GetDecisions() {
 		what := widget.Cell{Text: w.Text(names[d.GetKind()]), Note: w.Note(d.GetNote())}
@@ -67,7 +69,10 @@ func (w Words) Decided(b *nodepb.BreakInDecisions) (rows [][]widget.Cell) {
 		}
 
 		subject := w.Record(d.GetSubject(), "")
-		if d.GetKind() == "access" {
+		switch d.GetKind() {
+		case "unit", "browser":
+			subject = widget.Cell{Text: d.GetSubject(), Href: "units/show?id=" + url.QueryEscape(d.GetSubject())}
+		case "access":
 			subject = widget.Cell{Text: w.Text("later.request"), Href: "uses/" + url.PathEscape(d.GetSubject())}
 		}
 		rows = append(rows, []widget.Cell{{Text: w.Moment(d.GetAtMillis())}, {Text: w.Name(d.GetBy())}, what, subject})

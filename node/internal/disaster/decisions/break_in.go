@@ -21,11 +21,12 @@ const (
 	maxNoteBytes   = 1200
 )
 
-// eventKinds names the events that are decisions. The names are public: add, never rename.
-func eventKinds() map[life.Event]string {
+// EventKinds names the events that are decisions. The names of all kinds are public: add, never rename.
+func EventKinds() map[life.Event]string {
 	return map[life.Event]string{
 		life.MarkReviewed: "mark", life.OpeningDecided: "opening", life.Lift: "lift", life.Appraise: "appraisal", life.Prepare: "cancellation",
 		life.Assigned: "assignment", life.Transferred: "transfer", life.VersionConfirmed: "version", life.WithdrawItems: "withdrawal",
+		life.Hold: "hold",
 	}
 }
 
@@ -59,8 +60,10 @@ func (b breakIns) span() (sinceMillis, untilMillis int64) {
 type decision struct {
 	kind     string
 	atMillis int64
-	use      *registrypb.Use // nil if it is about a record
-	seq      uint64
+	use      *registrypb.Use // if it is about a request
+	unit     string          // if it is about a unit
+	seq      uint64          // of its record otherwise
+	items    []uint32        // of that record
 	sealed   []byte
 }
 
@@ -72,7 +75,9 @@ func (s *Server) showBreakIn(ctx context.Context, skip uint32) (*nodepb.BreakInD
 	}
 
 	var all []decision
-	for _, find := range []func(breakIns) ([]decision, error){s.approvals, s.events, s.unblockings} {
+	for _, find := range []func(breakIns) ([]decision, error){
+		s.approvals, s.events, s.blocks, s.corrections, s.endings, s.unitChanges, s.browsers,
+	} {
 		found, err := find(b)
 		if err != nil {
 			return nil, err
@@ -106,7 +111,7 @@ func (s *Server) approvals(b breakIns) (found []decision, _ error) {
 }
 
 func (s *Server) events(b breakIns) (found []decision, _ error) {
-	kinds := eventKinds()
+	kinds := EventKinds()
 	events, err := s.Ledger.State().EventsDuring(b.open, slices.Collect(maps.Keys(kinds)))
 	for _, e := range events {
 		at := cmp.Or(e.GetRegisteredAtMillis(), e.GetAtMillis())
@@ -115,9 +120,12 @@ func (s *Server) events(b breakIns) (found []decision, _ error) {
 	return found, err
 }
 
-func (s *Server) unblockings(b breakIns) (found []decision, _ error) {
+func (s *Server) blocks(b breakIns) (found []decision, _ error) {
 	purges, err := s.Ledger.State().Purges()
 	for _, p := range purges {
+		if x := p.GetBlock(); b.cover(x.GetAuthority(), p.GetBlockedAtMillis()) {
+			found = append(found, decision{kind: "block", atMillis: p.GetBlockedAtMillis(), seq: x.GetSeq(), sealed: x.GetSealed()})
+		}
 		if u := p.GetUnblocking(); u != nil && b.cover(u.GetAuthority(), p.GetUnblockedAtMillis()) {
 			found = append(found, decision{kind: "unblock", atMillis: p.GetUnblockedAtMillis(), seq: u.GetSeq(), sealed: u.GetSealed()})
 		}
@@ -126,12 +134,12 @@ func (s *Server) unblockings(b breakIns) (found []decision, _ error) {
 }
 
 func (s *Server) open(d decision) (*nodepb.BreakInDecision, error) {
-	v := &nodepb.BreakInDecision{Kind: d.kind, AtMillis: d.atMillis}
+	v := &nodepb.BreakInDecision{Kind: d.kind, AtMillis: d.atMillis, Subject: d.unit}
 	var unopened error
 	if d.use != nil {
 		v.Subject = hex.EncodeToString(d.use.GetId())
 		v.By, v.Note, unopened = s.Approval(d.use)
-	} else {
+	} else if d.unit == "" {
 		rec, err := s.Ledger.State().RecordBySeq(d.seq)
 		if err != nil {
 			return nil, err
@@ -140,9 +148,10 @@ func (s *Server) open(d decision) (*nodepb.BreakInDecision, error) {
 			v.Unreadable = true
 			return v, nil
 		}
-		if len(d.sealed) > 0 {
-			v.By, v.Note, unopened = s.unseal(d.sealed)
-		}
+		v.Note = itemIDs(rec.GetNumber(), d.items)
+	}
+	if len(d.sealed) > 0 {
+		v.By, v.Note, unopened = s.unseal(d.sealed)
 	}
 
 	v.By, v.Note, v.Unreadable = call.Clip(v.GetBy(), 200), call.Clip(v.GetNote(), maxNoteBytes), unopened != nil
