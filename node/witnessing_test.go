@@ -157,6 +157,12 @@ func TestWitnessThatJoinedLaterIsHeard(t *testing.T) {
 	partner := founder.admit("330100", false)
 	settle(t, founder, partner)
 
+	// Not even its first answer is given. The wait is long enough for a busy machine, and the partner's call ends it.
+	founder.callWait = time.Minute
+	founder.putBack(snapshot)
+	founder.wantStopped("server.put_back")
+	founder.callWait = 0
+
 	partner.stop()
 	fixture.Must(t, os.Remove(datadir.Positions.Path(partner.cfg)))
 	founder.putBack(snapshot)

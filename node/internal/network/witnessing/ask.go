@@ -32,6 +32,8 @@ type witness struct {
 	exchanges bool          // its last answer was to an exchange
 	keeps     kept          // the positions that it has shown
 	complaint error         // what it says against this server without proof
+
+	watched *grpc.ClientConn // the connection whose return is awaited
 }
 
 // note calls f on a witness, under the lock.
@@ -72,7 +74,7 @@ func (s *Service) allWitnesses() []string {
 
 // consult asks witnesses, all at once, and waits for those that usually answer. It fails only if ctx ends.
 func (s *Service) consult(ctx context.Context, ids []string) error {
-	began := time.Now()
+	began, called := time.Now(), s.callOrTimeout()
 	awaited := map[string]chan struct{}{}
 	for _, id := range ids {
 		s.note(id, func(w *witness) {
@@ -93,6 +95,12 @@ func (s *Service) consult(ctx context.Context, ids []string) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+	}
+
+	select {
+	case <-called:
+	case <-ctx.Done():
+		return ctx.Err()
 	}
 
 	s.judge(s.openDoubts(), s.isOwnMajority())
@@ -123,19 +131,25 @@ func (s *Service) beginAsking(id string, w *witness) {
 
 	w.asking = make(chan struct{})
 	s.asking.Go(func() {
-		ctx, cancel := context.WithTimeout(s.running, askTimeout)
-		defer cancel()
-
 		began := time.Now()
-		if err := s.ask(ctx, id); err != nil { // silence has alarms of its own
-			s.c.Log.Debug("a witness gives no answer", "centre", id, "err", err)
-		}
+		s.askOnce(id)
 
 		s.note(id, func(w *witness) {
 			close(w.asking)
 			w.asking, w.slow = nil, time.Since(began) >= answerWait
 		})
 	})
+}
+
+func (s *Service) askOnce(id string) {
+	ctx, cancel := context.WithTimeout(s.running, askTimeout)
+	defer cancel()
+
+	if err := s.ask(ctx, id); err != nil { // silence has alarms of its own
+		s.c.Log.Debug("a witness gives no answer", "centre", id, "err", err)
+	} else if id != s.c.ServerID {
+		s.noteContact()
+	}
 }
 
 // ask takes in what a member has about this server. After an error, no entries should go to that member.

@@ -64,13 +64,11 @@ func (s *Service) refresh(ctx context.Context, maxAge time.Duration) (err error)
 	at := s.askedAt
 	s.mu.Unlock()
 
-	// Either clock may stand still while a VM is suspended.
-	age := max(time.Since(at), time.Since(at.Round(0)).Abs())
 	switch {
 	case s.Stopped() != nil:
 	case at.IsZero():
 		err = s.consult(ctx, s.allWitnesses())
-	case age >= maxAge:
+	case ageOf(at) >= maxAge:
 		err = s.consult(ctx, s.nearWitnesses())
 	}
 
@@ -79,6 +77,9 @@ func (s *Service) refresh(ctx context.Context, maxAge time.Duration) (err error)
 	}
 	return s.Stopped()
 }
+
+// ageOf asks both clocks, since either may stand still while a VM is suspended.
+func ageOf(at time.Time) time.Duration { return max(time.Since(at), time.Since(at.Round(0)).Abs()) }
 
 // catchUp tries to open the gate by a linearizable read. What this server has signed and does not know even then is proof.
 func (s *Service) catchUp(ctx context.Context) error {

@@ -22,6 +22,7 @@ type Server struct {
 func (s Server) Exchange(ctx context.Context, req *nodepb.ExchangeEvidenceRequest) (*nodepb.ExchangeEvidenceReply, error) {
 	caller := rpc.CallerOf(ctx).Subject.ServerID()
 	s.heed(caller, req.GetEvidence())
+	s.noteContact()
 
 	duplicate, _ := s.challenge(ctx, caller, req.GetNonce(), challengeWait) // silence proves nothing
 	if len(duplicate.GetSignature()) == 0 {

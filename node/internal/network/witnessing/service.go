@@ -69,6 +69,8 @@ type Service struct {
 	doubts    []doubt
 	askedAt   time.Time     // when the last round began; zero until the first has ended
 	changed   chan struct{} // closed and replaced when the gate may have opened
+	callWait  time.Duration // zero without a peer port
+	expected  expectation
 }
 
 // Open reads what this server keeps, and stops it if an earlier run has found proof. Close the service after use.
@@ -84,6 +86,7 @@ func Open(c Config) (*Service, error) {
 	}
 
 	s.running, s.end = context.WithCancel(context.Background())
+	s.expectCall() // which is over at once
 	return s, nil
 }
 
@@ -107,6 +110,7 @@ func (s *Service) run(ctx context.Context) (next time.Duration, err error) {
 		return 0, nil // no member has anything more to tell
 	}
 
+	s.watchConnections()
 	if s.isRoundDue() {
 		err = s.runRound(ctx)
 	}
