@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"os/exec"
 	"slices"
 	"strings"
 	"testing"
@@ -26,6 +28,32 @@ func TestBesideAReleaseWithoutWitnesses(t *testing.T) {
 
 		n.upgradeAfterKill(county, voter)
 		n.returnAfterReplacement(county, voter)
+	})
+}
+
+// TestPutBackBesideAReleaseWithoutWitnesses upgrades only the voter, whose proof then lies in the log of a county on 0.5.
+func TestPutBackBesideAReleaseWithoutWitnesses(t *testing.T) {
+	eachReleaseIf(t, func(b build) bool { return b.name == "0.5" }, func(t *testing.T, old build) {
+		n := startReleased(t, old, []network.Spec{{Code: "330100", Voter: true, Majority: true, Bare: true}, {Code: "330102", Name: "上城区"}})
+		voter, county := n.Centres[0], n.Centres[1]
+		voter.Stop(t)
+		snapshot := n.Path("snapshot")
+		check(t, exec.Command("cp", "-a", voter.Config.DataDir, snapshot).Run())
+
+		voter.Program = current.program("dengbei")
+		voter.Start(t)
+		n.submit(county, "lost", "--wait", "published")
+		voter.Stop(t)
+		check(t, os.RemoveAll(voter.Config.DataDir))
+		check(t, os.Rename(snapshot, voter.Config.DataDir))
+
+		voter.Launch(t)
+		network.Until(t, time.Minute, "the stop", func(context.Context) error {
+			if kinds := n.stops(voter); !slices.Contains(kinds, alarm.PutBack) {
+				return fmt.Errorf("the voter has the alarms %q", kinds)
+			}
+			return nil
+		})
 	})
 }
 

@@ -33,7 +33,8 @@ type witness struct {
 	keeps     kept          // the positions that it has shown
 	complaint error         // what it says against this server without proof
 
-	watched *grpc.ClientConn // the connection whose return is awaited
+	watched  *grpc.ClientConn // the connection whose return is awaited
+	searched uint64           // its applied index when its log was last read for proof in vain
 }
 
 // note calls f on a witness, under the lock.
@@ -231,7 +232,7 @@ func (s *Service) callAddress(address string, f func(*rpc.Client) error) error {
 	return f(client)
 }
 
-// askOlderRelease asks a member on 0.5 or earlier. It has notices of recoveries only, and no other proof.
+// askOlderRelease asks a member on 0.5 or earlier. It has notices of recoveries, and the checkpoints in its log.
 func (s *Service) askOlderRelease(ctx context.Context, id string) error {
 	_ = s.withoutCredential(id, func(c *rpc.Client) error { // before 0.5 there were none
 		reply, err := c.Survivors.Notice(ctx, &nodepb.LossNoticeRequest{ServerId: s.c.ServerID})
@@ -249,6 +250,12 @@ func (s *Service) askOlderRelease(ctx context.Context, id string) error {
 	}
 
 	contradicts := func() bool { return errors.Is(cluster.Agrees(s.c.Ledger.State(), at.PositionReply), rpc.ErrDiverged) }
+	if s.c.Raft.IsOnlyVoter() && contradicts() {
+		if err := s.searchOlderLog(ctx, id, at.PositionReply); err != nil {
+			s.c.Log.Warn("the log of a member that contradicts this server was not read", "centre", id, "err", err)
+		}
+	}
+
 	var complaint error
 	if s.c.Raft.IsLeader() && contradicts() && s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE) == nil && contradicts() {
 		complaint = message.New("witness.contradicts", "centre", id) // it would let its log be overwritten
