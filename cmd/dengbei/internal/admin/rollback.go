@@ -112,6 +112,7 @@ func printRollback(a *cli.App, r *nodepb.RollbackReply, restricted bool) error {
 		fmt.Fprintf(w, "rollback %s, detected %s\n", term.Safe(v.ID), v.Detected)
 		printLostEntries(w, "receipts whose submissions must be submitted again", v.Receipts)
 		printLostEntries(w, "changes to check, and to repeat where they are undone", v.Changes)
+		fmt.Fprintln(w, "what was entered without a quorum is in no list: repeat such blocks, holds, revocations and withdrawals by your papers")
 		if !v.Complete {
 			fmt.Fprintln(w, "no complete copy of the audit log has been read: more may be lost, suspensions included")
 		}
