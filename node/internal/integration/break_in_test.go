@@ -221,6 +221,11 @@ func TestChangesOfABreakInThatLeaveNoEventAreListed(t *testing.T) {
 	if slices.Sort(got); !slices.Equal(got, want) {
 		t.Errorf("the list is %q; want %q", got, want)
 	}
+
+	c.Restart(t)
+	if title := c.ShownItem(t, id).GetTitle(); title != "更正在前" {
+		t.Errorf("the title is %q; want the correction undone, as the list says", title)
+	}
 }
 
 func (c *capturedCentre) enrolBrowser(unit string) {
@@ -247,7 +252,7 @@ func TestNoKindOfDecisionIsForgottenAfterABreakIn(t *testing.T) {
 			put_doubt put_item_roots put_profile`,
 		"ends with the revoked server, or its recovery replaces it": `put_escrow rotate_keys retire_keys note_keys put_sm2_key put_authority_chain
 			rotate_credential change_address put_declaration report_level drain_member confirm_decisions`,
-		"the page names it as not listed": `put_registrant put_agreement prepare_protection decide_protection name_fonds put_verification`,
+		"the page names it as not listed":                  `put_registrant put_agreement prepare_protection decide_protection name_fonds put_verification`,
 		"has no effect until officers take a further step": `request_use put_appraisal prepare_removal`,
 		"only keeps content out, or belongs to a block":    `exclude_items keep_work finish_work`,
 		"records what has happened, and decides nothing": `put_receipt publish_checkpoint sign_statement put_passes put_timestamp note_silence report_copy
@@ -264,8 +269,8 @@ func TestNoKindOfDecisionIsForgottenAfterABreakIn(t *testing.T) {
 	}
 
 	others := slices.Concat(
-		[]life.Event{life.Amend, life.Cancel},         // listed by their notices
-		[]life.Event{life.Destroy, life.DestroyItems}, // no revert goes back past them, unless it undoes them
+		[]life.Event{life.Amend, life.Cancel},                       // listed by their notices
+		[]life.Event{life.Destroy, life.DestroyItems},               // no revert goes back past them, unless it undoes them
 		life.Events()[:slices.Index(life.Events(), life.Certify)+1], // the steps of a registration
 		[]life.Event{ // decide nothing
 			life.Verified, life.Restored, life.Drilled, life.FixityOK, life.FixityFailed, life.Carried, life.Audited, life.AuditFailed, life.Converted,
