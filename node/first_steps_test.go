@@ -47,7 +47,7 @@ func (c *testCentre) takeFirstSteps(t *testing.T) map[string]proto.Message {
 	steps[nodepb.Disposals_Lift_FullMethodName] = hold
 
 	asked := c.Asks("", &nodepb.Selection{Numbers: []string{all[3].GetNumber()}})
-	asked.Signature = nil
+	asked.Signature, asked.Basis, asked.Recipient = nil, "单位的书面申请", "某单位"
 	fixture.Must(t, errorOf(retrieval.UsesServer{Service: c.services.Retrieval}.Request(c.Caller(t, "registrar", identity.Custodian), asked)))
 	steps[nodepb.Uses_Decide_FullMethodName] = &nodepb.DecideUseRequest{Id: asked.GetId(), Approve: true}
 

@@ -80,7 +80,7 @@ func (s *Server) unitChanges(b breakIns) (found []decision, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		for _, v := range append(versions, u) {
+		for _, v := range versions {
 			if b.cover(v.GetAuthority(), v.GetRegisteredAtMillis()) {
 				found = append(found, decision{kind: "unit", atMillis: v.GetRegisteredAtMillis(), unit: v.GetId(), sealed: v.GetSealed()})
 			}
