@@ -68,7 +68,7 @@ type labels struct {
 	gone    map[string]bool    // files of destroyed items
 	err     error              // why the list cannot be read
 
-	limited      bool  // the account's limits go by item, or staff may have labelled some
+	unlisted     bool  // the list is not made yet, and the record's own files have told the labels
 	undescribed  error // why the caller may not even know the description of some item
 	takesRequest bool  // some item is open to the caller only with a second person
 }
@@ -76,12 +76,11 @@ type labels struct {
 func (s *Service) readLabels(ctx context.Context, rec *registrypb.Record) *labels {
 	l := &labels{why: map[int]error{}, closed: map[string]error{}, holding: map[string]error{}, items: map[string]item.ID{}, gone: map[string]bool{}}
 	caller, alone := s.records.Caller(ctx, visibility.Request), s.records.Caller(ctx, visibility.Look)
-	l.limited = caller.DependsOnItems(visibility.In(rec)) || s.records.InheritsLabels(rec)
 	withheld, err := s.search.Withheld(ctx, rec)
 	if l.err = err; err != nil {
 		return l
 	}
-	l.err = s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+	note := func(c *itemlist.Current) {
 		id, it := c.ID, c.Item
 		facts := visibility.Of(rec, id.Ordinal, it).WithheldIf(withheld.Has(id.Ordinal))
 		facts.AnyFonds = it.Accompanying
@@ -109,8 +108,12 @@ func (s *Service) readLabels(ctx context.Context, rec *registrypb.Record) *label
 				l.items[name] = id
 			}
 		}
-		return nil
-	})
+	}
+
+	l.err = s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error { note(c); return nil })
+	if errors.Is(l.err, rpc.ErrNotPublished) && len(withheld) == 0 && !caller.DependsOnItems(visibility.In(rec)) {
+		l.unlisted = s.lists.EachSubmitted(ctx, rec, note) == nil
+	}
 	return l
 }
 
@@ -127,7 +130,7 @@ func (l *labels) check(name string) error {
 	if why, ok := enclosing(l.closed, name); ok {
 		return why
 	}
-	if why := l.holding[name]; why != nil || errors.Is(l.err, rpc.ErrNotPublished) && !l.limited { // without a list the record's own label counts
+	if why := l.holding[name]; why != nil || l.unlisted {
 		return why
 	}
 	if _, ofItem := enclosing(l.items, name); !ofItem && l.undescribed != nil { // such as the catalogue

@@ -2,7 +2,6 @@ package retrieval
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +14,7 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -92,7 +92,6 @@ func (s *Service) covers(ctx context.Context, g *grant, items []*itemlist.Curren
 
 // withheld returns the files of a record, by their paths in its bag, that a restore leaves out because of an item's own label or a
 // secrecy mark, and why. The unit that keeps a record gets all of it back.
-// If the record has no list, or the list is lost, the record's own label counts alone.
 func (s *Service) withheld(ctx context.Context, rec *registrypb.Record) (map[string]error, error) {
 	caller := s.records.Caller(ctx, visibility.Restore)
 	if caller.Decide(visibility.In(rec).Labelled(intake.TradeSecret).WithheldIf(true)).Allows(visibility.Content) {
@@ -103,7 +102,7 @@ func (s *Service) withheld(ctx context.Context, rec *registrypb.Record) (map[str
 		return nil, err
 	}
 	files := map[string]error{}
-	err = s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
+	note := func(c *itemlist.Current) {
 		id, it := c.ID, c.Item
 		facts := visibility.Of(rec, id.Ordinal, it).WithheldIf(marked.Has(id.Ordinal))
 		facts.AnyFonds = it.Accompanying
@@ -112,12 +111,16 @@ func (s *Service) withheld(ctx context.Context, rec *registrypb.Record) (map[str
 				files[pathInBag(f)] = why
 			}
 		}
-		return nil
-	})
-	if len(marked) == 0 && (errors.Is(err, rpc.ErrNotPublished) || errors.Is(err, rpc.ErrLost)) {
-		err = nil
 	}
-	return files, err
+
+	err = s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error { note(c); return nil })
+	if !itemlist.IsMissing(err) || len(marked) > 0 {
+		return files, err
+	}
+	if s.lists.EachSubmitted(ctx, rec, note) != nil {
+		return nil, message.New("limits.labels_unknown", "name", registry.CurrentUnit(rec)).Wrap(err)
+	}
+	return files, nil
 }
 
 // wantsItem reports whether an item of a selected record is meant: by its ID, or with all its files.
