@@ -276,7 +276,7 @@ func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, qu
 	forgotten := false // a plan keeps nothing of an item that was registered or is classified
 	for key, q := range questions {
 		outcomes = append(outcomes, importplan.Outcome{Key: key, State: next})
-		forgotten = forgotten || q.item.Record != "" || q.item.State == importplan.Classified || q.item.Shares() || q.item.HoldsVolume
+		forgotten = forgotten || q.item.Record != "" || q.item.State == importplan.Classified || q.item.NeedsOthers()
 		e := logbook.Entry{Action: ActionAnswer, Outcome: logbook.Done, Actor: officer.String(), Object: t.id + " " + key.String(), Reason: "CLEARED"}
 		if next == importplan.Classified {
 			e.Reason = "CONFIRMED"

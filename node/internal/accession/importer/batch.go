@@ -101,11 +101,6 @@ func (r *run) submit(ctx context.Context, b *batch, items []*importplan.Item, ou
 		if items, err = r.settle(items, outcomes); err != nil || len(items) == 0 {
 			return err
 		}
-		if outcomes, err = r.plan.HeldBack(items); err != nil {
-			return err
-		} else if len(outcomes) > 0 {
-			continue
-		}
 
 		if outcomes, split, err = r.attempt(ctx, b, items); err != nil {
 			return err
@@ -234,7 +229,7 @@ func (b *batch) outcomesOf(items []*importplan.Item, faults []ingest.ItemFault, 
 	for _, fault := range faults {
 		it := items[fault.Item]
 		if fault.Kind == ingest.FaultAsked {
-			outcomes = append(outcomes, importplan.Outcome{Key: it.Key, State: importplan.SetAside, Problems: b.asked[it.Key], Suspect: true})
+			outcomes = append(outcomes, importplan.Outcome{Key: it.Key, State: importplan.SetAside, Problems: b.asked[it.Key]})
 			continue
 		}
 		if b.clearedInPlan(it, fault, answers[it.Key.String()]) {
@@ -250,7 +245,7 @@ func (b *batch) outcomesOf(items []*importplan.Item, faults []ingest.ItemFault, 
 			}
 			p := importplan.NewProblem(kinds[fault.Kind], f.Path, detailOf(f))
 			p.Page, o.Record = uint32(f.Page), f.Record
-			o.Problems, o.Suspect = append(o.Problems, p), o.Suspect || questionReason(p) != 0
+			o.Problems = append(o.Problems, p)
 		}
 		outcomes = append(outcomes, o)
 	}

@@ -93,9 +93,9 @@ func (r *run) screen(ctx context.Context, b *batch) error {
 		}
 	}
 
-	// Items that share a file do not wait: they could come back only together.
+	// Items that need others do not wait: they could come back only together.
 	for _, it := range b.items {
-		if d, held := r.held(b, it, found[it.Key]); held && it.Shares() {
+		if d, held := r.held(b, it, found[it.Key]); held && it.NeedsOthers() {
 			o, err := r.outcomeOf(d)
 			if err != nil {
 				return err

@@ -1,6 +1,7 @@
 package importplan
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 
@@ -36,9 +37,9 @@ type draft struct {
 
 	toCompare bool // see [Plan.Newer]
 
-	// Of items that share files:
-	together int    // in the first: how many they are
-	beside   *draft // in the others: the first
+	// Of items that must be in one record:
+	together *nodepb.ImportCount // in the first: the room for all
+	beside   *draft              // in the others: the first
 	in       *batch
 }
 
@@ -68,10 +69,10 @@ func (b *builder) addItem(n int64) error {
 		return nil
 	}
 	if r.shares && r.sheet.isExported() {
-		return b.addSharing(b.sharingWith(int32(n)))
+		return b.addTogether(b.sharingWith(int32(n)), int32(n))
 	}
-	if r.shares {
-		return b.addSharing(&b.volumes[r.inVolume])
+	if v := &b.volumes[r.inVolume]; r.shares || v.isUnchecked() {
+		return b.addTogether(v, int32(n))
 	}
 
 	d, err := b.judged(n)
@@ -341,10 +342,10 @@ func (b *builder) store(d *draft, count *nodepb.ImportCount) (err error) {
 		record = ""
 	}
 	if d.placed {
-		d.in = b.division.place(d, record, count, b.roomFor(d, count), len(content)+int(d.pathBytes))
+		d.in = b.division.place(d, record, count, cmp.Or(d.together, count), len(content)+int(d.pathBytes))
 		id, d.in.waits = d.in.id, d.in.waits || d.state == Waiting
 	}
-	if key := groupKeyOf(&d.fields); (!d.placed || d.shares) && d.state != Classified { // items that share a file may be of several groups
+	if key := groupKeyOf(&d.fields); (!d.placed || d.shares || d.beside != nil) && d.state != Classified { // its record may be of another group
 		if err := b.exec("INSERT INTO unplaced VALUES (?, ?, ?, ?)", d.id, key.fonds, key.year, key.retention); err != nil {
 			return err
 		}

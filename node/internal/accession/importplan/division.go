@@ -66,7 +66,7 @@ func (d *division) group(f *delivery.Fields) *group {
 	return g
 }
 
-// place returns the record of an item: the registered one with a number, that of the items which share its files, or else one that has room.
+// place returns the record of an item: the registered one with a number, that of the items which it comes in with, or else one that has room.
 func (d *division) place(it *draft, record string, count, room *nodepb.ImportCount, catalogueBytes int) *batch {
 	g := d.group(&it.fields)
 	b := g.registered[record]

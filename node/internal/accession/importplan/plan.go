@@ -32,7 +32,6 @@ type Item struct {
 	Fingerprint Fingerprint
 	State       State
 	Record      string // number of the record that has it
-	HoldsVolume bool   // see [Plan.HeldBack]; only [Plan.Item] sets it
 
 	// Its record in the plan; zero if the plan has given it none.
 	Fonds, Retention string
@@ -46,6 +45,7 @@ type Item struct {
 	former    []intake.Element // of an item of a lost record; see [AsRelease05]
 	id, batch int64
 	line      int
+	unchecked int // its volume, if the pages of that may be shifted
 	count     *nodepb.ImportCount
 }
 
@@ -149,10 +149,7 @@ func (p *Plan) Item(key Key) (*Item, error) {
 	}
 
 	it := found[0]
-	if p.current().hasVolumeTables() {
-		err = each(p.db, "SELECT suspect FROM unchecked WHERE item = ?", []any{it.id}, func(rows *sql.Rows) error { return rows.Scan(&it.HoldsVolume) })
-	}
-	return it, errors.Join(err, readContent(p.db, it.id, it))
+	return it, errors.Join(p.readUnchecked(p.db, it), readContent(p.db, it.id, it))
 }
 
 // Next returns the waiting items of the next record, or none. It leaves out those for which skip, if set, is true; skip must not call p.
@@ -169,7 +166,7 @@ func (p *Plan) Next(skip func(Key) bool) (next []*Item, _ error) {
 			next = slices.DeleteFunc(waiting, func(it *Item) bool { return skip != nil && skip(it.Key) })
 		}
 		for _, it := range next {
-			if err := readContent(w, it.id, it); err != nil {
+			if err := errors.Join(p.readUnchecked(w, it), readContent(w, it.id, it)); err != nil {
 				return err
 			}
 		}
@@ -242,10 +239,9 @@ func (p *Plan) KeysIn(record string) (keys []Key, _ error) {
 
 // Outcome is what has become of an item.
 type Outcome struct {
-	Key     Key
-	State   State
-	Record  string // with Done
-	Suspect bool   // it may be classified
+	Key    Key
+	State  State
+	Record string // with Done
 	// Problems replace the item's earlier ones, but for an accepted page count. Their item, place, code and title are filled in.
 	Problems []*nodepb.ImportProblem
 }
@@ -306,11 +302,6 @@ func (w *writer) settle(s summary, it *Item, o Outcome) error {
 	if err := w.exec("UPDATE item SET state = ?, record = ?, newer = 0 WHERE id = ?", int(o.State), o.Record, it.id); err != nil {
 		return err
 	}
-	if (o.Suspect || o.State == Classified) && s.hasVolumeTables() {
-		if err := w.exec("UPDATE unchecked SET suspect = 1 WHERE item = ?", it.id); err != nil {
-			return err
-		}
-	}
 	return w.recount(s, it, o)
 }
 
@@ -328,6 +319,12 @@ func (w *writer) recount(s summary, it *Item, o Outcome) error {
 		return 0
 	}
 	group := &nodepb.ImportGroup{Fonds: it.Fonds, Year: uint32(it.Year), Retention: it.Retention}
+	err := each(w, "SELECT fonds, year, retention FROM unplaced WHERE item = ?", []any{it.id}, func(rows *sql.Rows) error {
+		return rows.Scan(&group.Fonds, &group.Year, &group.Retention) // its record may be that of another group
+	})
+	if err != nil {
+		return err
+	}
 	if at, ok := slices.BinarySearchFunc(s.Groups, group, compareGroups); ok && it.batch != 0 {
 		s.Groups[at].RegisteredItems += change(Done)
 	}

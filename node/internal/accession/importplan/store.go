@@ -24,7 +24,7 @@ CREATE TABLE summary (version INTEGER, status BLOB);
 CREATE TABLE sheet (id INTEGER PRIMARY KEY, catalogue TEXT, name TEXT, sha256 BLOB);
 CREATE TABLE batch (id INTEGER PRIMARY KEY, fonds TEXT, year INTEGER, retention TEXT, part INTEGER);
 CREATE TABLE unplaced (item INTEGER PRIMARY KEY, fonds TEXT, year INTEGER, retention TEXT);
-CREATE TABLE unchecked (item INTEGER PRIMARY KEY, volume INTEGER, suspect INTEGER);
+CREATE TABLE unchecked (item INTEGER PRIMARY KEY, volume INTEGER);
 CREATE TABLE level (key BLOB PRIMARY KEY) WITHOUT ROWID;
 CREATE TABLE record (number TEXT PRIMARY KEY) WITHOUT ROWID;
 CREATE TABLE item (
@@ -42,7 +42,6 @@ CREATE INDEX content_item ON content (item, files);
 CREATE INDEX problem_item ON problem (item) WHERE item > 0;`
 	lastIndexes = `
 CREATE INDEX problem_kind ON problem (kind);
-CREATE INDEX unchecked_suspect ON unchecked (volume) WHERE suspect;
 CREATE INDEX item_key ON item (key);
 CREATE INDEX item_waiting ON item (batch) WHERE state = 0;
 CREATE INDEX item_newer ON item (id) WHERE newer;`

@@ -40,8 +40,7 @@ type volume struct {
 	scanned       int32            // its pages and numbered leaves
 	hasRestricted bool             // see [matcher.hasRestrictedItem]; false if its ranges are beyond doubt
 
-	listed  bool // as unchecked
-	hasRoom bool // see [builder.roomFor]
+	listed bool // as unchecked
 }
 
 // volumeItem is a row in a volume. Its numbers are 0 if it does not state them.
