@@ -35,6 +35,9 @@ const (
 	SizeBytes   = "文件容量" // of all files of the items, in digits
 	MadeBy      = "制作单位"
 	CheckedBy   = "检查单位"
+
+	// TermWording is this system's own line. It says that the packer has written no 年 behind a bare number.
+	TermWording = "期限写法"
 )
 
 // Elements of an entry of the catalogue that are not in DA/T 46.

@@ -10,6 +10,7 @@ import (
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/transfer"
+	"dengbei/registry/typed"
 )
 
 // plan is a package to be made of a folder: each row of its catalogue is one item (件). Without a catalogue each file or folder directly in it
@@ -133,5 +134,18 @@ func (p *plan) bagDocuments() []intake.TagFile {
 			info = append(info, intake.Element{Name: f.Name, Value: v})
 		}
 	}
-	return intake.TagFiles(p.payload, slices.Concat(info, o.statement, delivery.ColumnElements(o.Columns)))
+	return intake.TagFiles(p.payload, slices.Concat(info, p.termWording(), o.statement, delivery.ColumnElements(o.Columns)))
+}
+
+// termWording tells the centre that years such as 1年 were stated so. Releases up to 0.5 made them of a bare number too. Other packages
+// do not have the line, and so stay as those releases made them.
+func (p *plan) termWording() []intake.Element {
+	needs := func(term string) bool {
+		number, isYears := strings.CutSuffix(term, "年")
+		return isYears && typed.StatedTerm(number) == typed.Ambiguous
+	}
+	if needs(p.order.Slip.Retention) || slices.ContainsFunc(p.items, func(i item) bool { return needs(i.fields.Retention.String()) }) {
+		return []intake.Element{{Name: transfer.TermWording, Value: "照录"}}
+	}
+	return nil
 }

@@ -86,7 +86,7 @@ func (p *plan) treeDocuments() []intake.TagFile {
 		{Name: transfer.FromUnit, Value: slip.Unit}, {Name: transfer.Description, Value: cmp.Or(slip.Content, p.order.title())},
 		{Name: transfer.Count, Value: strconv.Itoa(len(p.items))}, {Name: transfer.Range, Value: p.items[0].code + " 至 " + p.items[len(p.items)-1].code},
 		{Name: transfer.Carrier, Value: slip.Carriers}, {Name: transfer.SizeBytes, Value: strconv.FormatInt(size, 10)}, {Name: transfer.MadeBy, Value: slip.Unit},
-	}, p.order.statement, delivery.ColumnElements(p.order.Columns)) {
+	}, p.termWording(), p.order.statement, delivery.ColumnElements(p.order.Columns)) {
 		if e.Value != "" {
 			fmt.Fprintf(&explanation, "%s：%s\r\n", e.Name, e.Value)
 		}

@@ -23,6 +23,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/exclusion"
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/storedbag"
@@ -186,6 +187,9 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		terms = intake.Terms{}
 	}
 	hidden.SealTerms(rec, terms)
+	if itemlist.MayHideTermCodes(rec.Metadata) {
+		hidden.Fields[keyring.SealedByItem] = keyring.TermsUnchecked
+	}
 	contents, imported := &item.Contents{}, recordinfo.IsImport(a.Sub.Batch)
 	var tags []byte
 	surveyed := 0

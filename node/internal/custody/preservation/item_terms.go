@@ -92,16 +92,15 @@ func (s *Service) itemsOf(ctx context.Context, rec *registrypb.Record) (keptItem
 	if err != nil {
 		return nil, err
 	}
-	hasCodes := sync.OnceValues(func() (bool, error) { return s.hasTermCodes(ctx, rec) })
-	leastIsCode := (&delivery.Item{Metadata: metadata}).Fields().Retention == typed.Ambiguous && rec.GetImport() == nil
+	leastIsCode := itemlist.OwnFields(metadata).Retention == typed.Ambiguous && rec.GetImport() == nil
 	var items keptItems
 	ofOriginal := sync.OnceValues(func() (keptItems, error) { return s.convertedItems(ctx, rec) })
 	err = s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error {
 		it := c.Item
 		it.Metadata = nil // most of a long list's memory
-		years, err := trustedYears(it, hasCodes)
-		if err != nil {
-			return err
+		years := yearsOf(it)
+		if c.TermIsCode {
+			years = 0
 		}
 		x := keptItem{Item: it, id: c.ID, end: endOf(it.Year, years), destroyed: c.Destroyed(), scanOnly: len(it.Files) == 0 && len(c.Description.Files) > 0}
 		if folder && !hasCorrectedTerm(it) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 
+	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -23,7 +24,7 @@ func (s *Service) TermsOf(ctx context.Context, rec *registrypb.Record) (catalogu
 		return catalogue.Terms{}, message.New("about.record", "record", rec.GetNumber()).Wrap(err)
 	}
 	sealed := records.SealedTerms(hidden)
-	if sealedTermsHold(rec, hidden) || storage.NotDestroyed(rec) != nil {
+	if sealedTermsHold(hidden) || storage.NotDestroyed(rec) != nil {
 		return sealed, nil
 	}
 	if noted, ok, _ := s.catalogue.DerivedTermsOf(ctx, rec.GetSeq()); ok { // else the files tell
@@ -31,7 +32,7 @@ func (s *Service) TermsOf(ctx context.Context, rec *registrypb.Record) (catalogu
 	}
 	terms, err := s.readTerms(ctx, rec, hidden)
 	switch {
-	case errors.Is(err, rpc.ErrLost) && mayBeCode(sealed.Retention):
+	case errors.Is(err, rpc.ErrLost) && itemlist.MayBeCode(sealed.Retention):
 		sealed.Retention = 0
 		return sealed, nil
 	case errors.Is(err, rpc.ErrLost): // its items cannot be asked any more
@@ -44,8 +45,8 @@ func (s *Service) TermsOf(ctx context.Context, rec *registrypb.Record) (catalogu
 }
 
 // sealedTermsHold is false for a record whose files may give other terms than it was registered with.
-func sealedTermsHold(rec *registrypb.Record, hidden keyring.Hidden) bool {
-	return sealedByItem(hidden) && !(hasDeadline(records.SealedTerms(hidden)) && mayHaveTermCodes(rec, hidden))
+func sealedTermsHold(hidden keyring.Hidden) bool {
+	return sealedByItem(hidden) && !(hasDeadline(records.SealedTerms(hidden)) && itemlist.MayHaveTermCodes(hidden))
 }
 
 // sealedByItem is false for a record that was registered before retention was computed for each item, and whose items may say otherwise.
@@ -71,7 +72,7 @@ func (s *Service) openFiles(ctx context.Context, rec *registrypb.Record) (*kept,
 func (s *Service) readTerms(ctx context.Context, rec *registrypb.Record, hidden keyring.Hidden) (catalogue.Terms, error) {
 	if sealedByItem(hidden) { // its files can only take the deadline away
 		terms := records.SealedTerms(hidden)
-		found, err := s.hasTermCodes(ctx, rec)
+		found, err := s.lists.HasTermCodes(ctx, rec)
 		if found {
 			terms.Retention = 0
 		}

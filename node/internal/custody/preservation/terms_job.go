@@ -18,6 +18,9 @@ import (
 )
 
 const (
+	// termRules is the version of the rules by which terms are read. Raising it has the terms of every record read again.
+	termRules = 3
+
 	termsRetry = time.Hour // after a record's files could not be read
 
 	// termsSettle is how long after an officer's approval its verdicts are registered, or have failed.
@@ -27,7 +30,7 @@ const (
 // HasUnreadTerms reports whether reminders need the files of a record: its registered terms may be wrong, its items can have different terms,
 // or it has renditions of other items.
 func HasUnreadTerms(rec *registrypb.Record, hidden keyring.Hidden) bool {
-	return mayMixTerms(rec, hidden) || !sealedTermsHold(rec, hidden) || rec.GetScanOf() != nil || hidden.Fields[keyring.SealedConverts] != ""
+	return mayMixTerms(rec, hidden) || !sealedTermsHold(hidden) || rec.GetScanOf() != nil || hidden.Fields[keyring.SealedConverts] != ""
 }
 
 // termsJob reads the terms of each such record once. The catalogue keeps them, and which records are left.
@@ -112,7 +115,7 @@ func (s *Service) noteAllTerms(ctx context.Context, rec *registrypb.Record) erro
 	if err != nil {
 		return err
 	}
-	if !sealedTermsHold(rec, hidden) {
+	if !sealedTermsHold(hidden) {
 		terms, err := s.readTerms(ctx, rec, hidden)
 		if err == nil {
 			err = s.noteTerms(ctx, rec, records.SealedTerms(hidden), terms)

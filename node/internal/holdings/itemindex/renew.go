@@ -38,7 +38,7 @@ ALTER TABLE item ADD COLUMN sortable INTEGER DEFAULT 0;
 CREATE TABLE sorted (field INTEGER, branch INTEGER, value BLOB, id INTEGER, PRIMARY KEY (field, branch, value)) WITHOUT ROWID;
 `
 
-// schema5 has each record looked at for renditions and appraised terms. No text is extracted again.
+// schema5 has each record looked at for renditions, appraised terms and term codes. No text is extracted again.
 const schema5 = `
 INSERT OR IGNORE INTO corrected SELECT seq, 0, 0 FROM record WHERE NOT destroyed AND seq NOT IN (SELECT seq FROM waiting);
 `

@@ -18,6 +18,9 @@ type Current struct {
 	// that these have made untrue.
 	Description *item.Item
 
+	// TermIsCode says that the years which it was registered with may be a code. The description does not have them.
+	TermIsCode bool
+
 	Renditions Renditions
 
 	// Unread says why a new scan is not among the renditions. It may replace the others, so no reader gets those meanwhile.
@@ -53,7 +56,7 @@ func unlessBlocked(err error) error {
 // Before returns the item without the renditions that were registered from a position of the log on.
 func (c *Current) Before(seq uint64) *Current {
 	earlier := slices.DeleteFunc(slices.Clone(c.Renditions.Scans()), func(r Rendition) bool { return r.Record.GetSeq() >= seq })
-	before := newCurrent(c.Entry, itemScans{earlier, c.Unread})
+	before := newCurrent(c.Entry, itemScans{earlier, c.Unread}, c.TermIsCode)
 	before.siblings = c.siblings
 	return before
 }
@@ -70,7 +73,11 @@ func (l *Lists) FindCurrent(ctx context.Context, rec *registrypb.Record, ordinal
 	}
 
 	for _, e := range found {
-		all = append(all, currentOf(e))
+		c, err := currentOf(e)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, c)
 	}
 	return all, nil
 }
@@ -81,26 +88,38 @@ func (l *Lists) EachCurrent(ctx context.Context, rec *registrypb.Record, visit f
 	if err != nil {
 		return err
 	}
-	return l.each(ctx, rec, func(e *Entry) error { return visit(currentOf(e)) })
+	return l.each(ctx, rec, func(e *Entry) error {
+		c, err := currentOf(e)
+		if err != nil {
+			return err
+		}
+		return visit(c)
+	})
 }
 
 // withScans reads the scans that concern some entries of a record, or all.
-func (l *Lists) withScans(ctx context.Context, rec *registrypb.Record, ordinals ...int) (func(*Entry) *Current, error) {
+func (l *Lists) withScans(ctx context.Context, rec *registrypb.Record, ordinals ...int) (func(*Entry) (*Current, error), error) {
 	o, errOriginal := l.Original(rec)
 	own, errOwn := l.scans(ctx, rec, ordinals...)
 	siblings, err := l.scans(ctx, o.Record, o.Ordinals()...)
 
-	return func(e *Entry) *Current {
-		c := newCurrent(e, own[e.ID.Ordinal])
+	termIsCode := l.termChecker(ctx, rec, o)
+	return func(e *Entry) (*Current, error) {
+		isCode, err := termIsCode(e)
+		if err != nil {
+			return nil, err
+		}
+
+		c := newCurrent(e, own[e.ID.Ordinal], isCode)
 		if e.Of != nil {
 			c.siblings = siblings[e.Of.Ordinal]
 		}
-		return c
+		return c, nil
 	}, errors.Join(errOriginal, errOwn, err)
 }
 
-func newCurrent(e *Entry, scans itemScans) *Current {
-	c := &Current{Entry: e, Renditions: append(Renditions{{Entry: e}}, scans.read...), Unread: scans.unread}
+func newCurrent(e *Entry, scans itemScans, termIsCode bool) *Current {
+	c := &Current{Entry: e, TermIsCode: termIsCode, Renditions: append(Renditions{{Entry: e}}, scans.read...), Unread: scans.unread}
 	replaced := false
 	for i, r := range slices.Backward(c.Renditions) {
 		c.Renditions[i].Replaced, replaced = replaced, replaced || r.Replaces
@@ -112,6 +131,9 @@ func newCurrent(e *Entry, scans itemScans) *Current {
 
 func (c *Current) describe() *item.Item {
 	it := *c.Item
+	if c.TermIsCode {
+		describeTermCode(&it)
+	}
 	c.describeTerm(&it)
 	if len(c.Renditions.Scans()) == 0 {
 		return &it

@@ -9,6 +9,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
@@ -35,7 +36,8 @@ type Lists struct {
 	repos  *storage.Repositories
 	queue  *queue
 
-	sharing sharingCache
+	sharing   sharingCache
+	termCodes sync.Map // by position, whether a record that was read for it states one
 }
 
 // New returns the lists. A [Lister] registers them.

@@ -23,7 +23,8 @@ type Link struct {
 	Ordinal int                // 0 if a unit's conversion has the archival code of no item, or of several
 	Scan    bool
 
-	files uint64 // see [recordinfo.Original]
+	files         uint64 // see [recordinfo.Original]
+	termCorrected bool   // of the item
 }
 
 // ID returns that of the item.
@@ -45,11 +46,13 @@ type originals struct {
 	items  map[int]*item.Item // their fields by ordinal, as far as they matter and can be read
 	byCode map[string]int     // for a unit's conversion
 	closed item.Item          // the strictest label that a correction has given to any
+
+	termCorrected map[int]bool // by ordinal
 }
 
 func (l *Lists) readOriginals(ctx context.Context, rec *registrypb.Record) (*originals, error) {
 	original, err := l.Original(rec)
-	o := &originals{Original: original, items: map[int]*item.Item{}, byCode: map[string]int{}}
+	o := &originals{Original: original, items: map[int]*item.Item{}, byCode: map[string]int{}, termCorrected: map[int]bool{}}
 	if err != nil || o.Record == nil {
 		return o, err
 	}
@@ -90,7 +93,7 @@ func (l *Lists) closedByCorrection(rec *registrypb.Record) (ordinals []int, _ er
 
 func (o *originals) read(ctx context.Context, l *Lists, closed []int) error {
 	add := func(e *Entry) error {
-		o.items[e.ID.Ordinal] = Described(e.Item)
+		o.items[e.ID.Ordinal], o.termCorrected[e.ID.Ordinal] = Described(e.Item), hasCorrectedRetention(e.Item)
 		if slices.Contains(closed, e.ID.Ordinal) {
 			addLabel(&o.closed, e.Item)
 		}
@@ -168,7 +171,7 @@ func (o *originals) link(e *Entry) {
 		addLabel(it, &o.closed)
 	case original == nil:
 	case o.Scans:
-		e.Item = Described(original)
+		e.Item, e.Of.termCorrected = Described(original), o.termCorrected[e.Of.Ordinal]
 		e.Item.Title, e.Item.Code, e.Item.Metadata, e.Item.Files = original.Title+"（新扫描件）", "", it.Metadata, it.Files
 	default:
 		addLabel(it, original)

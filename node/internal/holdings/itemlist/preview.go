@@ -30,7 +30,7 @@ func (l *Lists) EachArrived(ctx context.Context, rec *registrypb.Record, visit f
 		if err != nil {
 			return err
 		}
-		return visit(newCurrent(&Entry{ID: item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, Item: it, Record: rec}, itemScans{}))
+		return visit(newCurrent(&Entry{ID: item.ID{Record: rec.GetNumber(), Ordinal: ordinal}, Item: it, Record: rec}, itemScans{}, false))
 	})
 	return err
 }

@@ -42,7 +42,7 @@ func (l *Lists) EachSubmitted(ctx context.Context, rec *registrypb.Record, visit
 	id := item.ID{Record: rec.GetNumber()}
 	return Survey(ctx, record, Origin{Imported: rec.GetImport() != nil}, open, func(it *item.Item) {
 		id.Ordinal++
-		visit(newCurrent(&Entry{ID: id, Item: it, Record: rec}, itemScans{}))
+		visit(newCurrent(&Entry{ID: id, Item: it, Record: rec}, itemScans{}, false))
 	})
 }
 

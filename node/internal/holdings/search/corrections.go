@@ -62,7 +62,8 @@ func (s *Service) currentRows(ctx context.Context, list itemindex.List) (map[int
 	if err != nil || storage.NotDestroyed(rec) != nil {
 		return nil, err
 	}
-	if same, err := s.cfg.Lists.IsAsCertified(rec); err != nil || same {
+	hidden, _ := s.cfg.Keys.OpenRecord(rec) // without its keys, its files cannot be read either
+	if same, err := s.cfg.Lists.IsAsCertified(rec); err != nil || same && !itemlist.MayHaveTermCodes(hidden) {
 		return nil, err
 	}
 

@@ -252,8 +252,12 @@ const (
 	SealedPackage   = "package"  // the form in which the record was handed in; none for a plain folder
 )
 
-// TermsWithoutCodes is the value of [SealedByItem] which says that no ambiguous number was taken for years. Releases 0.2 to 0.5 wrote "1".
-const TermsWithoutCodes = "2"
+// TermsWithoutCodes is the value of [SealedByItem] which says that no ambiguous number was taken for years. Releases 0.2 to 0.5 wrote
+// TermsUnchecked, which a package of theirs still gets.
+const (
+	TermsWithoutCodes = "2"
+	TermsUnchecked    = "1"
+)
 
 // SealTerms adds what the catalogue computes deadlines from to what is sealed with a record.
 func (h Hidden) SealTerms(rec *intake.Record, t intake.Terms) {

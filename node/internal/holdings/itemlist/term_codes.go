@@ -1,0 +1,148 @@
+package itemlist
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/storage"
+	"dengbei/node/internal/trust/keyring"
+	"dengbei/node/rpc"
+	"dengbei/registry"
+	"dengbei/registry/delivery"
+	"dengbei/registry/intake"
+	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
+	"dengbei/registry/typed"
+)
+
+// Releases up to 0.5 took any number under 保管期限 for years, and certified it so. Only a record's files still tell 1 from 1年.
+
+// MayBeCode reports years that would be ambiguous as a bare number.
+func MayBeCode(years int) bool {
+	return years > 0 && typed.StatedTerm(strconv.Itoa(years)) == typed.Ambiguous
+}
+
+// MayHaveTermCodes reports, without reading its files, whether a record's registered terms can come from codes.
+func MayHaveTermCodes(hidden keyring.Hidden) bool {
+	years, _ := strconv.Atoi(hidden.Fields[keyring.SealedRetention])
+	switch {
+	case MayBeCode(years) && hidden.Fields[keyring.SealedConverts] != "": // it has the years that its original was registered with
+		return true
+	case hidden.Fields[keyring.SealedByItem] == keyring.TermsWithoutCodes:
+		return false
+	}
+	return MayBeCode(years) || hidden.Fields[keyring.SealedPackage] != ""
+}
+
+// HasTermCodes reports whether a record was registered with years that an ambiguous number gave. It reads the record's files once.
+func (l *Lists) HasTermCodes(ctx context.Context, rec *registrypb.Record) (bool, error) {
+	hidden, err := l.keys.OpenRecord(rec)
+	if err != nil || !MayHaveTermCodes(hidden) {
+		return false, err
+	}
+	found, err := l.statesTermCode(ctx, rec)
+	if err != nil || found || hidden.Fields[keyring.SealedConverts] == "" {
+		return found, err
+	}
+
+	original, err := l.ledger.State().RecordByNumber(hidden.Fields[keyring.SealedConverts])
+	if err != nil {
+		return false, err
+	}
+	if storage.NotDestroyed(original) != nil || original.GetSeq() >= rec.GetSeq() { // nobody can tell any more
+		return true, nil
+	}
+	return l.HasTermCodes(ctx, original)
+}
+
+// statesTermCode reports whether a record or one of its items has a code as its term.
+func (l *Lists) statesTermCode(ctx context.Context, rec *registrypb.Record) (bool, error) {
+	if found, known := l.termCodes.Load(rec.GetSeq()); known {
+		return found.(bool), nil
+	}
+	bag, err := l.repos.OpenReadableBag(ctx, rec)
+	if err != nil {
+		return false, err
+	}
+	r, open, err := Submitted(ctx, bag)
+	if err != nil {
+		return false, err
+	}
+
+	found := rec.GetImport() == nil && OwnFields(r.Metadata).TermCode // an import's plan has asked about that number
+	if !found && r.Form != "" {
+		found, err = itemsStateTermCode(ctx, r, delivery.Tree{Files: r.Files, Open: open})
+	}
+	if ctx.Err() != nil {
+		return false, ctx.Err()
+	}
+	if err != nil {
+		return false, filestore.Unreadable(err)
+	}
+	l.termCodes.Store(rec.GetSeq(), found)
+	return found, nil
+}
+
+func itemsStateTermCode(ctx context.Context, r *intake.Record, tree delivery.Tree) (found bool, _ error) {
+	packed, fromSlip := isPackedTree(r.Metadata), false
+	options := delivery.Options{Form: r.Form, Columns: delivery.Columns(r.Metadata), Basic: r.BasicCatalogue, Skim: true, Listed: true}
+	options.Item = func(it *delivery.Item) error {
+		found = found || it.Fields().TermCode
+		fromSlip = fromSlip || packed && asBareNumber(it.Metadata).TermCode
+		return nil
+	}
+	if _, err := delivery.Read(ctx, tree, options); err != nil || found || !strings.HasPrefix(r.Form, delivery.FormTransfer) {
+		return found, err
+	}
+
+	// The slip gave its term to each item for which the unit's catalogue has none that can be read.
+	rows, stated := 0, 0
+	err := visitPackedCatalogue(ctx, tree, func(it *delivery.Item) error {
+		f := it.Fields()
+		found, rows = found || f.TermCode, rows+1
+		if f.Retention != 0 || f.IsVolume {
+			stated++
+		}
+		return nil
+	})
+	return found || fromSlip && (rows == 0 || stated < rows), err
+}
+
+// termChecker returns a test for the items of a record whose years may come from a code, and were not corrected.
+func (l *Lists) termChecker(ctx context.Context, rec *registrypb.Record, o recordinfo.Original) func(*Entry) (bool, error) {
+	if o.Scans && o.Record != nil { // they have the terms of their items
+		rec = o.Record
+	}
+	hasCodes := sync.OnceValues(func() (bool, error) {
+		found, err := l.HasTermCodes(ctx, rec)
+		if errors.Is(err, rpc.ErrLost) || errors.Is(err, registry.ErrBlocked) || errors.Is(err, registry.ErrDestroyed) { // nobody can tell
+			return true, nil
+		}
+		return found, err
+	})
+
+	return func(e *Entry) (bool, error) {
+		years, _ := strconv.Atoi(e.Item.Retention)
+		if !MayBeCode(years) || hasCorrectedRetention(e.Item) || e.Of != nil && e.Of.Scan && e.Of.termCorrected {
+			return false, nil
+		}
+		return hasCodes()
+	}
+}
+
+func hasCorrectedRetention(it *item.Item) bool {
+	return slices.ContainsFunc(it.Revisions(), func(r item.Revision) bool { return r.Before.Retention != it.Retention })
+}
+
+// describeTermCode gives a description the number without 年, as if it were registered today.
+func describeTermCode(it *item.Item) {
+	isTerm := func(e item.Element) bool { return e.Name == elementTerm }
+	it.Metadata = append(slices.DeleteFunc(slices.Clone(it.Metadata), isTerm), item.Element{Name: elementTerm, Value: it.Retention})
+	it.Retention = typed.Ambiguous.String()
+}
