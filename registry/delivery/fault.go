@@ -165,8 +165,9 @@ var rules = map[string]rule{
 	"licence_metadata_missing": {"X-12", "国办发〔2023〕26号 8"},
 	"code_unknown":             {"1-4", "GB/T 18894"},
 
-	"stream_files": {"1-13", ""},
-	"stream_cut":   {"2-7", ""},
+	"stream_files":    {"1-13", ""},
+	"stream_cut":      {"2-7", ""},
+	"stream_unmarked": {"2-7", ""},
 
 	"secrecy_archive_unread": {"X-1", ""},
 

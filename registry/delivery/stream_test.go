@@ -1,12 +1,20 @@
 package delivery
 
 import (
+	"compress/gzip"
 	"strings"
 	"testing"
 )
 
 func TestStream(t *testing.T) {
 	const dump = "--\n-- PostgreSQL database dump\n--\n\nCREATE TABLE a ();\n"
+	const (
+		saved    = "/*!40111 SET @OLD_SQL_NOTES=@@SQL_NOTES, SQL_NOTES=0 */;\n"
+		restored = "/*!40111 SET SQL_NOTES=@OLD_SQL_NOTES */;\n\n"
+		sqlite   = "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n"
+	)
+	rows := strings.Repeat("INSERT INTO a VALUES (1);\n", 1000)
+
 	for name, row := range map[string]struct {
 		files map[string]string
 		want  string
@@ -14,6 +22,19 @@ func TestStream(t *testing.T) {
 		"a whole dump":         {map[string]string{"a.sql": dump + strings.Repeat("x", 5000) + "\n--\n-- PostgreSQL database dump complete\n--\n"}, ""},
 		"a dump cut off":       {map[string]string{"a.sql": dump + strings.Repeat("x", 5000)}, "stream_cut!"},
 		"a MySQL dump cut off": {map[string]string{"a.sql": "-- MySQL dump 10.13  Distrib 8.0\nx"}, "stream_cut!"},
+		"whole without comments": {map[string]string{"a.sql": saved + rows + restored}, ""},
+		"cut after a statement":  {map[string]string{"a.sql": saved + rows}, "stream_cut!"},
+		"cut, and then gzipped":  {map[string]string{"a.gz": gzipOf(t, saved+rows)}, "stream_cut!"},
+		"whole and gzipped":      {map[string]string{"a.sql.gz": gzipOf(t, saved+rows+restored)}, ""},
+		"a gzip file cut off":    {map[string]string{"a.gz": gzipOf(t, saved+rows+restored)[:60]}, "stream_cut!"},
+		"whole from SQLite":      {map[string]string{"a": sqlite + rows + "COMMIT;\n"}, ""},
+		"SQLite has failed":      {map[string]string{"a": sqlite + rows + "ROLLBACK; -- due to errors\n"}, "stream_cut!"},
+		"whole, with a key":      {map[string]string{"a": "\\restrict k1\n" + rows + "\\unrestrict k1\n\n"}, ""},
+		"cut, with a key":        {map[string]string{"a": "\\restrict k1\n" + rows}, "stream_cut!"},
+		"only statements":        {map[string]string{"a": rows}, "stream_unmarked"},
+		"cut within one":         {map[string]string{"a": rows + "INSERT INTO a VAL"}, "stream_cut!"},
+		"the custom format":      {map[string]string{"a": "PGDMP\x01\x0f"}, "stream_unmarked"},
+		"packed another way":     {map[string]string{"a.sql.zst": "\x28\xb5\x2f\xfd"}, "stream_unmarked"},
 		"nothing":              {map[string]string{"a.sql": ""}, "stream_cut!"},
 		"what says nothing":    {map[string]string{"a.bin": "x"}, ""},
 		"two files":            {map[string]string{"a": "x", "b": "y"}, "stream_files!"},
@@ -24,6 +45,15 @@ func TestStream(t *testing.T) {
 			}
 		})
 	}
+}
+
+func gzipOf(t *testing.T, text string) string {
+	var b strings.Builder
+	z := gzip.NewWriter(&b)
+	if _, err := z.Write([]byte(text)); err != nil || z.Close() != nil {
+		t.Fatal("gzip has failed:", err)
+	}
+	return b.String()
 }
 
 // TestStreamOfAnArchive: what a program wrote is one file, also if it could be unpacked.

@@ -11,9 +11,16 @@ func (in *inspection) runs(item string) bool {
 	case in.scheme.lists(item):
 		return true
 	case in.p.Received:
-		return slices.Contains(safeguards, item)
+		return slices.Contains(safeguards, item) || in.readerNeedsOfficer(item)
 	}
 	return item == "X-2" && in.scheme.Link != Preservation
+}
+
+// readerNeedsOfficer reports an item under which the reader of a package has found something that no policy accepts.
+func (in *inspection) readerNeedsOfficer(item string) bool {
+	return slices.ContainsFunc(in.p.Readings, func(r Reading) bool {
+		return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Item == item && f.Finding.needsOfficer() })
+	})
 }
 
 func (s Scheme) lists(item string) bool {
@@ -57,7 +64,9 @@ func (i *ItemResult) askAboutFailures() {
 }
 
 // needsOfficer reports a warning that no policy accepts, other than one about a signature.
-func (f Finding) needsOfficer() bool { return f.Code == "retention_code" || f.Code == codeRefused }
+func (f Finding) needsOfficer() bool {
+	return f.Code == "retention_code" || f.Code == codeRefused || f.Code == "stream_unmarked"
+}
 
 // outranksWarnings reports a finding that takes the place of a warning in a full list.
 func (f Finding) outranksWarnings() bool {

@@ -1,0 +1,58 @@
+package delivery
+
+import (
+	"bytes"
+	"regexp"
+)
+
+// dumpEnd is what the end of a stream shows.
+type dumpEnd int
+
+const (
+	noDump       dumpEnd = iota
+	dumpWhole            // it has the closing lines that its opening lines announce
+	dumpCut              // it lacks them, or stops within a statement
+	dumpUnmarked         // it would look the same if it had broken off
+)
+
+// dumpMarks are what dump programs write first, and what they then write last.
+var dumpMarks = []struct{ opens, closes *regexp.Regexp }{
+	{regexp.MustCompile(`-- PostgreSQL database dump`), regexp.MustCompile(`-- PostgreSQL database dump complete`)},
+	{regexp.MustCompile(`-- PostgreSQL database cluster dump`), regexp.MustCompile(`-- PostgreSQL database cluster dump complete`)},
+	{regexp.MustCompile(`-- (?:MySQL|MariaDB) dump`), regexp.MustCompile(`-- Dump completed`)},
+
+	// Without comments. mysqldump saves the session's settings first, and restores them last.
+	{regexp.MustCompile(`(?m)^/\*M?!\d+ SET @OLD_(?:SQL_NOTES|NOTE_VERBOSITY)=@@`), regexp.MustCompile(`(?m)^/\*M?!\d+ SET \w+=@OLD_(?:SQL_NOTES|NOTE_VERBOSITY) \*/;`)},
+	{regexp.MustCompile(`(?m)^\\restrict \w`), regexp.MustCompile(`(?m)^\\unrestrict \w+\s*\z`)},
+	{regexp.MustCompile(`(?m)^PRAGMA foreign_keys=OFF;\r?\nBEGIN TRANSACTION;`), regexp.MustCompile(`(?m)^COMMIT;\s*\z`)}, // SQLite
+}
+
+var (
+	dumpName     = regexp.MustCompile(`(?i)\.(?:sql|dump|dmp|pgdump)(?:\.\w+)?$`)
+	sqlStatement = regexp.MustCompile(`(?m)^(?:CREATE (?:TABLE|DATABASE) |INSERT INTO |DROP TABLE |COPY \S+ .*FROM stdin;|SET \w+ = |/\*M?!\d{5})`)
+)
+
+// endOfDump judges a stream by its name, and by its first and last bytes.
+func endOfDump(name string, head, tail []byte) dumpEnd {
+	if bytes.HasPrefix(head, []byte("PGDMP")) { // the custom format of pg_dump, whose table of contents quotes statements
+		return dumpUnmarked
+	}
+	for _, m := range dumpMarks {
+		switch {
+		case !m.opens.Match(head):
+		case m.closes.Match(tail):
+			return dumpWhole
+		default:
+			return dumpCut
+		}
+	}
+
+	isSQL := sqlStatement.Match(head) && bytes.IndexByte(head[:min(len(head), 512)], 0) < 0 // a TAR file has NUL in its header
+	switch {
+	case isSQL && !bytes.HasSuffix(tail, []byte("\n")) && !bytes.HasSuffix(tail, []byte(";")):
+		return dumpCut
+	case isSQL, dumpName.MatchString(name):
+		return dumpUnmarked
+	}
+	return noDump
+}
