@@ -165,6 +165,10 @@ var rules = map[string]rule{
 	"licence_metadata_missing": {"X-12", "国办发〔2023〕26号 8"},
 	"code_unknown":             {"1-4", "GB/T 18894"},
 
+	"mapping_missing":       {"1-12", ""},
+	"mapping_missing_table": {"1-12", ""},
+	"mapping_missing_saved": {"1-12", ""},
+
 	"stream_files":    {"1-13", ""},
 	"stream_cut":      {"2-7", ""},
 	"stream_unmarked": {"2-7", ""},

@@ -102,7 +102,12 @@ func (r *reading) bagCatalogue() error {
 		return found.err
 	}
 	if !slices.ContainsFunc(found.taken, func(c *catalogue) bool { return len(c.sheets) > 0 }) {
-		return r.unusedCatalogues()
+		err := r.unusedCatalogues()
+		r.nameUnreadCatalogue()
+		return err
+	}
+	for i := 0; i < len(found.taken) && !r.opt.Skim; i++ {
+		r.nameUnmappedLabels(found.taken[i])
 	}
 	return r.list(found, false, r.out.Metadata)
 }

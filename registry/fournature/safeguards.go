@@ -1,6 +1,9 @@
 package fournature
 
-import "slices"
+import (
+	"slices"
+	"strings"
+)
 
 // safeguards are the items that no scheme switches off for what a centre receives.
 var safeguards = []string{"1-1b", "1-1c", "1-1d", "1-8", "3-8", "X-1", "X-2", "X-5"}
@@ -65,7 +68,7 @@ func (i *ItemResult) askAboutFailures() {
 
 // needsOfficer reports a warning that no policy accepts, other than one about a signature.
 func (f Finding) needsOfficer() bool {
-	return f.Code == "retention_code" || f.Code == codeRefused || f.Code == "stream_unmarked"
+	return f.Code == "retention_code" || f.Code == codeRefused || f.Code == "stream_unmarked" || strings.HasPrefix(f.Code, "mapping_missing")
 }
 
 // outranksWarnings reports a finding that takes the place of a warning in a full list.

@@ -568,6 +568,9 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 		options.Metadata = nil
 	}
 	p, codes, err := d.read(ctx, id, sub)
+	if err == nil {
+		err = d.noteDroppedMapping(ctx, &p)
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,44 @@
+package ingest
+
+import (
+	"context"
+	"io"
+	"slices"
+	"strings"
+
+	"dengbei/node/internal/holdings/inspection"
+	"dengbei/registry/delivery"
+	"dengbei/registry/fournature"
+)
+
+// noteDroppedMapping leaves a bag to an officer if it came without a mapping, and the one that is saved for its unit would read some of
+// its headings. Senders up to release 0.5 drop it. The saved one cannot stand in, since the unit has not signed it.
+func (d *Pipeline) noteDroppedMapping(ctx context.Context, p *fournature.Package) error {
+	for n, rec := range p.Submission.Records {
+		if !strings.HasPrefix(rec.Form, delivery.FormBag) || len(delivery.Columns(rec.Metadata)) > 0 {
+			continue
+		}
+		saved, err := inspection.Columns(d.cfg.Current().Inspection, p.Submission.Registrant)
+		if err != nil || len(saved) == 0 {
+			return err
+		}
+
+		tree := delivery.Tree{Files: rec.Files, Open: func(path string) (io.ReadCloser, error) { return p.Open(n, path) }}
+		found, err := delivery.Read(ctx, tree, delivery.Options{Form: rec.Form, Columns: saved, AnyCase: true, Skim: true})
+		if err != nil {
+			return err
+		}
+		unused := slices.DeleteFunc(found.Faults, func(f delivery.Fault) bool { return f.Code != "mapping_unused" })
+		if found.Items == 0 || len(unused) >= len(saved) {
+			continue
+		}
+
+		f := delivery.Fault{Code: "mapping_missing_saved"}
+		text := fournature.Message{Zh: f.Text(delivery.LangZh), En: f.Text(delivery.LangEn)}
+		reader := &p.Readings[0] // there is one, since a bag was read
+		reader.Faults = append(reader.Faults, fournature.Fault{
+			Item: "1-12", Finding: fournature.Finding{Code: f.Code, Result: fournature.Warn, Record: n, Message: text},
+		})
+	}
+	return nil
+}
