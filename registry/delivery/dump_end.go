@@ -15,10 +15,10 @@ const (
 	dumpUnmarked         // it would look the same if it had broken off
 )
 
-// dumpMarks are what dump programs write first, and what they then write last.
+// dumpMarks are what dump programs write first, and what they then write last. The first that a dump opens with counts.
 var dumpMarks = []struct{ opens, closes *regexp.Regexp }{
-	{regexp.MustCompile(`-- PostgreSQL database dump`), regexp.MustCompile(`-- PostgreSQL database dump complete`)},
 	{regexp.MustCompile(`-- PostgreSQL database cluster dump`), regexp.MustCompile(`-- PostgreSQL database cluster dump complete`)},
+	{regexp.MustCompile(`-- PostgreSQL database dump`), regexp.MustCompile(`-- PostgreSQL database dump complete`)},
 	{regexp.MustCompile(`-- (?:MySQL|MariaDB) dump`), regexp.MustCompile(`-- Dump completed`)},
 
 	// Without comments. mysqldump saves the session's settings first, and restores them last.
@@ -37,6 +37,9 @@ func endOfDump(name string, head, tail []byte) dumpEnd {
 	if bytes.HasPrefix(head, []byte("PGDMP")) { // the custom format of pg_dump, whose table of contents quotes statements
 		return dumpUnmarked
 	}
+	if bytes.IndexByte(head[:min(len(head), 512)], 0) >= 0 { // no text: the dumps in a TAR file do not end where it does
+		head = nil
+	}
 	for _, m := range dumpMarks {
 		switch {
 		case !m.opens.Match(head):
@@ -47,8 +50,7 @@ func endOfDump(name string, head, tail []byte) dumpEnd {
 		}
 	}
 
-	isSQL := sqlStatement.Match(head) && bytes.IndexByte(head[:min(len(head), 512)], 0) < 0 // a TAR file has NUL in its header
-	switch {
+	switch isSQL := sqlStatement.Match(head); {
 	case isSQL && !bytes.HasSuffix(tail, []byte("\n")) && !bytes.HasSuffix(tail, []byte(";")):
 		return dumpCut
 	case isSQL, dumpName.MatchString(name):

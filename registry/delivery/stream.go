@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"bytes"
+	"compress/flate"
 	"compress/gzip"
 	"errors"
 	"io"
@@ -49,16 +50,19 @@ func (r *reading) stream() error {
 	if err != nil {
 		return r.unreadable(0, err)
 	}
-	if bytes.HasPrefix(head, gzipMagic) && r.opt.Skim { // its end takes reading all of it
-		return nil
-	}
 	if bytes.HasPrefix(head, gzipMagic) {
-		if head, tail, err = r.gzipEdges(); errors.Is(err, io.ErrUnexpectedEOF) || isDamage(err) {
-			r.fail("stream_cut", f.Path)
+		if r.opt.Skim { // its end takes reading all of it
 			return nil
-		} else if err != nil {
-			return r.unreadable(0, err)
 		}
+		head, tail, err = r.gzipEdges()
+	}
+	switch _, corrupt := errors.AsType[flate.CorruptInputError](err); {
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		r.fail("stream_cut", f.Path)
+		return nil
+	case corrupt, errors.Is(err, gzip.ErrHeader), errors.Is(err, gzip.ErrChecksum): // only its name can tell
+	case err != nil:
+		return r.unreadable(0, err)
 	}
 
 	switch endOfDump(f.Path, head, tail) {

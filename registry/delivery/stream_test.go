@@ -19,14 +19,17 @@ func TestStream(t *testing.T) {
 		files map[string]string
 		want  string
 	}{
-		"a whole dump":         {map[string]string{"a.sql": dump + strings.Repeat("x", 5000) + "\n--\n-- PostgreSQL database dump complete\n--\n"}, ""},
-		"a dump cut off":       {map[string]string{"a.sql": dump + strings.Repeat("x", 5000)}, "stream_cut!"},
-		"a MySQL dump cut off": {map[string]string{"a.sql": "-- MySQL dump 10.13  Distrib 8.0\nx"}, "stream_cut!"},
+		"a whole dump":           {map[string]string{"a.sql": dump + strings.Repeat("x", 5000) + "\n--\n-- PostgreSQL database dump complete\n--\n"}, ""},
+		"a dump cut off":         {map[string]string{"a.sql": dump + strings.Repeat("x", 5000)}, "stream_cut!"},
+		"a MySQL dump cut off":   {map[string]string{"a.sql": "-- MySQL dump 10.13  Distrib 8.0\nx"}, "stream_cut!"},
 		"whole without comments": {map[string]string{"a.sql": saved + rows + restored}, ""},
 		"cut after a statement":  {map[string]string{"a.sql": saved + rows}, "stream_cut!"},
 		"cut, and then gzipped":  {map[string]string{"a.gz": gzipOf(t, saved+rows)}, "stream_cut!"},
 		"whole and gzipped":      {map[string]string{"a.sql.gz": gzipOf(t, saved+rows+restored)}, ""},
 		"a gzip file cut off":    {map[string]string{"a.gz": gzipOf(t, saved+rows+restored)[:60]}, "stream_cut!"},
+		"a damaged gzip file":    {map[string]string{"a.sql.gz": gzipOf(t, saved+rows+restored) + "not another member"}, "stream_unmarked"},
+		"cut between databases":  {map[string]string{"a": "-- PostgreSQL database cluster dump\n" + dump + "-- PostgreSQL database dump complete\n"}, "stream_cut!"},
+		"a TAR file of dumps":    {map[string]string{"a.tgz": gzipOf(t, "a.sql"+strings.Repeat("\x00", 507)+dump)}, ""},
 		"whole from SQLite":      {map[string]string{"a": sqlite + rows + "COMMIT;\n"}, ""},
 		"SQLite has failed":      {map[string]string{"a": sqlite + rows + "ROLLBACK; -- due to errors\n"}, "stream_cut!"},
 		"whole, with a key":      {map[string]string{"a": "\\restrict k1\n" + rows + "\\unrestrict k1\n\n"}, ""},
@@ -35,9 +38,9 @@ func TestStream(t *testing.T) {
 		"cut within one":         {map[string]string{"a": rows + "INSERT INTO a VAL"}, "stream_cut!"},
 		"the custom format":      {map[string]string{"a": "PGDMP\x01\x0f"}, "stream_unmarked"},
 		"packed another way":     {map[string]string{"a.sql.zst": "\x28\xb5\x2f\xfd"}, "stream_unmarked"},
-		"nothing":              {map[string]string{"a.sql": ""}, "stream_cut!"},
-		"what says nothing":    {map[string]string{"a.bin": "x"}, ""},
-		"two files":            {map[string]string{"a": "x", "b": "y"}, "stream_files!"},
+		"nothing":                {map[string]string{"a.sql": ""}, "stream_cut!"},
+		"what says nothing":      {map[string]string{"a.bin": "x"}, ""},
+		"two files":              {map[string]string{"a": "x", "b": "y"}, "stream_files!"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if d := read(t, row.files, Options{Form: FormStream}); codes(d) != row.want {

@@ -35,6 +35,7 @@ func restricts(cell string) bool {
 // nameUnreadCatalogue warns if a file of a bag looks like its catalogue and was not read as one, so that none of its labels counts.
 func (r *reading) nameUnreadCatalogue() {
 	if i := slices.IndexFunc(r.out.Faults, func(f Fault) bool { return f.Code == "table_unused" }); i >= 0 {
+		r.look("1-12", 0, 0)
 		r.warn("mapping_missing_table", r.out.Faults[i].Path)
 	}
 }

@@ -36,6 +36,9 @@ func (d *Pipeline) noteDroppedMapping(ctx context.Context, p *fournature.Package
 		f := delivery.Fault{Code: "mapping_missing_saved"}
 		text := fournature.Message{Zh: f.Text(delivery.LangZh), En: f.Text(delivery.LangEn)}
 		reader := &p.Readings[0] // there is one, since a bag was read
+		if !slices.Contains(reader.Items, "1-12") {
+			reader.Items = append(reader.Items, "1-12")
+		}
 		reader.Faults = append(reader.Faults, fournature.Fault{
 			Item: "1-12", Finding: fournature.Finding{Code: f.Code, Result: fournature.Warn, Record: n, Message: text},
 		})
