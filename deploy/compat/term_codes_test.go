@@ -4,6 +4,7 @@ package compat
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -20,10 +21,10 @@ import (
 // they give no deadline, even if the release has approved the destruction. Terms that say 年 keep theirs.
 func TestStoredTermCodes(t *testing.T) {
 	eachReleaseIf(t, func(b build) bool { return b.name == "0.4" || b.name == "0.5" }, func(t *testing.T, old build) {
-		specs := loneCity()
-		specs[0].More = "disposal_wait: 1ms\n"
+		specs, source := loneCity(), t.TempDir()
+		specs[0].More = fmt.Sprintf("disposal_wait: 1ms\nimport: {folders: [%q]}\n", source)
 		n := startReleased(t, old, specs)
-		c := &storedNetwork{testNetwork: n, old: old, home: n.Centres[0]}
+		c := &storedNetwork{testNetwork: n, old: old, home: n.Centres[0], source: source}
 		c.home.AddOfficer(t, "deputy", identity.Registrar, c.Path("deputy"))
 
 		coded, years := c.registerTerms("coded", "1"), c.registerTerms("years", "1年")
@@ -31,14 +32,15 @@ func TestStoredTermCodes(t *testing.T) {
 		folder := c.register("folder", "--metadata", "保管期限=2", "--metadata", "年度=1998")
 
 		packed, zipped := c.registerPacked("packed", "1"), c.registerPacked("packed.zip", "1", "--zip")
-		packedYears := c.registerPacked("packed years", "1年")
+		packedYears, slip := c.registerPacked("packed years", "1年"), c.registerPacked("packed slip", "", "--retention", "2")
+		imported := c.importCode("J001-WS·1990-D2-0001")
 
 		approvedRecord := c.approveDestruction(c.registerTerms("approved", "1"))
 		approvedItem := c.approveDestruction(c.registerTerms("approved item", "1", "永久") + "-0001")
 		approvedYears := c.approveDestruction(c.registerTerms("approved years", "1年"))
 
-		c.wantDue(coded, years, folder, packed, zipped, packedYears, mixed+"-0001", mixed+"-0002", codedItem+"-0001")
-		c.awaitTermReminders(c.home.Registrant.ID, 6)
+		c.wantDue(coded, years, folder, packed, zipped, packedYears, slip, imported, mixed+"-0001", mixed+"-0002", codedItem+"-0001")
+		c.awaitTermReminders(c.home.Registrant.ID, 7)
 
 		// The release reads the items' terms at a start. This tree must not trust what it notes then.
 		c.home.Stop(t)
@@ -51,6 +53,11 @@ func TestStoredTermCodes(t *testing.T) {
 		c.wantDue(years, packedYears, mixed+"-0002")
 		c.awaitTermReminders(c.home.Registrant.ID, 2)
 		c.awaitTermReminders(c.home.Code, 1) // the mixed record
+
+		c.awaitShownTerms(map[string]string{
+			coded + "-0001": "代码待核", mixed + "-0001": "代码待核", slip + "-0001": "代码待核", imported + "-0001": "代码待核",
+			years + "-0001": "1", packedYears + "-0001": "1",
+		})
 
 		for _, id := range []string{coded, folder, mixed + "-0001"} {
 			if _, err := c.appraise(id); err == nil || !strings.Contains(err.Error(), "has no retention term") {
@@ -82,6 +89,22 @@ func (c *storedNetwork) registerPacked(name, term string, flags ...string) strin
 	check(c.t, c.CLI(c.t.Context(), nil, append(pack, flags...)...))
 
 	return c.registerPackage(packed)
+}
+
+// importCode imports an item that has its term only in its archival code, and returns the number of its record.
+func (c *storedNetwork) importCode(code string) string {
+	catalogue := filepath.Join(c.source, "目录.csv")
+	check(c.t, os.WriteFile(catalogue, []byte("档号,题名\n"+code+",存量通知\n"), 0o600))
+	check(c.t, os.WriteFile(filepath.Join(c.source, code+".txt"), []byte("存量"), 0o600))
+
+	var planned struct{ ID string }
+	c.run(c.home, &planned, "import", "plan", "--folder", c.source, "--catalogue", catalogue, "--wait")
+	c.run(c.home, nil, "import", "start", planned.ID)
+
+	var found struct{ Items [1]struct{ Record string } }
+	check(c.t, json.Unmarshal([]byte(c.await(`{"count": 1}`, "item", "list", "--text", "存量通知")), &found))
+
+	return found.Items[0].Record
 }
 
 func (c *storedNetwork) registerPackage(path string) string {
@@ -135,6 +158,31 @@ func (c *storedNetwork) wantDue(want ...string) {
 	if !slices.Equal(got, want) {
 		c.t.Errorf("disposal due = %q; want %q", got, want)
 	}
+}
+
+// awaitShownTerms waits until the search has these terms, by item.
+func (c *storedNetwork) awaitShownTerms(want map[string]string) {
+	c.t.Helper()
+
+	network.Until(c.t, 2*time.Minute, "the terms in the index", func(ctx context.Context) error {
+		var found struct {
+			Items []struct{ ID, Retention string }
+		}
+		if err := c.CLI(ctx, &found, "item", "list", "--config", c.home.File); err != nil {
+			return err
+		}
+
+		got := map[string]string{}
+		for _, it := range found.Items {
+			got[it.ID] = it.Retention
+		}
+		for id, term := range want {
+			if got[id] != term {
+				return fmt.Errorf("item %s has the term %q; want %q", id, got[id], term)
+			}
+		}
+		return nil
+	})
 }
 
 // awaitTermReminders waits until the inbox counts so many records whose term has ended. Those of which only items are due count for

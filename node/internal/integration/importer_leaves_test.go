@@ -1,6 +1,7 @@
 package integration
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
@@ -78,6 +79,36 @@ func TestAMarkHoldsBackItsUncheckedVolume(t *testing.T) {
 	h.planAll()
 	h.run()
 	h.want("done 2/0/0/0 unchecked:2")
+}
+
+func TestAnUncheckedVolumeComesInWhole(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	const catalogue = "档号,题名,年度,保管期限,页号\nZ1-1-7-1,甲,1989,永久,1\nZ1-1-7-2,%s,1990,永久,3\n"
+	h := newHoldings(t, 0)
+	h.put("Z1-1-7/1.txt", "报告", "Z1-1-7/2.txt", "续页", "Z1-1-7/3.txt", "机密★10年\n通知\n", "Z1-1-7/4.txt", "续页二")
+	h.register()
+
+	// Nobody has inspected the files of a row without a title.
+	h.put("目录.csv", fmt.Sprintf(catalogue, ""))
+	h.plan("")
+	h.want("planned 0/0/2/0 bad_value:3 unchecked:2")
+
+	// The item of the earlier year would be a record of its own.
+	h.put("目录.csv", fmt.Sprintf(catalogue, "乙"))
+	h.plan(h.id)
+	h.start()
+	h.run()
+	h.want("done 0/0/2/0 question:3 unchecked:2")
+
+	h.answer("question", 3, "cleared")
+	h.planAll()
+	h.run()
+	h.want("done 2/0/0/0 unchecked:2")
+	wantEqual(t, "records", len(h.records()), 1)
+	for _, g := range h.show().GetGroups() {
+		wantEqual(t, fmt.Sprint("registered items of ", g.GetYear()), g.GetRegisteredItems(), 1)
+	}
 }
 
 func TestALostRecordComesBackAsAnEarlierReleaseReadIt(t *testing.T) {
