@@ -39,7 +39,7 @@ func jobKeys(t *testing.T) (keys []string) {
 		"unconverted": "not_installed disk_full temp_full cannot_start time memory unembedded pdfa validator shared comments unread unreadable unsupported damaged encrypted limit font converter pages text formula glyph overflow cut_off changed added appearance inspection withdrawn",
 		"near":        "same_city too_near own_place place same_zone own_zone zone zone_taken",
 		"load_run":    "reading done stopped failed",
-		"obstacle":    "silent doubted incomplete ended draining full spare no_receipt behind seeding failed unheard shared unsound drive old own.failed own.unreachable own.damaged set.unsound set.spare",
+		"obstacle":    "silent doubted incomplete ended draining full spare no_receipt behind seeding failed unheard shared unsound drive old split own.failed own.unreachable own.damaged set.unsound set.spare",
 		"loss_way":    "invite continue join lead",
 		"closures":    "open offered closed fetching checked",
 		"connection":  "untested connected unresolved refused no_answer wrong_peer",

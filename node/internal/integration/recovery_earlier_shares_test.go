@@ -2,6 +2,7 @@ package integration
 
 import (
 	"context"
+	"slices"
 	"testing"
 
 	"dengbei/node/account"
@@ -11,6 +12,7 @@ import (
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/registrypb"
 )
 
 // partnerAnswers has the centre look for copies of its bundles. A partner without a reply is off.
@@ -114,4 +116,49 @@ func TestOldSharesAreKeptUntilASetHasTheBundle(t *testing.T) {
 	c.wantRecoverable("blocked set_before_split", 1)
 	v.fill("a", 0)
 	c.wantKeepEarlier("the set has the new CA", false, false)
+}
+
+func TestSetFromBeforeASplitDoesNotCount(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	v := newVault(t)
+	c := withTwoHolders(t, v.Centre)
+	fixture.Must(t, c.Accounts.SetStaffing(account.Small))
+	c.Rule(t, func(p *registrypb.Protection) {
+		p.Classes = []*registrypb.ProtectionClass{{Name: "standard", Copies: 3, Media: 1, MediaDays: 30}}
+	})
+	c.RegisteredRecords(t, "one")
+
+	addToTape := func() {
+		req := v.request("a")
+		req.Medium = "ltfs"
+		v.await(v.Write(v.ctx, req))
+	}
+	wantCounted := func(when string, want bool) {
+		t.Helper()
+		safety, err := c.Offsite.Safety(v.ctx)
+		fixture.Must(t, err)
+		sets, err := v.Show(v.ctx, nil)
+		fixture.Must(t, err)
+
+		obstacle, escrowed := safety.GetSets()[0].GetObstacle(), sets.GetSets()[0].GetEscrowed()
+		lacks := slices.ContainsFunc(safety.GetRepositories()[0].GetShortfalls(), func(x *nodepb.PlanShortfall) bool { return x.GetLack() == "medium" })
+		if (obstacle == "") != want || escrowed != want || lacks == want {
+			t.Errorf("%s: obstacle %q, escrowed %t, the class lacks a set %t; want the set to count: %t", when, obstacle, escrowed, lacks, want)
+		}
+	}
+
+	c.splitAndCollect()
+	addToTape()
+	wantCounted("written", true)
+	c.splitAndCollect()
+	wantCounted("split again", false)
+	addToTape()
+	wantCounted("added to", true)
+
+	partner := fixture.MemberOf(t, "330100")
+	partner.Voter = false
+	c.Enrol(t, partner)
+	c.partnerAnswers(nil)
+	c.wantKeepEarlier("the set has the bundles, and the partner has not", true, true)
 }

@@ -122,6 +122,10 @@ func (s *Service) Status(ctx context.Context) (*nodepb.OfflineSetsReply, error) 
 	if err != nil {
 		return nil, err
 	}
+	beforeSplit, err := s.c.Offsite.SetsBeforeSplit(v.all)
+	if err != nil {
+		return nil, err
+	}
 	reply := &nodepb.OfflineSetsReply{}
 	var read, imaged []*holdings
 	for _, e := range v.all.Only(func(e *carrier.Entry) bool { return !e.Away() && !e.Gone }).Entries() {
@@ -130,7 +134,8 @@ func (s *Service) Status(ctx context.Context) (*nodepb.OfflineSetsReply, error) 
 			i = len(reply.GetSets())
 			read = append(read, holdingsOf(e.Set, v.of(e.Set, (*carrier.Entry).Sound)))
 			imaged = append(imaged, holdingsOf(e.Set, v.of(e.Set, func(e *carrier.Entry) bool { return e.Sound() || e.Holds() && e.ImageRead })))
-			reply.Sets = append(reply.Sets, &nodepb.OfflineSet{Name: e.Set, Readable: e.Kind == carrier.Readable, Escrowed: imaged[i].system.Escrowed, Outdated: v.outdatedOf(e.Set)})
+			escrowed := imaged[i].system.Escrowed && !beforeSplit[e.Set]
+			reply.Sets = append(reply.Sets, &nodepb.OfflineSet{Name: e.Set, Readable: e.Kind == carrier.Readable, Escrowed: escrowed, Outdated: v.outdatedOf(e.Set)})
 		}
 		if x := reply.Sets[i]; e.Holds() && !slices.Contains(x.GetMedia(), string(e.Medium)) {
 			x.Media = append(x.Media, string(e.Medium))

@@ -28,7 +28,8 @@ type newBundle struct {
 type newBundles struct{ centre, ca newBundle }
 
 // SharesWithAdvice is [Service.Shares], and also says whether earlier shares must be kept. Shares open only the bundle of their own split,
-// which a sole voter registers on its own disk alone. So they replace earlier ones only once another centre or an offline set has it.
+// which a sole voter registers on its own disk alone. So they replace earlier ones only once another centre has it, or, in a
+// network of one centre, an offline set.
 func (s *Service) SharesWithAdvice(ctx context.Context) (*nodepb.SharesReply, error) {
 	reply, err := s.Shares()
 	if err != nil {
@@ -39,7 +40,14 @@ func (s *Service) SharesWithAdvice(ctx context.Context) (*nodepb.SharesReply, er
 		return reply, err
 	}
 
-	onSet := s.onSetUntil(ctx)
+	others, err := s.otherServers()
+	if err != nil {
+		return nil, err
+	}
+	var onSet int64
+	if len(others) == 0 { // a recovery through another centre opens the bundle in that one's registry
+		onSet = s.onSetUntil(ctx)
+	}
 	if split := reply.GetCentre(); split != nil {
 		split.KeepEarlier = onSet < waiting.centre.sinceMillis
 	}

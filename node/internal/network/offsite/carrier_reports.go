@@ -38,8 +38,10 @@ func (s *Service) CarriersOf(code string) (*carrier.Inventory, error) {
 	if err != nil {
 		return nil, err
 	}
-	return all.Only(func(e *carrier.Entry) bool { return e.Kind == "" && !e.Seeds() }), nil
+	return all.Only(isIndexed), nil
 }
+
+func isIndexed(e *carrier.Entry) bool { return e.Kind == "" && !e.Seeds() }
 
 // AllCarriers is [Service.CarrierIndex] with the media of complete sets, and the drives for online holders.
 func (s *Service) AllCarriers() (*carrier.Inventory, error) { return s.inventory(s.cfg.Centre) }

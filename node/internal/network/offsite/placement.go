@@ -59,6 +59,7 @@ func (s *Service) plans(cures bool) ([]planned, error) {
 		return nil, err
 	}
 	var all *carrier.Inventory
+	var beforeSplit map[string]bool
 	var out []planned
 	for _, r := range repositories {
 		p, err := s.plan(facts, r)
@@ -70,13 +71,19 @@ func (s *Service) plans(cures bool) ([]planned, error) {
 		}
 		if cures || p.GetClass().GetMedia() > 0 {
 			if all == nil {
-				if all, err = s.CarrierIndex(); err != nil {
+				if all, err = s.AllCarriers(); err != nil {
 					return nil, err
 				}
+				if beforeSplit, err = s.SetsBeforeSplit(all); err != nil {
+					return nil, err
+				}
+				all = all.Only(isIndexed)
 			}
 			p.Sets = setsOf(all, r.GetId())
 		}
-		lacks := []*nodepb.PlanShortfall{lackOfMedia(p.forRecords(), time.Now()), lackOfCertificates(p.RepositoryPlan, s.cfg.Current().CertificateCopies)}
+		lacks := []*nodepb.PlanShortfall{
+			lackOfMedia(p.forRecords(), beforeSplit, time.Now()), lackOfCertificates(p.RepositoryPlan, s.cfg.Current().CertificateCopies),
+		}
 		for _, short := range lacks {
 			if short != nil {
 				p.Shortfalls = append(p.Shortfalls, short)
@@ -144,10 +151,10 @@ func setsOf(all *carrier.Inventory, repository string) (out []*nodepb.CarrierSet
 }
 
 // lackOfMedia returns what a class misses on carriers, or nil.
-func lackOfMedia(p *nodepb.RepositoryPlan, now time.Time) *nodepb.PlanShortfall {
+func lackOfMedia(p *nodepb.RepositoryPlan, beforeSplit map[string]bool, now time.Time) *nodepb.PlanShortfall {
 	class, have := p.GetClass(), uint32(0)
 	for _, s := range p.GetSets() {
-		if setObstacle(p, s, now) == "" {
+		if setObstacle(p, s, beforeSplit[s.GetSet()], now) == "" {
 			have++
 		}
 	}

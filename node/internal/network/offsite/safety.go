@@ -39,7 +39,11 @@ func (s *Service) Safety(ctx context.Context) (*nodepb.SafetyReply, error) {
 		}
 	}
 	if carriers, err := s.AllCarriers(); err == nil { // the page of carriers says why they cannot be listed
-		reply.Sets = setStandings(carriers, plans, time.Now())
+		beforeSplit, err := s.SetsBeforeSplit(carriers)
+		if err != nil {
+			return nil, err
+		}
+		reply.Sets = setStandings(carriers, plans, beforeSplit, time.Now())
 	}
 	if reply.Drives, err = s.seedings(plans); err != nil {
 		return nil, err

@@ -52,7 +52,7 @@ func TestWhichSetsCount(t *testing.T) {
 		{1, disc, ""}, {1, old, "old"}, {1, &nodepb.CarrierSet{Sequence: 3}, "drive"},
 	} {
 		p := &nodepb.RepositoryPlan{Sequence: 3, Class: &registrypb.ProtectionClass{Media: tt.media, MediaDays: 30}}
-		if got := setObstacle(p, tt.set, now); got != tt.want {
+		if got := setObstacle(p, tt.set, false, now); got != tt.want {
 			t.Errorf("%v for a class of %d sets: %q; want %q", tt.set, tt.media, got, tt.want)
 		}
 	}

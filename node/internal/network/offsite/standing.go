@@ -237,7 +237,7 @@ func (s *Service) unmade(class string) *registrypb.Repository {
 }
 
 // setStandings judges the sets of carriers that the centre keeps itself. A readable set is no copy of a repository, so no class counts it.
-func setStandings(all *carrier.Inventory, plans []planned, now time.Time) []*nodepb.CopyStanding {
+func setStandings(all *carrier.Inventory, plans []planned, beforeSplit map[string]bool, now time.Time) []*nodepb.CopyStanding {
 	sets := map[string]*nodepb.CopyStanding{}
 	for _, e := range all.Only(func(e *carrier.Entry) bool { return !e.Away() && !e.Gone && e.GivenUp == "" }).Entries() {
 		x := cmp.Or(sets[e.Set], &nodepb.CopyStanding{Kind: "set", Name: strings.ToUpper(e.Set), DistanceKm: -1})
@@ -254,18 +254,20 @@ func setStandings(all *carrier.Inventory, plans []planned, now time.Time) []*nod
 			if i := slices.IndexFunc(has, func(s *nodepb.CarrierSet) bool { return s.GetSet() == name }); i >= 0 {
 				set = has[i]
 			}
-			x.Obstacle = cmp.Or(x.GetObstacle(), setObstacle(p.forRecords(), set, now))
+			x.Obstacle = cmp.Or(x.GetObstacle(), setObstacle(p.forRecords(), set, beforeSplit[name], now))
 		}
 	}
 	return slices.SortedFunc(maps.Values(sets), func(a, b *nodepb.CopyStanding) int { return cmp.Compare(a.GetName(), b.GetName()) })
 }
 
 // setObstacle says why a set, which may be nil, does not count for a repository. Only a class that asks for carriers lets one lag.
-func setObstacle(p *nodepb.RepositoryPlan, set *nodepb.CarrierSet, now time.Time) string {
+func setObstacle(p *nodepb.RepositoryPlan, set *nodepb.CarrierSet, beforeSplit bool, now time.Time) string {
 	class, behind := p.GetClass(), set.GetSequence() < p.GetSequence()
 	switch {
 	case set == nil:
 		return "unsound"
+	case beforeSplit:
+		return "split"
 	case class.GetMedia() == 0 && behind:
 		return "behind"
 	case class.GetMedia() > 0 && !set.GetOtherMedium():
