@@ -189,3 +189,66 @@ func TestProofFromAfterARecoveryRaisesAnAlarm(t *testing.T) {
 	c.wantForProofs(verification.ErrContradicts, first.issue("退休批复").certificate)
 	c.wantAlarm(true)
 }
+
+func (c paperCentre) rotateAuthorityKey() {
+	c.Rotate(c.t)
+	c.certify()
+	c.certify()
+}
+
+func (c paperCentre) rotateLogKey() {
+	_, err := c.NetworkServer().RotateLogKey(c.Caller(c.t, "operator", identity.Operator), &nodepb.RotateLogKeyRequest{})
+	fixture.Must(c.t, err)
+	for range 3 { // confirmed, noted, proven
+		fixture.Must(c.t, c.Cluster.TendKeysOnce(c.t.Context()))
+		c.certify()
+	}
+}
+
+func (c paperCentre) report(raw []byte) (string, error) {
+	question := &nodepb.AskRequest{Question: &nodepb.Question{Purpose: "诉讼"}, Certificate: raw}
+	v, err := verification.VerificationsServer{Service: c.Verifications}.Ask(c.Caller(c.t, "registrar", identity.Registrar), question)
+	if err != nil {
+		return "", err
+	}
+	return servicetest.Found(c.Held(c.t, v.GetReport())), nil
+}
+
+func TestCertificateUnderOtherKeysIsNotCalledFalse(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	for name, tt := range map[string]struct {
+		rotate func(first, second paperCentre)
+		want   error
+	}{
+		"the other history has a new authority key": {func(first, _ paperCentre) { first.rotateAuthorityKey() }, verification.ErrContradicts},
+		"the other history has a new log key":       {func(first, _ paperCentre) { first.rotateLogKey() }, verification.ErrContradicts},
+		"the other history has replaced both": {func(first, _ paperCentre) {
+			first.rotateAuthorityKey()
+			first.rotateLogKey()
+		}, verification.ErrUnknownKeys},
+		"this history has replaced both": {func(_, second paperCentre) {
+			second.rotateAuthorityKey()
+			second.rotateLogKey()
+		}, verification.ErrContradicts},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			first, c := twoHistories(t, paperCentre.certify)
+			tt.rotate(first, c)
+			first.issue("任职通知")
+			lost, own := first.issue("退休批复"), c.issue("调资通知")
+
+			changed := bytes.Replace(own.certificate, []byte("\nindex "), []byte("\nindex 1"), 1)
+			if found, err := c.report(changed); err != nil || found != "no: certificate no" {
+				t.Errorf("the report on a changed certificate says %q, %v; want no", found, err)
+			}
+			c.wantAlarm(false)
+
+			if found, err := c.report(lost.certificate); !errors.Is(err, tt.want) {
+				t.Errorf("the report says %q, %v; want none, and %v", found, err, tt.want)
+			}
+			c.wantAlarm(tt.want == verification.ErrContradicts)
+		})
+	}
+}

@@ -166,7 +166,7 @@ func (k *Checker) answersFor(number string) error {
 
 func (k *Checker) confirm(ctx context.Context, raw []byte) (*verification.Proof, error) {
 	proof, err := k.c.Verifications.Confirm(ctx, raw)
-	if errors.Is(err, verification.ErrFalse) {
+	if errors.Is(err, verification.ErrFalse) || errors.Is(err, verification.ErrUnknownKeys) {
 		return nil, ErrNoMatch
 	}
 	return proof, err

@@ -2,7 +2,6 @@ package verification
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -36,11 +35,11 @@ type Proof struct {
 // Confirm checks a certificate or an item's proof against the registry. Valid signatures are not enough, because a server that was put back
 // signs a second leaf for the same position and number. A proof from such a second history raises an alarm, unless a recovery explains it.
 //
-// The error matches [ErrFalse], [ErrContradicts] or [ErrLostCheckpoint], or [rpc.ErrNoLeader] if this replica may only be behind.
+// The error matches [ErrFalse], [ErrContradicts], [ErrLostCheckpoint] or [ErrUnknownKeys], or [rpc.ErrNoLeader] if this replica may only be behind.
 func (s *Service) Confirm(ctx context.Context, raw []byte) (*Proof, error) {
 	p, err := verifyProof(s.c.Ledger.State(), raw)
 	if errors.Is(err, ErrFalse) {
-		return nil, cmp.Or(checkLostCheckpoint(s.c.Ledger.State(), raw), err)
+		p, err = s.verifyOtherKeys(ctx, raw)
 	}
 	if err != nil {
 		return nil, err
