@@ -24,8 +24,10 @@ import (
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
@@ -150,6 +152,7 @@ func TestRecoverWithoutKeys(t *testing.T) {
 	c.Register(t)
 	c.Certify(t)
 	number := c.RecordsOf(t, id)[0].GetNumber()
+	c.Permit(t, "unit")
 	c.Burn(t)
 	ctx := c.Caller(t, "operator", identity.Operator)
 	if _, err := c.Recovery.Recover(ctx, &identity.Secret{1}, nil, servicetest.Quiet); !errors.Is(err, rpc.ErrLost) || !strings.Contains(err.Error(), "--without-keys") {
@@ -174,11 +177,25 @@ func TestRecoverWithoutKeys(t *testing.T) {
 		c.Accept(t, id)
 	}
 	c.Register(t)
-	c.Readable(t, id, "one")
 	c.Readable(t, other, "two")
-	if again := c.RecordsOf(t, id)[0].GetNumber(); again != number {
-		t.Errorf("the record came back as %s; want %s", again, number)
+	if s := c.Phase(t, id, intake.Returned); !strings.Contains(s.Reasons[0].Way, "new number") || !c.Losses.Has(number) {
+		t.Errorf("it is returned with %v, lost %t; want the way to a new number, and the old one lost", s.Reasons, c.Losses.Has(number))
 	}
+
+	// The way that the unit is told. Unlike an enrolment, the fixture has registered no new sealing key.
+	(&capturedCentre{Centre: c.Centre, t: t}).retireKeys()
+	sub := fixture.Submission("one")
+	sub.Batch = "again"
+	anew := c.Receive(t, sub, "one")
+	c.Accept(t, anew)
+	c.Register(t)
+	c.Certify(t)
+	must(t, c.Restore(t, c.RecordsOf(t, anew)[0].GetNumber()))
+	records := c.RecordsServer()
+	v, err := records.PrepareCancellation(c.Caller(t, "registrar", identity.Registrar), &nodepb.PrepareCancellationRequest{Number: number, Reason: "密钥丢失"})
+	must(t, err)
+	_, err = records.Cancel(c.Caller(t, "deputy", identity.Registrar), &nodepb.CancelRequest{Number: number, Seed: v.GetRecord().GetCancellation().GetSeed()})
+	must(t, err)
 }
 
 // A full disk keeps a recovery from replacing a file, and makes no record a lost one.

@@ -39,8 +39,9 @@ lost then is looked for again whenever the command runs with shares.
 
 The shares of any split will do, the newest are best: the report names what was made after an older one. If nobody has shares,
 because the keys were never split or too many shares are gone, --without-keys gives up every record that this centre had: each
-counts as lost until its registrant hands it in again, and what is hidden of it only the centres above can read. The centre
-registers again then. Should shares turn up later, have them presented and run the command again.`,
+counts as lost, and what is hidden of it only the centres above can read. The centre registers again then. A unit submits such a
+record with another title or batch, and gets a new number. Should shares turn up later, have them presented
+and run the command again.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			req := &nodepb.RecoverRequest{Without: without, WithoutKeys: withoutKeys}
 			return a.WithNode(cmd.Context(), cli.AsOperator, func(c *rpc.Client) error {

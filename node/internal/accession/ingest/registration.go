@@ -317,7 +317,7 @@ func (d *Pipeline) Fault(ctx context.Context, id digest.Digest, cause error) {
 			return
 		}
 	}
-	if errors.Is(cause, errSealedToThief) {
+	if errors.Is(cause, errSealedToThief) || errors.Is(cause, errSealedToLostKey) {
 		reason := intake.Reason{Item: "SEALED", Record: -1, Text: cause.Error(), Way: message.New("submission.as_new").Text}
 		if d.TurnBack(id, "system", reason) == nil {
 			return

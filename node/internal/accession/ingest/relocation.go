@@ -80,22 +80,19 @@ func (d *Pipeline) prepareAgain(ctx context.Context, own *storage.Repository, a 
 	return bags, nil
 }
 
-// SameBag makes a registered record the bag that it was, and holds it to what the record's leaf commits to. Where the
-// centre's keys were lost as well, that the submission has the same ID must do: it commits to every file.
+// SameBag makes a registered record the bag that it was, and holds it to what the record's leaf commits to.
 func (d *Pipeline) SameBag(a *Accepted, rec *registrypb.Record) (intake.BagDigests, error) {
 	content := rec.GetContent()
 	report, err := digest.FromBytes(digest.SHA256, content.GetReport())
 	if err != nil {
 		return intake.BagDigests{}, err
 	}
-	hidden, sealed := d.keys.OpenHidden(content.GetSealed())
-	if sealed != nil {
-		if err := d.checkUnsealable(rec); err != nil {
-			return intake.BagDigests{}, err
-		}
+	hidden, err := d.keys.OpenHidden(content.GetSealed())
+	if err != nil {
+		return intake.BagDigests{}, d.checkUnsealable(rec)
 	}
 	bag, err := d.writeBag(a, int(rec.GetOrdinal()), time.UnixMilli(rec.GetReceivedAtMillis()), report, content.GetOpenSeed(), hidden.Seed)
-	if err != nil || sealed != nil {
+	if err != nil {
 		return bag, err
 	}
 	hidden.Fields[tlog.FieldManifestSHA256.String()] = bag.ManifestSHA256.Hex()

@@ -28,7 +28,7 @@ func (s *Service) isStored(ctx context.Context, id digest.Digest) (bool, error) 
 			destroyed = err
 			continue
 		}
-		if s.losses.Of(rec) {
+		if _, sealed := s.keys.OpenRecord(rec); sealed != nil || s.losses.Of(rec) { // without its fields it cannot be restored
 			stored = false
 			continue
 		}
