@@ -6,6 +6,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -64,7 +65,7 @@ func fillBag(ctx context.Context, repo *repository.Repository, tree repository.I
 		if err := f.Next(it); err != nil || n.SizeBytes == 0 {
 			return err
 		}
-		return restore.Dump(ctx, repo, n, f)
+		return dumpBagFile(ctx, repo, n, f)
 	})
 	if err != nil {
 		return err
@@ -84,6 +85,17 @@ func fillBag(ctx context.Context, repo *repository.Repository, tree repository.I
 		return term.Falsef("the bag lacks %d files, which are not the %d that it says were destroyed", absent, len(destroyed))
 	}
 	return f.Settle()
+}
+
+// dumpBagFile writes bagit.txt without reading it. All records of a repository share that one blob, so only its first carrier has it.
+func dumpBagFile(ctx context.Context, repo *repository.Repository, n *repository.Node, w io.Writer) error {
+	tags := intake.TagFiles(nil, nil)
+	text := tags[slices.IndexFunc(tags, func(f intake.TagFile) bool { return f.Name == "bagit.txt" })].Content
+	if !slices.Equal(n.Content, []repository.ID{repository.IDOf(digest.Of(text))}) {
+		return restore.Dump(ctx, repo, n, w)
+	}
+	_, err := w.Write(text)
+	return err
 }
 
 // readDestroyed returns the paths that the destruction notes of a bag list, sorted.
