@@ -20,7 +20,12 @@ import (
 func TestRecoveryUsesPacksFromBeforeARewrite(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
-	for name, late := range map[string]bool{"the carrier comes first": false, "the carrier comes after the recovery": true} {
+	for name, tt := range map[string]struct{ late, snapshots bool }{
+		"the carrier comes first":                       {},
+		"the carrier comes after the recovery":          {late: true},
+		"the new snapshot is lost too":                  {snapshots: true},
+		"the same, with the carrier after the recovery": {late: true, snapshots: true},
+	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := newTestCentre(t, servicetest.Waiting(0))
@@ -37,6 +42,9 @@ func TestRecoveryUsesPacksFromBeforeARewrite(t *testing.T) {
 			// The holders have kept all but the packs.
 			held, dirs := t.TempDir(), []string{"repositories", "documents"}
 			c.LosePacks(t)
+			if tt.snapshots {
+				must(t, os.RemoveAll(c.Config.Path("repositories", fixture.Owned, "snapshots")))
+			}
 			for _, dir := range dirs {
 				must(t, os.CopyFS(filepath.Join(held, dir), os.DirFS(c.Config.Path(dir))))
 			}
@@ -50,7 +58,7 @@ func TestRecoveryUsesPacksFromBeforeARewrite(t *testing.T) {
 				must(t, err)
 				return report
 			}
-			if late && len(recoverAll().GetMismatches()) == 0 && c.Restore(t, records[1].GetNumber()) == nil {
+			if tt.late && len(recoverAll().GetMismatches()) == 0 && c.Restore(t, records[1].GetNumber()) == nil {
 				t.Fatal("the record is there without its packs")
 			}
 			c.bring(t, disc.Dir)
@@ -79,5 +87,37 @@ func TestRecoveryUsesPacksFromBeforeARewrite(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A disposal of items is not repeated, and the record beside them must not be lost with its files.
+func TestRecordOutlivesALostDisposalOfAnothersItems(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c, secret := newTestCentre(t, servicetest.Waiting(0)), identity.Secret{1}
+	reportLevel(t, c.Centre)
+	items := servicetest.NewItemDisposal(t, c.Centre)
+	id := c.Accepted(t, "kept")
+	cut := items.Listed("table", map[string]string{
+		"目录.csv": "档号,题名,日期,保管期限\nA1,甲,20010305,10年\nA2,乙,20010305,永久\n", "A1.txt": "期满", "A2.txt": "长存",
+	})
+	kept := c.RecordsOf(t, id)[0]
+	if kept.GetSnapshot() != cut.GetSnapshot() {
+		t.Fatal("the records share no snapshot")
+	}
+	c.Certify(t)
+	must(t, c.Recovery.Escrow(t.Context(), secret, 2, 3))
+	disc := c.writeDisc(t)
+	items.Destroy(servicetest.ItemID(cut, 1))
+
+	c.Burn(t)
+	c.bring(t, disc)
+	must(t, errorOf(c.Recovery.Recover(c.Caller(t, "operator", identity.Operator), &secret, nil, servicetest.Quiet)))
+	must(t, c.Restore(t, kept.GetNumber()))
+	if c.Losses.Has(kept.GetNumber()) {
+		t.Error("the kept record counts as lost")
+	}
+	if err := c.Restore(t, cut.GetNumber()); err == nil {
+		t.Error("the other record is given out with its destroyed item")
 	}
 }

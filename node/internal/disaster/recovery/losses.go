@@ -44,6 +44,9 @@ func (r *Session) registerLosses(ctx context.Context, repos []*registrypb.Reposi
 		if err != nil {
 			s.log.Warn("a loss is not registered yet", "repository", id, "err", err)
 		} else if !r.reverted[id] {
+			if err := r.salvageSkipped(ctx, id); err != nil {
+				return err
+			}
 			delete(r.LostFrom, id) // the registry now says it of each record
 		}
 	}

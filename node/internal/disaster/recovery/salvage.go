@@ -15,13 +15,15 @@ import (
 	"dengbei/replication/manifest"
 )
 
-// fetchReplaced asks for the files that orders have released, if a registered pack is missing: a holder that has not deleted them yet
-// may have its blobs there.
+// fetchReplaced asks for the files that orders have released, if a registered pack or snapshot is missing: a holder that has not
+// deleted them yet may have its content there.
 func (r *Session) fetchReplaced(ctx context.Context, store replication.Store, repo *registrypb.Repository, docs []manifest.Document,
 	set manifest.Set, missing []manifest.File) error {
 	id := repo.GetId()
 	declared, err := r.service.ledger.State().LostFiles(id)
-	lacks := slices.ContainsFunc(missing, func(f manifest.File) bool { return strings.HasPrefix(f.Name, "data/") })
+	lacks := slices.ContainsFunc(missing, func(f manifest.File) bool {
+		return strings.HasPrefix(f.Name, "data/") || strings.HasPrefix(f.Name, "snapshots/")
+	})
 	if err != nil || !lacks && len(declared) == 0 {
 		return err
 	}
@@ -70,6 +72,19 @@ func (r *Session) dropUnregistered(ctx context.Context, id string, files volumes
 		return message.New("about.repository", "repository", id).Wrap(err)
 	}
 	return nil
+}
+
+// salvageSkipped is [Service.salvage] for a repository whose loss has skipped an order that replaced snapshots. Nothing can be registered
+// in it before that loss.
+func (r *Session) salvageSkipped(ctx context.Context, id string) error {
+	if r.LostFrom[id] == 0 {
+		return nil
+	}
+	orders, err := r.service.ledger.State().ReleasesAfter(id, r.LostFrom[id]-1)
+	if err != nil || !slices.ContainsFunc(orders, func(x *registrypb.Release) bool { return len(x.GetMoved()) > 0 }) {
+		return err
+	}
+	return r.service.salvage(ctx, id)
 }
 
 // salvage registers what released files have given to a repository, and has its lost records traced again: that happens to each

@@ -106,11 +106,15 @@ func (k *Repositories) DamagedFiles(id string) ([]string, error) {
 
 // OpenThrough opens a repository of this centre through another view of its files. It keeps the index in memory, and repairs nothing.
 func (k *Repositories) OpenThrough(ctx context.Context, id string, files repository.Files) (*repository.Repository, error) {
+	return k.openThrough(ctx, id, files, repository.Options{})
+}
+
+func (k *Repositories) openThrough(ctx context.Context, id string, files repository.Files, o repository.Options) (*repository.Repository, error) {
 	password, err := identity.ReadPrivate(datadir.RepositoryPasswordPath(k.cfg, id))
 	if err != nil {
 		return nil, fmt.Errorf("password of repository %s: %w", id, err)
 	}
-	return repository.Open(ctx, files, strings.TrimSpace(string(password)), repository.Options{})
+	return repository.Open(ctx, files, strings.TrimSpace(string(password)), o)
 }
 
 // Exclusive calls change as the only writer of a repository of this centre, whose set need not be known. change proposes through

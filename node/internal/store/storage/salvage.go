@@ -45,44 +45,61 @@ func (k *Repositories) DeletedNames(ctx context.Context, id string, set manifest
 }
 
 // DropReplaced removes the packs, index files and snapshots for which goes is true from a repository of this centre that is coming back.
-// What its snapshots need of them is salvaged first, into files that [Service.Salvage] registers.
+// What its snapshots need of them is salvaged first, into files that [Service.Salvage] registers. Released files stay for that call if
+// it has to give records a new snapshot.
 func (k *Repositories) DropReplaced(ctx context.Context, id string, files volumes.Files, set manifest.Set, goes func(chunkstore.Name) bool) (err error) {
 	s, done, err := k.removalStore(id, files, set)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, done()) }()
-	return dropReplaced(ctx, s, files, set, goes)
-}
-
-// dropReplaced can be repeated after a crash: the new files are durable before the first old one goes.
-func dropReplaced(ctx context.Context, s removal.Store, files volumes.Files, set manifest.Set, goes func(chunkstore.Name) bool) error {
-	sizes, err := listSizes(ctx, files, chunkstore.Pack, chunkstore.Index, chunkstore.Snapshot)
+	old, err := salvageReplaced(ctx, s, files, set, goes)
 	if err != nil {
 		return err
 	}
-	var old []chunkstore.Name
+
+	submissions, _, err := k.findStranded(ctx, id, files, set)
+	if err != nil {
+		return err
+	}
+	if len(submissions) > 0 {
+		deleted, err := k.DeletedNames(ctx, id, set)
+		if err != nil {
+			return err
+		}
+		old = slices.DeleteFunc(old, func(name chunkstore.Name) bool { return deleted[name] && name.Kind != chunkstore.Index })
+	}
+	return eraseReplaced(ctx, files, old)
+}
+
+// salvageReplaced returns the files for which goes is true, once what the snapshots need of them is durable in new ones.
+func salvageReplaced(ctx context.Context, s removal.Store, files volumes.Files, set manifest.Set, goes func(chunkstore.Name) bool) (old []chunkstore.Name, _ error) {
+	sizes, err := listSizes(ctx, files, chunkstore.Pack, chunkstore.Index, chunkstore.Snapshot)
+	if err != nil {
+		return nil, err
+	}
 	for name := range sizes {
 		if goes(name) {
 			old = append(old, name)
 		}
 	}
 	if len(old) == 0 {
-		return nil
+		return nil, nil
 	}
 
 	lacks := len(s.Lost) > 0
 	for f := range set.Files() {
 		name, err := chunkstore.ParseName(f.Name)
-		lacks = lacks || err == nil && name.Kind == chunkstore.Pack && sizes[name] != f.SizeBytes
+		lacks = lacks || err == nil && (name.Kind == chunkstore.Pack || name.Kind == chunkstore.Snapshot) && sizes[name] != f.SizeBytes
 	}
 	if lacks {
 		s.Stays = func(name chunkstore.Name) bool { return !goes(name) }
-		if _, err := removal.Salvage(ctx, s); err != nil {
-			return err
-		}
+		_, err = removal.Salvage(ctx, s)
 	}
+	return old, err
+}
 
+func eraseReplaced(ctx context.Context, files volumes.Files, old []chunkstore.Name) error {
 	for _, kind := range []chunkstore.Kind{chunkstore.Snapshot, chunkstore.Index, chunkstore.Pack} {
 		for _, name := range old {
 			if name.Kind != kind {
@@ -96,18 +113,44 @@ func dropReplaced(ctx context.Context, s removal.Store, files volumes.Files, set
 	return nil
 }
 
-// dropReleased is [dropReplaced] for what was brought back into a repository that has lost files.
-func (w *Rewriter) dropReleased(ctx context.Context, s removal.Store) error {
+// salvageReleased is [salvageReplaced] for what was brought back into a repository that has lost files.
+func (w *Rewriter) salvageReleased(ctx context.Context, s removal.Store) ([]chunkstore.Name, error) {
 	deleted, err := w.service.repos.DeletedNames(ctx, w.own.ID, w.own.set)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	err = dropReplaced(ctx, s, w.own.Files, w.own.set, func(name chunkstore.Name) bool { return deleted[name] })
+	return salvageReplaced(ctx, s, w.own.Files, w.own.set, func(name chunkstore.Name) bool { return deleted[name] })
+}
+
+// dropReleased deletes the released files after [Rewriter.salvageReleased]. It can be repeated after a crash.
+func (w *Rewriter) dropReleased(ctx context.Context, s removal.Store) error {
+	old, err := w.salvageReleased(ctx, s)
+	if err == nil {
+		err = eraseReplaced(ctx, w.own.Files, old)
+	}
 	return errors.Join(err, w.own.Repo.Reload(context.WithoutCancel(ctx)))
 }
 
+// saveStranded writes new snapshots for the submissions that salvaging blobs does not bring back.
+func (w *Rewriter) saveStranded(ctx context.Context, s removal.Store) ([]*stranded, error) {
+	k := w.service.repos
+	submissions, _, err := k.findStranded(ctx, w.own.ID, w.own.Files, w.own.set)
+	if err != nil || len(submissions) == 0 {
+		return nil, err
+	}
+
+	if _, err := w.salvageReleased(ctx, s); err != nil { // which may write a lost directory anew
+		return nil, err
+	}
+	submissions, all, err := k.findStranded(ctx, w.own.ID, w.own.Files, w.own.set)
+	if err != nil || len(submissions) == 0 {
+		return nil, err
+	}
+	return submissions, saveSnapshots(ctx, all, submissions)
+}
+
 // Salvage copies what a repository of this centre has lost out of released files that were brought back, deletes these, and registers
-// what was salvaged, so that the holders fetch it.
+// what was salvaged, so that the holders fetch it. After a crash, the released files have to be brought again.
 func (s *Service) Salvage(ctx context.Context, id string) (salvaged bool, err error) {
 	err = s.Rewrite(ctx, id, func(w *Rewriter) (err error) {
 		store, done, err := w.store()
@@ -115,10 +158,20 @@ func (s *Service) Salvage(ctx context.Context, id string) (salvaged bool, err er
 			return err
 		}
 		defer func() { err = errors.Join(err, done()) }()
+		submissions, err := w.saveStranded(ctx, store)
+		if err != nil {
+			return err
+		}
 		if err := w.dropReleased(ctx, store); err != nil {
 			return err
 		}
 
+		for _, x := range submissions {
+			if err := w.relocate(ctx, x); err != nil {
+				return err
+			}
+			salvaged = true
+		}
 		added, _, err := s.repos.added(ctx, w.own)
 		if err != nil || !slices.ContainsFunc(added, func(f manifest.File) bool { return isPack(f.Name) }) {
 			return err
@@ -127,6 +180,9 @@ func (s *Service) Salvage(ctx context.Context, id string) (salvaged bool, err er
 		_, err = w.Add(ctx, Removal{Reason: registrypb.OrderReason_ORDER_REASON_UNUSED_FILES}, added)
 		return err
 	})
+	if err == nil && salvaged {
+		err = s.repos.CatchUp(ctx)
+	}
 	return salvaged, err
 }
 
