@@ -118,7 +118,7 @@ type OfflineSet struct {
 	Media         []string               `protobuf:"bytes,3,rep,name=media,proto3" json:"media,omitempty"`                                       // optical, tape or drive
 	Records       uint64                 `protobuf:"varint,4,opt,name=records,proto3" json:"records,omitempty"`                                  // with their proofs and a system backup, on media that were read back
 	ImagedRecords uint64                 `protobuf:"varint,5,opt,name=imaged_records,json=imagedRecords,proto3" json:"imaged_records,omitempty"` // the same if disc images that were read back count too
-	Escrowed      bool                   `protobuf:"varint,6,opt,name=escrowed,proto3" json:"escrowed,omitempty"`                                // its newest system backup came with an escrow bundle of all keys
+	Escrowed      bool                   `protobuf:"varint,6,opt,name=escrowed,proto3" json:"escrowed,omitempty"`                                // its newest system backup came with an escrow bundle of all keys, and the present shares open it
 	Outdated      []string               `protobuf:"bytes,7,rep,name=outdated,proto3" json:"outdated,omitempty"`                                 // carriers that must be destroyed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache

@@ -131,7 +131,7 @@ type CopyStanding struct {
 	CheckedAtMillis int64                  `protobuf:"varint,6,opt,name=checked_at_millis,json=checkedAtMillis,proto3" json:"checked_at_millis,omitempty"` // when it was last read, audited or confirmed; 0 = never
 	Class           string                 `protobuf:"bytes,7,opt,name=class,proto3" json:"class,omitempty"`
 	// Why it does not count; empty = it does. silent, doubted, incomplete, ended, draining, full, spare, no_receipt, behind, failed, unheard, shared or
-	// seeding (it travels by drive); of carriers also unsound, and of a set drive or old. The own copy is failed, unreachable or damaged.
+	// seeding (it travels by drive); of carriers also unsound, and of a set drive, old or split. The own copy is failed, unreachable or damaged.
 	Obstacle   string `protobuf:"bytes,8,opt,name=obstacle,proto3" json:"obstacle,omitempty"`
 	SharesWith string `protobuf:"bytes,9,opt,name=shares_with,json=sharesWith,proto3" json:"shares_with,omitempty"` // code of the centre with which it has a failure domain in common
 	// Why it is no remote copy; none = it is one. same_city, too_near, own_place, place, same_zone, own_zone, zone or zone_taken.
