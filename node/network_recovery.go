@@ -21,9 +21,6 @@ type RecoverOptions struct {
 	From   string   // code of a centre without a vote whose longer log may be taken over
 	Act    bool     // otherwise everything is found out and nothing is changed
 
-	// Restrict has no effect. After a jump in the numbers, no centre gives out or destroys anything until it has confirmed its decisions.
-	Restrict bool
-
 	// Operator and Security both answer for an Act. They are two people, whatever roles each has.
 	Operator, Security Presence
 

@@ -98,7 +98,6 @@ The command may be interrupted and repeated at any time.`,
 	f.StringVar(&o.Reason, "reason", "", "what happened, `TEXT` for the registry")
 	f.StringVar(&o.Operator.Account, "operator", string(cli.AsOperator), "`ACCOUNT` of the operator who answers for it")
 	f.StringVar(&o.Security.Account, "security", string(cli.AsSecurity), "`ACCOUNT` of the security administrator who does")
-	f.Bool("restrict", false, "has no effect: after a jump, every centre waits for its confirmation in any case")
 	f.BoolVar(&o.Act, "yes", false, "do it")
 	return cmd
 }
