@@ -49,7 +49,7 @@ func (d recordDecisions) rowElements(it *itemlist.Current) []*nodepb.ItemElement
 		replace(itemlist.AppraisedElement, "永久")
 	case until > 0:
 		replace(itemlist.AppraisedElement, strconv.Itoa(registry.Year(until-1)))
-	case hasCorrectedTerm(it.Item):
+	case itemlist.HasCorrectedTerm(it.Item):
 		replace(itemlist.AppraisedElement, "")
 	}
 
@@ -83,8 +83,4 @@ func (d recordDecisions) heldSince() string {
 		return ""
 	}
 	return time.UnixMilli(slices.Min(millis)).In(beijing.Zone).Format(time.DateOnly)
-}
-
-func hasCorrectedTerm(it *item.Item) bool {
-	return slices.ContainsFunc(it.Revisions(), func(r item.Revision) bool { return r.Before != nil && r.Before.Retention != it.Retention })
 }

@@ -93,7 +93,7 @@ func (l *Lists) closedByCorrection(rec *registrypb.Record) (ordinals []int, _ er
 
 func (o *originals) read(ctx context.Context, l *Lists, closed []int) error {
 	add := func(e *Entry) error {
-		o.items[e.ID.Ordinal], o.termCorrected[e.ID.Ordinal] = Described(e.Item), hasCorrectedRetention(e.Item)
+		o.items[e.ID.Ordinal], o.termCorrected[e.ID.Ordinal] = Described(e.Item), HasCorrectedTerm(e.Item)
 		if slices.Contains(closed, e.ID.Ordinal) {
 			addLabel(&o.closed, e.Item)
 		}

@@ -129,14 +129,15 @@ func (l *Lists) termChecker(ctx context.Context, rec *registrypb.Record, o recor
 
 	return func(e *Entry) (bool, error) {
 		years, _ := strconv.Atoi(e.Item.Retention)
-		if !MayBeCode(years) || hasCorrectedRetention(e.Item) || e.Of != nil && e.Of.Scan && e.Of.termCorrected {
+		if !MayBeCode(years) || HasCorrectedTerm(e.Item) || e.Of != nil && e.Of.Scan && e.Of.termCorrected {
 			return false, nil
 		}
 		return hasCodes()
 	}
 }
 
-func hasCorrectedRetention(it *item.Item) bool {
+// HasCorrectedTerm reports whether officers have changed the retention term of an item.
+func HasCorrectedTerm(it *item.Item) bool {
 	return slices.ContainsFunc(it.Revisions(), func(r item.Revision) bool { return r.Before.Retention != it.Retention })
 }
 
