@@ -22,6 +22,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
@@ -196,6 +197,13 @@ func TestRecoverWithoutKeys(t *testing.T) {
 	must(t, err)
 	_, err = records.Cancel(c.Caller(t, "deputy", identity.Registrar), &nodepb.CancelRequest{Number: number, Seed: v.GetRecord().GetCancellation().GetSeed()})
 	must(t, err)
+
+	// The unit's entry is sealed to the lost key too.
+	correct := func(contact string) error {
+		req := &nodepb.ChangeUnitRequest{Id: "330000/unit", Change: registry.UnitCorrected, Reason: "密钥丢失", Contact: &contact}
+		return errorOf(units.RegistrantsServer{Service: c.Units}.Change(c.Caller(t, "registrar", identity.Registrar), req))
+	}
+	wantErrors(t, []refusal{{"without a contact", correct(""), rpc.ErrState}, {"with a new contact", correct("办公室"), nil}})
 }
 
 // A full disk keeps a recovery from replacing a file, and makes no record a lost one.

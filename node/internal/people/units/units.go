@@ -216,6 +216,11 @@ type draft struct {
 
 // draft begins the next version of the entry of a unit of this centre.
 func (s *Service) draft(ctx context.Context, id, change, reason string) (*draft, error) {
+	return s.draftOver(ctx, id, change, reason, false)
+}
+
+// draftOver is [Service.draft]. With newContact the entry may be sealed to a lost key, since the officer replaces what that hides.
+func (s *Service) draftOver(ctx context.Context, id, change, reason string, newContact bool) (*draft, error) {
 	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
@@ -232,9 +237,8 @@ func (s *Service) draft(ctx context.Context, id, change, reason string) (*draft,
 	d := &draft{unit: proto.CloneOf(known), hidden: keyring.Hidden{Fields: map[string]string{}}}
 	if len(known.GetSealed()) > 0 {
 		opened, err := s.c.Keys.OpenHidden(known.GetSealed())
-		if err != nil && known.GetAuthority() == s.c.Node.Centre { // else it was sealed to the centre whose place this one took
-			return nil, fmt.Errorf("%w: the contact in its entry cannot be read here, recover this centre's keys first: %w: %w",
-				message.New("about.unit", "name", id), rpc.ErrState, err)
+		if err != nil && !newContact && known.GetAuthority() == s.c.Node.Centre { // else it was sealed to the centre whose place this one took
+			return nil, fmt.Errorf("%w: %w: %w", message.New("unit.contact_sealed", "name", id), rpc.ErrState, err)
 		}
 		if err == nil {
 			d.hidden = opened
@@ -285,7 +289,7 @@ func (s RegistrantsServer) Change(ctx context.Context, req *nodepb.ChangeUnitReq
 }
 
 func (s *Service) draftChange(ctx context.Context, req *nodepb.ChangeUnitRequest) (*draft, error) {
-	d, err := s.draft(ctx, req.GetId(), req.GetChange(), req.GetReason())
+	d, err := s.draftOver(ctx, req.GetId(), req.GetChange(), req.GetReason(), strings.TrimSpace(req.GetContact()) != "")
 	if err != nil {
 		return nil, err
 	}
