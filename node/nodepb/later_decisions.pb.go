@@ -282,10 +282,11 @@ func (x *BreakInDecisions) GetDecisions() []*BreakInDecision {
 
 type BreakInDecision struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// access, mark, opening, lift, unblock, appraisal, cancellation, assignment, transfer or version
+	// access, mark, opening, lift, unblock, appraisal, cancellation, assignment, transfer, version, withdrawal, hold, block, correction,
+	// cancelled, amendment, unit or browser
 	Kind          string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	AtMillis      int64  `protobuf:"varint,2,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
-	Subject       string `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"` // the ID of an access request, else a record's number
+	Subject       string `protobuf:"bytes,3,opt,name=subject,proto3" json:"subject,omitempty"` // the ID of an access request or a unit, else a record's number
 	By            string `protobuf:"bytes,4,opt,name=by,proto3" json:"by,omitempty"`           // account, as the server of that time gave it
 	Note          string `protobuf:"bytes,5,opt,name=note,proto3" json:"note,omitempty"`
 	Unreadable    bool   `protobuf:"varint,6,opt,name=unreadable,proto3" json:"unreadable,omitempty"` // it is sealed to a key that is not here, or its record is blocked
