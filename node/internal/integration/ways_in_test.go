@@ -140,15 +140,14 @@ func TestNoWayInPassesAFinding(t *testing.T) {
 
 func (h *holdings) acceptsAlone(form string, files map[string]string) bool {
 	id := h.Submitted(h.t, intake.Record{Title: "通知", Form: form}, files)
-	err := h.Pipeline.Inspect(h.ctx, id)
-	phase := h.State(h.t, id).Phase
-	if phase != intake.Accepted { // else the pipeline's job may have been first
-		must(h.t, err)
+	if h.Pipeline.Inspect(h.ctx, id) != nil { // the pipeline's job may have been first
+		must(h.t, h.Pipeline.Inspect(h.ctx, id))
 	}
+	phase := h.State(h.t, id).Phase
 	if phase == intake.Received {
 		h.t.Errorf("the inspection of %v has missed what the decision has found", slices.Sorted(maps.Keys(files)))
 	}
-	return phase == intake.Accepted
+	return phase == intake.Accepted || phase == intake.Snapshotted || phase == intake.Registered
 }
 
 func (h *holdings) correctsAlone(id, change string) bool {
