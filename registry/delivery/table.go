@@ -62,6 +62,11 @@ func (r *reading) table(alone bool) error {
 			intake.Element{Name: "内容描述", Value: fmt.Sprintf("仅目录，不含原文（%d 条）", r.out.Items)})
 	}
 	elements := slices.Clone(r.common)
+	for i, e := range elements {
+		if r.asRelease05 && !alone && e.Name == table.Retention && isCode(e) {
+			elements[i].Value += "年"
+		}
+	}
 	if !alone && !found.taken[0].imported { // codes stay with the items, where officers can correct them
 		elements = slices.DeleteFunc(elements, isCode)
 	}

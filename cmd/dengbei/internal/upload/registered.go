@@ -3,6 +3,8 @@ package upload
 import (
 	"context"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"dengbei/node/nodepb"
@@ -12,10 +14,10 @@ import (
 
 const lookupTimeout = 30 * time.Second
 
-// keepRegisteredID describes p as releases up to 0.5 did, if it is registered so. They left the mapping of most forms out, and only the same
-// description repeats a submission or brings a lost record back.
+// keepRegisteredID describes p as releases up to 0.5 did, if it is registered so. They left the mapping of most forms out, and took a
+// term code for years. Only the same description repeats a submission or brings a lost record back.
 func (p *Prepared) keepRegisteredID(ctx context.Context, d Request, k Sender) error {
-	if len(d.Columns) == 0 || k.Centre == nil {
+	if k.Centre == nil || len(d.Columns) == 0 && !slices.ContainsFunc(p.Submission.Records, mayOmitTermCode) {
 		return nil
 	}
 	former, err := p.asRelease05(ctx, d)
@@ -35,10 +37,15 @@ func (p *Prepared) keepRegisteredID(ctx context.Context, d Request, k Sender) er
 	}
 
 	p.Submission, p.ID = former, id
-	if k.Note != nil {
+	if k.Note != nil && len(d.Columns) > 0 {
 		k.Note("warning: this is registered already without the mapping of --columns; to apply that, submit it with --amends %q", known.GetNumbers()[0])
 	}
 	return nil
+}
+
+// mayOmitTermCode reports a folder whose catalogue has given it no term. A code that all rows share stays with the items.
+func mayOmitTermCode(r intake.Record) bool {
+	return strings.HasPrefix(r.Form, reader.FormTable) && !slices.ContainsFunc(r.Metadata, func(e intake.Element) bool { return e.Name == "保管期限" })
 }
 
 // asRelease05 returns nil for what those releases have refused.
