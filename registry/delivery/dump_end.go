@@ -28,7 +28,7 @@ var dumpMarks = []struct{ opens, closes *regexp.Regexp }{
 }
 
 var (
-	dumpName     = regexp.MustCompile(`(?i)\.(?:sql|dump|dmp|pgdump)(?:\.\w+)?$`)
+	dumpName     = regexp.MustCompile(`(?i)\.(?:sql|dump|dmp|pgdump)(?:\.[\w-]+)*$`)
 	sqlStatement = regexp.MustCompile(`(?m)^(?:CREATE (?:TABLE|DATABASE) |INSERT INTO |DROP TABLE |COPY \S+ .*FROM stdin;|SET \w+ = |/\*M?!\d{5})`)
 )
 
@@ -43,7 +43,7 @@ func endOfDump(name string, head, tail []byte) dumpEnd {
 	for _, m := range dumpMarks {
 		switch {
 		case !m.opens.Match(head):
-		case m.closes.Match(tail):
+		case lastMatch(m.closes, tail) >= max(lastMatch(m.opens, tail), 0): // a further dump may have begun behind a whole one
 			return dumpWhole
 		default:
 			return dumpCut
@@ -57,4 +57,13 @@ func endOfDump(name string, head, tail []byte) dumpEnd {
 		return dumpUnmarked
 	}
 	return noDump
+}
+
+// lastMatch returns where the last match begins, or -1.
+func lastMatch(pattern *regexp.Regexp, text []byte) int {
+	all := pattern.FindAllIndex(text, -1)
+	if len(all) == 0 {
+		return -1
+	}
+	return all[len(all)-1][0]
 }

@@ -57,7 +57,7 @@ func (r *reading) stream() error {
 		head, tail, err = r.gzipEdges()
 	}
 	switch _, corrupt := errors.AsType[flate.CorruptInputError](err); {
-	case errors.Is(err, io.ErrUnexpectedEOF):
+	case errors.Is(err, io.ErrUnexpectedEOF), err == nil && len(head) == 0:
 		r.fail("stream_cut", f.Path)
 		return nil
 	case corrupt, errors.Is(err, gzip.ErrHeader), errors.Is(err, gzip.ErrChecksum): // only its name can tell
