@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -112,4 +113,11 @@ func TestHoldsAndOpeningsLeaveWithTheHoldings(t *testing.T) {
 	to.plan(to.id)
 	to.takeOver("2/0")
 	to.wantHeld(true, true, false)
+
+	// The earlier archive holds the last item again, on another day.
+	text := regexp.MustCompile(`20\d\d-\d\d-\d\d`).ReplaceAllString(catalogueOf(from, filepath.Join(t.TempDir(), "later")), "2099-01-01")
+	must(t, os.WriteFile(filepath.Join(to.folder, "目录.csv"), []byte(text), 0o600))
+	to.plan(to.id)
+	to.takeOver("3/0")
+	to.wantHeld(true, true, true)
 }

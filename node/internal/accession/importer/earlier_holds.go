@@ -57,17 +57,21 @@ func (r *revision) holdChanged(ctx context.Context, changes []*importplan.Change
 
 func statesHold(e item.Element) bool { return e.Name == itemlist.HeldElement && e.Value != "" }
 
-// holdAsEarlier holds a record once. The hold's ID follows from the record, so it does not return after officers have lifted it.
+// holdAsEarlier holds a record unless such a hold is in force. The ID has one half from the record and one from the day, so a hold that
+// officers have lifted does not return, while a later one does.
 func (s *Service) holdAsEarlier(ctx context.Context, number, since, by string) error {
 	state := s.c.Ledger.State()
 	rec, err := state.RecordByNumber(number)
 	if err != nil {
 		return err
 	}
-	sum := sha256.Sum256([]byte("dengbei/earlier-hold/v1\n" + number))
-	hold := &registrypb.HoldRecord{Id: sum[:16], Centre: s.c.Node.Centre, Seq: rec.GetSeq()}
-	if slices.ContainsFunc(rec.GetHolds(), func(h *registrypb.HoldRecord) bool { return bytes.Equal(h.GetId(), hold.GetId()) }) {
-		return nil
+
+	ofRecord, ofDay := sha256.Sum256([]byte("dengbei/earlier-hold/v1\n"+number)), sha256.Sum256([]byte(since))
+	hold := &registrypb.HoldRecord{Id: slices.Concat(ofRecord[:8], ofDay[:8]), Centre: s.c.Node.Centre, Seq: rec.GetSeq()}
+	for _, h := range rec.GetHolds() {
+		if bytes.Equal(h.GetId(), hold.GetId()) || bytes.HasPrefix(h.GetId(), ofRecord[:8]) && h.GetLiftedAtMillis() == 0 {
+			return nil
+		}
 	}
 
 	reason := fmt.Sprintf("%s %.100s", itemlist.HeldElement, since)
