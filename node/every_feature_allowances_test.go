@@ -102,6 +102,10 @@ func (c *usedCentre) lostWithTheMachine(lostID string) (all []allowance) {
 			{names: "SplitStatus.made_at_millis"},
 			{leaves: those(func(row *nodepb.DossierRow) bool { return row.GetId() == "escrow" })},
 			{texts: regexp.MustCompile(`"split":\d+|"made_at":"[^"]*"`)},
+
+			// The new shares do not open the earlier offline set.
+			{names: "CopyStanding.obstacle OfflineSet.escrowed"},
+			{texts: regexp.MustCompile(`能打开的离线备份 \d+ 套|can be opened: \d+`)},
 		},
 		"checks": {{names: "Holder.drilled_at_millis Holder.drill_seconds"}},
 		"server": {{names: "Setting.line EditableSettings.revision EndpointSettings.revision"}},
