@@ -281,6 +281,7 @@ func TestRepositoryThatAnEarlierReleaseLeftFrozen(t *testing.T) {
 
 	fixture.Must(t, w.services.Cluster.TellLevel(t.Context()))
 	fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
+	w.giveUpRecords(t, newest) // its directories are lost, so the purge would wait for it
 	w.wantAt(t, byPurge(t, w, old)(), w.Node, false)
 }
 

@@ -83,6 +83,8 @@ func whatIsAnItem() question {
 			in + "accession/importer/cancellation.go": "which records go with this one",
 			in + "access/retrieval/scans.go":          "which scans cannot be read",
 
+			in + "access/retrieval/catalogued_decisions.go": "which records' holds count for this one",
+
 			in + "accession/rescan/submit.go":          "may a scan be added",
 			in + "accession/conversion/settle.go":      "is a submission a conversion",
 			in + "accession/conversion/recheck.go":     "which file was converted",
