@@ -10,8 +10,8 @@ import (
 	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/network/checkpoint"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
@@ -45,7 +45,7 @@ func TestAnOlderRecordIsReadAgainForItsItems(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, rec := range []*registrypb.Record{old, recent} {
-			if _, err := restore.Find(t.Context(), own.Repo, e.Name.ID, itemlist.PathOf(rec)); err == nil {
+			if _, err := restore.Find(t.Context(), own.Repo, e.Name.ID, snapshotpath.ItemListOf(rec)); err == nil {
 				t.Errorf("snapshot %s has the list of destroyed record %s", e.Name.ID, rec.GetNumber())
 			}
 		}

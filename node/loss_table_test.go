@@ -20,6 +20,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/people/units"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/registry/drill"
@@ -188,7 +189,7 @@ func (d *damagedNetwork) readFrom(ctx context.Context, repo *repository.Reposito
 	}
 	snapshot, err := digest.Parse(rec.GetSnapshot())
 	if err == nil {
-		_, _, err = bag.Check.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), bag.Want)
+		_, _, err = bag.Check.Run(ctx, snapshot, snapshotpath.BagOf(rec), bag.Want)
 	}
 	return err
 }

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/fixture/storagetest"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/rpc"
@@ -143,7 +144,7 @@ func TestRegisteredBehindTheReplica(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			bag := storage.Bag{Submission: id, Path: ingest.BagPath(id, 0), Dir: c.quarantine.RecordDir(id, 0)}
+			bag := storage.Bag{Submission: id, Path: snapshotpath.Bag(id, 0), Dir: c.quarantine.RecordDir(id, 0)}
 			sub, _, err := c.quarantine.Submission(id)
 			if err != nil {
 				t.Fatal(err)
@@ -162,7 +163,7 @@ func TestRegisteredBehindTheReplica(t *testing.T) {
 				t.Fatal(err)
 			}
 			if err := c.services.Pipeline.SetState(id, func(s *intake.State) error {
-				s.Snapshot = &intake.Snapshot{Repository: own.ID, Snapshot: second.Snapshot.Hex(), Path: ingest.BagRoot(id), Manifest: second.Document, Command: b}
+				s.Snapshot = &intake.Snapshot{Repository: own.ID, Snapshot: second.Snapshot.Hex(), Path: snapshotpath.Submission(id), Manifest: second.Document, Command: b}
 				return nil
 			}); err != nil {
 				t.Fatal(err)

@@ -21,7 +21,7 @@ func nodeGroups() []group {
 			"programs", "forwarded", "webcert", "cafile", "syslog", "heap"}},
 		{"render", []string{"."}},
 		{"trust", []string{"signer", "keyring", "approval", "ledger", "chain", "replica"}},
-		{"store", []string{"volumes", "objectstore", "filestore", "fetch", "storedbag", "earlyread", "orderhandoff", "storage", "loss", "payload", "guard"}},
+		{"store", []string{"volumes", "objectstore", "filestore", "fetch", "snapshotpath", "storedbag", "earlyread", "orderhandoff", "storage", "loss", "payload", "guard"}},
 		{"network", []string{"reach", "checkpoint", "cluster", "witnessing", "integrity", "offsite"}},
 		{"holdings", []string{"inspection", "suspect", "scheduling", "visibility", "recordinfo", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "successor", "settings"}},

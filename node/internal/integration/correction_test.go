@@ -22,8 +22,8 @@ import (
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/search"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
@@ -350,7 +350,7 @@ func TestCorrectingManyItemsStoresNoFileAgain(t *testing.T) {
 	must(t, err)
 	snapshot, err := digest.Parse(head.GetSnapshot())
 	must(t, err)
-	list, err := restore.Find(t.Context(), own.Repo, snapshot, itemlist.CorrectionsPath(rec))
+	list, err := restore.Find(t.Context(), own.Repo, snapshot, snapshotpath.CorrectionsOf(rec))
 	must(t, err)
 	if added := dataBlobs() - blobs; added != len(list.Content) || state.Size() != leaves+1 {
 		t.Errorf("%d blobs and %d leaves were added; want the list's %d, and one", added, state.Size()-leaves, len(list.Content))

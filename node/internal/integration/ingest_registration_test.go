@@ -14,8 +14,8 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
-	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -57,7 +57,7 @@ func TestRegistrationPassesOverWhatIsDamaged(t *testing.T) {
 			t.Fatal(err)
 		}
 		for _, s := range snapshots {
-			if _, err := restore.Find(t.Context(), own.Repo, s.ID, ingest.BagRoot(rotten)); !errors.Is(err, fs.ErrNotExist) {
+			if _, err := restore.Find(t.Context(), own.Repo, s.ID, snapshotpath.Submission(rotten)); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("snapshot %s holds what was returned: %v", s.ID.Hex(), err)
 			}
 		}

@@ -15,6 +15,7 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
 	"dengbei/node/internal/store/fetch"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
@@ -73,7 +74,7 @@ func (s *prefetcher) needed(ctx context.Context, rec *registrypb.Record, f func(
 	if err != nil {
 		return err
 	}
-	at, err := restore.Find(ctx, own.Repo, snapshot, "/"+rec.GetContent().GetPath())
+	at, err := restore.Find(ctx, own.Repo, snapshot, snapshotpath.BagOf(rec))
 	if err != nil || at.Subtree == nil {
 		return err
 	}

@@ -8,6 +8,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
@@ -140,7 +141,7 @@ func (s *Service) putRegistered(ctx context.Context, id digest.Digest, first *re
 			Records: len(all), ReceivedAt: time.UnixMilli(first.GetReceivedAtMillis()).UTC(), ChangedAt: time.UnixMilli(first.GetRegisteredAtMillis()).UTC(),
 		},
 		Inspection: h.Inspection, DecidedBy: h.DecidedBy, Receipt: h.Receipt,
-		Snapshot: &intake.Snapshot{Repository: first.GetRepository(), Snapshot: first.GetSnapshot(), Path: BagRoot(id)},
+		Snapshot: &intake.Snapshot{Repository: first.GetRepository(), Snapshot: first.GetSnapshot(), Path: snapshotpath.Submission(id)},
 	}
 	for _, rec := range all {
 		hidden, err := s.keys.OpenRecord(rec)

@@ -5,6 +5,7 @@ import (
 	"io"
 
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 )
 
@@ -17,11 +18,11 @@ func (d *Pipeline) itemLists(ctx context.Context, spool *itemlist.Spool, a *Acce
 	}
 	var files []storage.File
 	for i := range a.Sub.Records {
-		if !stored[BagPath(a.ID, i)] {
+		if !stored[snapshotpath.Bag(a.ID, i)] {
 			continue
 		}
 		open := func(path string) (io.ReadCloser, error) { return d.quarantine.Open(a.ID, i, path) }
-		f, err := spool.Add(ctx, itemlist.Path(a.ID.Bytes(), i), d.originOf(a.Sub), &a.Sub.Records[i], open)
+		f, err := spool.Add(ctx, snapshotpath.ItemList(a.ID.Bytes(), i), d.originOf(a.Sub), &a.Sub.Records[i], open)
 		if labels := a.labels[i]; len(labels) > 0 {
 			if err == nil {
 				f, err = spool.Relabel(f, labels)

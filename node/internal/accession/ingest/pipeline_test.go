@@ -18,6 +18,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/incident"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/registry"
@@ -157,7 +158,7 @@ func TestFittingAgreesWithTheCommand(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			n := &registrypb.NewRecord{OpenSeed: make([]byte, tlog.SeedSize), Path: BagPath(digest.Of(nil), i)[1:], Report: make([]byte, 32), ReportBytes: 1 << 16}
+			n := &registrypb.NewRecord{OpenSeed: make([]byte, tlog.SeedSize), Path: snapshotpath.Bag(digest.Of(nil), i)[1:], Report: make([]byte, 32), ReportBytes: 1 << 16}
 			if rec.Opening == intake.OpeningOpen {
 				n.Title = rec.Title
 			}

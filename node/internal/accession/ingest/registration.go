@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/holdings/scheduling"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -236,7 +237,7 @@ func (d *Pipeline) backUp(ctx context.Context, w *storage.Writer, own *storage.R
 		if err == nil {
 			err = d.SetState(a.ID, func(s *intake.State) error {
 				s.Phase = intake.Snapshotted
-				s.Snapshot = &intake.Snapshot{Repository: own.ID, Snapshot: t.Snapshot.Hex(), Path: BagRoot(a.ID), Manifest: t.Document, Command: c}
+				s.Snapshot = &intake.Snapshot{Repository: own.ID, Snapshot: t.Snapshot.Hex(), Path: snapshotpath.Submission(a.ID), Manifest: t.Document, Command: c}
 				return nil
 			})
 		}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
 	"dengbei/registry"
@@ -124,7 +125,7 @@ func (d *Pipeline) registeredAt(id digest.Digest, records []*registrypb.Record) 
 	}
 	return d.SetState(id, func(s *intake.State) error {
 		s.Phase, s.Numbers = intake.Registered, numbers
-		s.Snapshot = &intake.Snapshot{Repository: at.GetRepository(), Snapshot: at.GetSnapshot(), Path: BagRoot(id), Manifest: document}
+		s.Snapshot = &intake.Snapshot{Repository: at.GetRepository(), Snapshot: at.GetSnapshot(), Path: snapshotpath.Submission(id), Manifest: document}
 		return nil
 	})
 }

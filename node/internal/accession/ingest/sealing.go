@@ -10,8 +10,6 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"path"
-	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -25,6 +23,7 @@ import (
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
@@ -36,14 +35,6 @@ import (
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )
-
-// BagRoot is the directory of a submission's bags inside a snapshot; each record is one below it.
-func BagRoot(id digest.Digest) string { return "/records/" + id.Hex() }
-
-// BagPath is the directory of a record's bag inside a snapshot.
-func BagPath(id digest.Digest, ordinal int) string {
-	return path.Join(BagRoot(id), strconv.Itoa(ordinal))
-}
 
 // errReport is returned for a submission whose inspection report is not the one that its state names.
 var errReport = errors.New("the inspection report was damaged: the submission is inspected and decided on again")
@@ -224,7 +215,7 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		}
 		hidden.Fields[recordinfo.SealedForm] = string(form.Encode())
 	}
-	n := &registrypb.NewRecord{OpenSeed: openSeed, Path: BagPath(a.ID, ordinal)[1:], ReportYear: uint32(rec.Report)}
+	n := &registrypb.NewRecord{OpenSeed: openSeed, Path: snapshotpath.Bag(a.ID, ordinal)[1:], ReportYear: uint32(rec.Report)}
 	if rec.Amends != "" {
 		if n.Amendment, err = d.amendments.Sign(ctx, a.keys, a.ID, a.Sub, ordinal, hidden); err != nil {
 			return nil, bag, err
@@ -308,7 +299,7 @@ func fitting(sub *intake.Submission, registrantName, issuer string, recipients [
 		if err != nil {
 			return 0, err
 		}
-		n.Sealed, n.Path, n.Title = make([]byte, len(header)+len(plain)), BagPath(digest.Of(nil), i)[1:], ""
+		n.Sealed, n.Path, n.Title = make([]byte, len(header)+len(plain)), snapshotpath.Bag(digest.Of(nil), i)[1:], ""
 		if rec.Open() {
 			n.Title = rec.Title
 		}

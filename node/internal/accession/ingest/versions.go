@@ -10,6 +10,7 @@ import (
 	"dengbei/chunkstore/archive"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/series"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -96,7 +97,7 @@ func (d *Pipeline) registerVersion(ctx context.Context, class string, a Accepted
 // bag returns a record's bag for a snapshot.
 func (d *Pipeline) bag(ctx context.Context, a *Accepted, ordinal int, digests intake.BagDigests) storage.Bag {
 	id, rec := a.ID, &a.Sub.Records[ordinal]
-	b := storage.Bag{Submission: id, Path: BagPath(id, ordinal), Dir: d.quarantine.RecordDir(id, ordinal), Digests: digests}
+	b := storage.Bag{Submission: id, Path: snapshotpath.Bag(id, ordinal), Dir: d.quarantine.RecordDir(id, ordinal), Digests: digests}
 	if d.quarantine.HasChanges(id) {
 		b.Roots = func() ([]archive.Root, error) { return d.quarantine.Roots(ctx, id, rec, b.Path) }
 	}

@@ -18,6 +18,7 @@ import (
 	"dengbei/node/internal/holdings/scheduling"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -59,7 +60,7 @@ func (s *Service) view(id digest.Digest) (*nodepb.Submission, error) {
 	if st.Snapshot != nil {
 		v.Repository, v.Snapshot = st.Snapshot.Repository, st.Snapshot.Snapshot
 		for i := range st.Records {
-			v.Paths = append(v.Paths, BagPath(id, i)[1:])
+			v.Paths = append(v.Paths, snapshotpath.Bag(id, i)[1:])
 		}
 	}
 	if st.Phase == intake.Announced {

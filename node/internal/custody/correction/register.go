@@ -11,6 +11,7 @@ import (
 
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -239,7 +240,7 @@ func (s *Service) store(ctx context.Context, drafts []*draft) error {
 			}
 
 			content := io.NewSectionReader(bytes.NewReader(d.content.Bytes()), 0, int64(d.content.Len()))
-			batch.Files = append(batch.Files, storage.File{Path: itemlist.CorrectionsPath(rec), Content: content})
+			batch.Files = append(batch.Files, storage.File{Path: snapshotpath.CorrectionsOf(rec), Content: content})
 			entries = append(entries, d.entry)
 		}
 		return w.AppendDerived(ctx, batch, func(m *registrypb.Manifest) *registrypb.Command { return s.command(m, entries) })

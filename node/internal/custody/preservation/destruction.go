@@ -9,6 +9,7 @@ import (
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/scantext"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -44,7 +45,7 @@ func (d *Destruction) removal() storage.Removal {
 	}
 	for _, r := range d.Records {
 		out.DestroyedAtMillis = max(out.DestroyedAtMillis, r.GetDestroyedAtMillis())
-		out.Paths = append(out.Paths, bagPath(r), itemlist.PathOf(r))
+		out.Paths = append(out.Paths, snapshotpath.BagOf(r), snapshotpath.ItemListOf(r))
 		out.Paths = append(out.Paths, scantext.RecordPaths(d.Service.ledger.State(), r)...)
 		out.Paths = append(out.Paths, itemlist.CorrectionPaths(d.Service.ledger.State(), r)...)
 	}

@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"dengbei/chunkstore/removal"
 	"dengbei/node/internal/holdings/scantext"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -225,7 +225,7 @@ func (items keptItems) cut(rec *registrypb.Record, ordinals []uint32, appraisalI
 			}
 		}
 	}
-	bag := "/" + strings.Trim(rec.GetContent().GetPath(), "/") + "/"
+	bag := snapshotpath.BagOf(rec) + "/"
 	c := itemCut{record: rec, note: removal.Note{Path: bag + item.NoteName(appraisalID), Content: item.FormatNote(appraisalID, sums)}}
 	for _, path := range slices.Sorted(maps.Keys(sums)) {
 		c.paths = append(c.paths, bag+path)

@@ -7,6 +7,7 @@ import (
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/scantext"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
@@ -97,7 +98,7 @@ func (s *Service) NotePlan(open *OpenPlaces, repository string, plan *storage.Re
 	// A plan that finds nothing proves nothing: without its snapshot, the packs of a record look like anybody's.
 	expected := at.rec.GetRepository() == repository && at.rec.GetDestroyedAtMillis() == 0
 	found := slices.ContainsFunc(plan.Moves, func(m [2]string) bool { return m[0] == at.rec.GetSnapshot() })
-	untraced := at.bag && slices.Contains(plan.Untraced, bagPath(at.rec)) || at.list && slices.Contains(plan.Untraced, itemlist.PathOf(at.rec))
+	untraced := at.bag && slices.Contains(plan.Untraced, snapshotpath.BagOf(at.rec)) || at.list && slices.Contains(plan.Untraced, snapshotpath.ItemListOf(at.rec))
 	untraced = untraced || at.bag && leavesAny(plan, scantext.RecordPaths(s.ledger.State(), at.rec))
 	untraced = untraced || at.bag && leavesAny(plan, itemlist.CorrectionPaths(s.ledger.State(), at.rec))
 	unheard, err := s.mayTurnUp(at.rec, repository)
@@ -136,8 +137,6 @@ func (s *Service) noteVolumes(open *OpenPlaces, repository string, seq uint64) e
 	}
 	return err
 }
-
-func bagPath(r *registrypb.Record) string { return "/" + strings.Trim(r.GetContent().GetPath(), "/") }
 
 // notePlan is [Service.NotePlan] for all that a destruction takes.
 func (d *Destruction) notePlan(repository string, plan *storage.Rewritten) error {

@@ -7,6 +7,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
@@ -121,7 +122,7 @@ func (d *Destruction) eachFile(ctx context.Context, rec *registrypb.Record, take
 		}
 		return err
 	}
-	bag := "/" + strings.Trim(rec.GetContent().GetPath(), "/") + "/" + storedbag.PayloadDir
+	bag := snapshotpath.BagOf(rec) + "/" + storedbag.PayloadDir
 	return d.Service.lists.EachRegistered(ctx, rec, func(id item.ID, it *item.Item) error {
 		for _, f := range it.Files {
 			cut := slices.ContainsFunc(d.cuts, func(c itemCut) bool { _, ok := slices.BinarySearch(c.paths, bag+intake.StoredPath(f.Path)); return ok })

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/scantext"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
@@ -115,7 +116,7 @@ func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registryp
 	if err != nil {
 		return err
 	}
-	removal := storage.Removal{Reason: reason, Paths: []string{"/" + strings.Trim(rec.GetContent().GetPath(), "/"), itemlist.PathOf(rec)}}
+	removal := storage.Removal{Reason: reason, Paths: []string{snapshotpath.BagOf(rec), snapshotpath.ItemListOf(rec)}}
 	removal.Paths = append(removal.Paths, scantext.RecordPaths(s.c.Ledger.State(), rec)...) // a blocked record gets no more
 	removal.Paths = append(removal.Paths, itemlist.CorrectionPaths(s.c.Ledger.State(), rec)...)
 	var damaged []string

@@ -25,6 +25,7 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/ledger"
@@ -402,7 +403,7 @@ func (s *Service) getBackFrom(
 		}
 		if err == nil {
 			var files, size uint64
-			files, size, err = storedbag.BagCheck{Repo: repo}.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), want)
+			files, size, err = storedbag.BagCheck{Repo: repo}.Run(ctx, snapshot, snapshotpath.BagOf(rec), want)
 			aboutCopy = ctx.Err() == nil && there.accuses(err)
 			err = errors.Join(there.failed, err)
 			t.Records, t.Files, t.SizeBytes = t.Records+1, t.Files+files, t.SizeBytes+size

@@ -25,6 +25,7 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
@@ -583,7 +584,7 @@ func (s *Service) compareBag(ctx context.Context, rec *registrypb.Record, digest
 	if err != nil {
 		return 0, 0, err
 	}
-	return storedbag.BagCheck{Repo: own.Repo, SM3: true}.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), want)
+	return storedbag.BagCheck{Repo: own.Repo, SM3: true}.Run(ctx, snapshot, snapshotpath.BagOf(rec), want)
 }
 
 // Recover begins the recovery of this centre, and follows it. One that has begun needs no shares.

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/repository"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -105,7 +106,7 @@ func (l *Lister) list(ctx context.Context, spool *Spool, seq uint64) (*made, err
 	if err != nil {
 		return nil, err
 	}
-	m.file, err = spool.Add(ctx, PathOf(rec), Origin{UnitFonds: unit.GetFonds(), Imported: rec.GetImport() != nil}, record, open)
+	m.file, err = spool.Add(ctx, snapshotpath.ItemListOf(rec), Origin{UnitFonds: unit.GetFonds(), Imported: rec.GetImport() != nil}, record, open)
 	return m, err
 }
 

@@ -12,6 +12,7 @@ import (
 	"dengbei/chunkstore/restore"
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -19,18 +20,13 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// CorrectionsPath returns where the corrections of a record lie in a snapshot.
-func CorrectionsPath(rec *registrypb.Record) string {
-	return "/corrections/" + rec.GetNumber() + ".jsonl"
-}
-
 // CorrectionPaths returns what has to leave the snapshots with a record. A path that never existed is left out: beside a lost snapshot it
 // would leave the order's paper open. The answer holds only while the repository has no other writer.
 func CorrectionPaths(state *registry.State, rec *registrypb.Record) []string {
 	if now, err := state.BehindBlock(rec.GetSeq()); err == nil && now.GetCorrections() == 0 {
 		return nil
 	}
-	return []string{CorrectionsPath(rec)}
+	return []string{snapshotpath.CorrectionsOf(rec)}
 }
 
 // WriteCorrected appends a corrected item to the corrections of its record. Its proof shows no officer and no reason, and no title or
@@ -107,7 +103,7 @@ func (l *Lists) readCorrectionList(ctx context.Context, rec *registrypb.Record, 
 	if err != nil {
 		return nil, err
 	}
-	f, err := restore.OpenFile(ctx, own.Repo, snapshot, CorrectionsPath(rec))
+	f, err := restore.OpenFile(ctx, own.Repo, snapshot, snapshotpath.CorrectionsOf(rec))
 	if err != nil {
 		return nil, err
 	}

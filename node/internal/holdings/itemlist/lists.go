@@ -17,6 +17,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -44,14 +45,6 @@ type Lists struct {
 func New(cfg config.Config, l *ledger.Ledger, keys *keyring.Keys, repos *storage.Repositories) *Lists {
 	return &Lists{cfg: cfg, ledger: l, keys: keys, repos: repos, queue: newQueue(cfg, l)}
 }
-
-// Path returns where the item list of a submission's record lies in a snapshot.
-func Path(submission []byte, ordinal int) string {
-	return fmt.Sprintf("/items/%x/%d.jsonl", submission, ordinal)
-}
-
-// PathOf is [Path] for a registered record.
-func PathOf(rec *registrypb.Record) string { return Path(rec.GetSubmission(), int(rec.GetOrdinal())) }
 
 // Each gives visit every item of a record, corrected and in order. They count only if the error is nil: the list is then the registered one.
 func (l *Lists) Each(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error {
@@ -266,7 +259,7 @@ func (l *Lists) readStored(ctx context.Context, repositoryID, snapshot string, r
 }
 
 func readIn(ctx context.Context, repo *repository.Repository, snapshot digest.Digest, rec *registrypb.Record, visit func(int, []byte) error) (*item.Tree, error) {
-	f, err := restore.OpenFile(ctx, repo, snapshot, PathOf(rec))
+	f, err := restore.OpenFile(ctx, repo, snapshot, snapshotpath.ItemListOf(rec))
 	if err != nil {
 		return nil, err
 	}

@@ -16,6 +16,7 @@ import (
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
 	"dengbei/node/internal/render"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/rpc"
@@ -131,7 +132,7 @@ func (b *Backups) directory(ctx context.Context, m *registrypb.Manifest, rec *re
 		return nil, err
 	}
 
-	dir, err := restore.Find(ctx, own.Repo, snapshot, recordPath(rec))
+	dir, err := restore.Find(ctx, own.Repo, snapshot, snapshotpath.TextOf(rec))
 	if err != nil || dir.Subtree == nil {
 		return nil, err
 	}
@@ -200,7 +201,7 @@ func (b *Backups) Save(ctx context.Context, repositoryID string, choose func() (
 			if taken[path] { // several items have the file
 				continue
 			}
-			taken[path], dirs[f.Record.GetSeq()] = true, recordPath(f.Record)
+			taken[path], dirs[f.Record.GetSeq()] = true, snapshotpath.TextOf(f.Record)
 			content := encode(f.SHA256, f.Pages)
 			batch.Files = append(batch.Files, storage.File{Path: path, Content: io.NewSectionReader(bytes.NewReader(content), 0, int64(len(content)))})
 		}

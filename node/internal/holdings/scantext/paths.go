@@ -4,14 +4,15 @@ import (
 	"maps"
 	"slices"
 
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/registry"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
-func recordPath(rec *registrypb.Record) string { return "/text/" + rec.GetNumber() }
-
-func filePath(rec *registrypb.Record, file string) string { return recordPath(rec) + "/" + file }
+func filePath(rec *registrypb.Record, file string) string {
+	return snapshotpath.TextOf(rec) + "/" + file
+}
 
 // mayBeBackedUp keeps paths that never existed out of a plan. Beside a lost snapshot they would leave its paper open.
 func mayBeBackedUp(state *registry.State, rec *registrypb.Record) bool {
@@ -24,7 +25,7 @@ func RecordPaths(state *registry.State, rec *registrypb.Record) []string {
 	if !mayBeBackedUp(state, rec) {
 		return nil
 	}
-	return []string{recordPath(rec)}
+	return []string{snapshotpath.TextOf(rec)}
 }
 
 // FilePaths is [RecordPaths] for some of a record's files.

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/removal"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
-	"dengbei/registry/registrypb"
 )
 
 // Only its directories say which chunks a record needs. While they are lost, a destruction could delete chunks that the record shares,
@@ -33,13 +33,12 @@ func (w *Rewriter) checkAwaited(ctx context.Context, s removal.Store, r Removal)
 	if err != nil {
 		return err
 	}
-	pathOf := func(rec *registrypb.Record) string { return "/" + strings.Trim(rec.GetContent().GetPath(), "/") }
 
 	now := awaitedAnswer{head: string(tipBytes(w.own.set)), paths: r.Paths}
 	for _, rec := range records {
 		later := r.DestroyedAtMillis != 0 && max(rec.GetRegisteredAtMillis(), rec.GetRelocatedAtMillis()) > r.DestroyedAtMillis
-		if rec.GetGivenUpAtMillis() == 0 && !later && !slices.Contains(r.Paths, pathOf(rec)) {
-			now.others = append(now.others, pathOf(rec))
+		if rec.GetGivenUpAtMillis() == 0 && !later && !slices.Contains(r.Paths, snapshotpath.BagOf(rec)) {
+			now.others = append(now.others, snapshotpath.BagOf(rec))
 		}
 	}
 	if len(now.others) == 0 {
@@ -60,7 +59,7 @@ func (w *Rewriter) checkAwaited(ctx context.Context, s removal.Store, r Removal)
 
 	var numbers []string
 	for _, rec := range records {
-		if len(numbers) < maxNamed && slices.Contains(hidden, pathOf(rec)) {
+		if len(numbers) < maxNamed && slices.Contains(hidden, snapshotpath.BagOf(rec)) {
 			numbers = append(numbers, rec.GetNumber())
 		}
 	}

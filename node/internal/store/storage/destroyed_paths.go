@@ -1,14 +1,13 @@
 package storage
 
 import (
-	"encoding/hex"
 	"errors"
 	"slices"
-	"strconv"
 	"strings"
 
 	"dengbei/chunkstore/check"
 	"dengbei/chunkstore/repository"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -33,11 +32,11 @@ func (k *Repositories) LacksOnlyLost(id string, f check.Finding) bool {
 	}
 
 	inSoundRecord := func(a check.Affected) bool {
-		names := strings.Split(strings.Trim(a.Path, "/"), "/")
-		if len(names) < 3 || names[0] != "records" {
+		at, ok := snapshotpath.Parse(a.Path)
+		if !ok || at.Dir != snapshotpath.Bags {
 			return false
 		}
-		rec, err := k.recordAt(names[0], names[1:3])
+		rec, err := k.recordAt(at)
 		if err != nil {
 			return !errors.Is(err, registry.ErrNotFound)
 		}
@@ -49,8 +48,11 @@ func (k *Repositories) LacksOnlyLost(id string, f check.Finding) bool {
 // wasDestroyed reports whether a path in a snapshot of a repository leads to content that an order has destroyed. A snapshot that was lost
 // at the time still has such paths when it turns up.
 func (k *Repositories) wasDestroyed(id, path string) (bool, error) {
-	top, rest, _ := strings.Cut(strings.Trim(path, "/"), "/")
-	rec, err := k.recordAt(top, strings.Split(strings.TrimSuffix(rest, ".jsonl"), "/"))
+	at, ok := snapshotpath.Parse(path)
+	if !ok || at.Below != "" {
+		return false, nil
+	}
+	rec, err := k.recordAt(at)
 	if errors.Is(err, registry.ErrNotFound) {
 		return false, nil
 	} else if err != nil {
@@ -60,40 +62,27 @@ func (k *Repositories) wasDestroyed(id, path string) (bool, error) {
 	if rec.GetPurgedAtMillis() != 0 {
 		return true, nil
 	}
-	if top == "items" || top == "corrections" { // descriptions outlive a disposal
+	if at.Dir == snapshotpath.ItemLists || at.Dir == snapshotpath.Corrections { // descriptions outlive a disposal
 		return false, nil
 	}
 	storedElsewhere := rec.GetRepository() != id
 	return rec.GetDestroyedAtMillis() != 0 || storedElsewhere && len(registry.DestroyedItems(rec)) > 0, nil
 }
 
-// recordAt returns the record whose bag, item list, text or corrections a path names. See docs/formats/repository.md.
-func (k *Repositories) recordAt(top string, names []string) (*registrypb.Record, error) {
+// recordAt returns the record whose bag, item list, text or corrections a path names.
+func (k *Repositories) recordAt(at snapshotpath.Path) (*registrypb.Record, error) {
 	state := k.ledger.State()
-	switch {
-	case (top == "text" || top == "corrections") && len(names) == 1:
-		if _, err := registry.ParseNumber(names[0]); err == nil {
-			return state.RecordByNumber(names[0])
-		}
-	case (top == "records" || top == "items") && len(names) == 2:
-		submission, errID := hex.DecodeString(names[0])
-		ordinal, errOrdinal := strconv.Atoi(names[1])
-		if errID == nil && errOrdinal == nil {
-			return k.submittedRecord(submission, ordinal)
-		}
+	if at.Number != "" {
+		return state.RecordByNumber(at.Number)
 	}
-	return nil, registry.ErrNotFound
-}
 
-func (k *Repositories) submittedRecord(submission []byte, ordinal int) (*registrypb.Record, error) {
-	state := k.ledger.State()
 	for _, authority := range state.Kept(k.cfg.Centre) {
-		records, err := state.RecordsBySubmission(authority, submission)
+		records, err := state.RecordsBySubmission(authority, at.Submission)
 		if err != nil && !errors.Is(err, registry.ErrNotFound) {
 			return nil, err
 		}
-		if 0 <= ordinal && ordinal < len(records) {
-			return records[ordinal], nil
+		if at.Ordinal < len(records) {
+			return records[at.Ordinal], nil
 		}
 	}
 	return nil, registry.ErrNotFound

@@ -6,6 +6,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/registry/registrypb"
 )
@@ -42,7 +43,7 @@ func (k *Repositories) openBag(ctx context.Context, rec *registrypb.Record, repo
 	if err != nil {
 		return nil, err
 	}
-	return storedbag.Open(ctx, own.Repo, snapshot, "/"+rec.GetContent().GetPath(), hidden)
+	return storedbag.Open(ctx, own.Repo, snapshot, snapshotpath.BagOf(rec), hidden)
 }
 
 // InspectionReport returns the report of the inspection that a record was registered with. One that is damaged here comes from other centres.

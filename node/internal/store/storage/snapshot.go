@@ -18,6 +18,7 @@ import (
 	"dengbei/chunkstore/archive"
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/message"
@@ -272,7 +273,7 @@ func (k *Repositories) Whole(ctx context.Context, rec *registrypb.Record, want i
 	if err != nil {
 		return err
 	}
-	_, _, err = storedbag.BagCheck{Repo: own.Repo}.Run(ctx, snapshot, "/"+rec.GetContent().GetPath(), want)
+	_, _, err = storedbag.BagCheck{Repo: own.Repo}.Run(ctx, snapshot, snapshotpath.BagOf(rec), want)
 	return err
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"fmt"
 	"path"
 	"slices"
 
@@ -12,6 +11,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
+	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/registry"
@@ -89,7 +89,7 @@ func submissionsIn(ctx context.Context, repo *repository.Repository, snapshot di
 	if err != nil {
 		return nil, nil, err
 	}
-	dir, err := repo.FindNode(ctx, sn.Tree, "records")
+	dir, err := repo.FindNode(ctx, sn.Tree, string(snapshotpath.Bags))
 	if err != nil || dir == nil || dir.Subtree == nil {
 		return nil, nil, err
 	}
@@ -141,7 +141,7 @@ func (k *Repositories) strandedIn(ctx context.Context, id string, all *repositor
 	}
 
 	for _, rec := range records {
-		bag := "/" + rec.GetContent().GetPath()
+		bag := snapshotpath.BagOf(rec)
 		if err := k.checkBag(ctx, all, from.ID, bag, rec); isUnreached(ctx, err) {
 			return nil, err
 		} else if err != nil {
@@ -150,7 +150,7 @@ func (k *Repositories) strandedIn(ctx context.Context, id string, all *repositor
 		}
 		x.paths = append(x.paths, bag)
 
-		list := fmt.Sprintf("/items/%x/%d.jsonl", submission, rec.GetOrdinal())
+		list := snapshotpath.ItemListOf(rec)
 		if _, err := restore.Find(ctx, all, from.ID, list); err == nil { // else it is made from the bag
 			x.paths = append(x.paths, list)
 		}
