@@ -11,6 +11,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
+	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
@@ -298,4 +299,28 @@ func TestIncompleteCopyStopsCountingBesideAnOlderMember(t *testing.T) {
 	w.repair(t, w.holder)
 	audit()
 	w.wantCopies(t, w.rec, 1)
+}
+
+func TestEachFurtherLossOfAHeldCopyRaisesTheAlarmOnce(t *testing.T) {
+	t.Parallel()
+	w := newPair(t)
+	w.cutOff(w.holder)
+	packs, err := filepath.Glob(filepath.Join(w.holder.repositoryDir(), "data", "*", "*"))
+	fixture.Must(t, err)
+
+	for earlier, pack := range packs[:2] {
+		fixture.Must(t, os.Remove(pack))
+		w.holder.compare(t)
+		w.holder.compare(t)
+
+		raised := 0
+		for _, a := range w.holder.alarms.Incidents() {
+			if a.Kind == alarm.Healed {
+				raised += int(a.Times)
+			}
+		}
+		if raised != earlier+1 {
+			t.Errorf("%d losses have raised %d alarms", earlier+1, raised)
+		}
+	}
 }

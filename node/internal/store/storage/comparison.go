@@ -175,7 +175,7 @@ func (s *Service) startRepair(ctx context.Context, c localCopy, store *filestore
 			damaged = append(damaged, name)
 		}
 	}
-	if len(names) > 0 && s.disks.get(c.GetId()).awaited == nil {
+	if slices.ContainsFunc(names, s.disks.get(c.GetId()).isNewlyMissing) {
 		s.incidents.Raise(alarm.Healed, message.New("copy.incomplete"),
 			message.New("copy.missing_files", "n", fmt.Sprint(len(names)), "repository", c.GetId()))
 	}

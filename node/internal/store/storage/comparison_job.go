@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/ed25519"
 	"errors"
+	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -23,9 +25,23 @@ var errIncomplete = errors.New("a copy lacks files")
 type comparison struct {
 	basis      comparisonBasis
 	incomplete bool
-	awaited    *MissingFile // while this one is missing, another listing would tell nothing new
-	promised   uint64       // the backup that named it
-	cleared    bool         // no file of a confirmed order is here
+	missing    []MissingFile // by name
+	promised   uint64        // the backup that named them
+	cleared    bool          // no file of a confirmed order is here
+}
+
+// awaited returns the file until whose return another listing would tell nothing new, or nil. Files come in order, so each listing finds
+// half as many missing.
+func (c comparison) awaited() *MissingFile {
+	if len(c.missing) == 0 {
+		return nil
+	}
+	return &c.missing[len(c.missing)/2]
+}
+
+func (c comparison) isNewlyMissing(name string) bool {
+	_, known := slices.BinarySearchFunc(c.missing, name, func(f MissingFile, name string) int { return strings.Compare(f.Name, name) })
+	return !known
 }
 
 // comparisonBasis is what a comparison holds for.
@@ -76,7 +92,7 @@ func (s *Service) CompareSoon() { s.disks.request("") }
 
 // NoteReceived lets a repaired copy count again without delay.
 func (s *Service) NoteReceived(id, name string) {
-	if awaited := s.disks.get(id).awaited; awaited != nil && awaited.Name == name {
+	if awaited := s.disks.get(id).awaited(); awaited != nil && awaited.Name == name {
 		s.disks.version.Add(1)
 	}
 }
@@ -183,16 +199,12 @@ func (s *Service) reconcile(ctx context.Context, c localCopy) (done bool, _ erro
 // currentComparison returns the last comparison of a copy if that still holds, or else makes one.
 func (s *Service) currentComparison(ctx context.Context, c localCopy, basis comparisonBasis, promised uint64) (comparison, error) {
 	last := s.disks.get(c.GetId())
-	if last.basis == basis && (!last.incomplete || last.promised == promised && s.stillLacks(ctx, c.GetId(), last.awaited)) {
+	if last.basis == basis && (!last.incomplete || last.promised == promised && s.stillLacks(ctx, c.GetId(), last.awaited())) {
 		return last, nil
 	}
 
 	d, err := s.compare(ctx, c, false)
-	next := comparison{basis: basis, incomplete: d.incomplete(), promised: promised}
-	if len(d.Missing) > 0 {
-		next.awaited = new(d.Missing[len(d.Missing)/2]) // files come in order, so each listing finds half as many missing
-	}
-	return next, err
+	return comparison{basis: basis, incomplete: d.incomplete(), missing: d.Missing, promised: promised}, err
 }
 
 func (s *Service) stillLacks(ctx context.Context, id string, f *MissingFile) bool {
