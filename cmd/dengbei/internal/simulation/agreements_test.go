@@ -2,7 +2,10 @@
 
 package simulation
 
-import "slices"
+import (
+	"slices"
+	"time"
+)
 
 func agreementEvents() []event {
 	return []event{{"end-agreement", 2, (*world).endAgreement}, {"change-partner", 3, (*world).changePartner}}
@@ -95,6 +98,11 @@ func (w *world) hasPackOf(c *centre, r *record) (has bool) {
 // deleted if the partners have replaced it, and must stay otherwise.
 func (w *world) awaitSurplusOrder(former *centre, r *record) {
 	w.pass(day)
+
+	// The hourly job gets one run for that day, in the moment when running members look silent. Its order must precede the waiting period.
+	w.awaitIdle()
+	clock.step(time.Hour)
+	w.awaitJobs()
 	w.pass(disposalWait + day)
 
 	partners := r.centre.partners
