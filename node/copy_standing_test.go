@@ -259,3 +259,17 @@ func TestFormerHolderKeepsTheLastCopyOfWhatStays(t *testing.T) {
 	fixture.Must(t, w.holder.base.Storage.FollowAll(t.Context()))
 	w.wantAt(t, paper(), w.holder, false)
 }
+
+func TestFormerHolderDoesNotCountWithoutTheRebuiltIndex(t *testing.T) {
+	t.Parallel()
+	w := newPair(t)
+	later := w.Expired(t, largeText(1, "later"))[0]
+	w.settle(t)
+	w.endAgreement(t, w.holder)
+
+	spoil(t, later, lossKind{name: "index"}, w.Node, w.holder)
+	w.compare(t)
+	fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
+	w.wantCopies(t, later, 0)
+	w.wantCopies(t, w.rec, 1)
+}

@@ -19,7 +19,7 @@ import (
 type view struct {
 	repo    *repository.Repository
 	lost    map[string]bool // files of the set that no centre has
-	renewed map[string]bool // files that no receipt so far vouches for
+	renewed map[string]bool // files that no receipt so far vouches for, and packs whose index is such a file
 }
 
 // setFiles shows only the files of a set, so that no leftover of a backup makes a record seem whole.
@@ -61,7 +61,7 @@ func (r *round) repair(ctx context.Context) (view, error) {
 
 	for name := range r.files {
 		_, known := r.base.File(name)
-		v.renewed[name] = !known || slices.Contains(r.found, name)
+		v.renewed[name] = v.renewed[name] || !known || slices.Contains(r.found, name)
 	}
 	return v, nil
 }
@@ -94,7 +94,8 @@ func (r *round) salvage(ctx context.Context, v view) error {
 	}
 
 	for _, e := range session.Added() {
-		if _, ok := r.files[e.Name.String()]; ok { // an adopted pack
+		if _, ok := r.files[e.Name.String()]; ok { // an adopted pack, which a copy without the new index cannot read
+			v.renewed[e.Name.String()] = true
 			continue
 		}
 		f, err := describe(ctx, r.store, e.Name.String())
