@@ -93,6 +93,10 @@ func (w *world) release(a *appraisal) {
 		}
 		a.done = shown.State == "done"
 		expect(a.done || waits, "a destruction finishes", "%s is %+v: %v", a.id, shown, err)
+
+		if guardian := w.guardianOf(a.place()); guardian != nil && guardian.up() {
+			expect(len(guardian.guards().Requests) == 0, "what no hold stops is destroyed once the guardian agrees", "%s: %v", a.id, err)
+		}
 	})
 	w.awaitEarlierOrders()
 }
