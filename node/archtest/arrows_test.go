@@ -52,7 +52,7 @@ func arrows() map[string][]string {
 		"registry/appraisal":         {"registry/page", "registry/item", "registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
 		"registry/annual":            {"registry/typed"},                                                                                 // a form that people fill in, whatever a registry is
 		"registry/intake":            {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life", "registry/restored"},
-		"registry/delivery":          {"registry/item", "registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/unpack", "registry/internal/email", "registry/internal/secrecy"},
+		"registry/delivery":          {"registry/item", "registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/dump", "registry/internal/unpack", "registry/internal/email", "registry/internal/secrecy"},
 		"registry/plainxml":          {},
 		"registry/transfer":          {}, // names that whoever packs and whoever reads share
 		"registry/fournature":        {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure", "registry/internal/litter", "registry/internal/unpack", "registry/internal/secrecy"},
@@ -65,12 +65,13 @@ func arrows() map[string][]string {
 		"registry/plan":              {"registry", "registry/page", "registry/registrypb"},
 		"registry/divisionlist":      {"registry", "registry/internal/table", "registry/registrypb", "registry/typed"},
 		"registry/certificatepdf":    {"registry/certificate"},
-		"registry/form":              {"registry/page", "registry/locale", "chunkstore/digest", "registry/fournature"},  // prints what an inspection has found
-		"registry/reading":           {"registry/typed", "registry/delivery", "registry/fournature", "registry/intake"}, // brings the two together
+		"registry/form":              {"registry/page", "registry/locale", "chunkstore/digest", "registry/fournature"},                            // prints what an inspection has found
+		"registry/reading":           {"registry/typed", "registry/delivery", "registry/fournature", "registry/intake", "registry/internal/dump"}, // brings the two together
 		"registry/catalogue":         {"chunkstore/digest", "registry", "registry/internal/checkeddb", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
 
 		"registry/restored":            {}, // names that a restore writes and the verifier reads
 		"registry/typed":               {}, // values as people type them, so that all readers agree
+		"registry/internal/dump":       {"registry/internal/unpack"},
 		"registry/internal/email":      {"registry/internal/unpack", "registry/typed"},
 		"registry/internal/secrecy":    {"registry/internal/table", "registry/typed"},
 		"registry/internal/table":      {"registry/internal/unpack", "registry/typed"},
@@ -179,8 +180,8 @@ func arrows() map[string][]string {
 
 		"cmd/dengbei/term":     {},
 		"cmd/dengbei/loopback": {},
-		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/term", "node/durable", "registry/intake", "registry/typed"},     // it hands in through an interface
-		"cmd/dengbei/repo":     {"registry/intake", "registry/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."}, // works without any node
+		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/term", "node/durable", "registry/delivery", "registry/intake", "registry/typed"}, // it hands in through an interface
+		"cmd/dengbei/repo":     {"registry/intake", "registry/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."},                  // works without any node
 		// The office's side: no node, no network.
 		"cmd/dengbei/packing": {"registry/typed", "registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
 		"cmd/dengbei/clerk":   {"registry/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/delivery", "registry/form"},

@@ -170,6 +170,7 @@ var rules = map[string]rule{
 	"mapping_missing_saved": {"1-12", ""},
 
 	"stream_files":    {"1-13", ""},
+	"dump_cut":        {"2-7", ""},
 	"stream_cut":      {"2-7", ""},
 	"stream_unmarked": {"2-7", ""},
 

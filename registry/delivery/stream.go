@@ -1,14 +1,10 @@
 package delivery
 
 import (
-	"bytes"
-	"compress/flate"
-	"compress/gzip"
-	"errors"
-	"io"
 	"strings"
 
 	"dengbei/registry/intake"
+	"dengbei/registry/internal/dump"
 	"dengbei/registry/typed"
 )
 
@@ -32,8 +28,7 @@ func Descriptor(b []byte) (elements []intake.Element, wrongLine int, ok bool) {
 	return elements, 0, true
 }
 
-// stream looks at a file that a program wrote to its end, as a dump of a database. A program that fails half-way ends its output too, so
-// only a dump's own closing lines show that it is whole.
+// stream looks at a file that a program wrote to its end, as a dump of a database.
 func (r *reading) stream() error {
 	if len(r.files) != 1 {
 		r.fail("stream_files", "")
@@ -46,82 +41,23 @@ func (r *reading) stream() error {
 		return nil
 	}
 
-	head, tail, err := r.streamEdges()
+	if r.opt.Skim {
+		return nil
+	}
+
+	content, err := r.open(0)
 	if err != nil {
 		return r.unreadable(0, err)
 	}
-	if bytes.HasPrefix(head, gzipMagic) {
-		if r.opt.Skim { // its end takes reading all of it
-			return nil
-		}
-		head, tail, err = r.gzipEdges()
-	}
-	switch _, corrupt := errors.AsType[flate.CorruptInputError](err); {
-	case errors.Is(err, io.ErrUnexpectedEOF), err == nil && len(head) == 0:
-		r.fail("stream_cut", f.Path)
-		return nil
-	case corrupt, errors.Is(err, gzip.ErrHeader), errors.Is(err, gzip.ErrChecksum): // only its name can tell
+	defer content.Close()
+
+	switch end, err := dump.Check(r.ctx, dump.File{Name: f.Path, SizeBytes: f.SizeBytes, Content: content, Alone: true, Piped: true}); {
 	case err != nil:
 		return r.unreadable(0, err)
-	}
-
-	switch endOfDump(f.Path, head, tail) {
-	case dumpCut:
+	case end == dump.Cut:
 		r.fail("stream_cut", f.Path)
-	case dumpUnmarked:
+	case end == dump.Unknown:
 		r.warn("stream_unmarked", f.Path)
 	}
 	return nil
-}
-
-// edgeBytes is how much of a stream's beginning and end is looked at. It holds the settings that a dump saves and restores.
-const edgeBytes = 4 << 10
-
-var gzipMagic = []byte{0x1f, 0x8b, 8}
-
-func (r *reading) streamEdges() (head, tail []byte, _ error) {
-	f, err := r.open(0)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer f.Close()
-
-	if at, ok := f.(io.ReaderAt); ok && r.files[0].SizeBytes > 2*edgeBytes {
-		last := io.NewSectionReader(at, r.files[0].SizeBytes-edgeBytes, edgeBytes)
-		return r.edgesOf(io.MultiReader(io.NewSectionReader(at, 0, edgeBytes), last))
-	}
-	return r.edgesOf(f)
-}
-
-// gzipEdges is for a dump that was piped through gzip, which ends its own output properly when the dump breaks off.
-func (r *reading) gzipEdges() (head, tail []byte, _ error) {
-	f, err := r.open(0)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer f.Close()
-
-	z, err := gzip.NewReader(f)
-	if err != nil {
-		return nil, nil, err
-	}
-	return r.edgesOf(z)
-}
-
-// edgesOf reads to the end, and returns the first and the last bytes.
-func (r *reading) edgesOf(from io.Reader) (head, tail []byte, _ error) {
-	buf := make([]byte, 64<<10)
-	for r.ctx.Err() == nil {
-		n, err := from.Read(buf)
-		head = append(head, buf[:min(n, edgeBytes-len(head))]...)
-		tail = append(tail, buf[max(0, n-edgeBytes):n]...)
-		tail = tail[:copy(tail, tail[max(0, len(tail)-edgeBytes):])]
-
-		if err == io.EOF {
-			return head, tail, nil
-		} else if err != nil {
-			return nil, nil, err
-		}
-	}
-	return nil, nil, r.ctx.Err()
 }

@@ -68,7 +68,7 @@ func (i *ItemResult) askAboutFailures() {
 
 // needsOfficer reports a warning that no policy accepts, other than one about a signature.
 func (f Finding) needsOfficer() bool {
-	return f.Code == "retention_code" || f.Code == codeRefused || f.Code == "stream_unmarked" || strings.HasPrefix(f.Code, "mapping_missing")
+	return slices.Contains([]string{"retention_code", codeRefused, "stream_unmarked", "dump_cut"}, f.Code) || strings.HasPrefix(f.Code, "mapping_missing")
 }
 
 // outranksWarnings reports a finding that takes the place of a warning in a full list.

@@ -18,7 +18,7 @@ import (
 )
 
 // version changes when readers find other things in the same package.
-const version = "11"
+const version = "12"
 
 // Add reads every record of p that has a form of its own, and adds what was found to p's readings; p.Items then visits what such records
 // describe. Secrecy levels and embedded documents are looked for in every record. p needs its Submission and Open.
@@ -50,6 +50,10 @@ func (s Searched) Add(ctx context.Context, p *fournature.Package) error {
 			classified[i] = true
 		}
 	}
+	if err := addDumps(ctx, p); err != nil {
+		return err
+	}
+
 	searches := make([]*delivery.Searched, len(records)) // made before the concurrent calls
 	for i := range searches {
 		searches[i] = s.of(i)

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"dengbei/node/durable"
+	"dengbei/registry/delivery"
+	"dengbei/registry/intake"
 )
 
 // Export is any program that exports a data set. It runs without a shell in an empty folder, and what that folder holds afterwards is
@@ -73,6 +75,9 @@ func (e *Export) run(ctx context.Context, dir string) error {
 	if err := e.execute(ctx, dir); err != nil {
 		return err
 	}
+	if err := e.checkStdout(ctx, dir); err != nil {
+		return err
+	}
 	for i, path := range e.Collect {
 		if err := collect(path, before[i], dir); err != nil {
 			return fmt.Errorf("collect %s: %w", path, err)
@@ -117,6 +122,30 @@ func (e *Export) execute(ctx context.Context, dir string) (err error) {
 	defer cancel()
 	if err = c.run(inTime); err != nil && inTime.Err() != nil && ctx.Err() == nil {
 		err = fmt.Errorf("the export took longer than its timeout of %s: %w", limit, err)
+	}
+	return err
+}
+
+// checkStdout refuses a dump that has broken off, since a shell hides a failure within its pipe. The centre checks the other files.
+func (e *Export) checkStdout(ctx context.Context, dir string) error {
+	if e.Stdout == "" {
+		return nil
+	}
+	path := filepath.Join(dir, e.Stdout)
+	info, err := os.Stat(path)
+	if errors.Is(err, fs.ErrNotExist) || err == nil && info.Size() == 0 { // the export may be in other files
+		return nil
+	} else if err != nil {
+		return err
+	}
+
+	tree := delivery.Tree{
+		Files: []intake.File{{Path: e.Stdout, SizeBytes: info.Size()}},
+		Open:  func(string) (io.ReadCloser, error) { return os.Open(path) },
+	}
+	found, err := delivery.Read(ctx, tree, delivery.Options{Form: delivery.FormStream})
+	if err == nil && found.Failed() {
+		err = fmt.Errorf("the output of %s: %s", e.Command[0], found.Faults[0].Text(delivery.LangEn))
 	}
 	return err
 }

@@ -27,6 +27,7 @@ func TestExport(t *testing.T) {
 		{"left by an earlier run", Export{Command: []string{"true"}, Collect: []string{source}}, "", "has not written it"},
 		{"nothing", Export{Command: []string{"true"}, Stdout: "out"}, "", "exported nothing"},
 		{"a failure after some output", Export{Command: []string{"cat", source, "absent"}, Stdout: "out"}, "", "absent"},
+		{"a failure within a pipe", Export{Command: []string{"sh", "-c", "(echo -- MySQL dump; false) | gzip"}, Stdout: "out"}, "", "stops half-way"},
 		{"too slow", Export{Command: []string{"sleep", "600"}, Timeout: time.Millisecond}, "", "longer than its timeout"},
 	} {
 		dir := t.TempDir()

@@ -155,7 +155,7 @@ func (e *faultsError) Error() string {
 		fmt.Fprintf(&s, "\n  and %d more", more)
 	}
 	secret := slices.ContainsFunc(e.found.Faults, func(f reader.Fault) bool { return f.Rule == string(intake.RuleSecrecy) })
-	if e.found.Form != reader.FormFolder && !secret {
+	if e.found.Form != reader.FormFolder && e.found.Form != reader.FormStream && !secret {
 		s.WriteString("\n  If it is no such package, hand its files in as they are with --form folder")
 	}
 	return s.String()

@@ -1,0 +1,143 @@
+package dump
+
+import (
+	"bufio"
+	"bytes"
+	"io"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
+)
+
+// pair is what a dump program writes first, and what it then writes last. Both begin a line.
+type pair struct {
+	opens, closes *regexp.Regexp
+	after         string // ends the line before the opening one
+}
+
+func newPair(after, opens, closes string) pair {
+	return pair{regexp.MustCompile(`\A` + opens), regexp.MustCompile(`\A` + closes), after}
+}
+
+var pairs = [...]pair{
+	newPair("", `-- PostgreSQL database cluster dump`, `-- PostgreSQL database cluster dump complete`),
+	newPair("", `-- PostgreSQL database dump`, `-- PostgreSQL database dump complete`),
+	newPair("", `-- (?:MySQL|MariaDB) dump`, `-- Dump completed`),
+	newPair("", `<mysqldump[ >]`, `</mysqldump>`),
+
+	// Also without comments. mysqldump saves the session's settings first, and restores them last.
+	newPair("", `/\*M?!\d+ SET @OLD_(?:SQL_NOTES|NOTE_VERBOSITY)=@@`, `/\*M?!\d+ SET \w+=(?:IFNULL\()?@OLD_(?:SQL_NOTES|NOTE_VERBOSITY)\b.*\*/;`),
+	newPair("", `\\restrict \w`, `\\unrestrict \w`),
+	newPair("PRAGMA foreign_keys=OFF;", `BEGIN TRANSACTION;`, `COMMIT;`), // SQLite
+}
+
+const (
+	markInitials = `-</\BC` // with which the marks of pairs begin
+	markBytes    = 160      // hold any mark
+	trailerBytes = 1 << 10  // that a script may add behind a dump
+)
+
+var (
+	// fullTitle tells the opening comment of a further dump from a value that quotes its first line.
+	fullTitle = regexp.MustCompile(`\A-- .*\n--\r?\n(?:\r?\n|-- Host: |SET |\\restrict )`)
+
+	statement = regexp.MustCompile(`(?m)^(?:CREATE (?:TABLE|DATABASE) |INSERT INTO |DROP TABLE |SET \w+ = )`)
+	generated = regexp.MustCompile(`(?m)^(?:COPY \S+ .*FROM stdin;|/\*M?!\d{5})`) // nobody types these
+	finished  = regexp.MustCompile(`(?i)(?:;|\n|\nGO|\n/)\s*\z`)
+)
+
+// text judges dumps as text. Each opening mark needs a closing one of its own, so that a whole dump does not hide an earlier one.
+func (c *check) text(in *bufio.Reader) (End, error) {
+	if bom, _ := in.Peek(3); hasPrefix(bom, "\xff\xfe", "\xef\xbb\xbf") { // as PowerShell redirects
+		in = c.buffered(transform.NewReader(in, unicode.BOMOverride(transform.Nop)))
+	}
+	head, err := in.Peek(headBytes)
+	if err == io.EOF {
+		err = nil
+	}
+	if hasPrefix(head, tarContents+"\x00") { // within lz4 or ZIP, or cut in its first header
+		return c.unmarked(), err
+	}
+	if bytes.IndexByte(head[:min(len(head), 512)], 0) >= 0 {
+		return None, err
+	}
+
+	isGenerated := generated.Match(head)
+	c.isDump = c.isDump || isGenerated || statement.Match(head)
+	var s scanner
+	for {
+		if err := s.line(in); err == io.EOF {
+			break
+		} else if err != nil {
+			return Unknown, err
+		}
+		if c.isDump = c.isDump || s.isOpen(); !c.isDump && s.read >= headBytes {
+			break
+		}
+	}
+
+	switch {
+	case s.isOpen():
+		return Cut, nil
+	case !c.isDump || s.read == 0:
+		return None, nil
+	case s.closedAt > 0 && s.read-s.closedAt <= trailerBytes:
+		return Whole, nil
+	case (c.Piped || isGenerated) && s.stopsInStatement():
+		return Cut, nil
+	}
+	return c.unmarked(), nil
+}
+
+// scanner counts the marks of a text.
+type scanner struct {
+	open      [len(pairs)]int // opening marks that wait for their closing ones
+	read      int64
+	closedAt  int64  // where the last of those stands
+	tail      []byte // the last bytes that were read
+	inComment bool   // the last line is one
+}
+
+// line reads a line, or as much of it as in holds.
+func (s *scanner) line(in *bufio.Reader) error {
+	ahead, _ := in.Peek(markBytes) // an error comes again
+	if len(ahead) > 0 && (s.read == 0 || s.tail[len(s.tail)-1] == '\n') {
+		s.inComment = hasPrefix(ahead, "--")
+		if strings.IndexByte(markInitials, ahead[0]) >= 0 {
+			s.count(ahead)
+		}
+	}
+
+	const tailBytes = 32
+	line, err := in.ReadSlice('\n')
+	s.read += int64(len(line))
+	s.tail = append(s.tail, line[max(0, len(line)-tailBytes):]...)
+	s.tail = slices.Delete(s.tail, 0, max(0, len(s.tail)-tailBytes))
+	if err == bufio.ErrBufferFull {
+		return nil
+	}
+	return err
+}
+
+func (s *scanner) count(ahead []byte) {
+	for i, p := range pairs {
+		switch {
+		case p.closes.Match(ahead):
+			if s.open[i] > 0 {
+				s.open[i], s.closedAt = s.open[i]-1, s.read
+			}
+		case !p.opens.Match(ahead), !bytes.HasSuffix(bytes.TrimSpace(s.tail), []byte(p.after)):
+		case ahead[0] != '-' || !s.isOpen() || fullTitle.Match(ahead):
+			s.open[i]++
+		}
+	}
+}
+
+func (s *scanner) isOpen() bool { return s.open != [len(pairs)]int{} }
+
+func (s *scanner) stopsInStatement() bool {
+	return !s.inComment && (!finished.Match(s.tail) || bytes.HasSuffix(bytes.TrimSpace(s.tail), []byte("),")))
+}
