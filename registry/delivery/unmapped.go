@@ -1,35 +1,123 @@
 package delivery
 
 import (
+	"regexp"
 	"slices"
 
+	"dengbei/registry/internal/table"
 	"dengbei/registry/typed"
 )
 
 // Senders up to release 0.5 leave the mapping out of a bag's description, and the centre cannot tell them from others. So it looks for
 // what a mapping would have read.
 
-// nameUnmappedLabels warns of each unknown column with a value that would restrict its item.
+var (
+	// everydayWords restrict an item under some headings, and under others name its source or subject.
+	everydayWords = []string{"内部", "内部文件", "内部资料", "控制", "国内"}
+
+	ordinaryHeading = regexp.MustCompile(`(?:来源|渠道|部门|科室|处室|单位|机构|专业|学科|工序|岗位|地区|区域|产地|主题|关键词)(?:名称|类型|类别)?$`)
+	aboutAccess     = regexp.MustCompile(`密|公开|开放|控|限|敏感|对外|知悉|阅|利用|使用|访问|共享|发布|范围|级别|等级`)
+	chinese         = regexp.MustCompile(`\p{Han}`)
+
+	// Headings of a flag or a code, by what a yes under them says.
+	closingFlag = regexp.MustCompile(`(?:商密|秘密|保密|敏感|受控|划控|不予?(?:公开|开放))` + flagSuffix + `|^(?:是否)?(?:控制|内部|限制)` + flagSuffix +
+		`|(?:查阅|利用|访问)(?:权限|限制|级别)$|^(?:sf)?(?:symm|kz|hk)(?:b[szj])?$`)
+	openingFlag = regexp.MustCompile(`(?:公开|开放)` + flagSuffix + `|^(?:sf)?(?:gk|kf)(?:b[szj]|zt)?$`)
+	shortCode   = regexp.MustCompile(`^[0-9A-Za-z]{1,2}$`)
+	termHeading = regexp.MustCompile(`(?:保管|保存|留存)(?:期|年)|^b[gc][qn]x`)
+)
+
+const flagSuffix = `(?:与否|否|标[志识记]|状态|属性|级别|等级|代码)?$`
+
+// unknownColumn has the distinct values of one that are short enough to be a label.
+type unknownColumn struct {
+	heading  string
+	values   map[string]bool
+	termless bool // some of its rows have no term of their own
+}
+
+// nameUnmappedLabels warns of each unknown column that seems to restrict items, or to keep them longer than the bag says.
 func (r *reading) nameUnmappedLabels(c *catalogue) {
-	named := map[string]bool{}
-	for _, row := range c.rows {
-		for n, cell := range row.Cells[:min(len(row.Cells), len(row.Columns))] {
-			if col := row.Columns[n]; !col.Known && col.Heading != "" && !named[col.Heading] && restricts(cell) && !typed.NamesLevel(col.Heading) {
-				named[col.Heading] = true
-				r.warn("mapping_missing", c.path, "heading", col.Heading)
-			}
+	stated := value(r.out.Metadata, table.Retention)
+	for _, col := range unknownColumns(c) {
+		if col.hasLabel() || col.hasFlag() || col.hasOtherTerm(stated) {
+			r.warn("mapping_missing", c.path, "heading", col.heading)
 		}
 	}
 }
 
-// restricts reports a cell that is nothing but a label or an opinion against opening.
-func restricts(cell string) bool {
+func unknownColumns(c *catalogue) (all []*unknownColumn) {
 	const longest = len("核心商业秘密") + 6 // with brackets
-	if cell == "" || len(cell) > longest {
+	byHeading := map[string]*unknownColumn{}
+	for _, row := range c.rows {
+		termless := row.Value(table.Retention) == ""
+		for n, cell := range row.Cells[:min(len(row.Cells), len(row.Columns))] {
+			heading := row.Columns[n].Heading
+			if row.Columns[n].Known || heading == "" || len(cell) > longest || typed.IsPlaceholder(cell) {
+				continue
+			}
+
+			col := byHeading[heading]
+			if col == nil {
+				col = &unknownColumn{heading: heading, values: map[string]bool{}}
+				byHeading[heading], all = col, append(all, col)
+			}
+			col.values[typed.Compact(cell)], col.termless = true, col.termless || termless
+		}
+	}
+	return slices.DeleteFunc(all, func(col *unknownColumn) bool { return typed.NamesLevel(col.heading) })
+}
+
+// hasLabel reports a label or an opinion against opening. An everyday word counts unless the column shows that it is about something else.
+func (c *unknownColumn) hasLabel() bool {
+	everyday, access, others := false, aboutAccess.MatchString(c.heading), 0
+	for v := range c.values {
+		switch level := typed.ParseLevel(v); {
+		case slices.Contains(everydayWords, v):
+			everyday = true
+		case level == typed.TradeSecret, level == typed.Restricted, controlledWords.MatchString(v) && aboutAccess.MatchString(v):
+			return true
+		case level != typed.UnknownLevel, aboutAccess.MatchString(v):
+			access = true
+		case chinese.MatchString(v):
+			others++
+		}
+	}
+
+	// An abbreviated heading may be about access without showing it, so one other word is not enough under it.
+	ordinary := ordinaryHeading.MatchString(typed.Heading(c.heading)) || others > 1 || others == 1 && chinese.MatchString(c.heading)
+	return everyday && (access || !ordinary)
+}
+
+// hasFlag reports a code, or an answer that restricts, under a heading about access.
+func (c *unknownColumn) hasFlag() bool {
+	closes := closingFlag.MatchString(typed.Heading(c.heading))
+	if !closes && !openingFlag.MatchString(typed.Heading(c.heading)) {
 		return false
 	}
-	level := typed.ParseLevel(cell)
-	return level == typed.TradeSecret || level == typed.Restricted || slices.Contains([]string{"控制", "控制使用", "不开放"}, typed.Compact(cell))
+
+	for v := range c.values {
+		if yes, isAnswer := typed.ParseYesNo(v); isAnswer && yes == closes || !isAnswer && shortCode.MatchString(v) && typed.ParseLevel(v) != typed.Public {
+			return true
+		}
+	}
+	return false
+}
+
+// hasOtherTerm reports terms of items that would get the bag's instead, and so might become due too early.
+func (c *unknownColumn) hasOtherTerm(ofBag string) bool {
+	stated, ok := typed.ParseTerm(ofBag)
+	if !ok || stated == typed.Permanent || !c.termless {
+		return false
+	}
+
+	named := termHeading.MatchString(typed.Heading(c.heading))
+	for v := range c.values {
+		if term, _ := typed.ParseTerm(v); v == "永久" || named && term != stated {
+			return true
+		}
+	}
+	return false
 }
 
 // nameUnreadCatalogue warns if a file of a bag looks like its catalogue and was not read as one, so that none of its labels counts.

@@ -80,6 +80,11 @@ func TestNoPolicyAcceptsWhatAnOldSenderOrAPipeMayHaveCut(t *testing.T) {
 		{"a catalogue that only a mapping reads", "bagit", bag("jia,yi,密级", "A-1,配方,商业秘密"), "", "mapping_missing_table"},
 		{"a code under a heading of the saved mapping", "bagit", bag("档号,题名,bs", "A-1,配方,1"), "", "mapping_missing_saved"},
 		{"an unknown column without labels", "bagit", bag("档号,题名,科室", "A-1,配方,财务科"), "", ""},
+		{"内部 as a source", "bagit", bag("档号,题名,文件来源", "A-1,配方,内部"), "", ""},
+		{"a flag in an unknown column", "bagit", bag("档号,题名,敏感标志", "A-1,配方,1"), "", "mapping_missing"},
+		{"a truncated dump in an export", "", map[string]string{"db": "-- MySQL dump 10.13\n", "log": "ok"}, "", "dump_cut"},
+		{"a whole dump in an export", "", map[string]string{"db": "-- MySQL dump 10.13\n-- Dump completed\n"}, "", ""},
+		{"a script in a folder", "", map[string]string{"a.sql": "CREATE TABLE a (i int)"}, "", ""},
 		{"a dump without a closing mark", "stream", map[string]string{"a.sql": "INSERT INTO a VALUES (1);\n"}, "", "stream_unmarked"},
 	} {
 		rec := intake.Record{Title: fmt.Sprint("包", i), Form: tt.form}
