@@ -24,7 +24,11 @@ func (r *reading) readSheets(i int, content []byte, budget *table.Budget) (_ []S
 		}
 	}
 
-	sheets, err := table.ReadWithMemo(r.ctx, content, memo, budget)
+	read := table.ReadWithMemo
+	if r.asRelease05 {
+		read = table.ReadKeepingNUL
+	}
+	sheets, err := read(r.ctx, content, memo, budget)
 	return sheets, file.Path, err
 }
 

@@ -87,6 +87,8 @@ func TestBinaryFieldsRefuseNothing(t *testing.T) {
 		want string // among the findings
 	}{
 		{"zeros", foxPro("A1.txt", "DH:C TM:C ND:I YS:I RQ:I", "A1,通知,0,0,0"), "PASS row_read"},
+		{"an unused code behind the real one", foxPro("A1.txt A2.txt", "DH:C TM:C 档号:I", "A1,通知,0", "A2,批复,0"), "PASS row_read"},
+		{"an unused code before it", foxPro("A1.txt", "DH:I 档案号:C TM:C", "0,A1,通知"), "PASS row_read"},
 		{"no year and no count", foxPro("A1.txt", "DH:C TM:C ND:I YS:I", "A1,通知,7,-1"), "WARN cell_value"},
 		{"term codes", foxPro("A1.txt A2.txt", "DH:C TM:C BGQX:I", "A1,通知,0", "A2,批复,9999"), "WARN retention_code"},
 		{"a counter with gaps", foxPro("A1.txt A2.txt", "序号:I DH:C TM:C", "4,A1,通知", "9,A2,批复"), "WARN cell_sequence"},

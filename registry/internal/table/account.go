@@ -1,6 +1,7 @@
 package table
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -48,6 +49,25 @@ type gaps struct {
 	unread  []Unread
 	omitted []Skipped
 	widths  []int32 // in separated text: how many cells each row has, empty ones too
+
+	withNUL map[rowText]string // the cells that have lost NUL characters, as their file has them
+}
+
+// rowText is a value in a row.
+type rowText struct {
+	row  int
+	text string
+}
+
+// WithNUL returns a value of e with the NUL characters that its cell has in the file, as releases up to 0.5 read it.
+func (e *Entry) WithNUL(value string) string { return cmp.Or(e.withNUL[rowText{e.Row, value}], value) }
+
+func (b *builder) keepNUL(row int, value, raw string) error {
+	if b.sheet.withNUL == nil {
+		b.sheet.withNUL = map[rowText]string{}
+	}
+	b.sheet.withNUL[rowText{row, strings.TrimSpace(value)}] = strings.TrimSpace(raw)
+	return b.budget.Spend(len(raw) + 3*cellHeader)
 }
 
 // UnreadOf returns the cells of a sheet that cannot be read.
@@ -63,7 +83,7 @@ func (b *builder) setRead(row, column int, value string, cause Cause) error {
 
 // legible returns a value without NUL characters, and why it is not what its file has. NUL characters around a text only fill its field.
 func (b *builder) legible(value string) (_ string, cause Cause) {
-	if strings.IndexByte(value, 0) >= 0 {
+	if !b.keepsNUL && strings.IndexByte(value, 0) >= 0 {
 		if value = strings.Trim(value, " \x00"); strings.IndexByte(value, 0) >= 0 {
 			value, cause = strings.ReplaceAll(value, "\x00", ""), HasNUL
 		}

@@ -42,3 +42,25 @@ func (s *Sheet) differsByFile(e *Entry, element string) bool {
 	return !s.keepsRows && IsBinary(e.Headings, e.Index(element)) && e.Value(Code) != "" &&
 		slices.Contains([]string{Sequence, ItemNumber, Number, Date}, element)
 }
+
+// withoutUnusedCode gives a delivery's 档号 to another column if it is a binary field that has nothing but 0. A single row that names its
+// file keeps that code, with which release 0.5 has registered it.
+func (s *Sheet) withoutUnusedCode(h *Headings, names Names) *Headings {
+	column := h.Index(Code)
+	if s.keepsRows || h.LastRow != 0 || !slices.Contains(s.binary, column) || RowCount(s) == 2 && h.Index(FileName) >= 0 {
+		return h
+	}
+	for row := 1; row < RowCount(s); row++ {
+		if cells := RowAt(s, row); len(cells) > 0 && cellAt(cells, column) != "0" {
+			return h
+		}
+	}
+
+	cells := slices.Clone(RowAt(s, 0))
+	cells[column] = KeptName(cells[column])
+	if other := newHeadings(0, cells, names); other != nil && other.Index(Code) >= 0 {
+		other.Sure = h.Sure
+		return other
+	}
+	return h
+}

@@ -32,6 +32,8 @@ type Headings struct {
 
 	rivals *rivals // nil if no element has several columns
 	binary []int   // see [IsBinary]
+
+	withNUL map[rowText]string // see [Entry.WithNUL]
 }
 
 // Literal returns headings that each stand for the element of their own name.
@@ -125,7 +127,8 @@ func (s *Sheet) layout(names Names, sure bool) Layout {
 		}
 		if current == nil || mayBeHeadings(cells, current, names) {
 			if h := s.headingsAt(row, names); h != nil && (h.Sure || !sure && current == nil) {
-				h.Stated, h.binary, inNotes = maps.Clone(stated), s.binary, false
+				h = s.withoutUnusedCode(h, names)
+				h.Stated, h.binary, h.withNUL, inNotes = maps.Clone(stated), s.binary, s.withNUL, false
 				l.add(h, current)
 				current, row = h, h.LastRow
 				continue

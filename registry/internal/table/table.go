@@ -143,6 +143,11 @@ func ReadWithMemo(ctx context.Context, content, memo []byte, budget *Budget) ([]
 	return (&builder{ctx: ctx, budget: budget, memo: memo}).read(content)
 }
 
+// ReadKeepingNUL is [ReadWithMemo] with the NUL characters of cells, as releases up to 0.5 read them.
+func ReadKeepingNUL(ctx context.Context, content, memo []byte, budget *Budget) ([]Sheet, error) {
+	return (&builder{ctx: ctx, budget: budget, memo: memo, keepsNUL: true}).read(content)
+}
+
 // isAccess knows the databases of Microsoft Access, .mdb and .accdb.
 func isAccess(content []byte) bool {
 	return bytes.HasPrefix(content, []byte("\x00\x01\x00\x00Standard Jet DB")) || bytes.HasPrefix(content, []byte("\x00\x01\x00\x00Standard ACE DB"))
@@ -201,6 +206,7 @@ type builder struct {
 	begun  int // sheets
 	cells  int
 
+	keepsNUL   bool              // see [ReadKeepingNUL]
 	transcoded bool              // the file is text, and no valid UTF-8: each [replacement] shows bytes that did not decode
 	unreadAt   map[unreadKey]int // the place among the unread cells of the sheet
 }
@@ -256,9 +262,15 @@ func (b *builder) set(row, column int, value string) error {
 	if b.cells++; b.cells%4096 == 1 && b.ctx.Err() != nil {
 		return b.ctx.Err()
 	}
-	value, cause := b.legible(value)
+	raw := value
+	value, cause := b.legible(raw)
 	if strings.TrimSpace(value) == "" {
 		return nil
+	}
+	if b.large && len(raw) != len(value) {
+		if err := b.keepNUL(row, value, raw); err != nil {
+			return err
+		}
 	}
 	if row < 0 || row >= MaxRows {
 		return LimitError{LimitRows, MaxRows}

@@ -14,10 +14,10 @@ import (
 
 const lookupTimeout = 30 * time.Second
 
-// keepRegisteredID describes p as releases up to 0.5 did, if it is registered so. They left the mapping of most forms out, and took a
-// term code for years. Only the same description repeats a submission or brings a lost record back.
+// keepRegisteredID describes p as releases up to 0.5 did, if it is registered so. They left the mapping of most forms out, took a
+// term code for years, and kept NUL characters. Only the same description repeats a submission or brings a lost record back.
 func (p *Prepared) keepRegisteredID(ctx context.Context, d Request, k Sender) error {
-	if k.Centre == nil || len(d.Columns) == 0 && !slices.ContainsFunc(p.Submission.Records, mayOmitTermCode) {
+	if k.Centre == nil || len(d.Columns) == 0 && !slices.ContainsFunc(p.Submission.Records, isDescribedByRows) {
 		return nil
 	}
 	former, err := p.asRelease05(ctx, d)
@@ -43,9 +43,9 @@ func (p *Prepared) keepRegisteredID(ctx context.Context, d Request, k Sender) er
 	return nil
 }
 
-// mayOmitTermCode reports a folder whose catalogue has given it no term. A code that all rows share stays with the items.
-func mayOmitTermCode(r intake.Record) bool {
-	return strings.HasPrefix(r.Form, reader.FormTable) && !slices.ContainsFunc(r.Metadata, func(e intake.Element) bool { return e.Name == "保管期限" })
+// isDescribedByRows reports a record whose description has what the rows of its catalogue share.
+func isDescribedByRows(r intake.Record) bool {
+	return strings.HasPrefix(r.Form, reader.FormTable) || strings.HasPrefix(r.Form, reader.FormCatalogue)
 }
 
 // asRelease05 returns nil for what those releases have refused.

@@ -5,6 +5,8 @@ import (
 	"crypto/ed25519"
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"google.golang.org/grpc"
@@ -12,6 +14,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
+	"dengbei/registry/intake"
 )
 
 // centreWith has registered one submission.
@@ -41,5 +44,29 @@ func TestRecordOfRelease05KeepsItsID(t *testing.T) {
 		if p, err := Prepare(t.Context(), d, k); err != nil || (p.ID == former) != want {
 			t.Errorf("with %s registered: %v; want the former ID: %t", registered, err, want)
 		}
+	}
+}
+
+func TestAFolderWithNULInACellKeepsItsID(t *testing.T) {
+	dir := t.TempDir()
+	catalogue := "档号,题名,保管期限,责任者\nA-1," + strings.Repeat("通知", 50) + ",永久,县\x00政府\n"
+	for name, content := range map[string]string{"A-1.txt": "a", "目录.csv": catalogue} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+
+	registered := packFolders(t, dir).Submission
+	elements := registered.Records[0].Metadata
+	elements[slices.Index(elements, intake.Element{Name: "责任者", Value: "县政府"})].Value = "县\x00政府" // as release 0.5 read it
+	former, err := intake.ID(registered)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	k := Sender{Registrant: identity.Subject{Code: "330102", Account: "unit"}, Signing: ed25519.NewKeyFromSeed(make([]byte, ed25519.SeedSize))}
+	k.Centre = centreWith{id: former.Hex()}
+	if p, err := Prepare(t.Context(), Request{Folders: []string{dir}, Class: DefaultClass}, k); err != nil || p.ID != former {
+		t.Errorf("it has another ID, or fails: %v", err)
 	}
 }

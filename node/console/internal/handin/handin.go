@@ -102,7 +102,10 @@ func (rd Reader) Read(ctx context.Context, f Folder, parts map[string][]byte) (d
 	}}
 	options := delivery.Options{Form: f.Form, Columns: rd.Columns, AnyCase: true, Remote: true, Skim: large != nil} // the inspection reads every byte later
 	found, err := delivery.Read(ctx, tree, options)
-	former := rd.asRelease05(ctx, tree, options)
+	var former *delivery.Delivery
+	if len(rd.Columns) > 0 || err == nil && (strings.HasPrefix(found.Form, delivery.FormTable) || strings.HasPrefix(found.Form, delivery.FormCatalogue)) {
+		former = rd.asRelease05(ctx, tree, options)
+	}
 	if large != nil {
 		if d.Pieces = large.wanted(); len(d.Pieces) > 0 {
 			return d, nil
@@ -157,10 +160,10 @@ func (f Folder) describe(r intake.Record, found *delivery.Delivery, statement []
 	return r
 }
 
-// asRelease05 returns the package as releases up to 0.5 read it with the unit's mapping, or nil. Only the same description repeats a
+// asRelease05 returns the package as releases up to 0.5 read it, or nil. Only the same description repeats a
 // submission or brings a lost record back.
 func (rd Reader) asRelease05(ctx context.Context, tree delivery.Tree, options delivery.Options) *delivery.Delivery {
-	if len(rd.Columns) == 0 || rd.IsRegistered == nil {
+	if rd.IsRegistered == nil {
 		return nil
 	}
 	found, err := delivery.ReadAsRelease05(ctx, tree, options)

@@ -320,7 +320,7 @@ func (b *builder) store(d *draft, count *nodepb.ImportCount) (err error) {
 		}
 		if d.known.isLost() {
 			for _, e := range b.formerDescription(d) {
-				content = pack(content, formerPrefix+e.Name, e.Value)
+				content = pack(content, formerPrefix+e.Name, b.withNUL(d.row, e))
 			}
 		}
 		err = b.exec("INSERT INTO content VALUES (?, 0, ?)", d.id, content)

@@ -40,6 +40,14 @@ func AsRelease05(items []*Item) iter.Seq[[]*Item] {
 	}
 }
 
+// withNUL returns the value of a row or its volume with the NUL characters of its cell, which that release kept.
+func (b *builder) withNUL(r *row, e intake.Element) string {
+	if r.volume != 0 && strings.HasPrefix(e.Name, volumePrefix) {
+		r = &b.rows[r.volume]
+	}
+	return r.sheet.Entry(int(r.entry)).WithNUL(e.Value)
+}
+
 func withoutUserDefined(text string) string {
 	return strings.Map(func(c rune) rune {
 		if unicode.Is(unicode.Co, c) {
