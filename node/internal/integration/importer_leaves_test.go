@@ -12,6 +12,7 @@ import (
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 )
@@ -115,9 +116,9 @@ func TestALostRecordComesBackAsAnEarlierReleaseReadIt(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	h := newHoldings(t, 0)
-	h.put("目录.csv", "案卷档号,档号,题名,年度,保管期限\nJ1-1-7,WS-1,窦建平,1990,永久\nJ1-1-7,WS-2,王\uE000,1990,永久\n", "WS-1.txt", "甲", "WS-2.txt", "乙")
+	h.put("目录.csv", "案卷档号,档号,题名,年度,保管期限\nJ1-1-7,WS-1,窦建平"+strings.Repeat("a", 256)+",1990,永久\nJ1-1-7,WS-2,王\uE000\x00,1990,永久\n", "WS-1.txt", "甲", "WS-2.txt", "乙")
 	h.register()
-	misread := strings.NewReplacer("窦建平", "\xF1\xBC\xBD\xA8\xC6\xBD", "\uE000", "\uFFFD")
+	misread := strings.NewReplacer("窦建平", "\xF1\xBC\xBD\xA8\xC6\xBD", "\uE000", "\uFFFD\x00")
 	h.registerAsRelease04(func(items []*importplan.Item) {
 		for _, it := range items {
 			it.Metadata = slices.DeleteFunc(it.Metadata, func(e intake.Element) bool { return e.Name == "全宗号" })
@@ -135,5 +136,44 @@ func TestALostRecordComesBackAsAnEarlierReleaseReadIt(t *testing.T) {
 	fixture.Until(t, "the damaged repository is closed", func() bool { return h.imports.RunAll(h.ctx) == nil })
 	if h.Losses.Has(lost.GetNumber()) {
 		t.Errorf("the record is still lost: %v", h.problems(""))
+	}
+}
+
+func TestALateMarkWithholdsItsUncheckedVolume(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	for lastPages, shown := range map[string]string{"3": "丁 丙", "3-4": "丁 丙 乙"} {
+		h := newHoldings(t, 0)
+		h.put("目录.csv", "档号,题名,年度,保管期限,页号\nZ1-1-7-1,甲,1990,永久,1\nZ1-1-7-2,乙,1990,永久,"+lastPages+
+			"\nZ1-1-8-1,丙,1990,永久,1\nZ1-1-8-2,丁,1990,永久,3\n",
+			"Z1-1-7/1.txt", "封面", "Z1-1-7/2.txt", servicetest.Scanned(servicetest.MarkedPage), "Z1-1-7/3.txt", "续页", "Z1-1-7/4.txt", "报告",
+			"Z1-1-8/1.txt", "海塘", "Z1-1-8/2.txt", "水闸", "Z1-1-8/3.txt", "泵站", "Z1-1-8/4.txt", "堤防")
+		h.register()
+		h.importAll()
+		h.ListItems(t)
+
+		officer, ocr := h.Caller(t, "registrar", identity.Registrar), h.WithOCR()
+		want := func(titles string) {
+			t.Helper()
+			wantEqual(t, "found with "+lastPages, (&testCentre{h.Centre}).titlesFound(t, officer, &nodepb.ListItemsRequest{}), titles)
+			withheld, err := h.Search.Withheld(officer, h.records()[0])
+			must(t, err)
+			wantEqual(t, "withheld with "+lastPages, len(withheld), 4-len(strings.Fields(titles)))
+		}
+		ocr.ReadAll(t)
+		want(shown)
+
+		// The index of an earlier release hides only the marked item.
+		must(t, h.SearchConfig(&h.Services.Parts).Index.PutQuestion(officer, itemindex.Question{Record: h.records()[0].GetSeq(), Ordinal: 2}))
+		must(t, errorOf(h.WithOCR().RegisterQuestions(officer)))
+		want(shown)
+
+		status, err := ocr.Show(officer, &nodepb.ShowFullTextRequest{})
+		if must(t, err); len(status.GetWithheld()) != 1 {
+			t.Fatalf("officers are asked %v; want one question", status.GetWithheld())
+		}
+		q := status.GetWithheld()[0]
+		must(t, errorOf(ocr.Answer(officer, &nodepb.AnswerMarksRequest{Item: q.GetId(), Marks: []string{q.GetMarks()[0].GetId()}, Answer: "cleared", Reason: "已解密"})))
+		want("丁 丙 乙 甲")
 	}
 }

@@ -21,7 +21,7 @@ type sharers struct {
 	labels   func() *labels
 	opened   func() (map[int]bool, error)
 	replaced func() (map[int]error, error)
-	stated   func() (map[int]statedPages, error)
+	stated   func() (map[int]itemlist.StatedPages, error)
 }
 
 func (s *sharers) turnTo(ctx context.Context, rec *registrypb.Record) {
@@ -32,7 +32,7 @@ func (s *sharers) turnTo(ctx context.Context, rec *registrypb.Record) {
 	s.labels = sync.OnceValue(func() *labels { return s.service.readLabels(ctx, rec) })
 	s.opened = sync.OnceValues(func() (map[int]bool, error) { return s.service.opened(rec) })
 	s.replaced = sync.OnceValues(func() (map[int]error, error) { return s.service.replacedItems(ctx, rec) })
-	s.stated = sync.OnceValues(func() (map[int]statedPages, error) { return s.service.readStatedPages(ctx, rec) })
+	s.stated = sync.OnceValues(func() (map[int]itemlist.StatedPages, error) { return s.service.lists.StatedPages(ctx, rec) })
 }
 
 // replacedItems returns by ordinal the refusal for each item whose registered pages a new scan has replaced, or may have.
@@ -126,7 +126,7 @@ func (s *sharers) extentOf(ctx context.Context, c *itemlist.Current, named func(
 		if err != nil {
 			return x, err
 		}
-		if x = max(x, checkedPages); !rangesChecked(holders, stated) {
+		if x = max(x, checkedPages); !itemlist.RangesChecked(holders, stated) {
 			x = uncheckedPages
 		}
 	}

@@ -35,7 +35,13 @@ type Question struct {
 	SinceMillis int64
 	Confirmed   bool // an officer has found it classified
 	Registered  bool // the registry withholds it too
+
+	// WithVolume is set for an item without marks that may have pages of a marked one. It is hidden, and nobody is asked about it.
+	WithVolume bool `json:",omitempty"`
 }
+
+// Withholds reports whether the item is hidden.
+func (q Question) Withholds() bool { return len(q.Marks) > 0 || q.WithVolume }
 
 // QuestionsOf returns those of a record.
 func (x *Index) QuestionsOf(ctx context.Context, seq uint64) ([]Question, error) {
@@ -45,6 +51,11 @@ func (x *Index) QuestionsOf(ctx context.Context, seq uint64) ([]Question, error)
 // Questions returns the first that are confirmed, or the first that are not, oldest record first.
 func (x *Index) Questions(ctx context.Context, confirmed bool, limit int) ([]Question, error) {
 	return x.questions(ctx, "confirmed = ? ORDER BY id DESC LIMIT ?", confirmed, limit)
+}
+
+// AllQuestions returns all, in the order of their records.
+func (x *Index) AllQuestions(ctx context.Context) ([]Question, error) {
+	return x.questions(ctx, "TRUE ORDER BY id")
 }
 
 // Unregistered returns some questions that only the index knows of. They are durable here by then.
@@ -62,7 +73,7 @@ func (x *Index) questions(ctx context.Context, where string, args ...any) ([]Que
 	})
 }
 
-// PutQuestion hides an item, also one that is not indexed yet. A question without marks shows it again.
+// PutQuestion hides an item, also one that is not indexed yet. A question that withholds nothing shows it again.
 func (x *Index) PutQuestion(ctx context.Context, q Question) error {
 	stored, err := json.Marshal(q)
 	if err != nil {
@@ -76,6 +87,8 @@ func (x *Index) PutQuestion(ctx context.Context, q Question) error {
 		w.exec("DELETE FROM question WHERE id = ?", k)
 		if len(q.Marks) > 0 {
 			w.exec("INSERT INTO question SELECT ?, ?, ?, ? FROM record WHERE seq = ? AND NOT destroyed", k, q.Confirmed, q.Registered, stored, q.Record)
+		} else if q.WithVolume { // NULL keeps it out of the lists of questions
+			w.exec("INSERT INTO question SELECT ?, NULL, NULL, ? FROM record WHERE seq = ? AND NOT destroyed", k, stored, q.Record)
 		}
 		return w.countItem(k, 1)
 	})

@@ -37,7 +37,8 @@ type Lists struct {
 	repos  *storage.Repositories
 	queue  *queue
 
-	sharing   sharingCache
+	sharing   listCache[Sharing]
+	unchecked listCache[[][]int]
 	termCodes sync.Map // by position, whether a record that was read for it states one
 }
 

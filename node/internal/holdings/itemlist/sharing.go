@@ -155,10 +155,10 @@ func (l *Lists) Sharing(ctx context.Context, rec *registrypb.Record) (Sharing, e
 	return shared, nil
 }
 
-// sharingCache keeps the sharing of the lists that were used last, which is asked for again with each page and each item.
-type sharingCache struct {
+// listCache keeps what follows from the lists that were used last, which is asked for again with each page and each item.
+type listCache[T any] struct {
 	mu     sync.Mutex // guards byRoot
-	byRoot map[listVersion]Sharing
+	byRoot map[listVersion]T
 }
 
 // listVersion changes whenever the items of a record may have.
@@ -169,18 +169,18 @@ type listVersion struct {
 
 const maxCachedLists = 32
 
-func (c *sharingCache) get(version listVersion) (Sharing, bool) {
+func (c *listCache[T]) get(version listVersion) (T, bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	shared, ok := c.byRoot[version]
-	return shared, ok && version.root != ""
+	v, ok := c.byRoot[version]
+	return v, ok && version.root != ""
 }
 
-func (c *sharingCache) put(version listVersion, shared Sharing) {
+func (c *listCache[T]) put(version listVersion, v T) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.byRoot == nil || len(c.byRoot) >= maxCachedLists {
-		c.byRoot = map[listVersion]Sharing{}
+		c.byRoot = map[listVersion]T{}
 	}
-	c.byRoot[version] = shared
+	c.byRoot[version] = v
 }

@@ -96,11 +96,16 @@ func (s *Service) settle(ctx context.Context, seq uint64, found ...itemindex.Que
 		return nil, err
 	}
 	all, err := s.questions(seq, slices.Concat(indexed, found))
+	if err == nil && s.addVolumes(ctx, seq, all) != nil { // the marked items must not wait for the list
+		keepVolumes(all, indexed)
+		s.volumesSettled.Store(false)
+	}
+
 	for _, q := range all {
 		i := slices.IndexFunc(indexed, func(old itemindex.Question) bool { return old.Ordinal == q.Ordinal })
 		switch {
 		case err != nil:
-		case (i >= 0) != (len(q.Marks) > 0):
+		case (i >= 0) != q.Withholds():
 			err = s.putQuestion(ctx, q, all)
 		case i >= 0 && !reflect.DeepEqual(indexed[i], q):
 			err = s.cfg.Index.PutQuestion(ctx, q)
@@ -123,6 +128,7 @@ func (s *Service) register(ctx context.Context, seq uint64, v markEvent, by, not
 
 // RegisterQuestions registers some that only the index knows of, and returns how many. One mark of each is enough to withhold its item.
 func (s *Service) RegisterQuestions(ctx context.Context) (int, error) {
+	unsettled := s.settleVolumes(ctx)
 	waiting, err := s.cfg.Index.Unregistered(ctx, listsAtOnce)
 	if err != nil {
 		return 0, err
@@ -137,7 +143,7 @@ func (s *Service) RegisterQuestions(ctx context.Context) (int, error) {
 			return 0, err
 		}
 	}
-	return len(waiting), nil
+	return len(waiting), unsettled
 }
 
 // Withheld has the ordinals of a record's items that are withheld for a secrecy mark. 0 stands for all.
@@ -156,9 +162,13 @@ func (s *Service) Withheld(ctx context.Context, rec *registrypb.Record) (Withhel
 	if err := errors.Join(err, ctx.Err()); err != nil {
 		return nil, err
 	}
+
 	withheld := Withheld{}
+	if s.addVolumes(ctx, rec.GetSeq(), all) != nil { // any item may be in the volume
+		withheld[0] = true
+	}
 	for ordinal, q := range all {
-		if len(q.Marks) > 0 {
+		if q.Withholds() {
 			withheld[ordinal] = true
 		}
 	}

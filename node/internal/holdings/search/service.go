@@ -73,7 +73,9 @@ type Service struct {
 
 	events   ledger.SignedEvents[markEvent]
 	settling sync.Mutex // held while the index's questions are brought up to date
-	changing sync.Mutex // held while the settings of OCR are changed
+
+	volumesSettled atomic.Bool // see settleVolumes
+	changing       sync.Mutex  // held while the settings of OCR are changed
 
 	sharingChanges atomic.Int64 // how often an item that shares a file was withheld or cleared
 }

@@ -73,7 +73,7 @@ func (s *Service) sharersOf(ctx context.Context, q itemindex.Question, all map[i
 	if len(others) == 0 {
 		return nil
 	}
-	return slices.DeleteFunc(append(others, q.Ordinal), func(ordinal int) bool { return len(all[ordinal].Marks) > 0 })
+	return slices.DeleteFunc(append(others, q.Ordinal), func(ordinal int) bool { return all[ordinal].Withholds() })
 }
 
 // putQuestion is [itemindex.Index.PutQuestion] for a question that begins or ends. The caller holds s.settling.

@@ -1,4 +1,4 @@
-package retrieval
+package itemlist
 
 import (
 	"cmp"
@@ -6,14 +6,14 @@ import (
 	"regexp"
 	"strings"
 
-	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/typed"
 )
 
-// statedPages are the numbers of pages that a catalogue gives, each 0 if it gives none.
-type statedPages struct {
+// StatedPages are the numbers of pages that a catalogue gives, each 0 if it gives none.
+type StatedPages struct {
+	first  int // 页号
 	count  int // 页数
 	span   int // from its first page to its last
 	volume int // of its whole volume
@@ -23,16 +23,16 @@ type statedPages struct {
 
 var pageSpan = regexp.MustCompile(`([0-9]+)(?:[页张]?[-~至到]+[第Pp]?([0-9]+))?`)
 
-// readStatedPages goes by the registered rows, which the import has compared with the files. Nobody compares a correction.
-func (s *Service) readStatedPages(ctx context.Context, rec *registrypb.Record) (map[int]statedPages, error) {
-	all := map[int]statedPages{}
-	return all, s.lists.EachRegistered(ctx, rec, func(id item.ID, it *item.Item) error {
+// StatedPages goes by the registered rows, which the import has compared with the files. Nobody compares a correction.
+func (l *Lists) StatedPages(ctx context.Context, rec *registrypb.Record) (map[int]StatedPages, error) {
+	all := map[int]StatedPages{}
+	return all, l.EachRegistered(ctx, rec, func(id item.ID, it *item.Item) error {
 		all[id.Ordinal] = statedPagesOf(it)
 		return nil
 	})
 }
 
-func statedPagesOf(it *item.Item) (p statedPages) {
+func statedPagesOf(it *item.Item) (p StatedPages) {
 	number := func(text string) int {
 		if n, ok := typed.ParseCount(text); ok {
 			return int(n)
@@ -51,24 +51,24 @@ func statedPagesOf(it *item.Item) (p statedPages) {
 			if ends := pageSpan.FindStringSubmatch(typed.Code(e.Value)); ends != nil {
 				first, last = number(ends[1]), cmp.Or(number(ends[2]), last)
 			}
-		case e.Name == itemlist.PageCheckElement:
-			p.confirmed = e.Value == itemlist.PagesConfirmed
-		case itemlist.NamesVolumePages(strings.TrimPrefix(e.Name, "案卷级")):
+		case e.Name == PageCheckElement:
+			p.confirmed = e.Value == PagesConfirmed
+		case NamesVolumePages(strings.TrimPrefix(e.Name, "案卷级")):
 			p.volume = cmp.Or(number(e.Value), p.volume)
-		case itemlist.NamesLastPage(e.Name):
+		case NamesLastPage(e.Name):
 			last = cmp.Or(last, number(e.Value))
 		}
 	}
 
-	if first > 0 && last > 0 {
+	if p.first = first; first > 0 && last > 0 {
 		p.span = last - first + 1
 	}
 	return p
 }
 
-// rangesChecked reports whether the catalogue or staff say where the last item of a file ends, and no row contradicts its range.
+// RangesChecked reports whether the catalogue or staff say where the last item of a file ends, and no row contradicts its range.
 // Otherwise that item has got whatever pages were left, and a scanned cover may have shifted all ranges.
-func rangesChecked(holders itemlist.Holders, stated map[int]statedPages) bool {
+func RangesChecked(holders Holders, stated map[int]StatedPages) bool {
 	total, last := 0, holders[0]
 	for _, h := range holders {
 		p, pages := stated[h.Ordinal], h.Last-h.First+1
