@@ -139,6 +139,9 @@ func (s *Service) tryCopies(ctx context.Context, r *drill.Report, keep func(dril
 		if err != nil {
 			return err
 		}
+
+		// The report would wait in vain for a copy that is no longer tried.
+		r.Trials = slices.DeleteFunc(r.Trials, func(t drill.Trial) bool { return t.Repository == id && t.Cause == drill.Silent && !hasHolder(copies, t.Holder) })
 		if lost || len(copies) == 0 {
 			cause := drill.NoCopy
 			if lost {
@@ -171,6 +174,12 @@ func (s *Service) tryCopies(ctx context.Context, r *drill.Report, keep func(dril
 		}
 	}
 	return nil
+}
+
+func hasHolder(copies []*registrypb.Receipt, serverID string) bool {
+	return slices.ContainsFunc(copies, func(x *registrypb.Receipt) bool {
+		return registry.ServerID(x.GetHolder(), x.GetHolderSerial()) == serverID
+	})
 }
 
 // dropIfEmptied reports whether all records of a repository are destroyed, lost or stored elsewhere. Such a repository would leave every
@@ -362,6 +371,11 @@ func (s *Service) getBackFrom(
 ) (last *registrypb.Record, err error) {
 	aboutCopy := false
 	defer func() {
+		if err != nil && aboutCopy {
+			if outdated := s.offsite.CheckCurrent(ctx, x); outdated != nil {
+				err, aboutCopy = outdated, false
+			}
+		}
 		if err != nil && !aboutCopy {
 			err = fmt.Errorf("%w: %w", errUntried, err)
 		}

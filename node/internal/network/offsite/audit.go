@@ -156,6 +156,7 @@ func (s *Service) auditRepository(ctx context.Context, r *registrypb.Repository,
 		switch {
 		case ctx.Err() != nil:
 			return ctx.Err()
+		case fault != "" && errors.Is(s.CheckCurrent(ctx, x), errOutdated): // it is asked again within this round
 		case err != nil:
 			if last := latest(a.Proven, a.Since, a.Told); time.Since(last) > auditSilent*s.cfg.AuditEvery {
 				a.Told = time.Now()
