@@ -257,6 +257,22 @@ func (m *mixedItems) restoreAll(t *testing.T) {
 	if err != nil || strings.Count(string(out), ": destroyed by order") != len(m.gone) {
 		t.Errorf("the bag with its order: %v, %s", err, out)
 	}
+	m.wantEvidence(t, policy)
+}
+
+// wantEvidence makes the record's evidence bundle, and runs the check that its text gives.
+func (m *mixedItems) wantEvidence(t *testing.T, presentPolicy string) {
+	t.Helper()
+	dir := filepath.Join(t.TempDir(), "evidence")
+	must(t, m.cli(t.Context(), nil, "record", "evidence", m.number, "--target", dir, "--policy", m.policy, "--policy", presentPolicy))
+
+	_, args, _ := strings.Cut(textOf(t, filepath.Join(dir, "README.txt")), "    dengbei-verify ")
+	args, _, _ = strings.Cut(args, "\n")
+	check := exec.CommandContext(t.Context(), m.Programs.Verify, strings.Fields(args+" --lang en")...)
+	check.Dir = dir
+	if out, err := check.CombinedOutput(); err != nil || strings.Count(string(out), ": destroyed by order") != len(m.gone) {
+		t.Errorf("the evidence bundle: %v, %s", err, out)
+	}
 }
 
 func (m *mixedItems) wantBag(t *testing.T, bag string) {

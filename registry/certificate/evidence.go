@@ -13,6 +13,7 @@ type Evidence struct {
 	Report   bool     // the inspection report
 	Roots    bool     // root certificates of time-stamping authorities
 	Chain    bool     // a CA's certificates for the authority
+	Order    string   // name of the [Order] file, if items were destroyed
 }
 
 // EvidenceRoots is the name of the file with root certificates in a bundle.
@@ -37,6 +38,9 @@ func (e Evidence) Explain(v *Verified) string {
 	if e.Roots {
 		check += " --tsa-roots " + EvidenceRoots
 	}
+	if e.Order != "" {
+		check += " --order " + e.Order
+	}
 	var all []string
 	for _, lang := range Languages() {
 		t, err := LoadTexts(lang)
@@ -47,6 +51,9 @@ func (e Evidence) Explain(v *Verified) string {
 			"origin", v.Origin, "seq", strconv.FormatUint(v.Seq, 10), "cosigners", strconv.Itoa(len(v.Cosigned)))}
 		if e.Status {
 			parts = append(parts, t.Text("evidence.ended"))
+		}
+		if e.Order != "" {
+			parts = append(parts, t.Text("evidence.order", "file", e.Order))
 		}
 		report := t.Text("evidence.no_report")
 		if e.Report {

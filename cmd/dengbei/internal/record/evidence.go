@@ -152,7 +152,7 @@ func (b *bundle) proofs(ctx context.Context, c *rpc.Client) error {
 	if err := b.restore(ctx, c); err != nil {
 		return err
 	}
-	files, err := certificate.VerifyFiles(ctx, b.held, filepath.Join(b.dir, "record"))
+	files, err := b.verifyFiles(ctx, c)
 	if err != nil {
 		return err
 	}
@@ -174,6 +174,33 @@ func (b *bundle) proofs(ctx context.Context, c *rpc.Client) error {
 		err = errors.Join(err, b.write(b.holds.Policies[i], p.Format()))
 	}
 	return errors.Join(err, b.write("certificate.tlog-proof", cert.GetCertificate()))
+}
+
+// verifyFiles compares the restored record with its certificate. Files of destroyed items need the signed order, which joins the bundle.
+func (b *bundle) verifyFiles(ctx context.Context, c *rpc.Client) (certificate.FileReport, error) {
+	dir := filepath.Join(b.dir, "record")
+	if len(b.restored.Destroyed) == 0 {
+		return certificate.VerifyFiles(ctx, b.held, dir)
+	}
+
+	reply, err := c.ItemOrders.Order(ctx, &nodepb.ItemOrderRequest{Number: b.number})
+	if err != nil {
+		return certificate.FileReport{}, err
+	}
+	b.holds.Order = "order.txt"
+	if err := b.write(b.holds.Order, reply.GetOrder()); err != nil {
+		return certificate.FileReport{}, err
+	}
+
+	var refused error
+	for _, p := range b.policies {
+		order, err := certificate.VerifyOrder(reply.GetOrder(), p, b.held)
+		if err == nil {
+			return order.VerifyFiles(ctx, dir, false)
+		}
+		refused = cmp.Or(refused, err)
+	}
+	return certificate.FileReport{}, term.Falsef("the order for its destroyed items does not hold; give the present policy file too, with another --policy: %w", refused)
 }
 
 // history writes all that happened to the record.
