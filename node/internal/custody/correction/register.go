@@ -160,7 +160,7 @@ func (d *draft) add(r *revised, revision item.Revision) (*item.Item, error) {
 	extended := itemlist.MayEndEarlier(known, r.now)
 	d.entry.Items = append(d.entry.Items, ordinal)
 	// The item list has a carried label already, but not once it is made again.
-	if hasStricterLabel(r.now, known) || slices.ContainsFunc(r.carried, func(c Carried) bool { return c.Label.Restricted }) {
+	if endsOpening(r.now, known) || slices.ContainsFunc(r.carried, func(c Carried) bool { return c.Label.Restricted }) {
 		d.entry.Closed = append(d.entry.Closed, ordinal)
 	}
 	if extended {

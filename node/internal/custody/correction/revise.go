@@ -109,6 +109,11 @@ func hasStricterLabel(a, b *item.Item) bool {
 	return a.TradeSecret && !b.TradeSecret || a.Restricted && !b.Restricted
 }
 
+// endsOpening reports a restriction that the opening review has not seen.
+func endsOpening(now, before *item.Item) bool {
+	return hasStricterLabel(now, before) || now.Opening == intake.OpeningControlled && before.Opening != intake.OpeningControlled
+}
+
 // valueOf joins the values of an element, which may come several times.
 func valueOf(metadata []item.Element, name string) string {
 	var values []string

@@ -49,7 +49,7 @@ func (e entry) isListedUnder(state string) bool {
 	return state == "" || state == e.state || state == stateDue && e.hasUnreviewedText()
 }
 
-// dropClosedSince ends the opening of the items that a later correction has given a stricter label.
+// dropClosedSince ends the opening of the items that a later correction has given a stricter label or the opinion 控制.
 func (s *Service) dropClosedSince(seq uint64, last map[int]*decision) error {
 	all, err := s.c.Ledger.State().CorrectionsOf(seq)
 	for _, list := range all {
