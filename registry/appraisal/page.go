@@ -50,7 +50,7 @@ type Papers struct {
 	ID         string
 	Authority  string // its name
 	Report     *Report
-	Records    []Record // those of the report, in its order
+	Records    []Record // those of the report, and the new scans that are destroyed with them
 	PreparedBy string
 	PreparedAt time.Time
 	ApprovedBy string
@@ -211,14 +211,29 @@ func (p page) Rows() (out []row) {
 	return out
 }
 
+// rowsWithScans adds the new scans, which have no verdict of their own.
+func (p page) rowsWithScans() []row {
+	rows, appraised := p.Rows(), map[string]bool{}
+	for _, r := range rows {
+		appraised[r.Number] = true
+	}
+
+	for _, r := range p.P.Records {
+		if !appraised[r.Number] {
+			rows = append(rows, row{Record: r, doomed: true})
+		}
+	}
+	return rows
+}
+
 // Doomed returns the records that are to be destroyed, or are.
 func (p page) Doomed() []row {
-	return slices.DeleteFunc(p.Rows(), func(r row) bool { return !r.doomed })
+	return slices.DeleteFunc(p.rowsWithScans(), func(r row) bool { return !r.doomed })
 }
 
 // Destroyed returns the records whose content is gone.
 func (p page) Destroyed() []row {
-	return slices.DeleteFunc(p.Rows(), func(r row) bool { return r.DestroyedAt.IsZero() })
+	return slices.DeleteFunc(p.rowsWithScans(), func(r row) bool { return r.DestroyedAt.IsZero() })
 }
 
 // Scope counts what was destroyed. It states no size unless that of every row is known.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/handover"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/accession/rescan"
@@ -237,5 +238,63 @@ func TestScansAreHeldDestroyedAndPurgedWithTheirItems(t *testing.T) {
 	must(t, c.Rescan.EraseUnwanted(c.staff))
 	if c.Current(both).GetPurgedAtMillis() == 0 || c.Pipeline.Waiting() != 0 {
 		t.Errorf("after the purge of their items the scans are %v, and %d wait", c.Current(both), c.Pipeline.Waiting())
+	}
+}
+
+func TestPapersOfADisposalNameTheScans(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newScanning(t)
+	both, alone := c.scan("新章程", "新通知"), c.scan("", "再扫通知")
+	papers, err := handover.DisposalPapers(c.Ledger.State().Divisions(), c.Destroy(c.id(2)))
+	must(t, err)
+
+	for _, kind := range []appraisal.Kind{appraisal.PaperList, appraisal.PaperCertificate} {
+		var page strings.Builder
+		must(t, appraisal.Render(&page, papers, "zh-CN", kind))
+		for id, want := range map[string]int{c.id(2): 1, alone.GetNumber(): 1, servicetest.ItemID(both, 2): 1, servicetest.ItemID(both, 1): 0} {
+			if got := strings.Count(page.String(), "<td>"+id+"</td>"); got != want {
+				t.Errorf("the %s has %d rows for %s; want %d", kind, got, id, want)
+			}
+		}
+	}
+}
+
+func TestDisposalWaitsForAnUndecidedScan(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newScanning(t)
+	d, err := c.Decide(appraisal.Destroy, c.id(2))
+	must(t, err, errorOf(c.Rescan.Submit(c.staff, c.batch("另一件"))))
+	id, err := c.Rescan.Submit(c.staff, c.batch("", "新发现的附件"))
+	must(t, err)
+	fixture.Until(t, "the scan is inspected", func() bool {
+		state, err := c.Quarantine.Load(id)
+		return err == nil && state.Phase == intake.Inspected
+	})
+
+	if _, err := c.Release(d); !errors.Is(err, rpc.ErrState) {
+		t.Fatalf("a release while a scan of the item waits: %v; want ErrState", err)
+	}
+	must(t, c.Pipeline.Decide(id, "return", c.Officer("deputy"), []string{"不再需要"}), errorOf(c.Release(d)))
+}
+
+func TestCorrectionToControlledEndsTheOpening(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newScanning(t)
+	openedAfter := func(change string) bool {
+		c.open(c.id(1))
+		c.Corrected(t, c.id(1), change)
+		opened, err := c.Openings.Opened(c.Current(c.rec))
+		must(t, err)
+		return opened[1]
+	}
+
+	if openedAfter("开放利用意见=不开放") {
+		t.Error("an item that was corrected to 不开放 is still opened")
+	}
+	if !openedAfter("题名=新章程") {
+		t.Error("a new title has ended the opening of a controlled item")
 	}
 }

@@ -318,7 +318,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Preservation = preservation.New(preservation.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses,
 		Repositories: l.Repos, Catalogue: s.Catalogue, Pipeline: s.Pipeline, Storage: l.Storage, Offsite: s.Offsite, Records: s.Records,
-		Files: s.FileLists, Units: s.Units, Lists: s.Lists,
+		Files: s.FileLists, Units: s.Units, Lists: s.Lists, Quarantine: p.Quarantine,
 		UnverifiedImport: func(ctx context.Context, rec *registrypb.Record) bool { return s.Imports.IsUnverified(ctx, rec) },
 	})
 	s.Corrections = correction.New(correction.Config{

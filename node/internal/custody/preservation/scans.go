@@ -9,6 +9,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )
 
@@ -27,17 +28,22 @@ type doomedScans struct {
 	ordinals []uint32
 }
 
-// scansOf returns the scans that are left of what an appraisal destroys.
-func (s *Service) scansOf(a *registrypb.Appraisal) (all []doomedScans, _ error) {
+// doomedItems returns what an appraisal destroys.
+func doomedItems(a *registrypb.Appraisal) []*registrypb.AppraisedItems {
 	losing := slices.Clone(a.GetItems())
 	for _, x := range a.GetRecords() { // without ordinals, for all its items
 		losing = append(losing, &registrypb.AppraisedItems{Seq: x.GetSeq(), KeepUntilMillis: x.GetKeepUntilMillis()})
 	}
+	return slices.DeleteFunc(losing, func(x *registrypb.AppraisedItems) bool { return x.GetKeepUntilMillis() != 0 })
+}
 
-	for _, x := range losing {
-		if x.GetKeepUntilMillis() != 0 {
-			continue
-		}
+func includes(x *registrypb.AppraisedItems, ordinal uint32) bool {
+	return len(x.GetOrdinals()) == 0 || slices.Contains(x.GetOrdinals(), ordinal)
+}
+
+// scansOf returns the scans that are left of what an appraisal destroys.
+func (s *Service) scansOf(a *registrypb.Appraisal) (all []doomedScans, _ error) {
+	for _, x := range doomedItems(a) {
 		rec, err := s.ledger.State().RecordBySeq(x.GetSeq())
 		if err != nil {
 			return nil, err
@@ -50,7 +56,7 @@ func (s *Service) scansOf(a *registrypb.Appraisal) (all []doomedScans, _ error) 
 		for _, scans := range records {
 			d := doomedScans{record: scans}
 			for i, ordinal := range scans.GetScanOf().GetOrdinals() {
-				if registry.ItemDestroyedAt(scans, i+1) == 0 && (len(x.GetOrdinals()) == 0 || slices.Contains(x.GetOrdinals(), ordinal)) {
+				if registry.ItemDestroyedAt(scans, i+1) == 0 && includes(x, ordinal) {
 					d.ordinals = append(d.ordinals, uint32(i+1))
 				}
 			}
@@ -91,6 +97,10 @@ func (s *Service) addScans(a *registrypb.Appraisal) error {
 
 // checkScans refuses an appraisal that would leave a scan without its item.
 func (s *Service) checkScans(a *registrypb.Appraisal) error {
+	if err := s.checkWaitingScans(a); err != nil { // first, since one may be registered meanwhile
+		return err
+	}
+
 	all, err := s.scansOf(a)
 	for _, d := range all {
 		whole := slices.ContainsFunc(a.GetRecords(), func(x *registrypb.Appraised) bool { return x.GetSeq() == d.record.GetSeq() })
@@ -100,6 +110,31 @@ func (s *Service) checkScans(a *registrypb.Appraisal) error {
 		}
 	}
 	return err
+}
+
+// checkWaitingScans refuses to destroy an item whose new scan is not registered yet. That would erase pages which nobody has appraised.
+func (s *Service) checkWaitingScans(a *registrypb.Appraisal) error {
+	doomed := doomedItems(a)
+	for _, waiting := range s.quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Received, intake.Inspected, intake.Accepted, intake.Snapshotted}}) {
+		if !recordinfo.IsScan(waiting.Batch) {
+			continue
+		}
+		sub, _, err := s.quarantine.Submission(waiting.ID)
+		if err != nil {
+			return err
+		}
+		of, err := recordinfo.ScanOf(s.ledger.State(), sub)
+		if err != nil {
+			return err
+		}
+
+		for _, x := range doomed {
+			if x.GetSeq() == of.GetSeq() && slices.ContainsFunc(of.GetOrdinals(), func(n uint32) bool { return includes(x, n) }) {
+				return message.New("scan.waits", "submission", waiting.ID.Hex()[:16]).Wrap(rpc.ErrState)
+			}
+		}
+	}
+	return nil
 }
 
 // isHeld reports a hold on a record or its scans, or on the items that it has renditions of. One that cannot be ruled out counts.

@@ -22,6 +22,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
+	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )
 
@@ -37,6 +38,7 @@ type Config struct {
 	Repositories *storage.Repositories
 	Catalogue    *catalogue.Catalogue
 	Pipeline     *ingest.Pipeline
+	Quarantine   *intake.Quarantine
 	Storage      *storage.Service
 	Offsite      *offsite.Service
 	Records      *records.Service
@@ -66,6 +68,7 @@ type Service struct {
 	units     *units.Service
 	lists     *itemlist.Lists
 
+	quarantine       *intake.Quarantine
 	unverifiedImport func(context.Context, *registrypb.Record) bool
 
 	inspected *throughput.Meter // in bytes
@@ -82,7 +85,7 @@ func New(c Config) *Service {
 	return &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, keys: c.Keys, ledger: c.Ledger, outbox: c.Outbox, losses: c.Losses,
 		repos: c.Repositories, catalogue: c.Catalogue, pipeline: c.Pipeline, storage: c.Storage, offsite: c.Offsite,
-		records: c.Records, files: c.Files, units: c.Units, lists: c.Lists, unverifiedImport: c.UnverifiedImport,
+		records: c.Records, files: c.Files, units: c.Units, lists: c.Lists, quarantine: c.Quarantine, unverifiedImport: c.UnverifiedImport,
 		inspected: throughput.Open(c.Node, c.Log, "inspection", c.Node.Preservation.Every),
 	}
 }
