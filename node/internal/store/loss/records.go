@@ -121,10 +121,14 @@ func (r *round) enter(c *registrypb.DeclareLoss, verdicts []verdict) {
 // tracing reads no content.
 func (r *round) mark(verdicts []verdict) error {
 	for _, x := range verdicts {
-		if !x.lost && !registry.Lost(x.record) && !r.changesFiles() && !r.fetched {
+		keyless, err := r.lacksKey(x.record)
+		if err != nil {
+			return err
+		}
+		if !keyless && !x.lost && !registry.Lost(x.record) && !r.changesFiles() && !r.fetched {
 			continue
 		}
-		if err := r.Losses.Note(x.record.GetNumber(), x.lost); err != nil {
+		if err := r.Losses.Note(x.record.GetNumber(), x.lost || keyless && isInForce(x.record)); err != nil {
 			return err
 		}
 	}

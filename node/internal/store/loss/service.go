@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -51,7 +52,8 @@ type Config struct {
 
 // Service registers this centre's losses. It is safe for concurrent use.
 type Service struct {
-	c Config
+	c            Config
+	keylessNoted atomic.Bool // see [Service.noteKeyless]
 
 	working   sync.Mutex               // guards exhausted; held while a repository is looked at
 	exhausted map[string]digest.Digest // by withheld file: the newest manifest when it was last salvaged
@@ -93,6 +95,9 @@ func (s *Service) Jobs() []job.Job {
 // RegisterAll calls [Service.Register] for each repository with damage or a loss. During a recovery it does nothing.
 func (s *Service) RegisterAll(ctx context.Context) error {
 	if recovering, err := s.c.Repositories.Recovering(); err != nil || recovering {
+		return err
+	}
+	if err := s.noteKeyless(ctx); err != nil {
 		return err
 	}
 	ids, err := s.affected()
