@@ -37,6 +37,10 @@ func (q *queue) scan() error {
 	}
 	records, last, err := state.WithoutItemRoot(q.cfg.Centre, q.last)
 	q.arrived, q.last = append(q.arrived, records...), last
+	if len(records) > 0 { // one whose loss has ended may be there already
+		slices.Sort(q.arrived)
+		q.arrived = slices.Compact(q.arrived)
+	}
 	if err == nil && len(records) > 0 {
 		q.save(state)
 	}
