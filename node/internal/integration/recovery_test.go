@@ -241,8 +241,8 @@ func TestRecoveryReadsARecordWithoutACertificate(t *testing.T) {
 		if holds || known != lost || c.Losses.Has(rec.GetNumber()) != lost || (len(r.Report.GetLost()) > 0) != lost {
 			t.Errorf("lost %t: holds %t, known %t, report %v, alarms %v", lost, holds, known, r.Report, c.Losses.Alarms())
 		}
-		if !strings.Contains(fmt.Sprint(r.Report.GetMismatches()), "no certificate") {
-			t.Errorf("lost %t: the report does not name the missing certificate: %v", lost, r.Report)
+		if (len(r.Report.GetMismatches()) > 0) != lost {
+			t.Errorf("lost %t: want a mismatch only if it is lost: %v", lost, r.Report)
 		}
 	}
 }

@@ -528,17 +528,16 @@ func (r *Session) verifyUnits(ctx context.Context, scopes scheduling.Priority, p
 func (r *Session) VerifyRecord(ctx context.Context, rec *registrypb.Record) (holds, known bool) {
 	s := r.service
 	raw, policy, err := certificates.CertificateOf(s.ledger.State(), s.keys, rec)
-	if err != nil {
-		r.Report.Mismatches = append(r.Report.Mismatches, fmt.Sprintf("%s: no certificate: %v", rec.GetNumber(), err))
-		if errors.Is(err, rpc.ErrNotPublished) { // the newest records are the likeliest to be lost, which their registered digests tell
-			hidden, err := s.keys.OpenRecord(rec)
-			if err != nil {
-				return false, false
-			}
+	unpublished := errors.Is(err, rpc.ErrNotPublished)
+	if unpublished { // the newest records are the likeliest to be lost, which their registered digests tell
+		if hidden, err := s.keys.OpenRecord(rec); err == nil {
 			whole, known := r.verifyBag(ctx, rec, hidden.BagDigests)
 			return false, known && !whole
 		}
-		return false, true
+	}
+	if err != nil {
+		r.Report.Mismatches = append(r.Report.Mismatches, fmt.Sprintf("%s: no certificate: %v", rec.GetNumber(), err))
+		return false, !unpublished
 	}
 	verified, err := certificate.Verify(raw, policy)
 	if err != nil {
