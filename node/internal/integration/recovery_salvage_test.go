@@ -117,7 +117,11 @@ func TestRecordOutlivesALostDisposalOfAnothersItems(t *testing.T) {
 	if c.Losses.Has(kept.GetNumber()) {
 		t.Error("the kept record counts as lost")
 	}
-	if err := c.Restore(t, cut.GetNumber()); err == nil {
-		t.Error("the other record is given out with its destroyed item")
+	bag, err := c.Repos.OpenBag(t.Context(), items.Current(cut))
+	must(t, err)
+	snapshot, err := digest.Parse(items.Current(cut).GetSnapshot())
+	must(t, err)
+	if files, _, err := bag.Check.Run(t.Context(), snapshot, "/"+cut.GetContent().GetPath(), bag.Want); files != 2 || err != nil {
+		t.Errorf("the other record has %d files, %v; want it without its destroyed item", files, err)
 	}
 }

@@ -18,7 +18,6 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/appraisal"
-	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
@@ -217,14 +216,12 @@ func (d *Destruction) cutItems(ctx context.Context) error {
 }
 
 func (items keptItems) cut(rec *registrypb.Record, ordinals []uint32, appraisalID []byte) itemCut {
-	staying, sums := items.staying(among(ordinals)), map[string]string{}
-	for _, ordinal := range ordinals {
-		for _, f := range items[ordinal-1].Files {
-			if _, stays := staying[storedFile(f)]; !stays {
-				sums[storedbag.PayloadDir+intake.StoredPath(f.Path)] = f.SHA256
-			}
-		}
+	listed := make([]*item.Item, len(items))
+	for i := range items {
+		listed[i] = items[i].Item
 	}
+	sums := storedbag.FilesToDestroy(listed, ordinals, func(ordinal uint32) bool { return items[ordinal-1].destroyed })
+
 	bag := snapshotpath.BagOf(rec) + "/"
 	c := itemCut{record: rec, note: removal.Note{Path: bag + item.NoteName(appraisalID), Content: item.FormatNote(appraisalID, sums)}}
 	for _, path := range slices.Sorted(maps.Keys(sums)) {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"errors"
-	"path"
 	"slices"
 
 	"dengbei/chunkstore"
@@ -29,6 +28,7 @@ type stranded struct {
 	lost     string // the snapshot that the registry names
 	from     *repository.Snapshot
 	paths    []string      // of the kept records' bags and item lists
+	root     treeEdit      // takes from to the new snapshot
 	snapshot digest.Digest // the new one
 }
 
@@ -120,17 +120,17 @@ func (k *Repositories) strandedIn(ctx context.Context, id string, all *repositor
 		return nil, err
 	}
 
-	// The records of a submission move together, and the earlier bag of one with destroyed items would bring these back.
+	// The records of a submission move together.
 	records = slices.DeleteFunc(records, func(rec *registrypb.Record) bool {
 		return rec.GetDestroyedAtMillis() != 0 || rec.GetPurgedAtMillis() != 0
 	})
-	if slices.ContainsFunc(records, func(rec *registrypb.Record) bool { return len(registry.DestroyedItems(rec)) > 0 }) {
-		return nil, nil
-	}
 
 	unreachable := false
 	for _, rec := range records {
 		_, err := restore.Find(ctx, all, present, rec.GetContent().GetPath())
+		if err == nil && len(registry.DestroyedItems(rec)) > 0 { // the order has also written into its bag
+			err = k.checkBag(ctx, all, present, snapshotpath.BagOf(rec), rec)
+		}
 		if isUnreached(ctx, err) {
 			return nil, err
 		}
@@ -141,21 +141,36 @@ func (k *Repositories) strandedIn(ctx context.Context, id string, all *repositor
 	}
 
 	for _, rec := range records {
-		bag := snapshotpath.BagOf(rec)
-		if err := k.checkBag(ctx, all, from.ID, bag, rec); isUnreached(ctx, err) {
+		if err := k.takeRecord(ctx, all, x, rec); isUnreached(ctx, err) {
 			return nil, err
 		} else if err != nil {
 			k.log.Warn("a replaced snapshot does not give a record back", "number", rec.GetNumber(), "err", err)
 			return nil, nil
 		}
-		x.paths = append(x.paths, bag)
-
-		list := snapshotpath.ItemListOf(rec)
-		if _, err := restore.Find(ctx, all, from.ID, list); err == nil { // else it is made from the bag
-			x.paths = append(x.paths, list)
-		}
 	}
 	return x, nil
+}
+
+// takeRecord adds what is kept of a record to the new snapshot of its submission.
+func (k *Repositories) takeRecord(ctx context.Context, all *repository.Repository, x *stranded, rec *registrypb.Record) error {
+	bag := snapshotpath.BagOf(rec)
+	if err := k.checkBag(ctx, all, x.from.ID, bag, rec); err != nil {
+		return err
+	}
+	x.keep(bag)
+
+	if len(registry.DestroyedItems(rec)) > 0 {
+		return k.cutAgain(ctx, all, x, rec)
+	}
+	if _, err := restore.Find(ctx, all, x.from.ID, snapshotpath.ItemListOf(rec)); err == nil { // else it is made from the bag
+		x.keep(snapshotpath.ItemListOf(rec))
+	}
+	return nil
+}
+
+func (x *stranded) keep(path string) {
+	x.paths = append(x.paths, path)
+	x.root.at(path).keep = true
 }
 
 func (k *Repositories) checkBag(ctx context.Context, repo *repository.Repository, snapshot digest.Digest, bag string, rec *registrypb.Record) error {
@@ -171,26 +186,20 @@ func (k *Repositories) checkBag(ctx context.Context, repo *repository.Repository
 	return err
 }
 
-// saveSnapshots gives each submission a snapshot of its paths. It writes only the directories above them.
+// saveSnapshots gives each submission a snapshot of its paths. It copies no payload.
 func saveSnapshots(ctx context.Context, all *repository.Repository, submissions []*stranded) (err error) {
 	session := all.NewSession()
 	defer func() { err = errors.Join(err, session.Close()) }()
 	session.Distrust() // the index lists the blobs of lost and released packs too
 
 	for _, x := range submissions {
-		sn := *x.from
-		sn.Paths, sn.Parent, sn.Original = x.paths, nil, nil
-		wanted := map[string]bool{}
-		for _, p := range x.paths {
-			wanted[p] = true
-			for dir := path.Dir(p); dir != "/"; dir = path.Dir(dir) {
-				wanted[dir] = false
-			}
-		}
-
-		if sn.Tree, err = saveOnly(ctx, all, session, sn.Tree, "", wanted); err != nil {
+		root, err := treeEditor{all, session, x.from.Time}.save(ctx, &x.from.Tree, &x.root, false)
+		if err != nil {
 			return err
 		}
+
+		sn := *x.from
+		sn.Tree, sn.Paths, sn.Parent, sn.Original = *root, x.paths, nil, nil // it has at least one bag
 		name, err := session.SaveSnapshot(ctx, &sn)
 		if err != nil {
 			return err
@@ -198,32 +207,6 @@ func saveSnapshots(ctx context.Context, all *repository.Repository, submissions 
 		x.snapshot = name.ID
 	}
 	return nil
-}
-
-// saveOnly stores a directory with the entries whose paths are in wanted. That is true for what is kept whole.
-func saveOnly(ctx context.Context, repo *repository.Repository, session *repository.Session, id repository.ID, dir string, wanted map[string]bool) (
-	repository.ID, error) {
-	tree, err := repo.LoadTree(ctx, id)
-	if err != nil {
-		return id, err
-	}
-
-	var kept []repository.Node
-	for _, n := range tree.Nodes {
-		whole, ok := wanted[dir+"/"+n.Name]
-		if !ok {
-			continue
-		}
-		if !whole && n.Subtree != nil {
-			sub, err := saveOnly(ctx, repo, session, *n.Subtree, dir+"/"+n.Name, wanted)
-			if err != nil {
-				return id, err
-			}
-			n.Subtree = &sub
-		}
-		kept = append(kept, n)
-	}
-	return session.SaveTree(ctx, &repository.Tree{Nodes: kept})
 }
 
 // relocate registers a submission's new snapshot, with the files that the repository has gained.

@@ -2,11 +2,14 @@ package storedbag
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 
 	"dengbei/chunkstore/repository"
 	"dengbei/node/rpc"
+	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )
 
@@ -15,7 +18,7 @@ func (b *RegisteredBag) Destroyed(ctx context.Context) (map[string]bool, error) 
 	return b.Check.destroyed(ctx, b.tree)
 }
 
-// destroyed reads the destruction notes of a bag. They can be believed: only a signed order points a record to a snapshot that has one.
+// destroyed reads the destruction notes of a bag. They can be believed: the owner writes one only for a signed order.
 func (c BagCheck) destroyed(ctx context.Context, bag *repository.Tree) (map[string]bool, error) {
 	destroyed := map[string]bool{}
 	for i := range bag.Nodes {
@@ -39,4 +42,28 @@ func (c BagCheck) destroyed(ctx context.Context, bag *repository.Tree) (map[stri
 		}
 	}
 	return destroyed, nil
+}
+
+// FilesToDestroy returns the SHA-256, by path in the bag, of the files that go with some items of a list. ordinals is ascending, and gone
+// says which items went before. A file stays if a kept item has it too, and so does a container, which cannot be cut.
+func FilesToDestroy(items []*item.Item, ordinals []uint32, gone func(ordinal uint32) bool) map[string]string {
+	sums, staying := map[string]string{}, []string(nil)
+	for i, it := range items {
+		if it.Accompanying || gone(uint32(i+1)) {
+			continue
+		}
+		_, goes := slices.BinarySearch(ordinals, uint32(i+1))
+		for _, f := range it.Files {
+			if path := PayloadDir + intake.StoredPath(cmp.Or(f.Container, f.Path)); goes && f.Container == "" {
+				sums[path] = f.SHA256
+			} else {
+				staying = append(staying, path)
+			}
+		}
+	}
+
+	for _, path := range staying {
+		delete(sums, path)
+	}
+	return sums
 }
