@@ -2,6 +2,7 @@ package offline
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -20,31 +21,50 @@ func (s Server) Check(ctx context.Context, req *nodepb.CheckMediumRequest) (*nod
 	if err := call.RequireOwnCentre(ctx, s.c.Node.Centre); err != nil {
 		return nil, err
 	}
-	loaded := s.loaded()
-	i := slices.IndexFunc(loaded, func(l carrier.Loaded) bool { return l.Dir() == filepath.Clean(req.GetFolder()) })
-	if i < 0 {
+	loaded := s.loadedAt(filepath.Clean(req.GetFolder()))
+	if len(loaded) == 0 {
 		return nil, message.New("offline.not_loaded", "text", strings.Join(s.roots(), ", ")).Wrap(rpc.ErrNotFound)
 	}
 	all, err := s.c.Offsite.AllCarriers()
 	if err != nil {
 		return nil, err
 	}
-	l, known := loaded[i], all.Find(offsite.ListedNumber(all, loaded[i].Carrier))
-	run := &nodepb.OfflineRun{State: stateReading, Set: l.Set, Media: []string{l.Number}}
-	if known != nil {
-		run.TotalBytes = offsite.SizeWithParts(all, known)
-	}
-	return s.start(ctx, run, func(ctx context.Context) error {
-		if known == nil && l.Kind != "" {
-			if err := s.adopt(ctx, l); err != nil {
-				return err
-			}
+
+	run, known := &nodepb.OfflineRun{State: stateReading, Set: loaded[0].Set}, make([]*carrier.Entry, len(loaded))
+	for i, l := range loaded {
+		run.Media = append(run.Media, l.Number)
+		if known[i] = all.Find(offsite.ListedNumber(all, l.Carrier)); known[i] != nil {
+			run.TotalBytes += offsite.SizeWithParts(all, known[i])
 		}
-		if err := s.readBack(ctx, l.Dir()); err != nil || known == nil || !req.GetDeleteImage() {
+	}
+	return s.start(ctx, run, func(ctx context.Context) (failed error) {
+		for i, l := range loaded {
+			failed = errors.Join(failed, s.checkMedium(ctx, l, known[i], req.GetDeleteImage()))
+		}
+		return failed
+	})
+}
+
+// loadedAt returns the carrier in a folder, or else those directly below it, as at a drive's mount point.
+func (s *Service) loadedAt(folder string) []carrier.Loaded {
+	loaded := s.loaded()
+	if i := slices.IndexFunc(loaded, func(l carrier.Loaded) bool { return l.Dir() == folder }); i >= 0 {
+		return loaded[i : i+1]
+	}
+	return slices.DeleteFunc(loaded, func(l carrier.Loaded) bool { return filepath.Dir(l.Dir()) != folder })
+}
+
+// checkMedium reads a carrier back. known is nil if it is not registered.
+func (s *Service) checkMedium(ctx context.Context, l carrier.Loaded, known *carrier.Entry, dropImage bool) error {
+	if known == nil && l.Kind != "" {
+		if err := s.adopt(ctx, l); err != nil {
 			return err
 		}
-		return deleteImage(known)
-	})
+	}
+	if err := s.readBack(ctx, l.Dir()); err != nil || known == nil || !dropImage {
+		return err
+	}
+	return deleteImage(known)
 }
 
 func (s *Service) read(ctx context.Context, dir string) (carrier.Reading, error) {
