@@ -128,6 +128,9 @@ func TestALostRecordComesBackAsAnEarlierReleaseReadIt(t *testing.T) {
 		}
 	})
 
+	fixture.Until(t, "the quarantine no longer has the files", func() bool {
+		return len(h.Ingest.PendingImports()) == 0 && len(h.Quarantine.List(intake.Filter{Phases: []intake.Phase{intake.Registered}, Unfreed: true})) == 0
+	})
 	lost := h.records()[0]
 	h.LosePacks(t)
 	h.Losses.Mark(lost, true)

@@ -394,7 +394,7 @@ func (d *Pipeline) propose(ctx context.Context, ids []digest.Digest, described m
 			return fmt.Errorf("register %d submissions: %w", len(asked), err)
 		}
 		for i, id := range asked {
-			if err := d.settle(id, described[id], outcomes[i]); err != nil {
+			if err := d.settle(id, described[id], commands[i], outcomes[i]); err != nil {
 				d.setBack(id, err)
 			}
 		}
@@ -444,11 +444,11 @@ func isNoAmendment(err error) bool {
 	return errors.Is(err, registry.ErrSuperseded) || errors.Is(err, registry.ErrCancelled) || errors.Is(err, registry.ErrOtherRegistrant)
 }
 
-func (d *Pipeline) settle(id digest.Digest, sub *intake.Submission, o *nodepb.Outcome) error {
+func (d *Pipeline) settle(id digest.Digest, sub *intake.Submission, c *registrypb.Command, o *nodepb.Outcome) error {
 	refusal := ledger.OutcomeError(o)
 	switch {
 	case refusal == nil:
-		return d.registered(id, sub, o)
+		return d.registered(id, sub, c.GetRelocateSubmission() != nil, o)
 	case errors.Is(refusal, registry.ErrStaleManifest), errors.Is(refusal, registry.ErrUnknownManifest):
 		return d.takeAgain(id) // the repository went on without this batch
 	case errors.Is(refusal, registry.ErrUnknownKey), errors.Is(refusal, registry.ErrNoSM2):
@@ -470,7 +470,7 @@ func (d *Pipeline) settle(id digest.Digest, sub *intake.Submission, o *nodepb.Ou
 
 // registered stores the numbers of a submission, which frees its payload. If it was registered before, that may be with
 // another copy of the bytes: then it is taken again, and prepareAgain finds out whether that copy is whole. sub may be nil.
-func (d *Pipeline) registered(id digest.Digest, sub *intake.Submission, o *nodepb.Outcome) error {
+func (d *Pipeline) registered(id digest.Digest, sub *intake.Submission, relocation bool, o *nodepb.Outcome) error {
 	var numbers []string
 	for _, r := range o.GetRegistered() {
 		numbers = append(numbers, r.GetNumber())
@@ -488,11 +488,17 @@ func (d *Pipeline) registered(id digest.Digest, sub *intake.Submission, o *nodep
 			return d.takeAgain(id)
 		}
 	}
-	if err := d.found(numbers); err != nil {
-		return err
-	}
 	if err := d.noteConversions(id, sub, numbers); err != nil {
 		return err
+	}
+
+	// Only a new relocation ends a loss. Any other may have been found since the commit, and the quarantine then has the last copy.
+	if relocation && !o.GetExisting() {
+		if err := d.found(numbers); err != nil {
+			return err
+		}
+	} else if d.losses.Has(numbers...) {
+		return d.takeAgain(id)
 	}
 	return d.SetState(id, func(s *intake.State) error {
 		s.Phase, s.Numbers = intake.Registered, numbers
