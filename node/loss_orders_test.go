@@ -153,3 +153,29 @@ func (d *damagedNetwork) loseBesideHolder(t *testing.T, rec *registrypb.Record, 
 	d.notice(t, rec)
 	return turnUp
 }
+
+// The index names the pack that the purge has deleted. Another record is lost, so the centre still looks for lost files.
+func TestIndexFromBeforeAPurgeIsNotTakenBack(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	w := newOrderNetwork(t)
+	records, lost := w.Expired(t, doomedText, "stays"), w.Expired(t, largeText(1, "lost"))[0]
+	w.ListItems(t)
+	index := lossKind{name: "index"}
+	name, _ := w.fileOf(t, records[0], index)
+	packBack, indexBack := takeFiles(t, lost, []lossKind{dataLoss}, w.Node), takeFiles(t, records[0], []lossKind{index}, w.Node)
+	w.notice(t, lost)
+	byPurge(t, w, w.current(t, records[0]))
+
+	indexBack()
+	fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
+	if _, err := os.Stat(w.pathOf(t, fixture.Owned, name)); err == nil {
+		t.Error("the index is in the repository again")
+	}
+
+	packBack()
+	fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
+	w.wantCopies(t, records[1], 0)
+	w.wantCopies(t, lost, 0)
+	w.wantCleanCheck(t)
+}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 
 	"dengbei/chunkstore"
 	"dengbei/node/internal/store/filestore"
@@ -70,7 +71,7 @@ func (r *round) salvageReturned(ctx context.Context) error {
 	return nil
 }
 
-// dropReturned deletes the returned files, once what they gave is registered. They stay while a record is lost and not given up: its
+// dropReturned deletes the returned files, once what they gave is registered. Packs stay while a record is lost and not given up: its
 // directories may come with the next carrier.
 func (r *round) dropReturned(ctx context.Context, c *registrypb.DeclareLoss) error {
 	if len(r.returned) == 0 {
@@ -84,14 +85,20 @@ func (r *round) dropReturned(ctx context.Context, c *registrypb.DeclareLoss) err
 	}
 
 	lost, err := r.lostRecords()
-	if err != nil || slices.ContainsFunc(lost, func(rec *registrypb.Record) bool { return rec.GetGivenUpAtMillis() == 0 }) {
+	if err != nil {
 		return err
 	}
+	awaited := slices.ContainsFunc(lost, func(rec *registrypb.Record) bool { return rec.GetGivenUpAtMillis() == 0 })
+	surplus := slices.DeleteFunc(slices.Clone(r.returned), func(name string) bool { return awaited && !strings.HasPrefix(name, "index/") })
+	if len(surplus) == 0 {
+		return nil
+	}
+
 	return r.Storage.Exclusive(ctx, r.id, func(func(*registrypb.Command) error) error {
 		if err := r.requireSameHead(); err != nil {
 			return err
 		}
-		for _, text := range r.returned {
+		for _, text := range surplus {
 			name, err := chunkstore.ParseName(text)
 			if err != nil {
 				return err

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"maps"
 	"slices"
+	"strings"
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
@@ -41,7 +42,7 @@ func (k *Repositories) Withheld(id string) (map[string]bool, error) {
 		if !slices.ContainsFunc(orders, later) {
 			continue
 		}
-		if isPack(f.GetName()) {
+		if isPack(f.GetName()) || strings.HasPrefix(f.GetName(), "index/") { // which may name packs that the order has deleted
 			names[f.GetName()] = true
 		}
 
