@@ -141,7 +141,9 @@ func (s *Service) tryCopies(ctx context.Context, r *drill.Report, keep func(dril
 		}
 
 		// The report would wait in vain for a copy that is no longer tried.
-		r.Trials = slices.DeleteFunc(r.Trials, func(t drill.Trial) bool { return t.Repository == id && t.Cause == drill.Silent && !hasHolder(copies, t.Holder) })
+		r.Trials = slices.DeleteFunc(r.Trials, func(t drill.Trial) bool {
+			return t.Repository == id && t.Cause == drill.Silent && !hasHolder(copies, t.Holder)
+		})
 		if lost || len(copies) == 0 {
 			cause := drill.NoCopy
 			if lost {
