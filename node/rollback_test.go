@@ -4,13 +4,17 @@ import (
 	"errors"
 	"os"
 	"slices"
+	"strings"
 	"testing"
+	"time"
 
 	"dengbei/node/access"
 	"dengbei/node/alarm"
+	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
@@ -134,4 +138,38 @@ func TestUnannouncedHeadOfTheOwnLogIsNoRollback(t *testing.T) {
 			t.Errorf("with head %d of %d entries the node is restricted: %t; want %t", head.Entries, own.Entries, got, want)
 		}
 	}
+}
+
+func TestVolumeThatARollbackHasForgottenIsNamed(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t)
+	c, disk, stored := all[0], config.Volume{Name: "disk2", Path: t.TempDir()}, time.Now()
+	restart := func(when string, want ...string) {
+		t.Helper()
+		c.stop()
+		c.start()
+		if got, err := c.node().base.Storage.VolumesOutOfReach("330000-standard-1", stored.UnixMilli()); err != nil || !slices.Equal(got, want) {
+			t.Fatalf("%s, a purge names %q, %v; want %q", when, got, err, want)
+		}
+		settle(t, c)
+		c.node().services.Reinstate.Changed(nodepb.Volumes_Add_FullMethodName)
+	}
+	add := func() {
+		fixture.Must(t, c.node().services.Volumes.Add(t.Context(), disk))
+		c.node().services.Reinstate.Changed(nodepb.Volumes_Add_FullMethodName)
+	}
+
+	settle(t, c)
+	add()
+	for _, when := range []string{"after a rollback", "after a second one"} {
+		fixture.Must(t, os.Remove(datadir.Volumes.Path(c.cfg)))
+		restart(when, disk.Name)
+	}
+	if texts := strings.Join(fixture.AlarmTexts(c.node().alarms), "; "); !strings.Contains(texts, disk.Path) {
+		t.Errorf("alarms %q; want one that names %s", texts, disk.Path)
+	}
+
+	add()
+	restart("once it was found empty and taken out of the configuration")
 }

@@ -132,7 +132,12 @@ func (s *Service) noteVolumes(open *OpenPlaces, repository string, seq uint64) e
 		return err
 	}
 	since, err := storage.StoredSince(s.ledger.State(), []uint64{seq})
-	for _, name := range s.storage.VolumesOutOfReach(repository, since) {
+	if err != nil {
+		return err
+	}
+
+	names, err := s.storage.VolumesOutOfReach(repository, since)
+	for _, name := range names {
 		open.addVolume(registry.MemberID(self), name)
 	}
 	return err

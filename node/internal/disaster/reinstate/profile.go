@@ -14,6 +14,7 @@ import (
 	"dengbei/node/access"
 	"dengbei/node/account"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/store/volumes"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -25,6 +26,7 @@ type profile struct {
 	Run       json.RawMessage   `json:"conversion,omitempty"`
 	Imports   []json.RawMessage `json:"imports,omitempty"`
 	People    []person          `json:"people,omitempty"`
+	Volumes   []volumes.Known   `json:"volumes,omitempty"` // for this enrolment, after a rollback
 
 	Decisions map[datadir.Store]json.RawMessage `json:"decisions,omitempty"`
 
@@ -62,7 +64,7 @@ func (s *Service) Changed(method string) {
 // mayPublish is false while a profile would be of no use, or would hide a better one.
 func (s *Service) mayPublish() bool {
 	state := s.c.Ledger.State()
-	if _, err := state.Escrow(s.c.Node.Centre, 0); err != nil || s.c.Restricted() {
+	if _, err := state.Escrow(s.c.Node.Centre, 0); err != nil && len(s.c.Volumes.Known()) == 0 || s.c.Restricted() {
 		return false
 	}
 	earlier, err := s.earlier()
@@ -78,7 +80,7 @@ func (s *Service) publish(ctx context.Context) error {
 		return ctx.Err()
 	}
 	if !s.mayPublish() {
-		return nil
+		return s.recallVolumes()
 	}
 	if s.published == nil { // after a start, or a proposal whose outcome is unknown
 		if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
@@ -86,6 +88,11 @@ func (s *Service) publish(ctx context.Context) error {
 		}
 		s.last, s.published, _ = s.newest(true) // an unreadable one is replaced
 	}
+	if err := s.recallVolumes(); err != nil {
+		return err
+	}
+	s.last.Volumes = s.c.Volumes.Known()
+
 	// A configuration file with a mistake must not keep a removed officer in the profile.
 	inForce, unread := s.configured()
 	if unread != nil {

@@ -74,6 +74,9 @@ type Service struct {
 	last       profile
 	runAt      time.Time // when last got its conversion run
 
+	recalling sync.Mutex // guards recalled
+	recalled  []byte     // the sealed profile whose volumes were last compared
+
 	naming  sync.Mutex        // guards rosters
 	rosters map[uint64]roster // by serial; the profile of a lost enrolment no longer changes
 
@@ -100,6 +103,7 @@ func Open(c Config) (*Service, error) {
 		return nil, err
 	}
 	s.holdSettings(s.state.Proposals)
+	c.Volumes.RecallWith(s.recallVolumes)
 	return s, s.repairDecisions()
 }
 

@@ -43,7 +43,7 @@ func StoredSince(state *registry.State, seqs []uint64) (millis int64, _ error) {
 }
 
 // VolumesOutOfReach returns this centre's volumes that may have what a repository has got since an instant, and that no order reaches.
-func (s *Service) VolumesOutOfReach(id string, sinceMillis int64) []string {
+func (s *Service) VolumesOutOfReach(id string, sinceMillis int64) ([]string, error) {
 	return s.holdings.Volumes.OutOfReach(id, registry.FirstOwner(id) != s.cfg.Centre, time.UnixMilli(sinceMillis).Add(-clockSlack))
 }
 
@@ -69,7 +69,11 @@ func (s *Service) remains(ctx context.Context, x *registrypb.Release) (all []*re
 		if packs > 0 {
 			all = append(all, &registrypb.Remains{Repository: id, UnlistedPacks: uint64(packs)})
 		}
-		for _, name := range s.VolumesOutOfReach(id, since) {
+		names, err := s.VolumesOutOfReach(id, since)
+		if err != nil {
+			return nil, err
+		}
+		for _, name := range names {
 			all = append(all, &registrypb.Remains{Repository: id, Volume: name})
 		}
 	}

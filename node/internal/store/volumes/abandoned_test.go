@@ -2,6 +2,7 @@ package volumes
 
 import (
 	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -16,7 +17,7 @@ func TestVolumeThatWasGivenUpIsOutOfReach(t *testing.T) {
 
 	want := func(what, repository string, since time.Time, names ...string) {
 		t.Helper()
-		if got := c.set.OutOfReach(repository, false, since); !slices.Equal(got, names) {
+		if got, err := c.set.OutOfReach(repository, false, since); err != nil || !slices.Equal(got, names) {
 			t.Errorf("%s: OutOfReach = %q; want %q", what, got, names)
 		}
 	}
@@ -34,7 +35,27 @@ func TestSecondCopyIsOutOfReach(t *testing.T) {
 	must(t, os.CopyFS(c.dir(1), os.DirFS(c.dir(0))))
 	c.restart(t)
 	must(t, c.set.scan())
-	if got := c.set.OutOfReach(id, false, time.Now()); !slices.Equal(got, []string{"b"}) {
+	if got, err := c.set.OutOfReach(id, false, time.Now()); err != nil || !slices.Equal(got, []string{"b"}) {
 		t.Errorf("OutOfReach = %q; want the volume with the copy that is not in use", got)
+	}
+}
+
+func TestForgottenVolumeIsNamedWhileItHasAnUnusedCopy(t *testing.T) {
+	c, _, _ := filled(t)
+	known, stored := c.Known(), time.Now()
+	must(t, os.CopyFS(c.dir(1), os.DirFS(c.dir(0))))
+	must(t, os.Remove(filepath.Join(c.dir(1), "config"))) // a move that had not ended
+	must(t, c.set.change(func(st *state) error { delete(st.Volumes, "b"); return nil }))
+	c.restart(t)
+	if forgotten, err := c.Recall(known); err != nil || len(forgotten) != 1 {
+		t.Fatalf("Recall = %v, %v; want b alone", forgotten, err)
+	}
+
+	for _, want := range [][]string{{"b"}, nil} {
+		must(t, c.Add(t.Context(), c.cfg.Volumes[1]))
+		if got, err := c.set.OutOfReach(id, false, stored); err != nil || !slices.Equal(got, want) {
+			t.Errorf("OutOfReach = %q, %v; want %q", got, err, want)
+		}
+		must(t, os.RemoveAll(c.dir(1)))
 	}
 }

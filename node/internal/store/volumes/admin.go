@@ -44,7 +44,10 @@ func (s *Service) Add(ctx context.Context, c config.Volume) error {
 		return err
 	}
 	err = set.change(func(st *state) error {
-		if st.Volumes[c.Name].ID != m.ID {
+		if old := st.Volumes[c.Name].ID; old != m.ID {
+			if old != "" {
+				st.Removed = append(st.Removed, old)
+			}
 			st.Volumes[c.Name] = volumeEntry{ID: m.ID}
 		}
 		return nil
@@ -57,6 +60,9 @@ func (s *Service) Add(ctx context.Context, c config.Volume) error {
 	set.mu.Unlock()
 	set.log.Info("volume added", "volume", c.Name, "location", c.Location())
 	if err := set.scan(); err != nil && !errors.Is(err, ErrUnreachable) { // others may wait to be added
+		return err
+	}
+	if err := set.regain(ctx, v); err != nil {
 		return err
 	}
 	return set.history.save(set.cfg)

@@ -32,6 +32,8 @@ type Set struct {
 	state  atomic.Pointer[state]
 	unsure atomic.Bool // the last save failed
 
+	recall atomic.Pointer[func() error] // see [Service.RecallWith]
+
 	scanning sync.Mutex // held while volumes are searched for repositories
 
 	mu      sync.Mutex // guards the rest, held for an instant
@@ -71,6 +73,7 @@ func (s *Set) Load(ctx context.Context, network string, buckets OpenBucket, log 
 			s.volumes[name] = &volume{Volume: config.Volume{Name: name}, id: e.ID, ctx: ctx, broken: errors.New("it is not in the configuration")}
 		default:
 			delete(st.Volumes, name) // drained, and taken out of the configuration
+			st.Removed = append(st.Removed, e.ID)
 		}
 	}
 	s.unsure.Store(st.dateAbandoned(time.Now())) // so the next write saves it

@@ -17,6 +17,7 @@ type state struct {
 	Repositories map[string]entry       `json:"repositories"`        // by ID; one without an entry is in the data directory
 	GivenUp      []string               `json:"given_up,omitempty"`  // IDs of volumes
 	Abandoned    []abandoned            `json:"abandoned,omitempty"` // the same, with what lay on them
+	Removed      []string               `json:"removed,omitempty"`   // IDs of volumes that left with nothing on them
 }
 
 type volumeEntry struct {
@@ -77,7 +78,7 @@ func (s *Set) change(edit func(*state) error) error {
 	defer s.saving.Unlock()
 	old := s.state.Load()
 	next := &state{Volumes: map[string]volumeEntry{}, Repositories: map[string]entry{}, GivenUp: slices.Clone(old.GivenUp)}
-	next.Abandoned = slices.Clone(old.Abandoned)
+	next.Abandoned, next.Removed = slices.Clone(old.Abandoned), slices.Clone(old.Removed)
 	maps.Copy(next.Volumes, old.Volumes)
 	maps.Copy(next.Repositories, old.Repositories)
 	if err := edit(next); err != nil {
