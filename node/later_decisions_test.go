@@ -1,6 +1,8 @@
 package node
 
 import (
+	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -9,9 +11,12 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -84,4 +89,61 @@ func (n *Node) confirmDecisions(t *testing.T) {
 	fixture.Must(t, err)
 	_, err = n.ledger.ProposeOne(t.Context(), &registrypb.Command{Kind: &registrypb.Command_ConfirmDecisions{ConfirmDecisions: c}})
 	fixture.Must(t, err)
+}
+
+// confirmShown wants a task for later decisions, and ends it.
+func (n *Node) confirmShown(officer context.Context, t *testing.T, restricted bool) {
+	t.Helper()
+	s := n.services.Decisions
+	due, errDue := s.Due()
+	shown, err := s.Show(officer, nil)
+	fixture.Must(t, errors.Join(errDue, err))
+	if refusal := s.Restrict(nodepb.Uses_Restore_FullMethodName); len(due) != 1 || shown.GetSinceMillis() <= 0 || (refusal != nil) != restricted {
+		t.Fatalf("tasks %v about %v, and a restore: %v; want one task, and a refusal: %t", due, shown, refusal, restricted)
+	}
+
+	left, err := s.Confirm(officer, &nodepb.ConfirmLaterDecisionsRequest{Recoveries: shown.GetRecoveries()})
+	if err != nil || left.GetRecoveries() != 0 || left.GetRestricted() {
+		t.Fatalf("Confirm = %v, %v; want nothing left", left, err)
+	}
+}
+
+func TestReleaseAsksForLaterDecisions(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	release := &nodepb.ReleaseNodeRequest{Rollback: c.rollBack(t)}
+	if err := c.services.Decisions.Restrict(nodepb.Uses_Restore_FullMethodName); !errors.Is(err, rpc.ErrRolledBack) {
+		t.Errorf("a unit's restore before the release: %v; want ErrRolledBack", err)
+	}
+
+	_, err := rollback.Server{Service: c.services.Rollbacks}.Release(c.Caller(t, "operator", identity.Operator), release)
+	fixture.Must(t, err)
+	c.rewire(t)
+	c.confirmShown(c.Caller(t, "registrar", identity.Registrar), t, false)
+}
+
+func TestReplacedServerAsksForLaterDecisions(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	founder, lost := all[0], all[1]
+	lost.stop()
+	fixture.Must(t, founder.declare(lost))
+	machine := newLiveCentre(t, lost.cfg.Centre)
+	fixture.Must(t, machine.recoverWith(founder.recoveryCode(replacement.WayInvite), nil))
+	machine.start()
+	settle(t, founder, machine)
+
+	n := machine.node()
+	fixture.Must(t, n.services.Reinstate.Restore(t.Context()))
+	officer := identity.Peer{Subject: n.services.Cluster.AccountSubject(n.serverID, "registrar", identity.Registrar), Verified: true}
+	n.confirmShown(rpc.WithCaller(t.Context(), officer), t, false)
+
+	machine.stop()
+	machine.start()
+	for _, c := range []*liveCentre{founder, machine} {
+		if due, err := c.node().services.Decisions.Due(); err != nil || len(due) > 0 {
+			t.Errorf("tasks at %s: %v, %v; want none", c.cfg.Centre, due, err)
+		}
+	}
 }

@@ -285,11 +285,14 @@ func TestNetworkRecoverSkipsNumbers(t *testing.T) {
 			}
 
 			c := startTestCentre(t, l.cfg)
-			if u, err := c.ledger.Unconfirmed("330282"); err != nil || (u.Recoveries == 1) != tt.jumps || u.Restricts != tt.jumps {
-				t.Errorf("Unconfirmed = %+v, %v; want a question and a restriction: %t", u, err, tt.jumps)
+			if u, err := c.ledger.Unconfirmed("330282"); err != nil || (u.Recoveries == 1) != tt.jumps || !u.Restricts || u.SinceMillis == 0 {
+				t.Errorf("Unconfirmed = %+v, %v; want a question and a restriction", u, err)
 			}
 			if policy, err := c.ledger.State().Policy(); err != nil || (policy.Spec().Logs[0].VKey != l.vkey) != tt.jumps {
 				t.Errorf("Policy = %v, %v; want a new key of the log: %t", policy, err, tt.jumps)
+			}
+			if !tt.jumps {
+				c.confirmShown(c.Caller(t, "registrar", identity.Registrar), t, true)
 			}
 		})
 	}

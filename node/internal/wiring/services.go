@@ -370,6 +370,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Decisions = &decisions.Server{
 		Member: p.Network.GetMember(), Keys: c.Keys, Ledger: c.Ledger, AuditDir: datadir.AuditLogs.Path(c.Config, c.ServerID), Approval: s.Retrieval.Approval,
+		Rollback: p.Rollback,
 	}
 	s.Resealing = reseal.New(reseal.Config{Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Refill: s.Catalogue.Refill})
 	s.SingleSignOn = sso.New(c.Config, p.Accounts, c.Log)
@@ -421,6 +422,7 @@ func (s *Services) CarriedDecisions() map[datadir.Store]reinstate.Decision {
 		datadir.PausedLinks:  offsite.PauseDecision{Links: s.Links},
 		datadir.DriveWaits:   offsite.WaitDecision{Service: s.Offsite},
 		datadir.GuardWish:    guard.Wish{Service: s.Guard},
+		datadir.DecisionGaps: s.Base.Gaps,
 	}
 }
 

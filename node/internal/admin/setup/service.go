@@ -245,6 +245,11 @@ func (s *Service) examine(ctx context.Context) error {
 		return err
 	}
 
+	// Only a recovery by command leaves the records open, for its scripts.
+	if err := s.c.Ledger.Gaps().NoteReplacement(lost); err != nil {
+		return err
+	}
+
 	// Before the officers are asked for: the old keys open their accounts and roles.
 	var refusal string
 	if given := s.c.Shares.Of(s.c.Network.GetNetwork(), s.c.Node.Centre); lost && len(given) > 0 {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/identity"
+	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/internal/trust/keyring"
@@ -26,6 +28,7 @@ type Server struct {
 	Member   *registrypb.Member // this server
 	Keys     *keyring.Keys
 	Ledger   *ledger.Ledger
+	Rollback *rollback.Store
 	AuditDir string // of this server's audit log
 
 	// Approval says who has approved an access request, and what it gives to whom.
@@ -36,6 +39,11 @@ type Server struct {
 func (s *Server) Restrict(method string) error {
 	if !declaration.Has(method, nodepb.MethodRule_NEEDS_DECISIONS) {
 		return nil
+	}
+
+	// A unit with a credential may submit again before the release, but a lost block or revocation must give it nothing.
+	if err := s.Rollback.Restrict(s.Member.GetCode(), method, []identity.Role{identity.Registrant}); err != nil {
+		return err
 	}
 	return s.Ledger.CheckDecisions(s.Member.GetCode())
 }
@@ -114,18 +122,36 @@ func (s *Server) checkConfirm(ctx context.Context, req *nodepb.ConfirmLaterDecis
 
 // Confirm implements [nodepb.LaterDecisionsServer].
 func (s *Server) Confirm(ctx context.Context, req *nodepb.ConfirmLaterDecisionsRequest) (*nodepb.LaterDecisionsReply, error) {
-	err := s.checkConfirm(ctx, req)
+	u, err := s.unconfirmed(ctx)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.checkConfirm(ctx, req); err != nil {
 		return nil, err
 	}
 
-	c := &registrypb.ConfirmDecisions{Code: s.Member.GetCode(), Serial: s.Member.GetSerial(), Recoveries: req.GetRecoveries(), BreakIns: req.GetBreakIns()}
-	_, c.Signature, err = s.Keys.SignStatement(func(origin string) []byte { return registry.DecisionsStatement(origin, c) })
-	if err != nil {
+	if err := s.register(ctx, min(req.GetRecoveries(), u.Registered()), req.GetBreakIns()); err != nil {
 		return nil, err
 	}
-	if _, err := s.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_ConfirmDecisions{ConfirmDecisions: c}}); err != nil {
-		return nil, err
+	if req.GetRecoveries() > 0 {
+		if err := s.Ledger.Gaps().Confirm(); err != nil {
+			return nil, err
+		}
 	}
 	return s.Show(ctx, nil)
+}
+
+// register proposes the part of a confirmation that the registry waits for, if any.
+func (s *Server) register(ctx context.Context, recoveries, breakIns uint32) (err error) {
+	if recoveries == 0 && breakIns == 0 {
+		return nil
+	}
+
+	c := &registrypb.ConfirmDecisions{Code: s.Member.GetCode(), Serial: s.Member.GetSerial(), Recoveries: recoveries, BreakIns: breakIns}
+	_, c.Signature, err = s.Keys.SignStatement(func(origin string) []byte { return registry.DecisionsStatement(origin, c) })
+	if err != nil {
+		return err
+	}
+	_, err = s.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_ConfirmDecisions{ConfirmDecisions: c}})
+	return err
 }

@@ -68,6 +68,10 @@ func (s *Service) restrictEarly() error {
 	if !s.awaitsHistory() {
 		return nil
 	}
+	if err := s.c.Ledger.Gaps().NoteReplacement(false); err != nil {
+		return err
+	}
+
 	p, unread := s.formerProfile()
 	if unread != nil {
 		return nil

@@ -50,7 +50,7 @@ func signedText(text []byte) []byte { return append([]byte("dengbei/profile/v1\n
 func (s *Service) Changed(method string) {
 	service, _, _ := strings.Cut(access.Short(method), "/")
 	services := []string{"Accounts", "Staffing", "Settings", "Statements", "Volumes", "Backups", "Reinstatement", "Imports", "ImportChecks", "FullText",
-		"Transport", "Successors"}
+		"Transport", "Successors", "LaterDecisions"}
 	if !slices.Contains(services, service) && method != nodepb.Network_AutoApprove_FullMethodName {
 		return
 	}

@@ -185,6 +185,11 @@ func (s *Service) restore(ctx context.Context, newKeys bool) error {
 	if err != nil || len(earlier) == 0 {
 		return err
 	}
+	if s.current().RecoveredAt.IsZero() {
+		if err := s.c.Ledger.Gaps().NoteReplacement(false); err != nil {
+			return err
+		}
+	}
 	if newKeys || s.current().RecoveredAt.IsZero() {
 		if err := s.c.Ingest.RestoreHistory(ctx); err != nil {
 			return err

@@ -8,6 +8,7 @@ import (
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -194,6 +195,8 @@ func (d *draft) force(ca *identity.CA, c *registrypb.RecoverNetwork, t Terms, co
 			jump.Restricts = true // the missing entries may be purges, blocks and holds
 			c.Continuation.Jump = jump
 		}
+	} else if incomplete {
+		c.Reason = ledger.WithGap(t.Reason, d.state.NowMillis())
 	}
 
 	out := &forcedEntries{Tail: d.tail, EndIndex: d.end().GetAfterIndex(), Above: d.end().GetAfterTerm()}

@@ -1,6 +1,7 @@
 package rollback
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -227,10 +228,35 @@ func (s Server) Release(ctx context.Context, req *nodepb.ReleaseNodeRequest) (*n
 	if err := s.cfg.Pipeline.AdoptRegistered(); err != nil { // else an officer could refuse what is registered
 		return nil, err
 	}
+	if err := s.noteGap(state); err != nil {
+		return nil, err
+	}
 	if err := s.cfg.Store.Release(state.ID); err != nil {
 		return nil, err
 	}
 	s.dropRepairAlarms(state)
 	s.cfg.Pipeline.Poke()
 	return s.view(state), nil
+}
+
+// noteGap asks for the decisions since the copy was taken. Those without a quorum were only on the disk.
+func (s *Service) noteGap(r State) error {
+	own, err := s.cfg.Ledger.State().MemberByServerID(s.cfg.ServerID)
+	if err != nil {
+		return err
+	}
+
+	now := time.Now().UnixMilli()
+	gap := ledger.Gap{Cause: fmt.Sprint("release ", now), SinceMillis: own.GetEnrolledAtMillis(), UntilMillis: now}
+	if r.Shared > 0 {
+		// An unreadable entry only leaves the gap longer.
+		_ = logbook.Read(s.cfg.Logbook.Dir(), r.Shared-1, r.Shared, func(line []byte) error {
+			e, err := logbook.Parse(bytes.TrimSuffix(line, []byte("\n")))
+			if err == nil {
+				gap.SinceMillis = e.Time().UnixMilli()
+			}
+			return err
+		})
+	}
+	return s.cfg.Ledger.Gaps().Note(gap)
 }

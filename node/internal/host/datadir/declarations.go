@@ -257,6 +257,10 @@ func decisionStores() []Declaration {
 		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
 		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
 	}, {
+		Store: DecisionGaps, Name: "times whose [decisions may be lost](../design/recovery.md#decisions-without-a-quorum)", Kind: Decision,
+		Damage:   Damage{Effect: "an alarm; the centre gives out nothing until two officers confirm again", Unreported: Deletion},
+		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
+	}, {
 		Store: Proposals, Name: "open proposals and lost receipts after a recovery", Kind: Decision,
 		Damage:   Damage{Effect: "an alarm; they come from the profile and the audit log again", Unreported: Deletion},
 		Recovery: FromProfile, Merger: Ends, Purge: NoContent,

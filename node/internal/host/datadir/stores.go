@@ -54,6 +54,7 @@ const (
 	PausedLinks   Store = "paused-links.json"
 	DriveWaits    Store = "seeding/awaited.json"
 	GuardWish     Store = "orders/guard-wanted"
+	DecisionGaps  Store = "later-decisions.json"
 	Proposals     Store = "recovered/state.json"
 
 	ImportPlans    Store = "imports/*/plan.db*"

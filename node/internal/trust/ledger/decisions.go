@@ -10,7 +10,7 @@ import (
 	"dengbei/registry"
 )
 
-// Unconfirmed is the time from which recoveries may have lost a centre's decisions. The zero value says that nothing is to be confirmed.
+// Unconfirmed is the time from which recoveries or rollbacks may have lost a centre's decisions. The zero value says that nothing is to be confirmed.
 type Unconfirmed struct {
 	Recoveries               uint32 // number of the newest of them
 	SinceMillis, UntilMillis int64
@@ -35,7 +35,28 @@ func (l *Ledger) Unconfirmed(centre string) (u Unconfirmed, _ error) {
 		u.SinceMillis = cmp.Or(u.SinceMillis, jump.GetKnownUntilMillis())
 		u.Restricts = u.Restricts || jump.GetRestricts()
 	}
+	if err != nil {
+		return u, err
+	}
+
+	gaps, err := l.gapsOf(centre, network)
+	for _, g := range gaps {
+		if g.Confirmed {
+			continue
+		}
+		u.Recoveries = cmp.Or(u.Recoveries, gapNumbers+uint32(len(gaps)))
+		u.SinceMillis, u.UntilMillis = min(cmp.Or(u.SinceMillis, g.SinceMillis), g.SinceMillis), max(u.UntilMillis, g.UntilMillis)
+		u.Restricts = u.Restricts || g.Restricts
+	}
 	return u, err
+}
+
+// Registered returns the number of the recovery to confirm in the registry, or 0 if there are only [Gaps].
+func (u Unconfirmed) Registered() uint32 {
+	if u.Recoveries > gapNumbers {
+		return 0
+	}
+	return u.Recoveries
 }
 
 // CheckDecisions returns an error matching [rpc.ErrState] while a centre may give out and destroy nothing.

@@ -51,6 +51,7 @@ type Ledger struct {
 	queue chan *pending
 
 	outbox atomic.Pointer[Outbox] // that has the restrictions, once they are loaded
+	gaps   atomic.Pointer[Gaps]   // likewise
 
 	// Now is this centre's clock, which dates commands while it leads.
 	Now func() time.Time

@@ -42,6 +42,7 @@ type Layer struct {
 	VolumeSet  *volumes.Set
 	Repos      *storage.Repositories
 	Outbox     *ledger.Outbox
+	Gaps       *ledger.Gaps
 	Replicator *replication.Replicator
 	Storage    *storage.Service
 }
@@ -60,6 +61,10 @@ func (l *Layer) BuildRepositories(c *Core, r replication.Config) error {
 	if err := l.Outbox.LoadRestrictions(); err != nil {
 		return err
 	}
+	if err := c.Ledger.LoadGaps(c.Config, c.Incidents); err != nil {
+		return err
+	}
+	l.Gaps = c.Ledger.Gaps()
 	r.Ledger, r.Documents, r.Peers, r.OpenStore = l.Holdings, c.Docs, l.Holdings, l.Holdings.OpenStore
 	r.CacheDir, r.Logger = datadir.Sets.Path(c.Config), c.Log
 	l.Replicator, err = replication.New(r)
