@@ -43,17 +43,49 @@ func TestPutBackBesideAReleaseWithoutWitnesses(t *testing.T) {
 		voter.Program = current.program("dengbei")
 		voter.Start(t)
 		n.submit(county, "lost", "--wait", "published")
-		voter.Stop(t)
-		check(t, os.RemoveAll(voter.Config.DataDir))
-		check(t, os.Rename(snapshot, voter.Config.DataDir))
-
+		n.putBack(voter, snapshot)
 		voter.Launch(t)
-		network.Until(t, time.Minute, "the stop", func(context.Context) error {
-			if kinds := n.stops(voter); !slices.Contains(kinds, alarm.PutBack) {
-				return fmt.Errorf("the voter has the alarms %q", kinds)
-			}
-			return nil
-		})
+		n.awaitPutBack(voter)
+	})
+}
+
+// TestLostHoldBesideAReleaseWithoutWitnesses loses no checkpoint, so the county has nothing that the voter has signed.
+func TestLostHoldBesideAReleaseWithoutWitnesses(t *testing.T) {
+	eachReleaseIf(t, func(b build) bool { return b.name == "0.5" }, func(t *testing.T, old build) {
+		n := startReleased(t, old, []network.Spec{{Code: "330100", Voter: true, Majority: true, Bare: true}, {Code: "330102", Name: "上城区"}})
+		voter, county := n.Centres[0], n.Centres[1]
+		_, numbers := n.submit(county, "held", "--wait", "published")
+		n.Settle(t)
+		voter.Stop(t)
+		snapshot := n.Path("snapshot")
+		check(t, exec.Command("cp", "-a", voter.Config.DataDir, snapshot).Run())
+
+		voter.Program = current.program("dengbei")
+		voter.Start(t)
+		n.Settle(t)
+		n.run(county, nil, "disposal", "hold", numbers[0], "--reason", "涉诉")
+		if kinds := n.stops(voter); len(kinds) > 0 {
+			t.Fatalf("the voter has the alarms %q; want none before the rollback", kinds)
+		}
+
+		n.putBack(voter, snapshot)
+		voter.Launch(t)
+		n.awaitPutBack(voter)
+	})
+}
+
+func (n *testNetwork) putBack(c *network.Centre, snapshot string) {
+	c.Stop(n.t)
+	check(n.t, os.RemoveAll(c.Config.DataDir))
+	check(n.t, os.Rename(snapshot, c.Config.DataDir))
+}
+
+func (n *testNetwork) awaitPutBack(voter *network.Centre) {
+	network.Until(n.t, time.Minute, "the stop", func(context.Context) error {
+		if kinds := n.stops(voter); !slices.Contains(kinds, alarm.PutBack) {
+			return fmt.Errorf("the voter has the alarms %q", kinds)
+		}
+		return nil
 	})
 }
 

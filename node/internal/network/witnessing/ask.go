@@ -35,6 +35,7 @@ type witness struct {
 
 	watched  *grpc.ClientConn // the connection whose return is awaited
 	searched uint64           // its applied index when its log was last read for proof in vain
+	compared uint64           // its applied index when that entry was last found in this server's log
 }
 
 // note calls f on a witness, under the lock.
@@ -254,6 +255,10 @@ func (s *Service) askOlderRelease(ctx context.Context, id string) error {
 		if err := s.searchOlderLog(ctx, id, at.PositionReply); err != nil {
 			s.c.Log.Warn("the log of a member that contradicts this server was not read", "centre", id, "err", err)
 		}
+	}
+
+	if err := s.heedOlderPosition(ctx, id, at.PositionReply); err != nil {
+		return err
 	}
 
 	var complaint error
