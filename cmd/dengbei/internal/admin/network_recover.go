@@ -200,6 +200,7 @@ func (v surveyView) text(w io.Writer, file string, o node.RecoverOptions) {
 	fmt.Fprintln(w)
 	if v.Alone {
 		fmt.Fprintf(w, "%s is the only voter of this network, and needs nobody else: start this node\n", v.ServerID)
+		fmt.Fprintln(w, "If it has the alarm put-back, it stays stopped, and this command cannot help: `dengbei node rollback` shows the way on.")
 		return
 	}
 	if len(v.Obstacles) > 0 {
