@@ -210,5 +210,6 @@ func (w *walk) recoverWith(lost, inviter *started, outdated string) *started {
 	w.b.open(c.site + "/setup/").sees("已恢复 43 批登记、73 个文件，全部与登记证书一致")
 	w.saveShares(c)
 	w.confirmSheet(c)
+	w.confirmDecisions(c, identity.Registrar, identity.Custodian)
 	return c
 }

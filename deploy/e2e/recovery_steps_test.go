@@ -7,6 +7,8 @@ import (
 	"os"
 	"strings"
 	"time"
+
+	"dengbei/node/identity"
 )
 
 // loss is how a centre is lost and recovered.
@@ -55,6 +57,8 @@ func (n *consoleNetwork) lose(c *consoleCentre, l loss) {
 		for _, each := range n.centres {
 			n.enterLaterDecisions(each)
 		}
+	} else if c.program == "" { // a release asks only after a jump
+		n.enterLaterDecisions(c)
 	}
 	n.wantWorking()
 	for _, each := range n.centres {
@@ -169,9 +173,15 @@ func (n *consoleNetwork) finishRecovery(c *consoleCentre) {
 	n.confirmSheet(c.started)
 }
 
-// enterLaterDecisions confirms that no purge, block or hold is missing. A centre is asked only after a jump.
+// enterLaterDecisions confirms that no purge, block or hold is missing.
 func (n *consoleNetwork) enterLaterDecisions(c *consoleCentre) {
 	n.await(c, "due", `document.querySelector("main [href*=later-decisions]")`)
 	n.follow("main [href*=later-decisions]").press("[name=entered]")
 	n.byTwo(c.started, secondOfficer)
+}
+
+// confirmDecisions is [consoleNetwork.enterLaterDecisions] by two given officers.
+func (w *walk) confirmDecisions(c *started, first, second identity.Role) {
+	w.as(c, first, "members/later-decisions").press("[name=entered]")
+	w.byTwo(c, second)
 }

@@ -18,7 +18,7 @@ var recoveryJobs = []string{"members/lost", "members/withdraw-loss", "members/la
 
 // TestTwoCentresRecoverInBrowser burns the founder of the smallest network: a county whose only partner is its city.
 func TestTwoCentresRecoverInBrowser(t *testing.T) {
-	const mostForms = 12
+	const mostForms = 14 // two of them confirm the later decisions
 
 	n := newConsoleNetwork(t, 2)
 	var forms formLog
@@ -36,6 +36,7 @@ func TestTwoCentresRecoverInBrowser(t *testing.T) {
 	n.recoverFrom(county, old, loss{at: city})
 	n.awaitRecords(county)
 	n.finishRecovery(county)
+	n.enterLaterDecisions(county)
 	n.wantRecords(county)
 
 	sent := forms.submitted()[before:]

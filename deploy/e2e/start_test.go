@@ -101,6 +101,7 @@ func TestStart(t *testing.T) {
 	w.look("setup-recovered")
 	w.saveShares(again)
 	w.confirmSheet(again)
+	w.confirmDecisions(again, identity.Registrar, identity.Custodian)
 	t.Logf("recovery: %d form submissions", w.forms-beforeRecovery)
 	w.download(again, number, "予以登记")
 	w.joinWithTwo(city)
