@@ -166,7 +166,7 @@ func TestVolumeThatARollbackHasForgottenIsNamed(t *testing.T) {
 		fixture.Must(t, os.Remove(datadir.Volumes.Path(c.cfg)))
 		restart(when, disk.Name)
 	}
-	if texts := strings.Join(fixture.AlarmTexts(c.node().alarms), "; "); !strings.Contains(texts, disk.Path) {
+	if texts := strings.Join(fixture.AlarmTexts(&c.node().alarms), "; "); !strings.Contains(texts, disk.Path) {
 		t.Errorf("alarms %q; want one that names %s", texts, disk.Path)
 	}
 
