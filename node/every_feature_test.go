@@ -158,7 +158,10 @@ func (c *usedCentre) recoverOnNewMachine() {
 	c.approvedBy("security")(c.people["operator"].Reinstatement.Decide(ctx, decision))
 	c.givePasswords()
 
-	// Reminders ask for these two.
+	// Reminders ask for these three.
+	later, err := c.people["registrar"].LaterDecisions.Show(ctx, &nodepb.ShowLaterDecisionsRequest{})
+	fixture.Must(c.t, err)
+	c.approvedBy("custodian")(c.people["registrar"].LaterDecisions.Confirm(ctx, &nodepb.ConfirmLaterDecisionsRequest{Recoveries: later.GetRecoveries()}))
 	c.appoint(c.province)
 	fixture.Must(c.t, c.node().Escrow(ctx, identity.Secret{3}, 2, 3))
 
