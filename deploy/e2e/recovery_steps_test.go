@@ -176,7 +176,8 @@ func (n *consoleNetwork) finishRecovery(c *consoleCentre) {
 // enterLaterDecisions confirms that no purge, block or hold is missing.
 func (n *consoleNetwork) enterLaterDecisions(c *consoleCentre) {
 	n.await(c, "due", `document.querySelector("main [href*=later-decisions]")`)
-	n.follow("main [href*=later-decisions]").press("[name=entered]")
+	n.follow("main [href*=later-decisions]").sees("不提供").press("[name=entered]")
+	n.shot("later-decisions")
 	n.byTwo(c.started, secondOfficer)
 }
 
