@@ -134,7 +134,7 @@ func Read(ctx context.Context, t Tree, opt Options) (*Delivery, error) {
 }
 
 // ReadAsRelease05 is [Read] with a mapping as releases up to 0.5 described it: only in [FormTable] and [FormCatalogue], and as it is spelled.
-// Cells keep their NUL characters. That gives the ID under which they registered the package.
+// Cells are decoded as they were then. That gives the ID under which they registered the package.
 func ReadAsRelease05(ctx context.Context, t Tree, opt Options) (*Delivery, error) {
 	r := newReading(ctx, t, opt)
 	r.opt.AnyCase, r.asRelease05 = false, true

@@ -26,7 +26,7 @@ func (r *reading) readSheets(i int, content []byte, budget *table.Budget) (_ []S
 
 	read := table.ReadWithMemo
 	if r.asRelease05 {
-		read = table.ReadKeepingNUL
+		read = table.ReadAsRelease05
 	}
 	sheets, err := read(r.ctx, content, memo, budget)
 	return sheets, file.Path, err

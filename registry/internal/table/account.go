@@ -83,7 +83,7 @@ func (b *builder) setRead(row, column int, value string, cause Cause) error {
 
 // legible returns a value without NUL characters, and why it is not what its file has. NUL characters around a text only fill its field.
 func (b *builder) legible(value string) (_ string, cause Cause) {
-	if !b.keepsNUL && strings.IndexByte(value, 0) >= 0 {
+	if !b.asRelease05 && strings.IndexByte(value, 0) >= 0 {
 		if value = strings.Trim(value, " \x00"); strings.IndexByte(value, 0) >= 0 {
 			value, cause = strings.ReplaceAll(value, "\x00", ""), HasNUL
 		}

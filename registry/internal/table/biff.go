@@ -119,7 +119,9 @@ func (b *builder) biff(stream []byte) error {
 		return ErrUnsupported
 	}
 	w := &workbook{builder: b, biff8: binary.LittleEndian.Uint16(stream[4:]) == 0x0600, custom: map[int]numberFormat{}, bound: map[uint32]Sheet{}}
-	if !w.biff8 {
+	if b.asRelease05 {
+		w.charset = charset{asRelease05: true}
+	} else if !w.biff8 {
 		w.charset = biffCharset(stream)
 	}
 

@@ -24,25 +24,31 @@ const replacement = "\uFFFD"
 type charset struct {
 	page  encoding.Encoding
 	mixed bool // some texts are in UTF-8, although most are not
+
+	asRelease05 bool // see [charset.guess]
 }
 
 // fieldCharset chooses for a dBASE table or an old workbook, whose mark for the code page may be nil. Chinese programs often leave a Western
 // mark on GBK, and newer ones any mark on UTF-8.
 func fieldCharset(marked encoding.Encoding, s *codepage.Survey) charset {
-	switch marked {
-	case charmap.CodePage437, charmap.CodePage850, charmap.Windows1250, charmap.Windows1252:
-		if !s.LooksWestern() {
-			marked = nil
-		}
-	}
-
-	switch {
+	switch marked = credible(marked, s); {
 	case s.MostlyUTF8(), marked == nil && s.Chinese > s.Invalid, marked != nil && marked != codepage.GB18030 && s.Valid > s.Invalid:
 		return charset{page: unicode.UTF8}
 	case marked == nil:
 		marked = codepage.GB18030
 	}
-	return charset{marked, s.Certain > 0}
+	return charset{page: marked, mixed: s.Certain > 0}
+}
+
+// credible returns nil for a Western mark on other texts.
+func credible(marked encoding.Encoding, s *codepage.Survey) encoding.Encoding {
+	switch marked {
+	case charmap.CodePage437, charmap.CodePage850, charmap.Windows1250, charmap.Windows1252:
+		if !s.LooksWestern() {
+			return nil
+		}
+	}
+	return marked
 }
 
 // field decodes one text. If that fails, it returns the likeliest reading with [Undecodable], so that a secrecy level in it is still found.
@@ -50,6 +56,8 @@ func (c charset) field(raw []byte) (string, Cause) {
 	switch {
 	case isASCII(raw), c.page == unicode.UTF8 && utf8.Valid(raw):
 		return string(raw), ""
+	case c.asRelease05:
+		return c.guess(raw), ""
 	case c.mixed && utf8.Valid(raw) && bytes.ContainsFunc(raw, func(c rune) bool { return c >= 0x4E00 && c <= 0x9FFF }):
 		return string(raw), Undecodable
 	case c.page == unicode.UTF8 || c.mixed && hasUTF8(raw):
@@ -85,7 +93,7 @@ var declaresGB = regexp.MustCompile(`(?i)^\s*<\?xml[^>]*encoding\s*=\s*["']gb`)
 
 // textCharset chooses for a text file, by its beginning and a survey of all of it.
 func textCharset(head []byte, s *codepage.Survey) charset {
-	switch guess := (charset{typed.Encoding(head), s.Certain > 0}); {
+	switch guess := (charset{page: typed.Encoding(head), mixed: s.Certain > 0}); {
 	case guess.isUTF16():
 		return charset{page: guess.page}
 	case s.Invalid == 0 && (s.Chinese > 0 || !declaresGB.Match(head)):
@@ -95,7 +103,7 @@ func textCharset(head []byte, s *codepage.Survey) charset {
 	case guess.page == traditionalchinese.Big5:
 		return guess
 	}
-	return charset{codepage.GB18030, s.Certain > 0}
+	return charset{page: codepage.GB18030, mixed: s.Certain > 0}
 }
 
 func (c charset) isUTF16() bool {

@@ -145,6 +145,11 @@ func (b *builder) dbase(content []byte) error {
 	}
 	r := &dbaseReader{dbaseTable: t, memos: newMemoFile(t.version, b.memo)}
 	r.charset, r.memoCharset = t.charsets(dbasePage(content[29]), r.memos)
+	if b.asRelease05 {
+		r.charset = t.charsetOfRelease05(dbasePage(content[29]))
+		r.memoCharset = r.charset
+	}
+
 	for column, f := range t.fields {
 		name, cause := r.charset.field(f.name)
 		if err := b.setRead(0, column, name, cause); err != nil {

@@ -143,11 +143,6 @@ func ReadWithMemo(ctx context.Context, content, memo []byte, budget *Budget) ([]
 	return (&builder{ctx: ctx, budget: budget, memo: memo}).read(content)
 }
 
-// ReadKeepingNUL is [ReadWithMemo] with the NUL characters of cells, as releases up to 0.5 read them.
-func ReadKeepingNUL(ctx context.Context, content, memo []byte, budget *Budget) ([]Sheet, error) {
-	return (&builder{ctx: ctx, budget: budget, memo: memo, keepsNUL: true}).read(content)
-}
-
 // isAccess knows the databases of Microsoft Access, .mdb and .accdb.
 func isAccess(content []byte) bool {
 	return bytes.HasPrefix(content, []byte("\x00\x01\x00\x00Standard Jet DB")) || bytes.HasPrefix(content, []byte("\x00\x01\x00\x00Standard ACE DB"))
@@ -206,9 +201,9 @@ type builder struct {
 	begun  int // sheets
 	cells  int
 
-	keepsNUL   bool              // see [ReadKeepingNUL]
-	transcoded bool              // the file is text, and no valid UTF-8: each [replacement] shows bytes that did not decode
-	unreadAt   map[unreadKey]int // the place among the unread cells of the sheet
+	asRelease05 bool              // see [ReadAsRelease05]
+	transcoded  bool              // the file is text, and no valid UTF-8: each [replacement] shows bytes that did not decode
+	unreadAt    map[unreadKey]int // the place among the unread cells of the sheet
 }
 
 func (b *builder) beginSheet(name string, hidden bool) error {

@@ -15,7 +15,7 @@ import (
 const lookupTimeout = 30 * time.Second
 
 // keepRegisteredID describes p as releases up to 0.5 did, if it is registered so. They left the mapping of most forms out, took a
-// term code for years, and kept NUL characters. Only the same description repeats a submission or brings a lost record back.
+// term code for years, and misread some cells. Only the same description repeats a submission or brings a lost record back.
 func (p *Prepared) keepRegisteredID(ctx context.Context, d Request, k Sender) error {
 	if k.Centre == nil || len(d.Columns) == 0 && !slices.ContainsFunc(p.Submission.Records, isDescribedByRows) {
 		return nil
