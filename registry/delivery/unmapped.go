@@ -15,9 +15,11 @@ var (
 	// everydayWords restrict an item under some headings, and under others name its source or subject.
 	everydayWords = []string{"内部", "内部文件", "内部资料", "控制", "国内"}
 
-	ordinaryHeading = regexp.MustCompile(`(?:来源|渠道|部门|科室|处室|单位|机构|专业|学科|工序|岗位|地区|区域|产地|主题|关键词)(?:名称|类型|类别)?$`)
-	aboutAccess     = regexp.MustCompile(`密|公开|开放|控|限|敏感|对外|知悉|阅|利用|使用|访问|共享|发布|范围|级别|等级`)
-	chinese         = regexp.MustCompile(`\p{Han}`)
+	ordinaryHeading = regexp.MustCompile(`(?:来源|渠道|部门|科室|处室|单位|机构|专业|学科|工序|岗位|地区|区域|产地|主题|关键词)(?:名称|类型|类别)?$` +
+		`|(?:培训|采购|招聘|审计|检查|调动|结算)(?:方式|形式|类型|类别)$`)
+	openProcedure = regexp.MustCompile(`^公开(?:招[标聘考录]|竞[价聘]|选拔|遴选)$`)
+	aboutAccess   = regexp.MustCompile(`密|公开|开放|控|限|敏感|对外|知悉|阅|利用|使用|访问|共享|发布|范围|级别|等级`)
+	chinese       = regexp.MustCompile(`\p{Han}`)
 
 	// Headings of a flag or a code, by what a yes under them says.
 	closingFlag = regexp.MustCompile(`(?:商密|秘密|保密|敏感|受控|划控|不予?(?:公开|开放))` + flagSuffix + `|^(?:是否)?(?:控制|内部|限制)` + flagSuffix +
@@ -77,7 +79,7 @@ func (c *unknownColumn) hasLabel() bool {
 			everyday = true
 		case level == typed.TradeSecret, level == typed.Restricted, controlledWords.MatchString(v) && aboutAccess.MatchString(v):
 			return true
-		case level != typed.UnknownLevel, aboutAccess.MatchString(v):
+		case level != typed.UnknownLevel, aboutAccess.MatchString(v) && !openProcedure.MatchString(v):
 			access = true
 		case chinese.MatchString(v):
 			others++

@@ -11,6 +11,9 @@ func TestUnknownColumnsOfABag(t *testing.T) {
 	for column, waits := range map[string]bool{ // the heading, and the values
 		"文件来源 内部":       false,
 		"所属专业 控制":       false,
+		"培训形式 内部":       false,
+		"采购方式 内部 公开招标":  false,
+		"利用方式 内部":       true,
 		"往来 内部 外部":      false,
 		"wjly 内部 上级 下级": false,
 		"文件来源 内部 公开":    true,
