@@ -3,7 +3,6 @@ package reading
 import (
 	"context"
 	"io"
-	"regexp"
 	"strings"
 
 	"dengbei/registry/delivery"
@@ -12,22 +11,8 @@ import (
 	"dengbei/registry/internal/dump"
 )
 
-// fewFiles is up to how many files a record may be an export, whose dump can have any name. In a larger one, opening each file once
-// more would slow the inspection down.
-const fewFiles = 16
-
-// descriptionBytes is the size below which an XML file is taken for a description, and is not opened either.
-const descriptionBytes = 4 << 10
-
-var (
-	documentName = regexp.MustCompile(`(?i)\.(?:pdf|ofd|jpe?g|tiff?|png|docx?|xlsx?|wps|md|html?|eml)$`)
-	backupName   = regexp.MustCompile(`(?i)\.(?:bak|backup|gz|bz2|xz|zst|lz4)$`)
-)
-
 func mayBeDump(r *intake.Record, f intake.File) bool {
-	isNote := strings.HasSuffix(f.Path, ".txt") || strings.HasSuffix(f.Path, ".xml") && f.SizeBytes < descriptionBytes
-	mayBeExport := len(r.Files) <= fewFiles && !strings.Contains(f.Path, "/") && !isNote
-	return (mayBeExport || dump.IsName(f.Path) || backupName.MatchString(f.Path)) && !documentName.MatchString(f.Path)
+	return dump.MayBe(f.Path, f.SizeBytes, len(r.Files) <= dump.FewFiles && !strings.Contains(f.Path, "/"))
 }
 
 // addDumps leaves a submission to an officer if one of its files is a dump that has broken off. Unlike a stream it is not refused,
@@ -36,6 +21,11 @@ func addDumps(ctx context.Context, p *fournature.Package) error {
 	var faults []fournature.Fault
 	for n := range p.Submission.Records {
 		r := &p.Submission.Records[n]
+		warn := func(code, path string) {
+			faults = append(faults, fournature.Fault{Item: "2-7", Finding: finding(&delivery.Fault{Code: code, Path: path}, n, fournature.Warn)})
+		}
+
+		var directories dump.Directories
 		for _, f := range r.Files {
 			if r.Form == delivery.FormStream || !mayBeDump(r, f) || len(faults) == fournature.MaxFindings {
 				continue
@@ -45,12 +35,15 @@ func addDumps(ctx context.Context, p *fournature.Package) error {
 			if err != nil { // item 2-7 reports a missing file
 				continue
 			}
-			if code := dumpFault(ctx, r, f, content); code != "" {
-				faults = append(faults, fournature.Fault{Item: "2-7", Finding: finding(&delivery.Fault{Code: code, Path: f.Path}, n, fournature.Warn)})
+			if code := dumpFault(ctx, r, f, content, &directories); code != "" {
+				warn(code, f.Path)
 			}
 			if err := ctx.Err(); err != nil {
 				return err
 			}
+		}
+		if path := directories.Missing(); path != "" && len(faults) < fournature.MaxFindings {
+			warn("dump_cut", path)
 		}
 	}
 
@@ -62,10 +55,10 @@ func addDumps(ctx context.Context, p *fournature.Package) error {
 }
 
 // dumpFault closes the content, and returns the code of its fault or "".
-func dumpFault(ctx context.Context, r *intake.Record, f intake.File, content io.ReadCloser) string {
+func dumpFault(ctx context.Context, r *intake.Record, f intake.File, content io.ReadCloser, directories *dump.Directories) string {
 	defer content.Close()
 
-	switch end, err := dump.Check(ctx, dump.File{Name: f.Path, SizeBytes: f.SizeBytes, Content: content, Alone: len(r.Files) == 1}); {
+	switch end, err := dump.Check(ctx, dump.File{Name: f.Path, SizeBytes: f.SizeBytes, Content: content, Alone: len(r.Files) == 1, Directories: directories}); {
 	case err != nil && !dump.IsName(f.Path): // item 2-7 reports an unreadable file
 	case end == dump.Cut:
 		return "dump_cut"

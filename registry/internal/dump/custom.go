@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"errors"
 	"io"
+	"slices"
 )
 
 // The custom format of pg_dump has no closing mark. Its table of contents says which entries have data, and a block follows for each.
@@ -25,6 +26,8 @@ const (
 	versionRelKind     = 16 // PostgreSQL 17, the newest known
 
 	formatCustom      = 1 // the TAR and directory formats have the same magic
+	formatTar         = 3 // also in a directory
+	formatDirectory   = 5
 	stateNoData       = 3
 	blockRows         = 1
 	blockLargeObjects = 3
@@ -38,13 +41,11 @@ func startsCustom(in *bufio.Reader) bool {
 // readCustom reads one dump. It returns [io.ErrUnexpectedEOF] if a block is missing or incomplete.
 func readCustom(in *bufio.Reader) error {
 	r := &customReader{in: in, malformed: errDialect}
-	r.header()
+	r.header(formatCustom)
 
 	pending := map[int32]bool{}
-	entries := r.number()
-	r.require(0 <= entries && entries <= maxEntries)
-	for ; entries > 0 && r.err == nil; entries-- {
-		if id, hasData := r.entry(); hasData {
+	for entries := r.entries(); entries > 0 && r.err == nil; entries-- {
+		if id := r.entry(); r.hasBlock() {
 			pending[id] = true
 		}
 	}
@@ -81,11 +82,11 @@ type customReader struct {
 	offsetBytes int32
 }
 
-func (r *customReader) header() {
+func (r *customReader) header(formats ...byte) {
 	r.skip(int32(len(customMagic)))
 	h := r.bytes(6) // the version in three parts, the sizes of an integer and an offset, and the format
 	r.version, r.offsetBytes = h[1], int32(h[4])
-	r.require(h[0] == 1 && oldestVersion <= r.version && r.version <= versionRelKind && h[3] == 4 && h[5] == formatCustom)
+	r.require(h[0] == 1 && oldestVersion <= r.version && r.version <= versionRelKind && h[3] == 4 && slices.Contains(formats, h[5]))
 
 	if r.version >= versionCompression {
 		r.skip(1)
@@ -98,7 +99,14 @@ func (r *customReader) header() {
 	r.skipStrings(3) // the database, and the versions of server and program
 }
 
-func (r *customReader) entry() (id int32, hasData bool) {
+func (r *customReader) entries() int32 {
+	n := r.number()
+	r.require(0 <= n && n <= maxEntries)
+	return n
+}
+
+// entry reads the part of an entry that all formats have.
+func (r *customReader) entry() (id int32) {
 	id = r.number()
 	r.number()       // whether it had a data source
 	r.skipStrings(4) // two OIDs, name and kind
@@ -112,11 +120,15 @@ func (r *customReader) entry() (id int32, hasData bool) {
 	}
 	r.skipStrings(2) // owner, and whether rows have OIDs
 	r.skipChunks()   // dependencies
+	r.require(id > 0)
+	return id
+}
 
+func (r *customReader) hasBlock() bool {
 	state := r.bytes(1)[0]
-	r.require(id > 0 && 0 < state && state <= stateNoData)
+	r.require(0 < state && state <= stateNoData)
 	r.skip(r.offsetBytes)
-	return id, state != stateNoData
+	return state != stateNoData
 }
 
 // number reads a sign and a magnitude.

@@ -10,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"regexp"
 	"time"
 )
 
@@ -29,15 +28,12 @@ const (
 type File struct {
 	Name      string
 	SizeBytes int64
-	Content   io.Reader // is decompressed only if it is an [io.ReaderAt] too
+	Content   io.Reader // ZIP, 7z, RAR and xz need an [io.ReaderAt] too
 	Alone     bool      // nothing else has come with it
 	Piped     bool      // nobody has seen its writer's exit status, so a dump without a closing mark is [Unknown]
+
+	Directories *Directories // if not nil, gets what the file adds to a dump of several files
 }
-
-var dumpName = regexp.MustCompile(`(?i)\.(?:sql|dump|dmp|pgdump)(?:\.[\w-]+)*$`)
-
-// IsName reports a name such as a.sql or a.dump.zst.
-func IsName(name string) bool { return dumpName.MatchString(name) }
 
 // headBytes is how much of its beginning shows a dump. It holds the settings that a dump saves.
 const headBytes = 4 << 10
@@ -53,17 +49,23 @@ func Check(ctx context.Context, f File) (End, error) {
 	}
 
 	end, err := c.file()
-	switch {
-	case c.failed != nil || ctx.Err() != nil:
+	if c.failed != nil || ctx.Err() != nil {
 		return Unknown, errors.Join(c.failed, ctx.Err())
-	case err == nil:
-		return end, nil
-	case !c.isDump && !f.Piped && !IsName(f.Name): // the inspection of formats reports a damaged archive
-		return None, nil
-	case errors.Is(err, io.ErrUnexpectedEOF):
-		return Cut, nil
 	}
-	return Unknown, nil
+	return c.result(end, err), nil
+}
+
+// result takes in the error with which the reading has ended.
+func (c *check) result(end End, err error) End {
+	switch {
+	case err == nil:
+		return max(end, c.ofMembers)
+	case !c.isDump && !c.Piped && !IsName(c.Name): // the inspection of formats reports a damaged archive
+		return c.ofMembers
+	case errors.Is(err, io.ErrUnexpectedEOF):
+		return Cut
+	}
+	return Unknown
 }
 
 // check is one run of [Check]. It reads the content itself, to tell a failing disk from a damaged file.
@@ -72,6 +74,9 @@ type check struct {
 	ctx    context.Context
 	failed error // of reading the content
 	isDump bool  // by what has been read
+
+	depth     int // of the archives around it
+	ofMembers End // the worst of the files in it
 }
 
 func (c *check) Read(b []byte) (int, error) { return c.note(c.Content.Read(b)) }
@@ -102,6 +107,9 @@ func (c *check) unmarked() End {
 // plain judges what is not compressed.
 func (c *check) plain(from io.Reader) (End, error) {
 	in := c.buffered(from)
+	if c.Directories != nil && inDirectory(c.Name) && !standsAlone(c.Name, in) {
+		return None, c.Directories.add(c, in)
+	}
 	if _, err := in.Peek(1); err == io.EOF && (c.Piped || c.SizeBytes > 0 && (c.Alone || IsName(c.Name))) {
 		return Cut, nil
 	}

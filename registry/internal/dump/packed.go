@@ -19,14 +19,14 @@ func (c *check) file() (End, error) {
 	in := c.buffered(c)
 	head, _ := in.Peek(headBytes) // an error comes again
 
-	switch kind := unpack.KindOf(bytes.NewReader(head), int64(len(head))); {
+	switch kind := kindOf(head); {
 	case kind != "":
 		c.isDump = hasPrefix(head, tarContents+"\x00")
-		return c.archive(kind)
+		return c.archive(kind, in)
 	case hasPrefix(head, "BZh") && hasPrefix(head[min(4, len(head)):], "\x17\x72\x45\x38\x50\x90"): // without any block
-		return c.archive(unpack.Bzip2)
+		return c.archive(unpack.Bzip2, in)
 	case hasPrefix(head, "\x50\x2a\x4d\x18"): // pzstd begins with a skippable frame
-		return c.archive(unpack.Zstd)
+		return c.archive(unpack.Zstd, in)
 	case hasPrefix(head, "\x04\x22\x4d\x18", "\x02\x21\x4c\x18"):
 		return c.decompressed(lz4.NewReader(in))
 	case hasPrefix(head, "\x1f\x9d\x90", "\x89LZO", "LZIP\x01", "\x5d\x00\x00\x80\x00"): // compress, lzop, lzip and lzma
@@ -35,40 +35,64 @@ func (c *check) file() (End, error) {
 	return c.plain(in)
 }
 
-func (c *check) decompressed(from io.Reader) (End, error) {
+// decompressed judges the one file in a compression, which may be an archive again.
+func (c *check) decompressed(from io.Reader) (end End, err error) {
 	in := c.buffered(from)
-	end, err := c.plain(in)
+	head, _ := in.Peek(headBytes) // an error comes again
+	if kindOf(head) != "" {
+		err = c.member(File{Name: c.Name, SizeBytes: c.SizeBytes, Content: in})
+	} else {
+		end, err = c.plain(in)
+	}
+
 	if err == nil && c.Piped { // the compressor may have broken off, whatever it was given
 		_, err = in.WriteTo(io.Discard)
 	}
-	return end, err
+	return c.orUnmarked(end), err
 }
 
-// archive judges a compressed file, or the TAR format of pg_dump. An archive of other files is no dump, whatever they are.
-func (c *check) archive(kind unpack.Kind) (end End, _ error) {
+func kindOf(head []byte) unpack.Kind { return unpack.KindOf(bytes.NewReader(head), int64(len(head))) }
+
+func (c *check) orUnmarked(end End) End {
+	if max(end, c.ofMembers) == None && IsName(c.Name) {
+		return c.unmarked()
+	}
+	return end
+}
+
+// archive judges a compressed file, the TAR format of pg_dump, or the dumps among other files.
+func (c *check) archive(kind unpack.Kind, in io.Reader) (end End, _ error) {
 	isStream := kind == unpack.Gzip || kind == unpack.Bzip2 || kind == unpack.XZ || kind == unpack.Zstd
-	members := 0
-	err := unpack.Walk(kind, c, c.SizeBytes, func(m unpack.Member) (err error) {
-		switch members++; {
-		case members == 1 && (m.SizeBytes < 0 || m.Name == "-"): // so zip calls its standard input
+	others := members{of: c, solid: kind != unpack.Zip && kind != unpack.Tar}
+	count := 0
+	err := c.walk(kind, in, func(m unpack.Member) (err error) {
+		switch count++; {
+		case count == 1 && (m.SizeBytes < 0 || m.Name == "-"): // so zip calls its standard input
 			end, err = c.decompressed(m.Content)
 			return err
-		case members == 1 && m.Name == tarContents && (isStream || kind == unpack.Tar) && startsCustom(c.buffered(m.Content)):
+		case count == 1 && m.Name == tarContents && (isStream || kind == unpack.Tar) && startsCustom(c.buffered(m.Content)):
 			c.isDump, end = true, Unknown
 		case end == Unknown && m.Name == "restore.sql": // pg_dump writes it last
 			end = Whole
-		case !c.isDump && !(c.Piped && isStream):
-			return fs.SkipAll
+		case !c.isDump:
+			if err := others.add(m); err != nil || !isStream {
+				return err
+			}
 		}
 		_, err = c.buffered(m.Content).WriteTo(io.Discard)
 		return err
 	})
+	others.finish()
 
-	if errors.Is(err, fs.SkipAll) || !isStream && !c.isDump {
+	if errors.Is(err, fs.SkipAll) || !isStream && !c.isDump && c.depth == 0 {
 		err = nil
 	}
-	if end == None && IsName(c.Name) {
-		end = c.unmarked()
+	return c.orUnmarked(end), err
+}
+
+func (c *check) walk(kind unpack.Kind, in io.Reader, visit func(unpack.Member) error) error {
+	if _, ok := c.Content.(io.ReaderAt); ok {
+		return unpack.Walk(kind, c, c.SizeBytes, visit)
 	}
-	return end, err
+	return unpack.WalkStream(kind, in, visit)
 }

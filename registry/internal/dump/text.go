@@ -58,7 +58,7 @@ func (c *check) text(in *bufio.Reader) (End, error) {
 	if err == io.EOF {
 		err = nil
 	}
-	if hasPrefix(head, tarContents+"\x00") { // within lz4 or ZIP, or cut in its first header
+	if hasPrefix(head, tarContents+"\x00") { // cut in its first header
 		return c.unmarked(), err
 	}
 	if bytes.IndexByte(head[:min(len(head), 512)], 0) >= 0 {

@@ -82,16 +82,27 @@ func HasTarEnd(lastEnd, size int64) bool {
 	return size-(lastEnd+block-1)/block*block >= block
 }
 
-func walkCompressed(kind Kind, file *io.SectionReader, visit func(Member) error) error {
+// WalkStream is [Walk] for an archive that can be read only once, such as a member of another. It reads TAR, gzip, bzip2 and zstd.
+func WalkStream(kind Kind, in io.Reader, visit func(Member) error) (err error) {
+	defer recoverAs(&err)
+	if kind == Tar {
+		return walkTar(in, counting(visit))
+	}
+	return walkCompressed(kind, in, counting(visit))
+}
+
+func walkCompressed(kind Kind, from io.Reader, visit func(Member) error) error {
 	var plain io.Reader
 	var err error
-	switch packed := bufio.NewReaderSize(file, 64<<10); kind {
+	switch packed := bufio.NewReaderSize(from, 64<<10); kind {
 	case Gzip:
 		plain, err = gzip.NewReader(packed)
 	case Bzip2:
 		plain = bzip2.NewReader(packed)
 	case XZ:
-		if err = checkXZ(io.NewSectionReader(file, 0, file.Size())); err == nil {
+		if file, ok := from.(*io.SectionReader); !ok {
+			err = fmt.Errorf("%w: xz within another compression", ErrUnsupported)
+		} else if err = checkXZ(io.NewSectionReader(file, 0, file.Size())); err == nil {
 			plain, err = xz.NewReader(packed)
 		}
 	case Zstd:

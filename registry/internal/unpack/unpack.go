@@ -116,16 +116,7 @@ func KindOf(at io.ReaderAt, size int64) Kind {
 // comes from neither visit nor at means that the archive is damaged. The same holds for errors of reading a member.
 func Walk(kind Kind, at io.ReaderAt, size int64, visit func(Member) error) (err error) {
 	defer recoverAs(&err)
-	members := 0
-	counted := func(m Member) error {
-		if members++; members > MaxMembers {
-			return ErrLimit
-		}
-		if _, plain := m.Content.(*io.SectionReader); !plain {
-			m.Content = recovering{m.Content}
-		}
-		return visit(m)
-	}
+	counted := counting(visit)
 	file := io.NewSectionReader(at, 0, size)
 	switch kind {
 	case Zip:
@@ -144,6 +135,20 @@ func Walk(kind Kind, at io.ReaderAt, size int64, visit func(Member) error) (err 
 		return walkISO(file, counted)
 	default:
 		return walkCompressed(kind, file, counted)
+	}
+}
+
+// counting bounds the members that visit gets, and turns the panics of their decoders into errors.
+func counting(visit func(Member) error) func(Member) error {
+	members := 0
+	return func(m Member) error {
+		if members++; members > MaxMembers {
+			return ErrLimit
+		}
+		if _, plain := m.Content.(*io.SectionReader); !plain {
+			m.Content = recovering{m.Content}
+		}
+		return visit(m)
 	}
 }
 

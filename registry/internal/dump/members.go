@@ -1,0 +1,67 @@
+package dump
+
+import (
+	"io/fs"
+	"path"
+
+	"dengbei/registry/internal/unpack"
+)
+
+const (
+	maxDepth = 3 // as in the search for secrecy marks
+
+	// maxSkippedBytes is how much of other files is decompressed to reach a dump. An archive of scans must not use up the inspection's time.
+	maxSkippedBytes = 1 << 30
+)
+
+// members looks for dumps among the files of an archive.
+type members struct {
+	of    *check
+	solid bool // skipping a file takes as long as reading it
+
+	files        int
+	skippedBytes int64
+	lastEmpty    bool // the last file is an empty dump
+	directories  Directories
+}
+
+func (all *members) add(m unpack.Member) error {
+	if err := all.of.ctx.Err(); err != nil || !m.Mode.IsRegular() {
+		return err
+	}
+
+	name := path.Clean(unpack.CleanName(m.Name))
+	all.files, all.lastEmpty = all.files+1, m.SizeBytes == 0 && IsName(name)
+	if MayBe(name, m.SizeBytes, all.files <= FewFiles) {
+		return all.of.member(File{Name: name, SizeBytes: m.SizeBytes, Content: m.Content, Directories: &all.directories})
+	}
+
+	if all.skippedBytes += m.SizeBytes; all.solid && !all.of.Piped && all.skippedBytes > maxSkippedBytes {
+		return fs.SkipAll
+	}
+	return nil
+}
+
+func (all *members) finish() {
+	if all.files == 1 && all.lastEmpty || all.directories.Missing() != "" {
+		all.of.noteMember(Cut)
+	}
+}
+
+// member judges a file within c. An error is one of reading c.
+func (c *check) member(f File) error {
+	inner := &check{File: f, ctx: c.ctx, depth: c.depth + 1}
+	if inner.depth > maxDepth {
+		c.noteMember(inner.result(Unknown, unpack.ErrLimit))
+	} else {
+		c.noteMember(inner.result(inner.file()))
+	}
+	return inner.failed
+}
+
+func (c *check) noteMember(end End) {
+	if c.Piped { // the stream itself is whole, so it is not refused
+		end = min(end, Unknown)
+	}
+	c.ofMembers = max(c.ofMembers, end)
+}
