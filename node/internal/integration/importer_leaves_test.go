@@ -156,18 +156,26 @@ func TestALateMarkWithholdsItsUncheckedVolume(t *testing.T) {
 		h.ListItems(t)
 
 		officer, ocr := h.Caller(t, "registrar", identity.Registrar), h.WithOCR()
+		ocr.ReadAll(t)
+		index := h.SearchConfig(&h.Services.Parts).Index
+		asked, err := index.Questions(officer, false, 1)
+		if must(t, err); len(asked) == 0 {
+			t.Fatal("the mark is not found")
+		}
+		marked, err := h.Ledger.State().RecordBySeq(asked[0].Record) // the volumes are registered in any order
+		must(t, err)
+
 		want := func(titles string) {
 			t.Helper()
 			wantEqual(t, "found with "+lastPages, (&testCentre{h.Centre}).titlesFound(t, officer, &nodepb.ListItemsRequest{}), titles)
-			withheld, err := h.Search.Withheld(officer, h.records()[0])
+			withheld, err := h.Search.Withheld(officer, marked)
 			must(t, err)
 			wantEqual(t, "withheld with "+lastPages, len(withheld), 4-len(strings.Fields(titles)))
 		}
-		ocr.ReadAll(t)
 		want(shown)
 
 		// The index of an earlier release hides only the marked item.
-		must(t, h.SearchConfig(&h.Services.Parts).Index.PutQuestion(officer, itemindex.Question{Record: h.records()[0].GetSeq(), Ordinal: 2}))
+		must(t, index.PutQuestion(officer, itemindex.Question{Record: marked.GetSeq(), Ordinal: 2}))
 		must(t, errorOf(h.WithOCR().RegisterQuestions(officer)))
 		want(shown)
 
@@ -178,5 +186,42 @@ func TestALateMarkWithholdsItsUncheckedVolume(t *testing.T) {
 		q := status.GetWithheld()[0]
 		must(t, errorOf(ocr.Answer(officer, &nodepb.AnswerMarksRequest{Item: q.GetId(), Marks: []string{q.GetMarks()[0].GetId()}, Answer: "cleared", Reason: "已解密"})))
 		want("丁 丙 乙 甲")
+	}
+}
+
+func TestALateMarkWithholdsAVolumeInSeveralRecords(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	for answer, shown := range map[string]int{"cleared": 4, "confirmed": 2} {
+		h := newHoldings(t, 0)
+		h.put("目录.csv", "档号,题名,年度,保管期限,页号\nZ1-1-7-1,甲,1990,永久,1\nZ1-1-7-2,乙,1991,永久,3-4\nZ1-1-8-1,丙,1990,永久,1\nZ1-1-8-2,丁,1991,永久,3-4\n",
+			"Z1-1-7/1.txt", "封面", "Z1-1-7/2.txt", servicetest.Scanned(servicetest.MarkedPage), "Z1-1-7/3.txt", "续页", "Z1-1-7/4.txt", "报告",
+			"Z1-1-8/1.txt", "海塘", "Z1-1-8/2.txt", "水闸", "Z1-1-8/3.txt", "泵站", "Z1-1-8/4.txt", "堤防")
+		h.register()
+		h.registerAsRelease04(func(items []*importplan.Item) { // which divided unchecked volumes by year too
+			for _, it := range items {
+				for i, e := range it.Metadata {
+					it.Metadata[i].Value = strings.Replace(e.Value, "3-4", "3", 1)
+				}
+			}
+		})
+		h.ListItems(t)
+		wantEqual(t, "records", len(h.records()), 2)
+
+		officer, ocr := h.Caller(t, "registrar", identity.Registrar), h.WithOCR()
+		want := func(when string, shown int) {
+			t.Helper()
+			must(t, errorOf(h.WithOCR().RegisterQuestions(officer))) // as after a restart
+			wantEqual(t, "found "+when, len(strings.Fields((&testCentre{h.Centre}).titlesFound(t, officer, &nodepb.ListItemsRequest{}))), shown)
+			withheld, err := h.Search.Withheld(officer, h.records()[1])
+			must(t, err)
+			wantEqual(t, "withheld "+when, withheld.Has(1), shown < 4)
+		}
+		ocr.ReadAll(t)
+		want("at first", 2)
+
+		id := h.records()[0].GetNumber() + "-0001"
+		must(t, errorOf(ocr.Answer(officer, &nodepb.AnswerMarksRequest{Item: id, Marks: []string{"1.0.1"}, Answer: answer, Reason: "已核实"})))
+		want("when "+answer, shown)
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"encoding/json"
 	"errors"
+	"strings"
 )
 
 // questionSchema is added to an index of any schema. An item with a question is in no hit and in no count.
@@ -17,6 +18,9 @@ type Place struct {
 	File  int `json:"file"` // of the item, from 0
 	Index int `json:"scan"` // among the file's scanned pages
 	Page  int `json:"page"`
+
+	// Of names a mark in another item of the volume, whose document may go on here. Index is then -1.
+	Of string `json:"of,omitempty"`
 }
 
 // Mark is a possible secrecy mark.
@@ -103,4 +107,20 @@ func (w *writer) countItem(k key, sign int) error {
 	w.count(&e, sign)
 	w.touch(&e)
 	return err
+}
+
+// RecordsOfVolume returns the records with an item, also a withheld one, that states a volume, which may be "", and has each of some
+// texts in its metadata or paths.
+func (x *Index) RecordsOfVolume(ctx context.Context, volume string, texts ...string) ([]uint64, error) {
+	expression := quoted(labelVolume.of(volume))
+	for _, text := range texts {
+		for _, field := range strings.Fields(text) {
+			if word := folded(field); len(word) > 0 {
+				expression += " AND " + phrase(word)
+			}
+		}
+	}
+	return view(ctx, x, func(tx *sql.Tx) ([]uint64, error) {
+		return column[uint64](ctx, tx, "SELECT DISTINCT ? - (rowid >> ?) FROM metadata_terms WHERE metadata_terms MATCH ?", int64(maxSeq), ordinalBits, expression)
+	})
 }

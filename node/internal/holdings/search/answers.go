@@ -26,7 +26,12 @@ const (
 	marksAtOnce    = 200 // an answer to so many fits into an event
 )
 
-func markID(m itemindex.Mark) string { return fmt.Sprintf("%d.%d.%d", m.File, m.Index, m.Page) }
+func markID(m itemindex.Mark) string {
+	if m.Of != "" {
+		return m.Of
+	}
+	return fmt.Sprintf("%d.%d.%d", m.File, m.Index, m.Page)
+}
 
 // answers reports whether a caller of this centre is one who answers for marks.
 func answers(caller identity.Peer) bool {
@@ -108,8 +113,15 @@ func (s FullTextServer) Answer(ctx context.Context, req *nodepb.AnswerMarksReque
 			v.Marks[i] = itemindex.Mark{Place: m.Place}
 		}
 	}
-	if err := s.register(ctx, rec.GetSeq(), v, call.AccountOf(rpc.CallerOf(ctx).Subject), note.Text+": "+reason); err != nil {
+
+	by := call.AccountOf(rpc.CallerOf(ctx).Subject)
+	if err := s.register(ctx, rec.GetSeq(), v, by, note.Text+": "+reason); err != nil {
 		return nil, err
+	}
+	if v.State == stateCleared {
+		if err := s.clearSplitVolume(ctx, q, v.Marks, by, reason); err != nil {
+			s.cfg.Log.Warn("other items of the volume still wait for an answer", "item", req.GetItem(), "err", err)
+		}
 	}
 	return s.Show(ctx, &nodepb.ShowFullTextRequest{})
 }

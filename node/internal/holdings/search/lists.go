@@ -65,6 +65,9 @@ func (s *Service) addLists(ctx context.Context) (done int, err error) {
 	began := time.Now()
 	lists, err := s.cfg.Index.Waiting(ctx, began, listsAtOnce)
 	if err != nil || len(lists) == 0 {
+		if err == nil && s.importsAdded.Swap(false) { // they may have the rest of a marked volume
+			s.volumesSettled.Store(false)
+		}
 		return 0, err
 	}
 	if waits, err := s.cfg.Repositories.AwaitsIndexes(); err != nil || waits {
@@ -120,6 +123,9 @@ func (s *Service) addList(ctx context.Context, list itemindex.List, yield bool) 
 	}
 	if _, err := s.settle(ctx, list.Record); err != nil { // first, so that a new index shows no withheld item
 		return err
+	}
+	if rec.GetImport() != nil {
+		s.importsAdded.Store(true)
 	}
 	if s.cfg.Repositories.IndexesBack.Load() { // caches the list, so that no write to the index waits for a holder
 		if _, err := s.cfg.Lists.FindCurrent(ctx, rec); err != nil {

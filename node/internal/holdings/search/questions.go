@@ -238,7 +238,10 @@ func (r *recordFiles) ask(ctx context.Context, e *itemindex.Extraction, file int
 	if len(q.Marks) == 0 {
 		return nil
 	}
-	_, err := r.settle(ctx, e.Record, q)
+	all, err := r.settle(ctx, e.Record, q)
+	if err == nil && r.askSplitVolume(ctx, all[e.Ordinal]) != nil {
+		r.volumesSettled.Store(false)
+	}
 	return err
 }
 

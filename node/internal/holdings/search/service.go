@@ -75,6 +75,7 @@ type Service struct {
 	settling sync.Mutex // held while the index's questions are brought up to date
 
 	volumesSettled atomic.Bool // see settleVolumes
+	importsAdded   atomic.Bool // since no list last waited
 	changing       sync.Mutex  // held while the settings of OCR are changed
 
 	sharingChanges atomic.Int64 // how often an item that shares a file was withheld or cleared

@@ -55,6 +55,9 @@ func (s *Service) settleVolumes(ctx context.Context) error {
 	}
 
 	all, failed := s.cfg.Index.AllQuestions(ctx)
+	for _, q := range all {
+		failed = errors.Join(failed, s.askSplitVolume(ctx, q))
+	}
 	for _, q := range slices.CompactFunc(all, func(a, b itemindex.Question) bool { return a.Record == b.Record }) {
 		_, err := s.settle(ctx, q.Record)
 		failed = errors.Join(failed, err)
