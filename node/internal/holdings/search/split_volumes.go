@@ -38,9 +38,11 @@ func (s *Service) askSplitVolume(ctx context.Context, q itemindex.Question) erro
 	volume, failed := s.cfg.Lists.SplitVolume(ctx, rec, q.Ordinal, func(k itemlist.VolumeKey) ([]uint64, error) {
 		return s.cfg.Index.RecordsOfVolume(ctx, k.Volume, k.Folder, k.CodePrefix)
 	})
+
+	// It quotes nothing of the marked page, since a purge of that record does not reach it.
 	mark := itemindex.Mark{
 		Place: itemindex.Place{Index: -1, Page: 1, Of: originOf(q, q.Marks[at])},
-		Text:  fmt.Sprintf("%s（见同卷 · in the same volume: %s）", q.Marks[at].Text, item.ID{Record: rec.GetNumber(), Ordinal: q.Ordinal}),
+		Text:  fmt.Sprintf("见同卷 · in the same volume: %s", item.ID{Record: rec.GetNumber(), Ordinal: q.Ordinal}),
 	}
 	for _, it := range volume {
 		if mark.Path = it.File; it.Record != q.Record || !withheld.Has(it.Ordinal) {
