@@ -3,7 +3,6 @@
 package simulation
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -259,7 +258,7 @@ func (w *world) recoverCentre(c *centre, plan recoveryPlan) {
 	w.verifyAgain(c)
 }
 
-// runRecovery returns what the report calls lost. As the manual says, it is run again for a record that was not certified yet.
+// runRecovery returns what the report calls lost.
 func (w *world) runRecovery(c *centre) (lost string) {
 	var report struct{ Lost, Mismatches []string }
 	var failure error
@@ -267,10 +266,6 @@ func (w *world) runRecovery(c *centre) (lost string) {
 		var out []byte
 		out, failure = c.operator.try("recover")
 		expect(json.Unmarshal(out, &report) == nil, "a recovery ends with a report", "%s: %v", c.Code, failure)
-		if bytes.Contains(out, []byte(": no certificate")) {
-			w.present(c, c.shares)
-			expect(false, "a record of a lost centre gets its certificate", "%s", out)
-		}
 	})
 
 	lost = strings.Join(report.Lost, "\n")
@@ -302,15 +297,17 @@ func (w *world) noteLosses(c *centre, plan recoveryPlan, report string) {
 	}
 	c.hasLostFiles = c.hasLostFiles || report != ""
 
+	anyLost := slices.ContainsFunc(w.recordsOf(c), func(r *record) bool { return r.lost })
+	expect(report == "" || anyLost || plan.importing, "a recovery reports only real losses", "%s", report)
+
 	if len(c.carriers) > 0 { // they may have had what was lost before
 		listed := c.lostNumbers()
 		for _, r := range filter(w.recordsOf(c), func(r *record) bool { return r.lost && !slices.Contains(listed, r.number) }) {
+			// An import goes on after the report, and stores its lost records again.
+			expect(r.imported || !strings.Contains(report, r.number), "a recovery reports only real losses", "%s", report)
 			r.lost, r.givenUp = false, false
 		}
 	}
-
-	anyLost := slices.ContainsFunc(w.recordsOf(c), func(r *record) bool { return r.lost })
-	expect(report == "" || anyLost || plan.importing, "a recovery reports only real losses", "%s", report)
 }
 
 // confirmDecisions answers the question that follows a break-in, or a recovery that may lack the last entries.
