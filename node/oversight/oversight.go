@@ -77,7 +77,7 @@ type Oversight struct {
 
 // New returns the oversight of a node.
 func New(cfg Config) *Oversight {
-	return &Oversight{cfg: cfg, refusals: watch{limit: cfg.Refusals}, reads: watch{limit: cfg.Reads}}
+	return &Oversight{cfg: cfg, refusals: watch{limit: cfg.Refusals, period: 10 * time.Minute}, reads: watch{limit: cfg.Reads, period: time.Hour}}
 }
 
 // who names an actor, or the machine of one who showed no credential.
@@ -345,12 +345,8 @@ func (o *Oversight) Run(ctx context.Context) {
 		if seconds%60 == 0 {
 			o.sum(&o.bursts)
 		}
-		if seconds%600 == 0 {
-			o.refusals.reset()
-		}
 		if seconds%3600 == 0 {
 			o.sum(&o.routine)
-			o.reads.reset()
 		}
 		_ = o.unwritten(o.cfg.Book.Sync(o.cfg.Book.End().Entries))
 	}

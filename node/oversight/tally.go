@@ -3,6 +3,7 @@ package oversight
 import (
 	"net"
 	"sync"
+	"time"
 
 	"dengbei/node/logbook"
 )
@@ -78,10 +79,12 @@ func (t *tally) end() (all []logbook.Entry) {
 
 // watch sees who does something too often within a while.
 type watch struct {
-	limit int // 0 = whatever they do
+	limit  int // 0 = whatever they do
+	period time.Duration
 
-	mu sync.Mutex // guards of
-	of map[string]int
+	mu    sync.Mutex // guards the rest
+	since time.Time
+	of    map[string]int
 }
 
 // add reports whether somebody has just reached the limit.
@@ -91,19 +94,14 @@ func (w *watch) add(who string, n int) bool {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if time.Since(w.since) >= w.period {
+		w.since, w.of = time.Now(), map[string]int{}
+	}
+
 	before, known := w.of[who]
 	if !known && len(w.of) >= maxCounts {
 		return false
 	}
-	if w.of == nil {
-		w.of = map[string]int{}
-	}
 	w.of[who] = before + n
 	return before < w.limit && before+n >= w.limit
-}
-
-func (w *watch) reset() {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.of = nil
 }
