@@ -33,6 +33,26 @@ func (c *storedNetwork) correctedItems() func() {
 	}
 }
 
+// controlledItems opens two items, and corrects the first to 不开放, and then the titles of both. This tree counts only the second as opened.
+func (c *storedNetwork) controlledItems() func() {
+	controlled, renamed := c.archivedItem("controlled"), c.archivedItem("renamed")
+	c.run(c.home, nil, "item", "opening", "decide", "opened", controlled, renamed, "--reason", "已逐件查看")
+	c.run(c.home, nil, "item", "correct", controlled, "--set", "开放利用意见=不开放", "--reason", "涉及个人信息")
+	for _, id := range []string{controlled, renamed} {
+		c.run(c.home, nil, "item", "correct", id, "--set", "题名=会议纪要", "--reason", "题名有错字")
+	}
+
+	return func() {
+		opened := c.await(fmt.Sprintf(`{"items": [{"id": %q}]}`, renamed), "item", "opening", "list", "--state", "opened")
+		if strings.Contains(opened, controlled) {
+			c.t.Errorf("%s is still opened: %s", controlled, opened)
+		}
+
+		c.run(c.home, nil, "item", "opening", "decide", "opened", controlled, "--reason", "已再次查看")
+		c.await(fmt.Sprintf(`{"items": [{"id": %q}]}`, controlled), "item", "opening", "list", "--state", "opened")
+	}
+}
+
 // proveVersion checks that an item's proof has a format, and holds under the release's verifier.
 func (c *storedNetwork) proveVersion(id, format string, flags ...string) {
 	file := filepath.Join(c.t.TempDir(), "item-proof")

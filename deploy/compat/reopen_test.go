@@ -43,6 +43,7 @@ var kinds = []kind{
 	{"0.4", "retired keys", atDistrict((*storedNetwork).retiredKeys)},
 	{"0.4", "seedings", atDistrict((*storedNetwork).seedings)},
 	{"0.5", "corrected items", (*storedNetwork).correctedItems},
+	{"0.5", "controlled items", (*storedNetwork).controlledItems},
 	{"0.5", "new scans", (*storedNetwork).newScans},
 	{"0.5", "fonds names", (*storedNetwork).fondsNames},
 	{"0.5", "left-out items", (*storedNetwork).leftOutItems},

@@ -325,7 +325,7 @@ func TestTheOutboxAfterALongOutage(t *testing.T) {
 		states[u.GetRequest().GetRecipient()] = fmt.Sprint(u.GetState(), " ", u.GetRequestedAtMillis() == long)
 	}
 	wantEqual(t, "the requests", fmt.Sprint(states), "map[A:open false B:expired true]")
-	if opened, err := c.Openings.Opened(c.record); err != nil || len(opened) > 0 {
+	if opened, err := c.Openings.Opened(t.Context(), c.record); err != nil || len(opened) > 0 {
 		t.Errorf("after a damaged stop, %v are opened, %v; want none", opened, err)
 	}
 }

@@ -286,7 +286,7 @@ func TestCorrectionToControlledEndsTheOpening(t *testing.T) {
 	openedAfter := func(change string) bool {
 		c.open(c.id(1))
 		c.Corrected(t, c.id(1), change)
-		opened, err := c.Openings.Opened(c.Current(c.rec))
+		opened, err := c.Openings.Opened(t.Context(), c.Current(c.rec))
 		must(t, err)
 		return opened[1]
 	}

@@ -272,9 +272,13 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Losses: p.Losses, Repositories: l.Repos,
 		Holdings: l.Holdings, Catalogue: s.Catalogue, Asks: s.asks, Offsite: s.Offsite, Records: s.Records, Certificates: s.Certificates,
 		Units: s.Units, Lists: s.Lists, Peers: p.Peers, Accounts: p.Accounts, Search: s.Search,
-		Opened:   func(rec *registrypb.Record) (map[int]bool, error) { return s.Openings.Opened(rec) },
-		Reviews:  func(rec *registrypb.Record) (map[int]bool, error) { return s.Openings.Reviews(rec) },
-		Reviewed: func(e *itemlist.Entry) (bool, error) { return s.Openings.Reviewed(e) },
+		Opened: func(ctx context.Context, rec *registrypb.Record) (map[int]bool, error) {
+			return s.Openings.Opened(ctx, rec)
+		},
+		Reviews: func(ctx context.Context, rec *registrypb.Record) (map[int]bool, error) {
+			return s.Openings.Reviews(ctx, rec)
+		},
+		Reviewed: func(ctx context.Context, e *itemlist.Entry) (bool, error) { return s.Openings.Reviewed(ctx, e) },
 	})
 	s.Ingest = ingest.New(ingest.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses,

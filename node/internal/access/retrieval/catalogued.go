@@ -164,7 +164,7 @@ func (s *Service) sendRows(ctx context.Context, records []uint64, g *grant, out 
 		case ctx.Err() != nil:
 			return ctx.Err()
 		case why == nil:
-			err = s.sendRowsOf(rec, l.items, out)
+			err = s.sendRowsOf(ctx, rec, l.items, out)
 		case !slices.Contains(out.passedOver, rec.GetNumber()):
 			err = out.Missing(rec.GetNumber(), "", why)
 		}
@@ -175,8 +175,8 @@ func (s *Service) sendRows(ctx context.Context, records []uint64, g *grant, out 
 	return nil
 }
 
-func (s *Service) sendRowsOf(rec *registrypb.Record, items []*itemlist.Current, out *outlet) error {
-	decided, err := s.decisionsOn(rec)
+func (s *Service) sendRowsOf(ctx context.Context, rec *registrypb.Record, items []*itemlist.Current, out *outlet) error {
+	decided, err := s.decisionsOn(ctx, rec)
 	if err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package retrieval
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"time"
@@ -21,7 +22,7 @@ type recordDecisions struct {
 	opened map[int]bool             // by ordinal; false for an item that was kept closed or withdrawn
 }
 
-func (s *Service) decisionsOn(rec *registrypb.Record) (d recordDecisions, _ error) {
+func (s *Service) decisionsOn(ctx context.Context, rec *registrypb.Record) (d recordDecisions, _ error) {
 	scans, err := recordinfo.ScanRecords(s.ledger.State(), rec)
 	if err != nil {
 		return d, err
@@ -30,7 +31,7 @@ func (s *Service) decisionsOn(rec *registrypb.Record) (d recordDecisions, _ erro
 		d.holds = append(d.holds, r.GetHolds()...)
 	}
 
-	d.opened, err = s.reviews(rec)
+	d.opened, err = s.reviews(ctx, rec)
 	return d, err
 }
 

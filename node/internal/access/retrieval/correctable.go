@@ -25,12 +25,12 @@ func (s *Service) Correctable(rec *registrypb.Record, ordinal int) bool {
 
 // dropUnreviewedText gives a reader whose request nobody has approved no correction that still waits for its opening review. A new scan is
 // described by its item, so it goes as it was registered too.
-func (s *Service) dropUnreviewedText(g *grant, items []*itemlist.Entry) error {
+func (s *Service) dropUnreviewedText(ctx context.Context, g *grant, items []*itemlist.Entry) error {
 	if g.use == nil || !g.use.isOpened() {
 		return nil
 	}
 	for i, e := range items {
-		reviewed, err := s.reviewed(e)
+		reviewed, err := s.reviewed(ctx, e)
 		if err != nil {
 			return err
 		}

@@ -33,7 +33,7 @@ func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetSer
 	if err != nil {
 		return err
 	}
-	if err := s.dropUnreviewedText(g, items); err != nil {
+	if err := s.dropUnreviewedText(ctx, g, items); err != nil {
 		return err
 	}
 	found := &selection{}

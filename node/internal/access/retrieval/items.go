@@ -139,7 +139,7 @@ func (s ItemsServer) Show(ctx context.Context, req *nodepb.ShowItemRequest) (*no
 	if call.RequireOwnCentre(ctx, s.cfg.Centre) != nil {
 		return v, nil
 	}
-	opened, err := s.opened(e.Record)
+	opened, err := s.opened(ctx, e.Record)
 	if err != nil {
 		return nil, err
 	}

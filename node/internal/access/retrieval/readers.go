@@ -109,7 +109,7 @@ func (s *sharers) isOpened(ctx context.Context, c *itemlist.Current) (bool, erro
 	if x, refusal := s.extentOf(ctx, c, noneNamed); refusal != nil || x == uncheckedPages {
 		return false, nil
 	}
-	return s.service.hasOpenedFiles(c)
+	return s.service.hasOpenedFiles(ctx, c)
 }
 
 // stillOpened refuses items under a request that nobody approved, once their opening was withdrawn.

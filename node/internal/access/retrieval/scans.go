@@ -27,7 +27,7 @@ func (s *Service) addScans(ctx context.Context, c *itemlist.Current, v *nodepb.I
 		if s.mayDescribe(ctx, visibility.Of(scan.Record, scan.ID.Ordinal, scan.Item)) != nil {
 			continue
 		}
-		opened, err := s.opened(scan.Record)
+		opened, err := s.opened(ctx, scan.Record)
 		if err != nil {
 			return err
 		}
@@ -79,7 +79,7 @@ func (s *Service) partsUnder(ctx context.Context, a *asked, c *itemlist.Current)
 			continue
 		}
 
-		opened, err := s.opened(scan.Record)
+		opened, err := s.opened(ctx, scan.Record)
 		if err != nil {
 			return nil, err
 		}
@@ -151,7 +151,7 @@ func checkNotReplaced(e *itemlist.Current) error {
 }
 
 // hasOpenedFiles reports whether the first of an opened item's present files have passed a review too.
-func (s *Service) hasOpenedFiles(c *itemlist.Current) (bool, error) {
+func (s *Service) hasOpenedFiles(ctx context.Context, c *itemlist.Current) (bool, error) {
 	if c.Unread != nil {
 		return false, nil
 	}
@@ -161,6 +161,6 @@ func (s *Service) hasOpenedFiles(c *itemlist.Current) (bool, error) {
 	if first < 0 || parts[first] == c.Entry {
 		return true, nil
 	}
-	opened, err := s.opened(parts[first].Record)
+	opened, err := s.opened(ctx, parts[first].Record)
 	return opened[parts[first].ID.Ordinal], err
 }

@@ -3,6 +3,7 @@
 package retrieval
 
 import (
+	"context"
 	"log/slog"
 	"sync"
 
@@ -45,11 +46,11 @@ type Config struct {
 	Search       *search.Service
 
 	// Opened returns the ordinals of a record's items that are opened (开放) now.
-	Opened func(*registrypb.Record) (map[int]bool, error)
+	Opened func(context.Context, *registrypb.Record) (map[int]bool, error)
 	// Reviews is Opened with false for the items that officers have kept closed or withdrawn.
-	Reviews func(*registrypb.Record) (map[int]bool, error)
+	Reviews func(context.Context, *registrypb.Record) (map[int]bool, error)
 	// Reviewed reports whether the opening review has seen the present description of an opened item.
-	Reviewed func(*itemlist.Entry) (bool, error)
+	Reviewed func(context.Context, *itemlist.Entry) (bool, error)
 }
 
 // Service answers access requests and restores records. It is safe for concurrent use.
@@ -72,9 +73,9 @@ type Service struct {
 	peers        *rpc.Peers
 	accounts     *account.Store
 	search       *search.Service
-	opened       func(*registrypb.Record) (map[int]bool, error)
-	reviews      func(*registrypb.Record) (map[int]bool, error)
-	reviewed     func(*itemlist.Entry) (bool, error)
+	opened       func(context.Context, *registrypb.Record) (map[int]bool, error)
+	reviews      func(context.Context, *registrypb.Record) (map[int]bool, error)
+	reviewed     func(context.Context, *itemlist.Entry) (bool, error)
 
 	deferring sync.Mutex // held from looking at a request until it, or a restore under it, is in the outbox
 	printing  sync.Mutex // held while the file of [printedUses] changes

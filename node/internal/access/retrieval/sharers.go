@@ -30,7 +30,7 @@ func (s *sharers) turnTo(ctx context.Context, rec *registrypb.Record) {
 	}
 	s.record = rec.GetSeq()
 	s.labels = sync.OnceValue(func() *labels { return s.service.readLabels(ctx, rec) })
-	s.opened = sync.OnceValues(func() (map[int]bool, error) { return s.service.opened(rec) })
+	s.opened = sync.OnceValues(func() (map[int]bool, error) { return s.service.opened(ctx, rec) })
 	s.replaced = sync.OnceValues(func() (map[int]error, error) { return s.service.replacedItems(ctx, rec) })
 	s.stated = sync.OnceValues(func() (map[int]itemlist.StatedPages, error) { return s.service.lists.StatedPages(ctx, rec) })
 }

@@ -111,7 +111,7 @@ func hasStricterLabel(a, b *item.Item) bool {
 
 // endsOpening reports a restriction that the opening review has not seen.
 func endsOpening(now, before *item.Item) bool {
-	return hasStricterLabel(now, before) || now.Opening == intake.OpeningControlled && before.Opening != intake.OpeningControlled
+	return hasStricterLabel(now, before) || itemlist.BecomesControlled(before, now)
 }
 
 // valueOf joins the values of an element, which may come several times.

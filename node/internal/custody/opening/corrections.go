@@ -1,6 +1,7 @@
 package opening
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -8,6 +9,7 @@ import (
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/registry/item"
+	"dengbei/registry/registrypb"
 )
 
 // A corrected item stays opened. The public catalogue keeps the description that was reviewed, and the new one is due for review.
@@ -33,11 +35,11 @@ func (d *decision) reviewedDescription(it *item.Item) *item.Item {
 }
 
 // Reviewed reports whether the last decision on an item has seen all its corrections.
-func (s *Service) Reviewed(e *itemlist.Entry) (bool, error) {
+func (s *Service) Reviewed(ctx context.Context, e *itemlist.Entry) (bool, error) {
 	if e.Item.Correction == nil {
 		return true, nil
 	}
-	last, err := s.decisions(e.Record.GetSeq())
+	last, err := s.decisions(ctx, e.Record)
 	d := last[e.ID.Ordinal]
 	return d != nil && d.reviewedDescription(e.Item) == e.Item, err
 }
@@ -57,6 +59,22 @@ func (s *Service) dropClosedSince(seq uint64, last map[int]*decision) error {
 			if d := last[int(ordinal)]; d != nil && d.State == stateOpened && d.Corrections < list.GetSeq() {
 				delete(last, int(ordinal))
 			}
+		}
+	}
+	return err
+}
+
+// dropControlledSince ends the opening of the items that release 0.5 has corrected to 控制, which the registry does not show.
+func (s *Service) dropControlledSince(ctx context.Context, rec *registrypb.Record, last map[int]*decision) error {
+	isCorrectedSince := func(d *decision) bool { return d.State == stateOpened && d.Corrections < rec.GetCorrections() }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(last)), isCorrectedSince) {
+		return nil
+	}
+
+	controlled, err := s.c.Lists.LastControlled(ctx, rec)
+	for ordinal, replaced := range controlled {
+		if d := last[ordinal]; d != nil && d.State == stateOpened && d.Corrections <= replaced {
+			delete(last, ordinal)
 		}
 	}
 	return err

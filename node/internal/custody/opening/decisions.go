@@ -28,9 +28,18 @@ type decision struct {
 	atMillis int64
 }
 
-// decisions returns the last decision on each item of a record. An event that cannot be opened may be a withdrawal, so it ends all
-// decisions before it.
-func (s *Service) decisions(seq uint64) (map[int]*decision, error) {
+// decisions returns the last decision on each item of a record, unless a correction has ended it.
+func (s *Service) decisions(ctx context.Context, rec *registrypb.Record) (map[int]*decision, error) {
+	last, err := s.registeredDecisions(rec.GetSeq())
+	if err == nil {
+		err = s.dropControlledSince(ctx, rec, last)
+	}
+	return last, err
+}
+
+// registeredDecisions is [Service.decisions] as far as the registry tells. An event that cannot be opened may be a withdrawal, so it ends
+// all decisions before it.
+func (s *Service) registeredDecisions(seq uint64) (map[int]*decision, error) {
 	last := map[int]*decision{}
 	err := s.events.Each(seq, func(e *registrypb.Event, d *decision, unopened error) {
 		if d.atMillis = e.GetAtMillis(); unopened != nil {
@@ -47,11 +56,11 @@ func (s *Service) decisions(seq uint64) (map[int]*decision, error) {
 }
 
 // Opened returns the ordinals of a record's items that are in force, opened and not withdrawn.
-func (s *Service) Opened(rec *registrypb.Record) (map[int]bool, error) {
+func (s *Service) Opened(ctx context.Context, rec *registrypb.Record) (map[int]bool, error) {
 	if !registry.MayHaveItemsInForce(rec) {
 		return nil, nil
 	}
-	last, err := s.decisions(rec.GetSeq())
+	last, err := s.decisions(ctx, rec)
 	opened := map[int]bool{}
 	for ordinal, d := range last {
 		if d.State == stateOpened && registry.ItemInForce(rec, ordinal) {
@@ -59,15 +68,15 @@ func (s *Service) Opened(rec *registrypb.Record) (map[int]bool, error) {
 		}
 	}
 	if len(opened) > 0 && err == nil {
-		err = s.closeWithItems(rec, opened)
+		err = s.closeWithItems(ctx, rec, opened)
 	}
 	return opened, err
 }
 
 // Reviews is [Service.Opened] with false for the items that officers have kept closed or withdrawn.
-func (s *Service) Reviews(rec *registrypb.Record) (map[int]bool, error) {
-	opened, errOpened := s.Opened(rec)
-	last, err := s.decisions(rec.GetSeq())
+func (s *Service) Reviews(ctx context.Context, rec *registrypb.Record) (map[int]bool, error) {
+	opened, errOpened := s.Opened(ctx, rec)
+	last, err := s.decisions(ctx, rec)
 
 	reviews := map[int]bool{}
 	for ordinal := range last {
@@ -162,7 +171,7 @@ func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest
 		if err != nil {
 			return nil, notListed(text)
 		}
-		last, err := s.decisions(rec.GetSeq())
+		last, err := s.registeredDecisions(rec.GetSeq())
 		if err != nil {
 			return nil, err
 		}

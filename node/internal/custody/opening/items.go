@@ -133,7 +133,7 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 	if err != nil || !registry.MayHaveItemsInForce(rec) {
 		return err
 	}
-	decided, err := s.decisions(rec.GetSeq())
+	decided, err := s.decisions(ctx, rec)
 	if err != nil || len(decided) == 0 && (state == stateOpened || state == stateClosed) {
 		return cmp.Or(err, ctx.Err())
 	}

@@ -1,6 +1,7 @@
 package opening
 
 import (
+	"context"
 	"maps"
 
 	"dengbei/node/internal/holdings/itemlist"
@@ -41,7 +42,7 @@ func (s *Service) reviewable() (all []held, _ error) {
 }
 
 // closeWithItems takes from the opened renditions of a record those whose items are not opened.
-func (s *Service) closeWithItems(rec *registrypb.Record, opened map[int]bool) error {
+func (s *Service) closeWithItems(ctx context.Context, rec *registrypb.Record, opened map[int]bool) error {
 	o, err := s.c.Lists.Original(rec)
 	if err != nil || o.Record == nil || o.ByUnit || !o.Scans && !holds(o.Record, o.Ordinal(1)) {
 		return err
@@ -51,7 +52,7 @@ func (s *Service) closeWithItems(rec *registrypb.Record, opened map[int]bool) er
 	if err != nil {
 		return err
 	}
-	items, err := s.Opened(original)
+	items, err := s.Opened(ctx, original)
 	maps.DeleteFunc(opened, func(n int, _ bool) bool { return !items[o.Ordinal(n)] })
 	return err
 }

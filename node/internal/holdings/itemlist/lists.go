@@ -37,9 +37,10 @@ type Lists struct {
 	repos  *storage.Repositories
 	queue  *queue
 
-	sharing   listCache[Sharing]
-	unchecked listCache[[][]int]
-	termCodes sync.Map // by position, whether a record that was read for it states one
+	sharing    listCache[Sharing]
+	unchecked  listCache[[][]int]
+	controlled listCache[map[int]uint64]
+	termCodes  sync.Map // by position, whether a record that was read for it states one
 }
 
 // New returns the lists. A [Lister] registers them.
