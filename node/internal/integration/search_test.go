@@ -174,6 +174,22 @@ func TestItemSearch(t *testing.T) {
 	})
 }
 
+func TestItemIsShownAsLostBeforeTheRegistryKnows(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewCentre(t)
+	rec := c.RegisteredRecords(t, "预算")[0]
+	c.ListItems(t)
+	c.Indexed(t, c.Search)
+
+	for _, lost := range []bool{true, false} {
+		c.Losses.Mark(rec, lost)
+		found, err := search.Server{Service: c.Search}.List(c.Caller(t, "unit", identity.Registrant), &nodepb.ListItemsRequest{})
+		must(t, err)
+		wantEqual(t, "lost in a search", found.GetHits()[0].GetItem().GetLost(), lost)
+		wantEqual(t, "lost on its page", c.ShownItem(t, servicetest.ItemID(rec, 1)).GetLost(), lost)
+	}
+}
+
 func TestItemsAreFoundByCatalogueAndText(t *testing.T) {
 	t.Parallel()
 	c := servicetest.NewCentre(t)

@@ -442,7 +442,7 @@ func (s *Services) SearchConfig(p *Parts) search.Config {
 	c, l := p.Core, s.Base
 	cfg := search.Config{
 		Centre: c.Config.Centre, Log: c.Log, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Repositories: l.Repos, Lists: s.Lists,
-		Node: c.Config, Incidents: c.Incidents, Outbox: l.Outbox, Index: s.ItemIndex, Text: s.Renderer.Extract,
+		Node: c.Config, Incidents: c.Incidents, Outbox: l.Outbox, Losses: p.Losses, Index: s.ItemIndex, Text: s.Renderer.Extract,
 		Pages: s.ScanText, Backups: scantext.NewBackups(c.Config.Centre, c.Ledger, l.Repos, l.Storage),
 		Busy: func() bool {
 			return l.Repos.Urgent.Busy() || s.Pipeline.Busy()

@@ -173,7 +173,7 @@ func (s *Service) itemView(e *itemlist.Entry) (*nodepb.Item, error) {
 	v.ProofNamesContainer = e.ProofNamesContainer()
 	itemlist.MarkDestroyed(v, e.Record, e.ID.Ordinal)
 	itemlist.MarkLeftOut(v, e.Record, e.ID.Ordinal)
-	v.Lost = registry.Lost(e.Record)
+	v.Lost = s.losses.Of(e.Record)
 	unit, err := state.Submitter(v.GetUnit())
 	if err == nil {
 		v.UnitName, err = s.keys.NameOf(state, unit)

@@ -91,7 +91,7 @@ func (s *Service) page(ctx context.Context, caller visibility.Caller, scope item
 			view.Item.State = recordinfo.StateName(rec, s.cfg.Ledger.State().Published(rec.GetSeq()))
 			markDestroyed(view, rec, hit.ID.Ordinal)
 			itemlist.MarkLeftOut(view.Item, rec, hit.ID.Ordinal)
-			view.Item.Lost = registry.Lost(rec)
+			view.Item.Lost = s.cfg.Losses.Of(rec)
 			if view.Item.ConversionDiffers, err = recordinfo.ConversionDiffers(s.cfg.Ledger.State(), rec.GetSeq()); err != nil {
 				return nil, err
 			}

@@ -38,6 +38,7 @@ type Config struct {
 	Peers        *rpc.Peers
 	Ledger       *ledger.Ledger
 	Outbox       *ledger.Outbox
+	Losses       *ledger.Losses
 	Repositories *storage.Repositories
 	Lists        *itemlist.Lists
 	Index        *itemindex.Index
