@@ -1,6 +1,7 @@
 package delivery
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 
@@ -16,7 +17,9 @@ var (
 	everydayWords = []string{"内部", "内部文件", "内部资料", "控制", "国内"}
 
 	ordinaryHeading = regexp.MustCompile(`(?:来源|渠道|部门|科室|处室|单位|机构|专业|学科|工序|岗位|地区|区域|产地|主题|关键词)(?:名称|类型|类别)?$` +
-		`|(?:培训|采购|招聘|审计|检查|调动|结算)(?:方式|形式|类型|类别)$`)
+		`|(?:培训|采购|招聘|审计|检查|调动|结算|会议|活动|项目|课题|课程|合同|协议|凭证|交易|客户|供应商|人员|工程|设备|测量|图纸|奖励|获奖|考试|赛事|展览|出差|用地)` +
+		`(?:方式|形式|类型|类别|种类|分类|性质|名称|地点?)$`)
+	abroad        = regexp.MustCompile(`^(?:国际|国外|境外|海外)$`)
 	openProcedure = regexp.MustCompile(`^公开(?:招[标聘考录]|竞[价聘]|选拔|遴选)$`)
 	aboutAccess   = regexp.MustCompile(`密|公开|开放|控|限|敏感|对外|知悉|阅|利用|使用|访问|共享|发布|范围|级别|等级`)
 	chinese       = regexp.MustCompile(`\p{Han}`)
@@ -42,7 +45,7 @@ type unknownColumn struct {
 func (r *reading) nameUnmappedLabels(c *catalogue) {
 	stated := value(r.out.Metadata, table.Retention)
 	for _, col := range unknownColumns(c) {
-		if col.hasLabel() || col.hasFlag() || col.hasOtherTerm(stated) {
+		if col.hasLabel(len(r.opt.Columns) > 0) || col.hasFlag() || col.hasOtherTerm(stated) {
 			r.warn("mapping_missing", c.path, "heading", col.heading)
 		}
 	}
@@ -70,11 +73,14 @@ func unknownColumns(c *catalogue) (all []*unknownColumn) {
 	return slices.DeleteFunc(all, func(col *unknownColumn) bool { return typed.NamesLevel(col.heading) })
 }
 
-// hasLabel reports a label or an opinion against opening. An everyday word counts unless the column shows that it is about something else.
-func (c *unknownColumn) hasLabel() bool {
+// hasLabel reports a label or an opinion against opening. An everyday word counts unless the column shows that it is about something else,
+// or the bag has come with a mapping, so that none was dropped.
+func (c *unknownColumn) hasLabel(mapped bool) bool {
+	international := slices.ContainsFunc(slices.Collect(maps.Keys(c.values)), abroad.MatchString)
 	everyday, access, others := false, aboutAccess.MatchString(c.heading), 0
 	for v := range c.values {
 		switch level := typed.ParseLevel(v); {
+		case v == "国内" && international:
 		case slices.Contains(everydayWords, v):
 			everyday = true
 		case level == typed.TradeSecret, level == typed.Restricted, controlledWords.MatchString(v) && aboutAccess.MatchString(v):
@@ -88,7 +94,7 @@ func (c *unknownColumn) hasLabel() bool {
 
 	// An abbreviated heading may be about access without showing it, so one other word is not enough under it.
 	ordinary := ordinaryHeading.MatchString(typed.Heading(c.heading)) || others > 1 || others == 1 && chinese.MatchString(c.heading)
-	return everyday && (access || !ordinary)
+	return everyday && !mapped && (access || !ordinary)
 }
 
 // hasFlag reports a code, or an answer that restricts, under a heading about access.
@@ -109,7 +115,7 @@ func (c *unknownColumn) hasFlag() bool {
 // hasOtherTerm reports terms of items that would get the bag's instead, and so might become due too early.
 func (c *unknownColumn) hasOtherTerm(ofBag string) bool {
 	stated, ok := typed.ParseTerm(ofBag)
-	if !ok || stated == typed.Permanent || !c.termless {
+	if !ok || stated == typed.Permanent || !c.termless || ordinaryHeading.MatchString(typed.Heading(c.heading)) {
 		return false
 	}
 

@@ -13,6 +13,11 @@ func TestUnknownColumnsOfABag(t *testing.T) {
 		"所属专业 控制":       false,
 		"培训形式 内部":       false,
 		"采购方式 内部 公开招标":  false,
+		"会议类别 内部":       false,
+		"会议类别 内部 公开":    true,
+		"会议范围 内部":       true,
+		"奖励级别 国内 国际":    false,
+		"管理级别 国内":       true,
 		"利用方式 内部":       true,
 		"往来 内部 外部":      false,
 		"wjly 内部 上级 下级": false,
@@ -24,15 +29,16 @@ func TestUnknownColumnsOfABag(t *testing.T) {
 		"gljb 内部 外部":    true,
 		"gljb 延期开放":     true,
 
-		"敏感标志 0 1":  true,
-		"敏感标志 0 否":  false,
-		"可否对外公开 否":  true,
-		"可否对外公开 是":  false,
-		"查阅权限 2":    true,
-		"控制价 12":    false,
-		"是否装订 是 否":  false,
-		"留存 永久 10年": true,
-		"租期 30年":    false,
+		"敏感标志 0 1":   true,
+		"敏感标志 0 否":   false,
+		"可否对外公开 否":   true,
+		"可否对外公开 是":   false,
+		"查阅权限 2":     true,
+		"控制价 12":     false,
+		"是否装订 是 否":   false,
+		"留存 永久 10年":  true,
+		"用地性质 永久 临时": false,
+		"租期 30年":     false,
 	} {
 		cells := strings.Fields(column)
 		files := map[string]string{"data/目录.csv": "档号,题名," + cells[0] + "\n"}
@@ -49,6 +55,9 @@ func TestUnknownColumnsOfABag(t *testing.T) {
 
 		if d := read(t, files, Options{}); d.Failed() || strings.Contains(codes(d), "mapping_missing") != waits {
 			t.Errorf("%s: faults = %q; want it to wait: %t", column, codes(d), waits)
+		}
+		if mapped := (Options{Columns: map[string]string{"标题": "题名"}}); column == "文件属性 内部" && strings.Contains(codes(read(t, files, mapped)), "mapping_missing") {
+			t.Errorf("%s: it waits although its mapping has come", column)
 		}
 	}
 }
