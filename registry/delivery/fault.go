@@ -171,6 +171,7 @@ var rules = map[string]rule{
 
 	"stream_files":    {"1-13", ""},
 	"dump_cut":        {"2-7", ""},
+	"dump_unchecked":  {"2-7", ""},
 	"stream_cut":      {"2-7", ""},
 	"stream_unmarked": {"2-7", ""},
 

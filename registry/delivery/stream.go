@@ -58,6 +58,8 @@ func (r *reading) stream() error {
 		r.fail("stream_cut", f.Path)
 	case end == dump.Unknown:
 		r.warn("stream_unmarked", f.Path)
+	case end == dump.Unchecked: // a file in an archive
+		r.warn("dump_unchecked", f.Path)
 	}
 	return nil
 }

@@ -12,6 +12,7 @@ import (
 func TestStream(t *testing.T) {
 	const dump = "--\n-- PostgreSQL database dump\n--\n\nCREATE TABLE a ();\n"
 	const (
+		title    = "-- MySQL dump 10.13\n"
 		saved    = "/*!40111 SET @OLD_SQL_NOTES=@@SQL_NOTES, SQL_NOTES=0 */;\n"
 		restored = "/*!40111 SET SQL_NOTES=@OLD_SQL_NOTES */;\n\n"
 		complete = "--\n-- PostgreSQL database dump complete\n--\n"
@@ -58,6 +59,10 @@ func TestStream(t *testing.T) {
 		"XML cut off":                   {map[string]string{"a": xml}, "stream_cut!"},
 		"nothing":                       {map[string]string{"a.sql": ""}, "stream_cut!"},
 		"what says nothing":             {map[string]string{"a.bin": "x"}, ""},
+		"no closing comment":            {map[string]string{"a": title + saved + rows + restored}, ""},
+		"only a title, and another":     {map[string]string{"a": title + title + "--\n-- Host: a\n" + saved + rows + restored + "-- Dump completed\n"}, "stream_cut!"},
+		"whole from openGauss":          {map[string]string{"a": strings.ReplaceAll(dump+rows+complete, "PostgreSQL", "openGauss")}, ""},
+		"cut from Kingbase":             {map[string]string{"a": strings.ReplaceAll(dump+rows, "PostgreSQL", "Kingbase")}, "stream_cut!"},
 		"two files":                     {map[string]string{"a": "x", "b": "y"}, "stream_files!"},
 	} {
 		t.Run(name, func(t *testing.T) {

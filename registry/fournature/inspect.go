@@ -228,7 +228,7 @@ func (in *inspection) run(item Item, blocking bool) ItemResult {
 		}
 		looked = true
 		for _, f := range reading.Faults {
-			if f.Item == item.ID {
+			if f.Item == item.ID && in.lists(item.ID, f.Finding.Code) {
 				res.add(f.Finding)
 			}
 		}
@@ -238,6 +238,10 @@ func (in *inspection) run(item Item, blocking bool) ItemResult {
 				res.Files, res.Bytes = res.Files+e.Files, res.Bytes+e.Bytes
 			}
 		}
+	}
+	if item.ID == "2-7" && res.Result == Open { // only dumps that cannot be checked: an archive takes those too
+		in.countUnlisted(&res)
+		res.Blocking = false
 	}
 	if !looked {
 		res.leave(item.needs.without(), string(item.needs))

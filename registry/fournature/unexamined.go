@@ -10,7 +10,7 @@ import (
 // maxUnexamined is how many files an item names as not examined. The rest is counted, so that they leave room for what was found.
 const maxUnexamined = 100
 
-var unexaminedCodes = []string{string(structure.Unexamined), string(structure.Undecoded), unsearched.code, "claim_unvalidated", "more_unexamined"}
+var unexaminedCodes = []string{string(structure.Unexamined), string(structure.Undecoded), unsearched.code, "claim_unvalidated", "dump_unchecked", "more_unexamined"}
 
 // Unexamined reports a finding that says only that this program has no reader or validator for a file.
 func (f Finding) Unexamined() bool { return slices.Contains(unexaminedCodes, f.Code) }

@@ -3,12 +3,15 @@ package reading
 import (
 	"archive/tar"
 	"compress/gzip"
+	"fmt"
 	"io"
 	"maps"
 	"os"
 	"slices"
 	"strings"
 	"testing"
+
+	"dengbei/registry/fournature"
 )
 
 func gzipped(t *testing.T, content string) string {
@@ -45,6 +48,7 @@ func TestDumpsWithinArchives(t *testing.T) {
 			"db.tar.gz":    gzipped(t, tarOf(t, "./db", text)),
 			"db.tar":       tarOf(t, "night/db.sql.gz", gzipped(t, text)),
 			"nested.zip":   zipped(t, files{"db.tgz": gzipped(t, tarOf(t, "db.sql", text))}),
+			"packed.tgz":   gzipped(t, tarOf(t, "db.sql.zip", zipped(t, files{"db.sql": text}))),
 			"db.gz.gz":     gzipped(t, gzipped(t, text)),
 		}) {
 			if hasDumpFault(t, "", files{name: content}) != cut {
@@ -77,6 +81,63 @@ func TestDumpInTheDirectoryFormat(t *testing.T) {
 		maps.Copy(all, last)
 		if cut := name != "whole"; hasDumpFault(t, "", all) != cut || hasDumpFault(t, "", files{"a.zip": zipped(t, all)}) != cut {
 			t.Errorf("%s: want it to wait: %t", name, cut)
+		}
+	}
+}
+
+func TestDumpThatCannotBeCheckedNeitherPassesNorWaits(t *testing.T) {
+	const compact = "/*!40101 SET NAMES utf8 */;\nINSERT INTO a VALUES (1);\n"
+	many := files{}
+	for n := range fournature.MaxFindings + 1 {
+		many[fmt.Sprintf("%d.sql", n)] = compact
+	}
+
+	for name, p := range map[string]fournature.Package{
+		"no closing mark":       packageOf("", files{"a.sql": compact}),
+		"in an archive":         packageOf("", files{"a.zip": zipped(t, files{"a.sql": compact})}),
+		"in a piped archive":    packageOf("stream", files{"a.tar": tarOf(t, "a.sql", compact)}),
+		"an unknown packing":    packageOf("", files{"a.sql.lzo": "\x89LZO\x00"}),
+		"more than can be told": packageOf("", many),
+	} {
+		_, report := findingsOf(t, p)
+		if i := contentItem(report); i.Result != fournature.Open || !i.Routine() || report.Doubted() {
+			t.Errorf("%s: item 2-7 is %s, routine: %t", name, i.Result, i.Routine())
+		}
+	}
+
+	if many["z.sql"] = compact + "INSERT IN"; !hasDumpFault(t, "", many) {
+		t.Error("dumps that cannot be checked hide a truncated one")
+	}
+	_, report := findingsOf(t, packageOf("", files{"a.sql": "-- MySQL dump 10.13\n-- Dump completed\n", "a.sql.md5": "0 a.sql\n"}))
+	if i := contentItem(report); i.Result != fournature.Pass {
+		t.Errorf("a whole dump with its digest: item 2-7 is %s", i.Result)
+	}
+}
+
+func contentItem(r *fournature.Report) *fournature.ItemResult {
+	return &r.Items[slices.IndexFunc(r.Items, func(i fournature.ItemResult) bool { return i.ID == "2-7" })]
+}
+
+func TestSplitDump(t *testing.T) {
+	const title, row, end = "-- MySQL dump 10.13\n--\n-- Host: a\n", "INSERT INTO a VALUES (1);\n", "-- Dump completed\n"
+	rows := strings.Repeat(row, 100)
+	whole := title + rows + rows + end
+	packed := gzipped(t, whole)
+
+	for name, tt := range map[string]struct {
+		give  files
+		waits bool
+	}{
+		"by size":                 {files{"a.sql.aa": whole[:2000], "a.sql.ab": whole[2000:4000], "a.sql.ac": whole[4000:]}, false},
+		"by lines":                {files{"x00": title + row, "x01": rows, "x02": end}, false},
+		"compressed":              {files{"a.sql.gz.001": packed[:len(packed)/2], "a.sql.gz.002": packed[len(packed)/2:]}, false},
+		"without the last part":   {files{"a.sql.aa": whole[:2000], "a.sql.ab": whole[2000:4000]}, true},
+		"without a middle part":   {files{"a.sql.aa": whole[:2000], "a.sql.ac": whole[4000:]}, true},
+		"a truncated middle part": {files{"a.sql.aa": whole[:2000], "a.sql.ab": whole[2000:3000], "a.sql.ac": whole[4000:]}, true},
+		"two nights, one failed":  {files{"a.sql.0101": title + rows, "a.sql.0102": whole}, true},
+	} {
+		if hasDumpFault(t, "", tt.give) != tt.waits {
+			t.Errorf("%s: want it to wait: %t", name, tt.waits)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // version changes when readers find other things in the same package.
-const version = "12"
+const version = "13"
 
 // Add reads every record of p that has a form of its own, and adds what was found to p's readings; p.Items then visits what such records
 // describe. Secrecy levels and embedded documents are looked for in every record. p needs its Submission and Open.
@@ -158,6 +158,8 @@ func of(ctx context.Context, ordinal int, r *intake.Record, open func(int, strin
 		if f.Fail {
 			result = fournature.Fail
 		} else if f.Rule == string(intake.RuleSecrecy) { // a question, of which none may be lost
+			result = fournature.Open
+		} else if f.Code == dumpUnchecked {
 			result = fournature.Open
 		}
 		if kept[f.Rule+string(result)]++; kept[f.Rule+string(result)] > fournature.MaxFindings && result != fournature.Open {

@@ -11,6 +11,8 @@ import (
 	"errors"
 	"io"
 	"time"
+
+	"dengbei/registry/internal/unpack"
 )
 
 // End is what a file shows of how its writer has ended. A higher one is worse.
@@ -18,17 +20,18 @@ type End int
 
 // The results of [Check].
 const (
-	None    End = iota // no dump that can be checked, and no reason for doubt
-	Whole              // each dump in it has the end that its beginning announces
-	Unknown            // it may have broken off
-	Cut                // a dump in it has broken off
+	None      End = iota // not recognised as a dump
+	Whole                // each dump in it has the end that its beginning announces
+	Unchecked            // it has no closing mark or cannot be read here, and nothing suggests that it has broken off
+	Unknown              // it may have broken off
+	Cut                  // a dump in it has broken off
 )
 
 // File is what [Check] reads.
 type File struct {
 	Name      string
 	SizeBytes int64
-	Content   io.Reader // ZIP, 7z, RAR and xz need an [io.ReaderAt] too
+	Content   io.Reader // ZIP, 7z, RAR and xz need an [io.ReaderAt] too, or the name of a dump
 	Alone     bool      // nothing else has come with it
 	Piped     bool      // nobody has seen its writer's exit status, so a dump without a closing mark is [Unknown]
 
@@ -39,7 +42,7 @@ type File struct {
 const headBytes = 4 << 10
 
 // Check reads a dump to its end, and of another file that is not piped only the beginning. What takes more than half of the time that
-// ctx has left is [Unknown]. An error is that of ctx or of the content.
+// ctx has left counts as without a closing mark. An error is that of ctx or of the content.
 func Check(ctx context.Context, f File) (End, error) {
 	c := &check{File: f, ctx: ctx}
 	if deadline, ok := ctx.Deadline(); ok {
@@ -64,6 +67,8 @@ func (c *check) result(end End, err error) End {
 		return c.ofMembers
 	case errors.Is(err, io.ErrUnexpectedEOF):
 		return Cut
+	case errors.Is(err, unpack.ErrUnsupported), errors.Is(err, unpack.ErrLimit), errors.Is(err, context.DeadlineExceeded):
+		return max(c.unmarked(), c.ofMembers)
 	}
 	return Unknown
 }
@@ -101,7 +106,7 @@ func (c *check) unmarked() End {
 	if c.Piped {
 		return Unknown
 	}
-	return None
+	return Unchecked
 }
 
 // plain judges what is not compressed.

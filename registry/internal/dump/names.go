@@ -17,7 +17,7 @@ const (
 
 var (
 	dumpName     = regexp.MustCompile(`(?i)\.(?:sql|dump|dmp|pgdump)(?:\.[\w-]+)*$`)
-	documentName = regexp.MustCompile(`(?i)\.(?:pdf|ofd|jpe?g|tiff?|png|docx?|xlsx?|wps|md|html?|eml)$`)
+	documentName = regexp.MustCompile(`(?i)\.(?:pdf|ofd|jpe?g|tiff?|png|docx?|xlsx?|wps|md|html?|eml|log|err|md5|sha\d+|sm3|sig|p7s|ts[rt])$`)
 	backupName   = regexp.MustCompile(`(?i)\.(?:bak|backup|t?(?:gz|bz2|xz|zst)|lz4|tar|zip|7z|rar)$`)
 )
 

@@ -7,12 +7,16 @@ import (
 	"io/fs"
 
 	"github.com/pierrec/lz4/v4"
+	"github.com/ulikunitz/xz/lzma"
 
 	"dengbei/registry/internal/unpack"
 )
 
 // tarContents is the first member in the TAR format of pg_dump.
 const tarContents = "toc.dat"
+
+// maxSpooledBytes bounds the temporary copy of a packed dump that lies in a compressed archive.
+const maxSpooledBytes = 1 << 30
 
 // file judges the content, within its compression if it has one.
 func (c *check) file() (End, error) {
@@ -29,7 +33,13 @@ func (c *check) file() (End, error) {
 		return c.archive(unpack.Zstd, in)
 	case hasPrefix(head, "\x04\x22\x4d\x18", "\x02\x21\x4c\x18"):
 		return c.decompressed(lz4.NewReader(in))
-	case hasPrefix(head, "\x1f\x9d\x90", "\x89LZO", "LZIP\x01", "\x5d\x00\x00\x80\x00"): // compress, lzop, lzip and lzma
+	case hasPrefix(head, "\x5d\x00\x00\x80\x00"): // lzma, with its default dictionary of 8 MiB
+		plain, err := lzma.NewReader(in)
+		if err != nil {
+			return Unknown, err
+		}
+		return c.decompressed(plain)
+	case hasPrefix(head, "\x1f\x9d\x90", "\x89LZO", "LZIP\x01"): // compress, lzop and lzip
 		return Unknown, unpack.ErrUnsupported
 	}
 	return c.plain(in)
@@ -94,5 +104,17 @@ func (c *check) walk(kind unpack.Kind, in io.Reader, visit func(unpack.Member) e
 	if _, ok := c.Content.(io.ReaderAt); ok {
 		return unpack.Walk(kind, c, c.SizeBytes, visit)
 	}
-	return unpack.WalkStream(kind, in, visit)
+	if !IsName(c.Name) || kind == unpack.Tar || kind == unpack.Gzip || kind == unpack.Bzip2 || kind == unpack.Zstd {
+		return unpack.WalkStream(kind, in, visit)
+	}
+
+	var spool unpack.Spool
+	defer spool.Close()
+	if _, err := io.Copy(&spool, io.LimitReader(in, maxSpooledBytes)); err != nil {
+		return err
+	}
+	if spool.Size() == maxSpooledBytes {
+		return unpack.ErrLimit
+	}
+	return unpack.Walk(kind, &spool, spool.Size(), visit)
 }

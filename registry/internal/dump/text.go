@@ -22,14 +22,17 @@ func newPair(after, opens, closes string) pair {
 	return pair{regexp.MustCompile(`\A` + opens), regexp.MustCompile(`\A` + closes), after}
 }
 
+// Places in pairs.
+const mysqlTitle, mysqlSettings = 3, 4
+
 var pairs = [...]pair{
-	newPair("", `-- PostgreSQL database cluster dump`, `-- PostgreSQL database cluster dump complete`),
-	newPair("", `-- PostgreSQL database dump`, `-- PostgreSQL database dump complete`),
-	newPair("", `-- (?:MySQL|MariaDB) dump`, `-- Dump completed`),
+	newPair("", `-- (?:PostgreSQL|openGauss) database cluster dump`, `-- \w+ database cluster dump complete`),
+	newPair("", `-- (?:PostgreSQL|openGauss|Kingbase) database dump`, `-- \w+ database dump complete`),
 	newPair("", `<mysqldump[ >]`, `</mysqldump>`),
+	mysqlTitle: newPair("", `-- (?:MySQL|MariaDB) dump`, `-- Dump completed`),
 
 	// Also without comments. mysqldump saves the session's settings first, and restores them last.
-	newPair("", `/\*M?!\d+ SET @OLD_(?:SQL_NOTES|NOTE_VERBOSITY)=@@`, `/\*M?!\d+ SET \w+=(?:IFNULL\()?@OLD_(?:SQL_NOTES|NOTE_VERBOSITY)\b.*\*/;`),
+	mysqlSettings: newPair("", `/\*M?!\d+ SET @OLD_(?:SQL_NOTES|NOTE_VERBOSITY)=@@`, `/\*M?!\d+ SET \w+=(?:IFNULL\()?@OLD_(?:SQL_NOTES|NOTE_VERBOSITY)\b.*\*/;`),
 	newPair("", `\\restrict \w`, `\\unrestrict \w`),
 	newPair("PRAGMA foreign_keys=OFF;", `BEGIN TRANSACTION;`, `COMMIT;`), // SQLite
 }
@@ -46,7 +49,7 @@ var (
 
 	statement = regexp.MustCompile(`(?m)^(?:CREATE (?:TABLE|DATABASE) |INSERT INTO |DROP TABLE |SET \w+ = )`)
 	generated = regexp.MustCompile(`(?m)^(?:COPY \S+ .*FROM stdin;|/\*M?!\d{5})`) // nobody types these
-	finished  = regexp.MustCompile(`(?i)(?:;|\n|\nGO|\n/)\s*\z`)
+	finished  = regexp.MustCompile(`(?i)(?:;|\*/|\n|\nGO|\n/)\s*\z`)
 )
 
 // text judges dumps as text. Each opening mark needs a closing one of its own, so that a whole dump does not hide an earlier one.
@@ -99,6 +102,9 @@ type scanner struct {
 	closedAt  int64  // where the last of those stands
 	tail      []byte // the last bytes that were read
 	inComment bool   // the last line is one
+
+	titleAt       int64 // where the last title of mysqldump stands
+	titleReplaced bool  // its settings have followed, so their end is enough: scripts remove the closing comment for its date
 }
 
 // line reads a line, or as much of it as in holds.
@@ -126,13 +132,26 @@ func (s *scanner) count(ahead []byte) {
 	for i, p := range pairs {
 		switch {
 		case p.closes.Match(ahead):
-			if s.open[i] > 0 {
+			if i == mysqlTitle && s.titleReplaced {
+				s.titleReplaced = false
+			} else if s.open[i] > 0 {
 				s.open[i], s.closedAt = s.open[i]-1, s.read
 			}
 		case !p.opens.Match(ahead), !bytes.HasSuffix(bytes.TrimSpace(s.tail), []byte(p.after)):
 		case ahead[0] != '-' || !s.isOpen() || fullTitle.Match(ahead):
-			s.open[i]++
+			s.opened(i)
 		}
+	}
+}
+
+func (s *scanner) opened(pair int) {
+	s.open[pair]++
+	switch {
+	case pair == mysqlTitle:
+		s.titleAt, s.titleReplaced = s.read, false
+	case pair == mysqlSettings && s.open[mysqlTitle] > 0 && !s.titleReplaced && s.read-s.titleAt < headBytes:
+		s.open[mysqlTitle]--
+		s.titleReplaced = true
 	}
 }
 
