@@ -128,6 +128,11 @@ func TestEntriesMoveWithoutSecrets(t *testing.T) {
 traces: {collector: "https://traces.example.org/?key=SECRET"}
 scrub_every: &week 168h
 drill_every: *week
+standing_statement:
+  scanner: 未接入病毒检测服务，由移交单位查杀［每批］。
+  process: 单位签名提交，经办人员办理。
+  officer: 孙强
+  date: "2027-01-04"
 ---
 coverage_targets: targets.yaml
 volumes: [{name: disk2, path: disk2}]

@@ -107,8 +107,19 @@ func set[T comparable](f *file, key string, old, value T) error {
 	return err
 }
 
+// quoteFullWidth quotes the texts that [typed.YAML] would take for syntax, such as one with a Chinese comma in a list on one line.
+func quoteFullWidth(n *yaml.Node) {
+	if n.Kind == yaml.ScalarNode && n.Style == 0 && typed.Narrow(n.Value) != n.Value {
+		n.Style = yaml.DoubleQuotedStyle
+	}
+	for _, below := range n.Content {
+		quoteFullWidth(below)
+	}
+}
+
 // save replaces the file in one step, and only with one that the node can start with.
 func (f *file) save() (err error) {
+	quoteFullWidth(f.doc)
 	var text bytes.Buffer
 	out := yaml.NewEncoder(&text)
 	out.SetIndent(2)
