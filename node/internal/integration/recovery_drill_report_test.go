@@ -30,11 +30,7 @@ import (
 func (c *testCentre) copyHolder(t *testing.T, code string) string {
 	t.Helper()
 	id := c.Enrol(t, fixture.MemberOf(t, code))
-	for _, by := range []string{"330000", code} {
-		c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{
-			Agreement: &registrypb.Agreement{Id: code, Owner: "330000", Holder: code}, By: by,
-		}}})
-	}
+	c.agreeWithHolder(t, code)
 	own, err := c.Holdings.Store(fixture.Owned, false)
 	if err != nil {
 		t.Fatal(err)
@@ -59,7 +55,23 @@ func (c *testCentre) copyHolder(t *testing.T, code string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	_, serial, err := registry.ParseServerID(id)
+	c.confirmCopy(t, id, m)
+	return dir
+}
+
+func (c *testCentre) agreeWithHolder(t *testing.T, code string) {
+	t.Helper()
+	for _, by := range []string{"330000", code} {
+		c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutAgreement{PutAgreement: &registrypb.PutAgreement{
+			Agreement: &registrypb.Agreement{Id: code, Owner: "330000", Holder: code}, By: by,
+		}}})
+	}
+}
+
+// confirmCopy registers a member's receipt for a manifest.
+func (c *testCentre) confirmCopy(t *testing.T, id string, m *registrypb.Manifest) {
+	t.Helper()
+	code, serial, err := registry.ParseServerID(id)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -67,7 +79,28 @@ func (c *testCentre) copyHolder(t *testing.T, code string) string {
 		SetRoot: m.GetSetRoot(), Files: m.GetFiles(), SizeBytes: m.GetSizeBytes(), VerifiedAtMillis: 1}
 	r.Signature = ed25519.Sign(fixture.ReceiptKeyOf(code), registry.ReceiptStatement(r))
 	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutReceipt{PutReceipt: &registrypb.PutReceipt{Receipt: r}}})
-	return dir
+}
+
+func TestADisposalDoesNotMakeWhatStaysUncopied(t *testing.T) {
+	t.Parallel()
+	c := &testCentre{servicetest.NewCentre(t, servicetest.Waiting(0))}
+	d := servicetest.NewItemDisposal(t, c.Centre)
+	rec := d.Listed("table", map[string]string{
+		"1.txt": "到期", "2.txt": "保留", "目录.csv": "档号,题名,日期,保管期限\n1,通知,20010305,10年\n2,章程,20010305,永久\n",
+	})
+	first, err := c.Ledger.State().Manifest(rec.GetRepository(), rec.GetManifestSequence())
+	must(t, err)
+	d.Destroy(servicetest.ItemID(rec, 1))
+	if d.Current(rec).GetManifestSequence() == first.GetSequence() {
+		t.Fatal("the disposal has not moved the record")
+	}
+
+	id := c.Enrol(t, fixture.MemberOf(t, "330100"))
+	c.agreeWithHolder(t, "330100")
+	c.confirmCopy(t, id, first)
+	if x, err := c.Recovery.Exposure(t.Context(), time.Time{}, time.Time{}, time.Now()); err != nil || x.Backups != 1 || x.Uncopied != 0 {
+		t.Errorf("with a receipt for the backup that brought the record: %+v, %v", x, err)
+	}
 }
 
 // A drill says of each copy what came of it, and the report of one that failed names the copy.

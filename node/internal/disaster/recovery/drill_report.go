@@ -83,17 +83,21 @@ func (s *Service) registerDrill(ctx context.Context, r *drill.Report) (*registry
 // Exposure measures how long what was registered in a period had no copy at another centre. A zero until leaves the period open.
 func (s *Service) Exposure(ctx context.Context, since, until, now time.Time) (*drill.Exposure, error) {
 	registered := map[string]map[uint64]int64{} // by repository and backup
+	var unread error
 	err := ledger.EachRecord(ctx, s.ledger.State(), s.cfg.Centre, since, until, func(rec *registrypb.Record) {
+		sequence, err := s.firstBackup(rec)
+		unread = cmp.Or(unread, err)
+
 		backups := registered[rec.GetRepository()]
 		if backups == nil {
 			backups = map[uint64]int64{}
 			registered[rec.GetRepository()] = backups
 		}
-		if at, known := backups[rec.GetManifestSequence()]; !known || rec.GetRegisteredAtMillis() < at {
-			backups[rec.GetManifestSequence()] = rec.GetRegisteredAtMillis()
+		if at, known := backups[sequence]; !known || rec.GetRegisteredAtMillis() < at {
+			backups[sequence] = rec.GetRegisteredAtMillis()
 		}
 	})
-	if err != nil {
+	if err := cmp.Or(err, unread); err != nil {
 		return nil, err
 	}
 	x := &drill.Exposure{Since: since}
@@ -113,6 +117,22 @@ func (s *Service) Exposure(ctx context.Context, since, until, now time.Time) (*d
 		}
 	}
 	return x, ctx.Err()
+}
+
+// firstBackup returns the manifest whose receipt gave a record its copy. A disposal or purge moves what stays into a later snapshot, but
+// holders keep the earlier one until they have that. After a loss, only a receipt for the repair counts.
+func (s *Service) firstBackup(rec *registrypb.Record) (sequence uint64, _ error) {
+	state, present := s.ledger.State(), rec.GetManifestSequence()
+	registered, err := state.Outcome(rec.GetAuthority(), rec.GetSubmission())
+	if err != nil || registered.Sequence == present || rec.GetRelocatedAtMillis() != 0 {
+		return present, err
+	}
+
+	first, err := state.Manifest(rec.GetRepository(), registered.Sequence)
+	if err != nil || first.GetSnapshot() == rec.GetSnapshot() {
+		return present, err
+	}
+	return registered.Sequence, nil
 }
 
 // copiedAt returns a function that says when the registry first had a holder's receipt that covers a backup.
