@@ -12,6 +12,8 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/use"
 	"dengbei/registry/item"
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
 )
 
 // volumeAtCounter has two items in a PDF of five pages. Each row gives 页号, 页数 and 共用文件页码. The first item is opened.
@@ -78,6 +80,22 @@ func TestTheCounterServesAnItemByItsPages(t *testing.T) {
 			wantEqual(t, "the reader gets", c.gets(u.GetId()), tt.want)
 		})
 	}
+}
+
+func TestAReadersCopyCountsAsGivenOut(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := volumeAtCounter(t, "1,,1-2", "3-5,,3-5")
+	request := c.serve(c.id(1)).GetId()
+	for _, req := range []*nodepb.RecordPageRequest{{}, {Use: request, Copy: true}, {Use: request, Copy: true, Page: 2}} {
+		req.Number, req.Item = c.rec.GetNumber(), c.id(1)
+		must(t, errorOf(c.Viewer.RecordPage(c.staff, req)))
+	}
+
+	given := 0
+	must(t, c.Outbox.Flush(t.Context()))
+	must(t, c.Ledger.State().RecordEvents(c.rec.GetSeq(), []life.Event{life.Restored}, func(*registrypb.Event) { given++ }))
+	wantEqual(t, "events after an officer's view and a copy of two pages", given, 1)
 }
 
 func TestAWholeFileStaysOnceANeighbourIsClosedOrReplaced(t *testing.T) {

@@ -79,9 +79,6 @@ func (s *Server) documentPage(ctx context.Context, req *nodepb.RecordPageRequest
 	}
 	reply.Page, reply.Pages, reply.FirstPage, reply.LastPage = uint32(page), uint32(d.pages), 0, 0
 	reply.Found, reply.Copy = found, d.Copy
-	if page <= d.pages { // else the pages were only counted
-		s.c.Retrieval.NotePrinted(d.Document)
-	}
 	if d.ScanOmitted {
 		reply.Notes = append(reply.Notes, "scan-omitted")
 	}
@@ -230,8 +227,9 @@ func (d *document) page(ctx context.Context, page int) (*nodepb.FilePageReply, e
 	if err != nil {
 		return nil, err
 	}
-	if len(reply.GetJpeg()) > 0 { // an Office file has other pages whenever its conversion fails
-		d.counts.put(sec.file, int(reply.GetPages()))
+	if len(reply.GetJpeg()) > 0 {
+		d.counts.put(sec.file, int(reply.GetPages())) // an Office file has other pages whenever its conversion fails
+		d.c.Retrieval.NotePrinted(ctx, d.Document, sec.Entry)
 	}
 	reply.Path = path
 	return reply, nil
