@@ -59,6 +59,16 @@ func TestDossier(t *testing.T) {
 		want(t, nil, map[string]string{"fixity": "met", "audits": "not_measured"})
 	})
 
+	t.Run("a block outdates the exported catalogue", func(t *testing.T) {
+		for _, step := range [][2]string{
+			{nodepb.Purges_Block_FullMethodName, "not_measured"}, {nodepb.Openings_Publish_FullMethodName, "not_measured"},
+			{nodepb.Purges_Block_FullMethodName, "not_met"}, {nodepb.Openings_Publish_FullMethodName, "not_measured"},
+		} {
+			must(t, c.Oversight.Note(logbook.Entry{Action: step[0][1:], Outcome: logbook.Done}))
+			want(t, nil, map[string]string{"article-31": step[1]})
+		}
+	})
+
 	t.Run("a period that has ended", func(t *testing.T) {
 		want(t, &nodepb.WriteDossierRequest{UntilMillis: time.Date(2021, 1, 1, 0, 0, 0, 0, time.UTC).UnixMilli()}, map[string]string{
 			"registration": "not_measured", "offsite": "not_measured", "fixity": "not_measured", "notices": "not_measured",

@@ -131,6 +131,12 @@ func (r *report) catalogue(ctx context.Context) (measurement, error) {
 	return m, err
 }
 
+// removals are the calls after which an exported catalogue may list items that are no longer opened.
+var removals = []string{
+	nodepb.Purges_Block_FullMethodName, nodepb.Disposals_Release_FullMethodName, nodepb.Records_Cancel_FullMethodName,
+	nodepb.ImportChecks_Cancel_FullMethodName, nodepb.Amendments_Withdraw_FullMethodName,
+}
+
 // noteOpening takes an entry of the audit log.
 func (r *report) noteOpening(e logbook.Entry) {
 	switch method := "/" + e.Action; {
@@ -139,5 +145,7 @@ func (r *report) noteOpening(e logbook.Entry) {
 		r.published, r.unpublished = r.published+1, false
 	case method == nodepb.Openings_Decide_FullMethodName, method == nodepb.Openings_Withdraw_FullMethodName:
 		r.unpublished = true
+	case slices.Contains(removals, method):
+		r.unpublished = r.unpublished || r.published > 0
 	}
 }

@@ -70,7 +70,7 @@ type report struct {
 	records      int             // registered in the period
 	inspected    int             // of those, with the digest of an inspection report
 	published    int             // catalogues that the audit log has in the period
-	unpublished  bool            // a decision came after the last of them
+	unpublished  bool            // a decision or a removal came after the last of them
 	repositories map[string]bool // of the records registered before its end
 }
 
