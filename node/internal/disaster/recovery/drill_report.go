@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/hex"
@@ -83,10 +84,15 @@ func (s *Service) registerDrill(ctx context.Context, r *drill.Report) (*registry
 // Exposure measures how long what was registered in a period had no copy at another centre. A zero until leaves the period open.
 func (s *Service) Exposure(ctx context.Context, since, until, now time.Time) (*drill.Exposure, error) {
 	registered := map[string]map[uint64]int64{} // by repository and backup
+	var last *registrypb.Record
+	var sequence uint64
 	var unread error
 	err := ledger.EachRecord(ctx, s.ledger.State(), s.cfg.Centre, since, until, func(rec *registrypb.Record) {
-		sequence, err := s.firstBackup(rec)
-		unread = cmp.Or(unread, err)
+		if last == nil || rec.GetSnapshot() != last.GetSnapshot() || !bytes.Equal(rec.GetSubmission(), last.GetSubmission()) {
+			var err error
+			sequence, err = s.firstBackup(rec)
+			last, unread = rec, cmp.Or(unread, err)
+		}
 
 		backups := registered[rec.GetRepository()]
 		if backups == nil {
@@ -124,6 +130,9 @@ func (s *Service) Exposure(ctx context.Context, since, until, now time.Time) (*d
 func (s *Service) firstBackup(rec *registrypb.Record) (sequence uint64, _ error) {
 	state, present := s.ledger.State(), rec.GetManifestSequence()
 	registered, err := state.Outcome(rec.GetAuthority(), rec.GetSubmission())
+	if errors.Is(err, registry.ErrNotFound) {
+		return present, nil
+	}
 	if err != nil || registered.Sequence == present || rec.GetRelocatedAtMillis() != 0 {
 		return present, err
 	}
