@@ -313,9 +313,11 @@ func TestDestructionReachesMedia(t *testing.T) {
 	other := d.Listed("", map[string]string{"甲.txt": "另一份正文"})
 	a2, _ := v.fill("a", 0)
 	r2, _ := v.fill("r", 0)
-	disposal := d.Destroy(servicetest.ItemID(mixed, 3))
-	if got := disposal.GetReleases()[0].GetCarriers(); !slices.Equal(got, slices.Concat(a1, r1)) {
-		t.Fatalf("the disposal lists %v; want %v and %v", got, a1, r1)
+	for _, ordinal := range []int{3, 2} { // the first disposal moves the other item into a pack that no medium has
+		disposal := d.Destroy(servicetest.ItemID(mixed, ordinal))
+		if got := disposal.GetReleases()[0].GetCarriers(); !slices.Equal(got, slices.Concat(a1, r1)) {
+			t.Fatalf("the disposal of item %d lists %v; want %v and %v", ordinal, got, a1, r1)
+		}
 	}
 	destroy := func(number string, witnesses ...string) error {
 		_, err := v.Destroy(v.ctx, &nodepb.DestroyCarrierRequest{Number: number, Witnesses: witnesses, Method: "粉碎"})

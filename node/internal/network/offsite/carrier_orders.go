@@ -47,7 +47,13 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 	if err != nil {
 		return nil, err
 	}
+
+	orders = slices.DeleteFunc(orders, func(o *registrypb.Release) bool { return o.GetManifestSequence() >= x.GetManifestSequence() })
 	l, wanted := loading{service: s, repository: x.GetRepository()}, map[string]*registrypb.Release{}
+	if err := s.addReleased(ctx, wanted, x); err != nil {
+		return nil, err
+	}
+
 	for sequence := x.GetManifestSequence(); sequence > 0; sequence-- {
 		files, err := l.brought(ctx, sequence)
 		if errors.Is(err, rpc.ErrLost) { // it may have brought any of them
@@ -57,7 +63,7 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 		if err != nil {
 			return nil, err
 		}
-		follow := sequence == x.GetManifestSequence()
+		follow := false
 		for _, f := range history { // see toWrite
 			if f.GetFoundSequence() == sequence {
 				files = append(files, manifest.File{Name: f.GetName()})
@@ -70,21 +76,50 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 				found, follow = append(found, releasedFile{carrier.Mark{Manifest: sequence, Files: uint64(i)}, order, pack || document}), follow || pack
 			}
 		}
-		if i := slices.IndexFunc(orders, func(o *registrypb.Release) bool { return o.GetManifestSequence() == sequence }); follow && i >= 0 {
-			doc, err := s.repos.Order(ctx, orders[i])
-			if err != nil {
-				return nil, err
-			}
-			for _, name := range doc.Released {
-				wanted[name] = orders[i]
-			}
+		if !follow {
+			continue
+		}
+		m, err := s.ledger.State().Manifest(x.GetRepository(), sequence)
+		if err != nil {
+			return nil, err
+		}
+		if err := s.addReleased(ctx, wanted, repackedFrom(m, orders)...); err != nil {
+			return nil, err
 		}
 	}
+
 	if s.released.of == nil {
 		s.released.of = map[string][]releasedFile{}
 	}
 	s.released.of[key] = found
 	return found, nil
+}
+
+// addReleased notes for each file of some orders which of them has released it.
+func (s *Service) addReleased(ctx context.Context, files map[string]*registrypb.Release, orders ...*registrypb.Release) error {
+	for _, x := range orders {
+		doc, err := s.repos.Order(ctx, x)
+		if err != nil && !errors.Is(err, rpc.ErrLost) { // the caller meets a lost manifest in its turn
+			return err
+		}
+		for _, name := range doc.Released {
+			files[name] = x
+		}
+	}
+	return nil
+}
+
+// repackedFrom returns those of some orders whose released packs may be the source of the packs that a manifest has brought.
+func repackedFrom(m *registrypb.Manifest, orders []*registrypb.Release) []*registrypb.Release {
+	if m.GetSnapshot() != "" { // a backup brings new data
+		return nil
+	}
+	for _, x := range orders {
+		if x.GetRewritten() == m.GetSequence() {
+			return []*registrypb.Release{x}
+		}
+	}
+	return orders // no order names a salvage, or a plan that was made again
 }
 
 // isOn goes by whole backups for a plain carrier, which has their records' proofs too.
