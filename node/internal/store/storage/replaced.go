@@ -38,8 +38,13 @@ func (k *Repositories) stalled(ctx context.Context, repository string, cause err
 	if ctx.Err() != nil {
 		return cause
 	}
-	what := message.New("deletion.stalled", "repository", repository)
-	k.incidents.Raise(alarm.Undeleted, what, cause)
+
+	what, shown := message.New("deletion.stalled", "repository", repository), cause
+	if errors.Is(cause, chunkstore.ErrFull) { // each attempt names another temporary file, and would raise another alarm
+		shown = chunkstore.ErrFull
+	}
+	k.incidents.Raise(alarm.Undeleted, what, shown)
+
 	if errors.Is(cause, rpc.ErrUndeleted) {
 		return what.Wrap(cause)
 	}
