@@ -14,6 +14,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/host/datadir"
@@ -179,6 +180,49 @@ func (w *orderNetwork) takesExpiryForNoDamage(t *testing.T, kept []night, secret
 		r := w.Restored(t, w.Caller(t, "custodian", identity.Custodian), &nodepb.RestoreRequest{Selection: &nodepb.Selection{Numbers: []string{n.record.GetNumber()}}})
 		if r.Payload() != "正文.txt="+n.content {
 			t.Errorf("version %d differs after the recovery", n.record.GetVersion())
+		}
+	}
+}
+
+func TestReplacedCopyAwaitsAnExpiryWithoutAnAlarm(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	w := newOrderNetwork(t)
+	signed := w.Offer(t, &nodepb.ProposeUnitAgreementRequest{Use: true, Retention: &registrypb.RetentionRule{Daily: 1}})
+	_, err := units.RegistrantsServer{Service: w.services.Units}.Agree(w.Caller(t, "unit", identity.Registrant), signed)
+	fixture.Must(t, err)
+	submit := func(seed byte) (repository string) {
+		v := w.Version(t, "db", string(noise(seed, 1<<20)))
+		fixture.Must(t, w.services.Series.Submit(v))
+		id := servicetest.IDOf(t, v.Reply)
+		w.Accept(t, id)
+		w.Register(t)
+		w.ListItems(t)
+		w.fetch(t)
+		return w.RecordsOf(t, id)[0].GetRepository()
+	}
+
+	replaced := w.addHolder(t, "330100", 0)
+	repository := submit(1)
+	w.endAgreement(t, replaced)
+	w.holders = nil
+	w.addHolder(t, "330200", 0)
+	w.addHolder(t, "330300", 0)
+	w.pass(t, 5*oneDay)
+	submit(2)
+	w.reclaim(t)
+
+	_, before := replaced.onDisk(t, repository)
+	for _, silent := range []bool{true, false} {
+		for _, n := range append([]*Node{w.Node}, w.holders...) {
+			code, serial, err := registry.ParseServerID(n.serverID)
+			fixture.Must(t, err)
+			w.Propose(t, &registrypb.Command{Kind: &registrypb.Command_NoteSilence{NoteSilence: &registrypb.NoteSilence{Code: code, Serial: serial, Heard: !silent}}})
+		}
+
+		fixture.Must(t, replaced.base.Storage.FollowAll(t.Context()))
+		if _, now := replaced.onDisk(t, repository); (now == before) != silent {
+			t.Errorf("the others are silent: %t; the copy has %d bytes of %d", silent, now, before)
 		}
 	}
 }

@@ -427,8 +427,11 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 	if may, err := s.mayDelete(g, x, later); err != nil || !may {
 		return false, err
 	}
-	if role == copyFormer && behind && !IsDestruction(x) && !slices.ContainsFunc(later, s.endsWait) {
-		return false, nil // saving space is no reason to break a copy that is still needed
+	if !counts && behind && !IsDestruction(x) && !slices.ContainsFunc(later, s.endsWait) {
+		// Saving space is no reason to break a copy that is still needed, or for an alarm.
+		if others, err := s.replacements(r.GetId(), x.GetManifestSequence()); err != nil || role == copyFormer || len(others) == 0 {
+			return false, err
+		}
 	}
 	sequence := x.GetManifestSequence()
 	if counts && !(firstCopy && IsDestruction(x)) {
