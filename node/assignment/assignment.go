@@ -72,8 +72,8 @@ func (f *Facts) Situation(r *registrypb.Repository) (placement.Situation, error)
 
 	found := map[string]*placement.Candidate{}
 	for _, a := range f.agreements {
-		m := f.newest[a.GetHolder()]
-		if a.GetOwner() != r.GetOwner() || !registry.InForce(a, f.now) || !registry.Covers(a, r.GetClass()) || !registry.Active(m) {
+		m := f.newest[a.GetHolder()] // nil if it has joined while the facts were read
+		if a.GetOwner() != r.GetOwner() || !registry.InForce(a, f.now) || !registry.Covers(a, r.GetClass()) || m == nil || !registry.Active(m) {
 			continue
 		}
 		if found[a.GetHolder()] == nil {
