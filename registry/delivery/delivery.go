@@ -97,7 +97,8 @@ type Item struct {
 	Files    []string         // its content, as paths of the tree
 	Formats  []Format         // of those files, and of embedded documents, as far as it states them
 
-	// Advisory names the elements whose values only warn where a metadata scheme would fail them: codes, and a database's binary fields.
+	// Advisory names the elements whose values only warn where a metadata scheme would fail them: codes, a database's binary fields,
+	// and what an item has from its volume or sheet.
 	Advisory []string
 
 	imported bool // an officer has mapped its codes in the plan of an import

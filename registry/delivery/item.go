@@ -69,8 +69,13 @@ func (r *reading) item(it *Item) error {
 	return r.pass(it)
 }
 
-// pass passes on an item, and finds out what all items have in common.
 func (r *reading) pass(it *Item) error {
+	r.count(it)
+	return r.passOn(it)
+}
+
+// count counts an item, and finds out what all items have in common.
+func (r *reading) count(it *Item) {
 	r.look("X-1", 1, 0)
 	own := slices.Clone(it.Metadata)
 	for n := range own {
@@ -84,6 +89,9 @@ func (r *reading) pass(it *Item) error {
 		r.common = slices.DeleteFunc(r.common, func(e intake.Element) bool { return !slices.Contains(own, e) })
 	}
 	r.out.Items++
+}
+
+func (r *reading) passOn(it *Item) error {
 	if r.opt.Item != nil {
 		return r.opt.Item(it)
 	}

@@ -32,6 +32,8 @@ type listing struct {
 	numberRow int // where it stands
 
 	eventTerms map[string]string // of the volumes whose term starts with an event, by 档号 and 案卷号
+
+	volumeFields map[string]volumeFields // by 档号 and 案卷号
 }
 
 // table reads a folder with a catalogue: of items, or of volumes (案卷目录) and what is in them (卷内目录).
@@ -120,7 +122,7 @@ func (r *reading) bagCatalogue() error {
 // list passes on the rows of catalogues as items, and notes how they were read and which files they leave out.
 func (r *reading) list(found *catalogues, alone bool, stated []intake.Element) error {
 	l := &listing{reading: r, alone: alone, stated: stated, codes: map[string]bool{}, volumes: map[string]bool{}, drawings: map[string]bool{},
-		eventTerms: map[string]string{}}
+		eventTerms: map[string]string{}, volumeFields: map[string]volumeFields{}}
 	described := slices.Clone(found.listed)
 	for _, c := range found.taken {
 		described[c.file] = true
@@ -236,7 +238,11 @@ func (l *listing) read(r *row) error {
 		l.fail("item_classified", r.catalogue.path, params...)
 	}
 	l.askAboutLevels(&it, r.catalogue.path, r.levelCell)
-	return l.pass(&it)
+
+	// The signed description, and so the submission's ID, has only what the rows themselves have in common.
+	l.count(&it)
+	l.inherit(r, &it)
+	return l.passOn(&it)
 }
 
 // codeSays reports whether an item has an element in its code.

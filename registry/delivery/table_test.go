@@ -327,3 +327,39 @@ func TestScansAreNotReadAsText(t *testing.T) {
 		}
 	}
 }
+
+func TestItemsHaveTheLabelAndTermOfTheirVolume(t *testing.T) {
+	const volumes = "档号,案卷号,题名,年度,保管期限,密级\nA-1,1,卷,1998,永久,内部\nA-2,2,卷,1999,30年,商业秘密\nB-2,2,卷,1998,10年,\n"
+	const inherited = "永久 1998 true false, 30年 1999 true true, 10年 1998 true false"
+	for name, tt := range map[string]struct {
+		files map[string]string
+		want  string
+	}{
+		"by code": {map[string]string{"案卷目录.csv": volumes,
+			"卷内目录.csv": "档号,题名,日期,保管期限,密级,文件名\nA-1-1,甲,1997,,,a\nA-2-1,乙,1997,,内部,b\nA-1-2,丙,1998,10年,公开,c\n"}, inherited},
+		"by a number that repeats": {map[string]string{"案卷目录.csv": volumes,
+			"卷内目录.csv": "案卷号,题名,日期,保管期限,文件名\n1,甲,1997,,a\n2,乙,1997,,b\n1,丙,1998,10年,c\n"}, inherited},
+		"by the sheet": {map[string]string{"目录.xlsx": xlsx(t, map[string][][]string{
+			"永久": {{"档号", "题名", "保管期限", "文件名"}, {"A-1", "甲", "", "a"}, {"A-2", "乙", "", "b"}, {"A-3", "丙", "30年", "c"}},
+		})}, "永久 0 false false, 永久 0 false false, 30年 0 false false"},
+	} {
+		maps.Copy(tt.files, map[string]string{"a.pdf": "a", "b.pdf": "b", "c.pdf": "c"})
+		var got []string
+		d := read(t, tt.files, Options{Item: func(it *Item) error {
+			if f := it.Fields(); !f.IsVolume {
+				got = append(got, fmt.Sprintf("%s %d %t %t", f.Retention, f.Year, f.Restricted, f.TradeSecret))
+			}
+			return nil
+		}})
+		if strings.Join(got, ", ") != tt.want || len(d.Faults) > 0 {
+			t.Errorf("%s: items = %q, want %s%s", name, got, tt.want, faults(d))
+		}
+	}
+}
+
+func TestInheritedValuesStayOutOfTheDescription(t *testing.T) {
+	d := read(t, map[string]string{"案卷目录.csv": "档号,题名,保管期限,密级\nA-1,卷,永久,内部\n", "卷内目录.csv": "档号,题名\nA-1-1,甲\n", "A-1-1.pdf": "a"}, Options{})
+	if value(d.Metadata, table.Retention)+value(d.Metadata, table.Level) != "" {
+		t.Errorf("description = %v, which changes the submission's ID", d.Metadata)
+	}
+}

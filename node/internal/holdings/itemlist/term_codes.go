@@ -101,12 +101,12 @@ func itemsStateTermCode(ctx context.Context, r *intake.Record, tree delivery.Tre
 		return found, err
 	}
 
-	// The slip gave its term to each item for which the unit's catalogue has none that can be read.
+	// The slip gave its term to each item for which the unit's catalogue has none that can be read in its own row.
 	rows, stated := 0, 0
 	err := visitPackedCatalogue(ctx, tree, func(it *delivery.Item) error {
 		f := it.Fields()
 		found, rows = found || f.TermCode, rows+1
-		if f.Retention != 0 || f.IsVolume {
+		if f.Retention != 0 && !slices.Contains(it.Advisory, elementTerm) || f.IsVolume {
 			stated++
 		}
 		return nil
