@@ -15,6 +15,7 @@ import (
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/custody/correction"
 	"dengbei/node/internal/custody/opening"
+	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/itemlist"
@@ -277,6 +278,29 @@ func TestDisposalWaitsForAnUndecidedScan(t *testing.T) {
 		t.Fatalf("a release while a scan of the item waits: %v; want ErrState", err)
 	}
 	must(t, c.Pipeline.Decide(id, "return", c.Officer("deputy"), []string{"不再需要"}), errorOf(c.Release(d)))
+}
+
+func TestWaitingScanOutlastsABlock(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newScanning(t)
+	id, err := c.Rescan.Submit(c.staff, c.batch("新发现的附件"))
+	must(t, err)
+	fixture.Until(t, "the scan is inspected", func() bool {
+		state, err := c.Quarantine.Load(id)
+		return err == nil && state.Phase == intake.Inspected
+	})
+
+	c.Block(t, c.rec.GetNumber())
+	must(t, c.Rescan.EraseUnwanted(c.staff))
+	wantErrors(t, []refusal{
+		{"a look at the scan", c.Ingest.NotBlocked(id), registry.ErrBlocked},
+		{"its acceptance", c.Pipeline.Decide(id, "accept", c.Officer("deputy"), nil), registry.ErrBlocked},
+	})
+
+	unblock := &nodepb.BlockRecordRequest{Number: c.rec.GetNumber(), Reason: "不涉密"}
+	must(t, errorOf(purge.Server{Service: c.Purge}.Unblock(c.Caller(t, "deputy", identity.Registrar), unblock)))
+	must(t, c.Ingest.NotBlocked(id), c.Pipeline.Decide(id, "accept", c.Officer("deputy"), nil))
 }
 
 func TestCorrectionToControlledEndsTheOpening(t *testing.T) {

@@ -42,6 +42,9 @@ func (d *Pipeline) acceptAs(officer identity.Subject, id digest.Digest, store fu
 	if err := recordinfo.NotOwnScan(sub, officer); err != nil {
 		return err
 	}
+	if err := d.notScanOfBlocked(id); err != nil {
+		return err
+	}
 	if err := d.amendments.MayAccept(sub, officer); err != nil {
 		return err
 	}

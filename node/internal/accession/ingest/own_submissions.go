@@ -105,6 +105,28 @@ func (d *Pipeline) signOwn(c *registrypb.RegisterSubmission, batch string) error
 	return nil
 }
 
+// notScanOfBlocked returns an error matching [registry.ErrBlocked] for new scans that are not registered, while their items are blocked.
+func (d *Pipeline) notScanOfBlocked(id digest.Digest) error {
+	s, _ := d.quarantine.Summary(id)
+	if !recordinfo.IsScan(s.Batch) || s.Phase == intake.Registered || s.Phase == intake.Refused {
+		return nil
+	}
+	sub, _, err := d.quarantine.Submission(id)
+	if err != nil {
+		return err
+	}
+	x, err := recordinfo.ScanOf(d.ledger.State(), sub)
+	if x == nil {
+		return err
+	}
+
+	original, err := d.ledger.State().RecordBySeq(x.GetSeq())
+	if registry.Blocked(original) {
+		return message.New("about.record", "record", original.GetNumber()).Wrap(registry.ErrBlocked)
+	}
+	return err
+}
+
 func isOwn(sub *intake.Submission) bool {
 	return isOwnConversion(sub) || recordinfo.IsImport(sub.Batch) || recordinfo.IsScan(sub.Batch)
 }

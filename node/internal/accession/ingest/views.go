@@ -395,7 +395,7 @@ func (s *Service) packages(ctx context.Context, id digest.Digest) (out []*nodepb
 	return out, note, err
 }
 
-// NotBlocked returns an error matching [registry.ErrBlocked] if a record of a submission is blocked or purged.
+// NotBlocked returns an error matching [registry.ErrBlocked] if a record of a submission is blocked or purged, or that of the items of a waiting scan.
 func (s *Service) NotBlocked(id digest.Digest) error {
 	state := s.ledger.State()
 	for _, authority := range state.Kept(s.cfg.Centre) {
@@ -403,7 +403,7 @@ func (s *Service) NotBlocked(id digest.Digest) error {
 			return err
 		}
 	}
-	return nil
+	return s.pipeline.notScanOfBlocked(id)
 }
 
 // ReportPiece is how much of an inspection report one message carries.

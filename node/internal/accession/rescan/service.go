@@ -78,6 +78,9 @@ func (s *Service) isUnwanted(summary intake.Summary) (bool, error) {
 	}
 
 	original, err := s.c.Ledger.State().RecordBySeq(x.GetSeq())
+	if registry.Blocked(original) && original.GetPurgedAtMillis() == 0 { // a block deletes nothing, since it may be lifted
+		return false, err
+	}
 	destroyed := slices.ContainsFunc(x.GetOrdinals(), func(n uint32) bool { return registry.ItemDestroyedAt(original, int(n)) != 0 })
 	return destroyed || !registry.Convertible(original) || summary.Phase == intake.Returned && time.Since(summary.ChangedAt) > keepReturned, err
 }
