@@ -80,7 +80,7 @@ func TestImportInBrowser(t *testing.T) {
 	}
 	x.wantNamed(mistakes)
 	x.wantReport(items-spoilt+4, 0)
-	b.until(`/登记后来源有改动\s+1\s.*第 %d 行（登记号 330100-/.test(document.body.innerText)`, rowChangedLater+1)
+	b.until(`/登记后有改动\s+1\s.*第 %d 行（登记号 330100-/.test(document.body.innerText)`, rowChangedLater+1)
 
 	x.askToLetIn()
 	x.as(identity.Custodian, x.page).click("#change").until(`document.querySelectorAll("[name=field]")[1].value == "题名"`)
