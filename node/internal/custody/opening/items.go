@@ -225,6 +225,9 @@ func (s *Service) view(ctx context.Context, e entry) *nodepb.OpeningItem {
 		Item: &nodepb.ReviewedItem{Id: e.id.String(), Title: call.Clip(e.it.Title, 150)}, Code: e.it.Code, Date: e.it.Date, State: e.state, Reason: e.reason,
 		DueMillis: e.due.UnixMilli(), Opinion: transfer.OpeningOf(e.it, e.GetOpening()), OpinionReason: reason, Disclosure: declared[0], Reclassification: declared[1],
 	}
+	if v.GetOpinion() != intake.OpeningControlled { // the reason is about the transfer's controlled records
+		v.OpinionReason = ""
+	}
 	known, _ := s.c.Index.Item(ctx, e.GetSeq(), e.id.Ordinal) // the officers are told that it was not read
 	text := known.Text
 	v.Item.UnreadPages = uint64(known.UnreadPages)
