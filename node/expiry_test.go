@@ -192,7 +192,7 @@ func TestReplacedCopyAwaitsAnExpiryWithoutAnAlarm(t *testing.T) {
 	_, err := units.RegistrantsServer{Service: w.services.Units}.Agree(w.Caller(t, "unit", identity.Registrant), signed)
 	fixture.Must(t, err)
 	submit := func(seed byte) (repository string) {
-		v := w.Version(t, "db", string(noise(seed, 1<<20)))
+		v := w.Version(t, "db", string(noise(seed, 256<<10))+string(noise(0, 3<<20))) // or it would be suspect
 		fixture.Must(t, w.services.Series.Submit(v))
 		id := servicetest.IDOf(t, v.Reply)
 		w.Accept(t, id)
@@ -208,9 +208,13 @@ func TestReplacedCopyAwaitsAnExpiryWithoutAnAlarm(t *testing.T) {
 	w.holders = nil
 	w.addHolder(t, "330200", 0)
 	w.addHolder(t, "330300", 0)
-	w.pass(t, 5*oneDay)
 	submit(2)
+	w.pass(t, 40*oneDay)
 	w.reclaim(t)
+
+	if orders, err := w.ledger.State().ReleasesAfter(repository, 0); err != nil || len(orders) == 0 {
+		t.Fatalf("the first version has not expired: %v", err)
+	}
 
 	_, before := replaced.onDisk(t, repository)
 	for _, silent := range []bool{true, false} {
@@ -221,7 +225,7 @@ func TestReplacedCopyAwaitsAnExpiryWithoutAnAlarm(t *testing.T) {
 		}
 
 		fixture.Must(t, replaced.base.Storage.FollowAll(t.Context()))
-		if _, now := replaced.onDisk(t, repository); (now == before) != silent {
+		if _, now := replaced.onDisk(t, repository); (now >= before) != silent {
 			t.Errorf("the others are silent: %t; the copy has %d bytes of %d", silent, now, before)
 		}
 	}
