@@ -58,7 +58,8 @@ func markedLog(t *testing.T, n *network, snapshot bool) string {
 }
 
 func namesFileAndRemedy(err error, file string) bool {
-	return errors.Is(err, logstore.ErrDamaged) && strings.Contains(err.Error(), file) && strings.Contains(err.Error(), "enrol this centre again")
+	return errors.Is(err, logstore.ErrDamaged) && strings.Contains(err.Error(), file) && strings.Contains(err.Error(), "enrol this centre again") &&
+		strings.Contains(err.Error(), "only voter")
 }
 
 func TestDamagedEntryStopsTheStart(t *testing.T) {

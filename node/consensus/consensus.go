@@ -409,8 +409,8 @@ func keepsState(cfg Config, logs raft.LogStore, snaps raft.SnapshotStore) (bool,
 	}
 	if reached := max(last, snapIndex); applied > reached {
 		return false, fmt.Errorf("%w: the state has applied entry %d, log and snapshots end at %d: the log in %s was lost or put back "+
-			"from a backup; move the node's data aside and enrol this centre again, its state comes from the others", ErrStateAhead,
-			applied, reached, cfg.Dir)
+			"from a backup; move the node's data aside and enrol this centre again, or, if it is the only voter, keep its disks and recover it as a lost centre",
+			ErrStateAhead, applied, reached, cfg.Dir)
 	}
 	return applied >= want, nil
 }

@@ -37,7 +37,8 @@ var (
 	ErrLocked = errors.New("the log is in use")
 
 	// ErrDamaged is returned when entries that were synced are missing from the write-ahead log, or cannot be read from bbolt.
-	ErrDamaged = errors.New("entries that others were told of are lost: move the node's data aside and enrol this centre again, its state comes from the others")
+	ErrDamaged = errors.New("entries that others were told of are lost: move the node's data aside and enrol this centre again, " +
+		"or, if it is the only voter, keep its disks and recover it as a lost centre")
 
 	// ErrNoKey is returned for a key that was never set.
 	ErrNoKey = raftboltdb.ErrKeyNotFound
