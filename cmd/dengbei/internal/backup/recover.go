@@ -142,7 +142,7 @@ func (v *achievedView) text(w io.Writer) {
 	length := func(seconds float64) time.Duration { return time.Duration(math.Ceil(seconds)) * time.Second }
 	fmt.Fprintf(w, "RTO\t%s since the network missed this centre, at %s\n", length(v.RTO), v.MissedAt.Format(time.RFC3339))
 	if v.RPO == 0 {
-		fmt.Fprintln(w, "RPO\t0s for what was registered")
+		fmt.Fprintln(w, "RPO\t0s for what the registry has; if that came from an offline set or an export, all later work is missing")
 	} else {
 		fmt.Fprintf(w, "RPO\t%s: so long before that the oldest lost record was registered\n", length(v.RPO))
 	}
