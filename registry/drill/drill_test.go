@@ -126,6 +126,8 @@ func TestAgainst(t *testing.T) {
 	}{
 		{name: "one record of each holder",
 			trials: []drill.Trial{back("a", 1)}, exposed: &drill.Exposure{Backups: 3, Millis: 40 * minute}, rpo: "++++--", rto: "??????"},
+		{name: "a copy that fails refutes its receipts",
+			trials: []drill.Trial{none(drill.Failed, drill.Absent)}, exposed: &drill.Exposure{Backups: 3, Millis: 1}, rpo: "------", rto: "??????"},
 		{name: "nothing was registered",
 			trials: []drill.Trial{back("a", 1)}, exposed: &drill.Exposure{}, rpo: "??????", rto: "??????"},
 		{name: "all data, quick at one holder",

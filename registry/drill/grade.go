@@ -52,14 +52,8 @@ func (r *Report) RTO() (all time.Duration, back, ok bool) {
 	if r.Kind != Copies || !r.Whole {
 		return 0, false, false
 	}
-	best := map[string]Trial{}
-	for _, t := range r.Trials {
-		if b, known := best[t.Repository]; !known || compareTrials(t, b) < 0 {
-			best[t.Repository] = t
-		}
-	}
 	back, ok = true, true
-	for _, t := range best {
+	for _, t := range r.decidingTrials() {
 		switch {
 		case t.Result == Back:
 			all += time.Duration(t.Millis) * time.Millisecond
@@ -72,6 +66,27 @@ func (r *Report) RTO() (all time.Duration, back, ok bool) {
 	return all, back, ok || !back
 }
 
+// decidingTrials returns the best trial of each repository.
+func (r *Report) decidingTrials() map[string]Trial {
+	best := map[string]Trial{}
+	for _, t := range r.Trials {
+		if b, known := best[t.Repository]; !known || compareTrials(t, b) < 0 {
+			best[t.Repository] = t
+		}
+	}
+	return best
+}
+
+// receiptsRefuted reports whether a repository has failed and come back from nobody. [Report.RPO] goes by receipts, which then prove nothing.
+func (r *Report) receiptsRefuted() bool {
+	for _, t := range r.decidingTrials() {
+		if t.Result == Failed {
+			return true
+		}
+	}
+	return false
+}
+
 // compareTrials puts first the trial of a repository that decides its recovery time.
 func compareTrials(a, b Trial) int {
 	rank := func(t Trial) int { return slices.Index([]Result{Back, Failed, NotRun}, t.Result) }
@@ -81,7 +96,9 @@ func compareTrials(a, b Trial) int {
 // Against holds what was measured against a grade.
 func (r *Report) Against(g Grade) (rpo, rto Verdict) {
 	rpo, rto = NotMeasured, NotMeasured
-	if worst, ok := r.RPO(); ok {
+	if worst, ok := r.RPO(); ok && r.receiptsRefuted() {
+		rpo = NotMet
+	} else if ok {
 		rpo = within(worst, g.RPO)
 	}
 	if all, back, ok := r.RTO(); ok && back {

@@ -124,7 +124,11 @@ func (v view) RPO() string {
 		return v.T("rpo.none")
 	}
 	x := v.R.Exposed
-	return v.T("rpo", "since", v.At(x.Since), "backups", x.Backups, "worst", v.Span(worst), "uncopied", x.Uncopied)
+	text := v.T("rpo", "since", v.At(x.Since), "backups", x.Backups, "worst", v.Span(worst), "uncopied", x.Uncopied)
+	if v.R.receiptsRefuted() {
+		text += v.T("rpo.refuted")
+	}
+	return text
 }
 
 func (v view) RTO() string {
