@@ -150,6 +150,14 @@ func (p page) size(n int64, earlier string) string {
 // Parties returns the sender and the receiver.
 func (p page) Parties() []*Party { return []*Party{&p.H.Sender, &p.H.Receiver} }
 
+// Unregistered is the decision on a delivery that has no number, such as a return. Without it the transfer form reads as an acceptance.
+func (p page) Unregistered() string {
+	if len(p.H.Numbers) > 0 || p.H.Custody != nil {
+		return ""
+	}
+	return clip.Fit(p.H.Receiver.Conclusion, 80)
+}
+
 // Natures are the rows of the transfer form.
 func (page) Natures() []fournature.Nature {
 	return []fournature.Nature{fournature.Authenticity, fournature.Integrity, fournature.Usability, fournature.Safety}

@@ -148,6 +148,14 @@ func TestBriefFormsAbridgeOnlyWhatTheirAnnexHas(t *testing.T) {
 	}
 }
 
+func TestTransferFormNamesAReturn(t *testing.T) {
+	h := handover()
+	h.Numbers, h.Receiver.Conclusion = nil, "已退回补正: 缺附件"
+	if !strings.Contains(printed(t, h, form.Transfer), h.Receiver.Conclusion) {
+		t.Error("the transfer form of a returned delivery reads as an acceptance")
+	}
+}
+
 func TestCoveredCheckIsNeverPassed(t *testing.T) {
 	cited := []fournature.Finding{{Code: "standing_statement", Params: map[string]string{"date": "2027-01-05"}}}
 	checks := form.ChecksOf(&fournature.Report{Items: []fournature.ItemResult{{ID: "4-2", Result: fournature.Open, Findings: cited}}})
