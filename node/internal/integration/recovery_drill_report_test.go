@@ -76,7 +76,7 @@ func (c *testCentre) confirmCopy(t *testing.T, id string, m *registrypb.Manifest
 		t.Fatal(err)
 	}
 	r := &registrypb.Receipt{Repository: fixture.Owned, Manifest: m.GetDigest(), ManifestSequence: m.GetSequence(), Holder: code, HolderSerial: serial,
-		SetRoot: m.GetSetRoot(), Files: m.GetFiles(), SizeBytes: m.GetSizeBytes(), VerifiedAtMillis: 1}
+		SetRoot: m.GetSetRoot(), Files: m.GetFiles(), SizeBytes: m.GetSizeBytes(), VerifiedAtMillis: time.Now().UnixMilli()}
 	r.Signature = ed25519.Sign(fixture.ReceiptKeyOf(code), registry.ReceiptStatement(r))
 	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_PutReceipt{PutReceipt: &registrypb.PutReceipt{Receipt: r}}})
 }
@@ -129,6 +129,17 @@ func TestDrillReports(t *testing.T) {
 	if _, back, ok := r.RTO(); r.Result() != drill.Back || r.Trials[0].Records != 2 || !back || !ok {
 		t.Errorf("all records: %+v", r)
 	}
+	wantOffsite := func(verdict drill.Verdict) {
+		t.Helper()
+		d, err := c.Dossiers.Write(c.Caller(t, "registrar", identity.Registrar), nil)
+		must(t, err)
+		for _, row := range d.GetRows() {
+			if id := row.GetId(); (id == "offsite" || id == "article-27") && row.GetVerdict() != string(verdict) {
+				t.Errorf("the dossier's %s is %s (%s); want %s", id, row.GetVerdict(), row.GetEvidence(), verdict)
+			}
+		}
+	}
+	wantOffsite(drill.Met)
 
 	packs, err := filepath.Glob(filepath.Join(dir, "data", "*", "*"))
 	if err != nil || len(packs) == 0 {
@@ -146,6 +157,7 @@ func TestDrillReports(t *testing.T) {
 	if _, back, ok := r.RTO(); back || !ok {
 		t.Error("a recovery that does not end has a time")
 	}
+	wantOffsite(drill.NotMet)
 
 	// One that is due does the same by itself, once.
 	c.Config.DrillEvery = time.Hour

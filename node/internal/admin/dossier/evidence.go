@@ -91,7 +91,23 @@ func (r *report) offsite(ctx context.Context) (measurement, error) {
 		return r.unmeasured("no_records"), err
 	}
 	longest := r.Span(time.Duration(x.Millis) * time.Millisecond)
-	return judge(x.Uncopied == 0, r.T("offsite.is", "backups", x.Backups, "uncopied", x.Uncopied, "longest", longest)), nil
+	m := judge(x.Uncopied == 0, r.T("offsite.is", "backups", x.Backups, "uncopied", x.Uncopied, "longest", longest))
+	if r.Until.Before(r.Now) {
+		return m, nil
+	}
+
+	// A receipt stays in the registry after its copy has failed or gone.
+	safety, err := r.s.Offsite.Safety(ctx)
+	without := 0
+	for _, x := range safety.GetRepositories() {
+		if r.repositories[x.GetRepository()] && x.GetCopies() == 0 {
+			without++
+		}
+	}
+	if without > 0 {
+		m = judge(false, m.evidence+r.T("offsite.unusable", "repositories", without))
+	}
+	return m, err
 }
 
 func (r *report) class(ctx context.Context) (measurement, error) {
