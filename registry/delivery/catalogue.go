@@ -91,6 +91,7 @@ type row struct {
 // catalogues is the result of the search in a delivery.
 type catalogues struct {
 	taken  []*catalogue
+	opened []*catalogue    // all that were considered
 	rivals [][2]*catalogue // one that is taken, and another that describes the same items
 	listed []bool          // by file: a row has it
 	err    error           // of reading
@@ -150,7 +151,7 @@ func (r *reading) findCatalogues(wanted bool) *catalogues {
 	if wanted && len(found.taken) == 0 {
 		r.choose(found, opened, true)
 	}
-	found.err = r.ctx.Err()
+	found.opened, found.err = opened, r.ctx.Err()
 	return found
 }
 

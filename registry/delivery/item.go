@@ -61,12 +61,16 @@ func hold(all []intake.Element, e intake.Element, most int) []intake.Element {
 
 // item passes on an item that has metadata of its own, and refuses it if they declare a level.
 func (r *reading) item(it *Item) error {
+	r.checkItem(it)
+	return r.pass(it)
+}
+
+func (r *reading) checkItem(it *Item) {
 	r.mapElements(it)
 	if declares(it.Metadata) {
 		r.fail("item_classified", it.Path, "element", it.Metadata[slices.IndexFunc(it.Metadata, isClassified)].Name)
 	}
 	r.askAboutLevels(it, it.Path, func(e intake.Element) []string { return []string{"element", e.Name} })
-	return r.pass(it)
 }
 
 func (r *reading) pass(it *Item) error {

@@ -33,7 +33,7 @@ type listing struct {
 
 	eventTerms map[string]string // of the volumes whose term starts with an event, by 档号 and 案卷号
 
-	volumeFields map[string]volumeFields // by 档号 and 案卷号
+	volumeFields volumeIndex
 }
 
 // table reads a folder with a catalogue: of items, or of volumes (案卷目录) and what is in them (卷内目录).
@@ -122,7 +122,7 @@ func (r *reading) bagCatalogue() error {
 // list passes on the rows of catalogues as items, and notes how they were read and which files they leave out.
 func (r *reading) list(found *catalogues, alone bool, stated []intake.Element) error {
 	l := &listing{reading: r, alone: alone, stated: stated, codes: map[string]bool{}, volumes: map[string]bool{}, drawings: map[string]bool{},
-		eventTerms: map[string]string{}, volumeFields: map[string]volumeFields{}}
+		eventTerms: map[string]string{}, volumeFields: volumeIndex{}}
 	described := slices.Clone(found.listed)
 	for _, c := range found.taken {
 		described[c.file] = true
@@ -135,6 +135,11 @@ func (r *reading) list(found *catalogues, alone bool, stated []intake.Element) e
 	for _, pair := range found.rivals {
 		described[pair[1].file] = true
 		r.fault("table_two", pair[0].naming == pair[1].naming && r.isCustodyList(pair[0].path) == r.isCustodyList(pair[1].path), pair[1].path, []string{"first", pair[0].path, "second", pair[1].path})
+	}
+	for _, c := range found.opened {
+		if !described[c.file] {
+			l.volumeFields.noteTable(c)
+		}
 	}
 	// Volumes first, so that what is in them can be told to belong somewhere.
 	for _, volumes := range []bool{true, false} {
@@ -371,7 +376,7 @@ func (s *catalogueSheet) unusedBetween(above, below int) (n int) {
 func (l *listing) belongs(r *row, it *Item) {
 	key := func(element string) string { return looseKey(value(it.Metadata, element)) }
 	if r.sheet.volumes {
-		l.volumes[key(elementCode)], l.volumes[key(elementVolume)] = true, true
+		l.volumes[key(elementCode)], l.volumes[key(table.VolumeCode)], l.volumes[key(elementVolume)] = true, true, true
 		return
 	}
 	for _, name := range []string{table.VolumeCode, elementVolume} {

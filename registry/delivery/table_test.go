@@ -339,6 +339,11 @@ func TestItemsHaveTheLabelAndTermOfTheirVolume(t *testing.T) {
 			"卷内目录.csv": "档号,题名,日期,保管期限,密级,文件名\nA-1-1,甲,1997,,,a\nA-2-1,乙,1997,,内部,b\nA-1-2,丙,1998,10年,公开,c\n"}, inherited},
 		"by a number that repeats": {map[string]string{"案卷目录.csv": volumes,
 			"卷内目录.csv": "案卷号,题名,日期,保管期限,文件名\n1,甲,1997,,a\n2,乙,1997,,b\n1,丙,1998,10年,c\n"}, inherited},
+		"by 案卷档号 in both tables": {map[string]string{"案卷目录.csv": "案卷" + volumes,
+			"卷内目录.csv": "案卷档号,题名,日期,保管期限,文件名\nA-1,甲,1997,,a\nA-2,乙,1997,,b\nA-1,丙,1998,10年,c\n"}, inherited},
+		"by a sheet with a longer name": {map[string]string{"目录.xlsx": xlsx(t, map[string][][]string{
+			"定期（30年）": {{"档号", "题名", "文件名"}, {"A-1", "甲", "a"}, {"A-2", "乙", "b"}, {"A-3", "丙", "c"}},
+		})}, "30年 0 false false, 30年 0 false false, 30年 0 false false"},
 		"by the sheet": {map[string]string{"目录.xlsx": xlsx(t, map[string][][]string{
 			"永久": {{"档号", "题名", "保管期限", "文件名"}, {"A-1", "甲", "", "a"}, {"A-2", "乙", "", "b"}, {"A-3", "丙", "30年", "c"}},
 		})}, "永久 0 false false, 永久 0 false false, 30年 0 false false"},
@@ -353,6 +358,38 @@ func TestItemsHaveTheLabelAndTermOfTheirVolume(t *testing.T) {
 		}})
 		if strings.Join(got, ", ") != tt.want || len(d.Faults) > 0 {
 			t.Errorf("%s: items = %q, want %s%s", name, got, tt.want, faults(d))
+		}
+	}
+}
+
+func TestVolumesOutsideTheCatalogue(t *testing.T) {
+	const volumes = "档号,题名,保管期限,密级,开放利用意见\nA-1,卷,永久,内部,控制\nA-2,卷,10年,公开,开放\n"
+	const first, second = "<保管期限>永久</保管期限><密级>内部</密级><开放利用意见>控制</开放利用意见>", "<保管期限>10年</保管期限>"
+	const a, b = "<文件><档号>A-1-1</档号></文件>", "<文件><档号>A-2-1</档号></文件>"
+	tree := func(entries string, more map[string]string, volumeFolders ...string) map[string]string {
+		codes := append(volumeFolders, "A-1-1", "A-2-1")
+		more["目录文件.XML"], more["说明文件.TXT"] = "<目录>"+entries+"</目录>", fmt.Sprintf("移交单位：某局\n内容描述：文书\n档案数量：%d\n", len(codes))
+		for _, code := range codes {
+			more[code+"/元数据.xml"], more[code+"/a.pdf"] = "<元数据><题名>甲</题名></元数据>", code
+		}
+		return more
+	}
+
+	for name, files := range map[string]map[string]string{
+		"in a table without a name": {"AJ.csv": volumes, "JN.csv": "档号,题名\nA-1-1,甲\nA-2-1,乙\n", "A-1-1.pdf": "a", "A-2-1.pdf": "b"},
+		"in a table beside the XML": tree(a+b, map[string]string{"案卷目录.csv": volumes}),
+		"as groups":                 tree("<案卷><信息>"+first+"</信息><卷内>"+a+"</卷内></案卷><案卷>"+b+second+"</案卷>", map[string]string{}),
+		"as entries before":         tree("<卷><档号>A-1</档号>"+first+"</卷>"+a+"<卷><档号>A-2</档号>"+second+"</卷>"+b, map[string]string{}, "A-1", "A-2"),
+		"as entries around":         tree("<卷><档号>B</档号>"+first+a+"</卷><卷><档号>C</档号>"+second+b+"</卷>", map[string]string{}, "B", "C"),
+	} {
+		got := map[string]string{}
+		d := read(t, files, Options{Item: func(it *Item) error {
+			f := it.Fields()
+			got[f.Code] = fmt.Sprintf("%s %t %s", f.Retention, f.Restricted, f.Opening)
+			return nil
+		}})
+		if got["A-1-1"] != "永久 true CONTROLLED" || got["A-2-1"] != "10年 false " {
+			t.Errorf("%s: items = %q%s", name, got, faults(d))
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"dengbei/registry/intake"
+	"dengbei/registry/internal/table"
 	"dengbei/registry/transfer"
 	"dengbei/registry/typed"
 )
@@ -18,6 +19,7 @@ type transferred struct {
 	entry  []intake.Element // of the catalogue
 	folder string           // with a slash at its end; "" if there is none
 	files  []int
+	volume volumeFields // from the elements of the catalogue that enclose it
 }
 
 // transfer reads a transfer package of items (DA/T 93-2022, annex B).
@@ -104,10 +106,12 @@ func (r *reading) catalogue() (items []transferred, codes map[string]int, err er
 	catalogue := r.files[i].Path
 	inside := make([][]intake.Element, maxXMLDepth+1) // by depth of the element they are in
 	entry := transfer.EntryElement                    // what entries are called
+	groups := make(entryGroups, maxXMLDepth+1)
 	_, err = r.xml(i, maxCatalogueBytes, visitor{
 		leaf: func(around []string, name, v string) {
 			if e, ok := r.element(catalogue, name, v); ok && e.Value != "" {
 				inside[len(around)] = hold(inside[len(around)], e, intake.MaxElements)
+				groups.add(len(around), e)
 			}
 		},
 		end: func(around []string, name string) {
@@ -115,6 +119,7 @@ func (r *reading) catalogue() (items []transferred, codes map[string]int, err er
 			elements := inside[depth+1]
 			inside[depth+1] = nil
 			code := value(elements, elementCode)
+			groups.end(depth, items, code != "")
 			_, twice := codes[codeKey(code)]
 			switch {
 			case code != "" && !twice:
@@ -143,6 +148,64 @@ func (r *reading) catalogue() (items []transferred, codes map[string]int, err er
 	}
 	r.sequence(catalogue, items)
 	return items, codes, err
+}
+
+// entryGroups follows the open elements of 目录文件.XML by depth, to find those that enclose entries, as a volume does.
+type entryGroups []struct {
+	elements []intake.Element // outside the entries
+	entries  int
+}
+
+func (g entryGroups) add(depth int, e intake.Element) {
+	g[depth].elements = hold(g[depth].elements, e, intake.MaxElements)
+}
+
+// end gives what an element says to the entries in it, which are the last of items. The innermost term counts.
+func (g entryGroups) end(depth int, items []transferred, isEntry bool) {
+	ended := g[depth+1]
+	g[depth+1].elements, g[depth+1].entries = nil, 0
+	g[depth].entries += ended.entries
+	if isEntry {
+		g[depth].entries++
+	} else if ended.entries == 0 {
+		for _, e := range ended.elements {
+			g.add(depth, e)
+		}
+	}
+	if ended.entries == 0 {
+		return
+	}
+
+	v := volumeFieldsOf(ended.elements)
+	for i := max(len(items)-ended.entries, 0); i < len(items); i++ {
+		outer := v
+		if items[i].volume.term != 0 {
+			outer.term = 0
+		}
+		items[i].volume = items[i].volume.merge(outer)
+	}
+}
+
+// transferredVolumes returns what may be the volume of an item: another entry, or a row of a table beside the catalogue.
+func (r *reading) transferredVolumes(items []transferred) (volumeIndex, error) {
+	volumes := volumeIndex{}
+	if r.opt.Item == nil || r.opt.Basic {
+		return volumes, nil
+	}
+
+	for _, t := range items {
+		volumes.note(t.entry, table.Code)
+	}
+	for i, f := range r.files {
+		if name := r.name(i); !strings.Contains(name, "/") && hasTableName(name) && !isSystemFile(name) {
+			c, budget := &catalogue{file: i, path: f.Path, naming: namingOf(name)}, table.Budget(table.MaxMemory)
+			if err := r.openCatalogue(c, &budget); err != nil {
+				return nil, err
+			}
+			volumes.noteTable(c)
+		}
+	}
+	return volumes, nil
 }
 
 // sequence is 2-6: the entries are numbered from 1 without a gap, if they are.
@@ -198,6 +261,11 @@ func (r *reading) transferredItems(items []transferred) error {
 	r.look("2-10", len(items), 0)
 	r.look("2-11", len(items), 0)
 	r.look("3-1", 0, 0)
+	volumes, err := r.transferredVolumes(items)
+	if err != nil {
+		return err
+	}
+
 	for n := range items {
 		t := &items[n]
 		code := value(t.entry, elementCode)
@@ -240,7 +308,14 @@ func (r *reading) transferredItems(items []transferred) error {
 			}
 		}
 		r.attributes(&it, t.folder, content)
-		if err := r.item(&it); err != nil {
+		r.checkItem(&it)
+
+		// As in a table, the signed description has nothing that is inherited.
+		r.count(&it)
+		if !r.opt.Basic {
+			it.inherit(t.volume.merge(volumes.of(&it)), it.states)
+		}
+		if err := r.passOn(&it); err != nil {
 			return err
 		}
 	}
