@@ -99,6 +99,7 @@ func newCountyAndCity(t *testing.T) *countyAndCity {
 	fixture.Must(t, err)
 	city.services.Reinstate, err = reinstate.Open(reinstate.Config{
 		Node: cfg, ServerID: city.serverID, Accounts: city.accounts, Ledger: c.ledger, ReportedNames: city.services.Superior.FormerNames,
+		Volumes: newTestCentre(t).services.Volumes,
 	})
 	fixture.Must(t, err)
 	serveInside(t, rpc.ServerConfig{}, x.atCity, func(s grpc.ServiceRegistrar) {
