@@ -36,11 +36,16 @@ func (c *storedNetwork) correctedItems() func() {
 // controlledItems opens two items, and corrects the first to 不开放, and then the titles of both. This tree counts only the second as opened.
 func (c *storedNetwork) controlledItems() func() {
 	controlled, renamed := c.archivedItem("controlled"), c.archivedItem("renamed")
+	rename := func(title string) {
+		for _, id := range []string{controlled, renamed} {
+			c.run(c.home, nil, "item", "correct", id, "--set", "题名="+title, "--reason", "题名有错字")
+		}
+	}
+
+	rename("会议记要") // the public catalogue must not have the title of another kind's closed item
 	c.run(c.home, nil, "item", "opening", "decide", "opened", controlled, renamed, "--reason", "已逐件查看")
 	c.run(c.home, nil, "item", "correct", controlled, "--set", "开放利用意见=不开放", "--reason", "涉及个人信息")
-	for _, id := range []string{controlled, renamed} {
-		c.run(c.home, nil, "item", "correct", id, "--set", "题名=会议纪要", "--reason", "题名有错字")
-	}
+	rename("会议纪要")
 
 	return func() {
 		opened := c.await(fmt.Sprintf(`{"items": [{"id": %q}]}`, renamed), "item", "opening", "list", "--state", "opened")
