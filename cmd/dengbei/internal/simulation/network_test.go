@@ -73,6 +73,7 @@ func (w *world) silence() {
 	need(w.whole())
 	c := pick(w, w.centres, w.canSpare)
 	// Nobody gets a credential while her centre or the CA is off.
+	w.replaceExpired()
 	w.replaceCredentials(today().Add(longestPass + 30*day - identity.CredentialLifetime))
 	owners := filter(w.centres, func(o *centre) bool {
 		return o.hasUnits() && w.relies(o, c, func(x heldCopy) bool { return x.Sequence > 0 })
