@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
@@ -170,5 +171,27 @@ func TestRecoveryUsesReleasedPacksOfAHolder(t *testing.T) {
 	}
 	if !w.hasText(t, w.repositoryDir(), "stays") || w.hasText(t, w.repositoryDir(), doomedText) {
 		t.Error("the packs have not just the record that stays")
+	}
+}
+
+func TestLostManifestAlarmsOnlyADecidedDeletion(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	w.Expired(t, "stays")
+	head, err := w.ledger.State().Head(fixture.Owned)
+	if err != nil {
+		t.Fatal(err)
+	}
+	lost, err := digest.FromBytes(digest.SHA256, head.GetDigest())
+	if err := errors.Join(err, os.Remove(w.Docs.Path(fixture.Owned, lost)), w.Repos.Close(fixture.Owned, "a manifest is lost")); err != nil {
+		t.Fatal(err)
+	}
+	w.Repos.Forget(fixture.Owned)
+
+	if _, err := w.services.Preservation.Reclaim(t.Context()); err != nil || w.hasAlarm(alarm.Undeleted) {
+		t.Errorf("the search for unused files = %v, with the alarms %q; want neither", err, fixture.AlarmTexts(&w.alarms))
+	}
+	if err := w.base.Storage.RewriteToDelete(t.Context(), fixture.Owned, nil); !errors.Is(err, rpc.ErrLost) || !w.hasAlarm(alarm.Undeleted) {
+		t.Errorf("a decided deletion = %v, with the alarms %q; want the loss in both", err, fixture.AlarmTexts(&w.alarms))
 	}
 }

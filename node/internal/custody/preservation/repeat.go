@@ -56,7 +56,7 @@ func (s *Service) repeat(ctx context.Context, r *registrypb.Repository, lost *re
 		return err
 	}
 
-	return s.storage.Rewrite(ctx, r.GetId(), func(w *storage.Rewriter) error {
+	return s.storage.RewriteToDelete(ctx, r.GetId(), func(w *storage.Rewriter) error {
 		plan, err := w.Prepare(ctx, d.removal())
 		if err != nil {
 			return err

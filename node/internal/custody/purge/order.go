@@ -132,7 +132,7 @@ func (s *Service) order(ctx context.Context, p *registrypb.Purge, rec *registryp
 			err = s.name(ctx, c, p, rec, damaged)
 		}
 		if err == nil {
-			err = s.c.Storage.Rewrite(ctx, r.GetId(), func(w *storage.Rewriter) error { return s.release(ctx, w, r, removal, c, &open, rec) })
+			err = s.c.Storage.RewriteToDelete(ctx, r.GetId(), func(w *storage.Rewriter) error { return s.release(ctx, w, r, removal, c, &open, rec) })
 		}
 		if errors.Is(err, rpc.ErrLost) && !home {
 			s.c.Log.Warn("a damaged repository may still hold a purged record", "repository", r.GetId(), "number", rec.GetNumber(), "err", err)

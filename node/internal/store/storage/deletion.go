@@ -322,7 +322,7 @@ func (s *Service) followOwn(ctx context.Context, x *registrypb.Release) (done bo
 	if err != nil || done {
 		return done, err
 	}
-	return true, s.Rewrite(ctx, x.GetRepository(), func(w *Rewriter) error {
+	return true, s.RewriteToDelete(ctx, x.GetRepository(), func(w *Rewriter) error {
 		// Rewrite has undone a foreign order, so its files are safe. One that was deferred before a recovery is still to be finished.
 		if deferred, err := s.ledger.State().Deferral(x, s.cfg.Centre); err != nil || foreign && deferred == nil {
 			return err

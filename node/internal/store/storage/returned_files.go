@@ -140,7 +140,7 @@ func (s *Service) deleteOwnAgain(ctx context.Context, id string, orders []*regis
 			return err
 		}
 	}
-	return s.Rewrite(ctx, id, func(w *Rewriter) error { return s.repos.dropReturned(ctx, w.own) })
+	return s.RewriteToDelete(ctx, id, func(w *Rewriter) error { return s.repos.dropReturned(ctx, w.own) })
 }
 
 // dropReturned is for the writer of a repository, before it lists the disk: it would register returned files as its own leftovers.

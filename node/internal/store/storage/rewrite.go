@@ -16,6 +16,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/store/volumes"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
@@ -67,8 +68,18 @@ func (s *Service) Rewrite(ctx context.Context, id string, rewrite func(*Rewriter
 			}
 			k.Forget(id)
 		}
-		return s.repos.stalled(ctx, id, errGap)
+		return message.New("about.repository", "repository", id).Wrap(errGap)
 	})
+}
+
+// RewriteToDelete is [Service.Rewrite] for a deletion that is decided already, and that nobody watches. It raises an alarm while a lost
+// manifest holds it up.
+func (s *Service) RewriteToDelete(ctx context.Context, id string, rewrite func(*Rewriter) error) error {
+	err := s.Rewrite(ctx, id, rewrite)
+	if errors.Is(err, errGap) {
+		return s.repos.stalled(ctx, id, errGap)
+	}
+	return err
 }
 
 // Removal says what is to leave a repository, and why.
