@@ -107,11 +107,11 @@ func (c *storedNetwork) importCode(code string) string {
 	return found.Items[0].Record
 }
 
-func (c *storedNetwork) registerPackage(path string) string {
+func (c *storedNetwork) registerPackage(path string, flags ...string) string {
 	var sent struct {
 		Submissions [1]struct{ Submission struct{ Numbers [1]string } }
 	}
-	c.run(c.home, &sent, "submit", path, "--wait", "registered", "--credential", c.Path("registrants", c.home.Code))
+	c.run(c.home, &sent, append([]string{"submit", path, "--wait", "registered", "--credential", c.Path("registrants", c.home.Code)}, flags...)...)
 	number := sent.Submissions[0].Submission.Numbers[0]
 	c.proof(number+"-0001", number)
 

@@ -73,6 +73,9 @@ func (s *Service) readTerms(ctx context.Context, rec *registrypb.Record, hidden 
 	if sealedByItem(hidden) { // its files can only take the deadline away
 		terms := records.SealedTerms(hidden)
 		found, err := s.lists.HasTermCodes(ctx, rec)
+		if err == nil && !found {
+			found, err = s.lists.HasInheritedTerms(ctx, rec)
+		}
 		if found {
 			terms.Retention = 0
 		}

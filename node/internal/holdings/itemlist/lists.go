@@ -41,6 +41,7 @@ type Lists struct {
 	unchecked  listCache[[][]int]
 	controlled listCache[map[int]uint64]
 	termCodes  sync.Map // by position, whether a record that was read for it states one
+	inherited  sync.Map // by position, the inheritance of a record that was read for it
 }
 
 // New returns the lists. A [Lister] registers them.
@@ -56,7 +57,7 @@ func (l *Lists) Each(ctx context.Context, rec *registrypb.Record, visit func(ite
 // EachRegistered is [Lists.Each] for the descriptions that were certified. A stricter label counts for them too.
 func (l *Lists) EachRegistered(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error {
 	return l.each(ctx, rec, func(e *Entry) error {
-		if e.Item.Correction == nil && (e.Of == nil || e.Of.Scan) {
+		if e.Item.Correction == nil && !e.inherits && (e.Of == nil || e.Of.Scan) {
 			return visit(e.ID, e.Item)
 		}
 		registered := e.WithoutCorrection().Item
@@ -82,9 +83,14 @@ func (l *Lists) each(ctx context.Context, rec *registrypb.Record, visit func(*En
 	return err
 }
 
-// describer returns a function that adds to a registered line its corrections, and what a rendition has from its item.
+// describer returns a function that adds to a registered line its corrections, what it has from its volume, and what a rendition has from
+// its item.
 func (l *Lists) describer(ctx context.Context, rec *registrypb.Record) (func(ordinal int, line []byte) (*Entry, error), error) {
 	corrected, err := l.readCorrections(ctx, rec)
+	if err != nil {
+		return nil, err
+	}
+	inherited, err := l.readInheritance(ctx, rec)
 	if err != nil {
 		return nil, err
 	}
@@ -101,6 +107,7 @@ func (l *Lists) describer(ctx context.Context, rec *registrypb.Record) (func(ord
 		}
 
 		e.Item = corrected.applyTo(it, ordinal)
+		e.inherits = inherited.applyTo(e.Item, ordinal)
 		originals.link(e)
 		return e, nil
 	}, nil
@@ -117,6 +124,7 @@ type Entry struct {
 	root      *registrypb.ItemRoot
 	tree      *item.Tree
 	corrected *corrections
+	inherits  bool // it may have more from its volume than its line says
 }
 
 // find is [Lists.FindCurrent] without scans.

@@ -45,7 +45,7 @@ type originals struct {
 	recordinfo.Original
 	items  map[int]*item.Item // their fields by ordinal, as far as they matter and can be read
 	byCode map[string]int     // for a unit's conversion
-	closed item.Item          // the strictest label that a correction has given to any
+	closed item.Item          // the strictest label that a correction or a volume has given to any
 
 	termCorrected map[int]bool // by ordinal
 }
@@ -56,7 +56,7 @@ func (l *Lists) readOriginals(ctx context.Context, rec *registrypb.Record) (*ori
 	if err != nil || o.Record == nil {
 		return o, err
 	}
-	if !o.Scans && !o.ByUnit && recordinfo.LastCorrection(l.ledger.State(), l.keys, o.Record) == 0 {
+	if !o.Scans && !o.ByUnit && recordinfo.LastCorrection(l.ledger.State(), l.keys, o.Record) == 0 && !l.mayInherit(o.Record) {
 		return o, nil // the centre's conversion was registered with its item's fields
 	}
 
@@ -94,7 +94,7 @@ func (l *Lists) closedByCorrection(rec *registrypb.Record) (ordinals []int, _ er
 func (o *originals) read(ctx context.Context, l *Lists, closed []int) error {
 	add := func(e *Entry) error {
 		o.items[e.ID.Ordinal], o.termCorrected[e.ID.Ordinal] = Described(e.Item), HasCorrectedTerm(e.Item)
-		if slices.Contains(closed, e.ID.Ordinal) {
+		if e.inherits || slices.Contains(closed, e.ID.Ordinal) {
 			addLabel(&o.closed, e.Item)
 		}
 		if o.ByUnit {

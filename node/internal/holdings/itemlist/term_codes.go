@@ -143,7 +143,6 @@ func HasCorrectedTerm(it *item.Item) bool {
 
 // describeTermCode gives a description the number without 年, as if it were registered today.
 func describeTermCode(it *item.Item) {
-	isTerm := func(e item.Element) bool { return e.Name == elementTerm }
-	it.Metadata = append(slices.DeleteFunc(slices.Clone(it.Metadata), isTerm), item.Element{Name: elementTerm, Value: it.Retention})
+	setElement(it, item.Element{Name: elementTerm, Value: it.Retention})
 	it.Retention = typed.Ambiguous.String()
 }

@@ -1,0 +1,79 @@
+//go:build e2e
+
+package compat
+
+import (
+	"strings"
+	"testing"
+
+	"dengbei/node/identity"
+)
+
+// TestStoredItemsInherit has a release register items whose label and term only their volume states. Under this tree they have both, even
+// if the release has approved their destruction.
+func TestStoredItemsInherit(t *testing.T) {
+	eachReleaseIf(t, func(b build) bool { return b.name == "0.4" || b.name == "0.5" }, func(t *testing.T, old build) {
+		specs := loneCity()
+		specs[0].More = "disposal_wait: 1ms\n"
+		n := startReleased(t, old, specs)
+		c := &storedNetwork{testNetwork: n, old: old, home: n.Centres[0]}
+		c.home.AddOfficer(t, "deputy", identity.Registrar, c.Path("deputy"))
+
+		table := c.registerPackage(c.writeVolumes("A", "AJ.csv"), "--metadata", "保管期限=10年")
+		approved := c.approveDestruction(table)
+
+		packed := c.Path("packed")
+		check(t, c.CLI(t.Context(), nil, "pack", c.writeVolumes("B", "案卷目录.csv"), "--layout", "tree",
+			"--unit", "某县劳动局", "--fonds", unitFonds, "--year", "1980", "--retention", "10年", "-o", packed))
+		packed = c.registerPackage(packed)
+		c.wantItem(table+"-0001", labelAndTerm{false, "10"})
+		c.wantItem(packed+"-0001", labelAndTerm{false, "10"})
+		c.await(`{"count": 2}`, "item", "list", "--text", "封存", "--retention", "10")
+
+		n.KillAll(t)
+		n.startUpgraded()
+
+		for _, number := range []string{table, packed} {
+			c.wantItem(number+"-0001", labelAndTerm{true, "permanent"})
+			c.wantItem(number+"-0002", labelAndTerm{false, "10"})
+			c.await(`{"count": 1, "items": [{"trade_secret": true}]}`, "item", "list", "--record", number, "--retention", "permanent")
+		}
+
+		c.wantDue(table+"-0002", packed+"-0002")
+		if err := c.destroy(approved); err == nil || !strings.Contains(err.Error(), "has no retention term") {
+			t.Errorf("disposal release = %v; want it refused for its term", err)
+		}
+		if _, err := c.appraise(packed + "-0001"); err == nil || !strings.Contains(err.Error(), "kept for ever") {
+			t.Errorf("the appraisal that destroys an item of the permanent volume = %v; want it refused", err)
+		}
+	})
+}
+
+type labelAndTerm struct {
+	TradeSecret bool `json:"trade_secret"`
+	Retention   string
+}
+
+func (c *storedNetwork) wantItem(id string, want labelAndTerm) {
+	c.t.Helper()
+
+	var got labelAndTerm
+	if c.run(c.home, &got, "item", "show", id); got != want {
+		c.t.Errorf("item %s = %+v; want %+v", id, got, want)
+	}
+}
+
+// writeVolumes writes a delivery with an item in a permanent volume of trade secrets, and one in a public volume of ten years.
+func (c *storedNetwork) writeVolumes(prefix, volumeTable string) (dir string) {
+	text := func(s string) []byte { return []byte(strings.ReplaceAll(s, "#", prefix)) }
+
+	dir = c.Path("in", prefix)
+	files{
+		{volumeTable, text("档号,题名,保管期限,密级\n#-1,甲卷,永久,商业秘密\n#-2,乙卷,10年,公开\n")},
+		{"卷内目录.csv", text("档号,题名,年度\n#-1-1,封存的通知,1980\n#-2-1,普通的通知,1980\n")},
+		{prefix + "-1-1.txt", text("# 甲")},
+		{prefix + "-2-1.txt", text("# 乙")},
+	}.write(c.t, dir)
+
+	return dir
+}
