@@ -3,6 +3,7 @@
 package compat
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 
@@ -19,11 +20,11 @@ func TestStoredItemsInherit(t *testing.T) {
 		c := &storedNetwork{testNetwork: n, old: old, home: n.Centres[0]}
 		c.home.AddOfficer(t, "deputy", identity.Registrar, c.Path("deputy"))
 
-		table := c.registerPackage(c.writeVolumes("A", "AJ.csv"), "--metadata", "保管期限=10年")
+		table := c.registerPackage(c.writeVolumes("A", "AJ.csv", "商业秘密"), "--metadata", "保管期限=10年")
 		approved := c.approveDestruction(table)
 
 		packed := c.Path("packed")
-		check(t, c.CLI(t.Context(), nil, "pack", c.writeVolumes("B", "案卷目录.csv"), "--layout", "tree",
+		check(t, c.CLI(t.Context(), nil, "pack", c.writeVolumes("B", "案卷目录.csv", "商业秘密"), "--layout", "tree",
 			"--unit", "某县劳动局", "--fonds", unitFonds, "--year", "1980", "--retention", "10年", "-o", packed))
 		packed = c.registerPackage(packed)
 		c.wantItem(table+"-0001", labelAndTerm{false, "10"})
@@ -49,6 +50,31 @@ func TestStoredItemsInherit(t *testing.T) {
 	})
 }
 
+// TestOpenedItemsInherit has a release open an item of a restricted volume without a warning. This tree wants a new review.
+func TestOpenedItemsInherit(t *testing.T) {
+	eachReleaseIf(t, func(b build) bool { return b.name == "0.5" }, func(t *testing.T, old build) {
+		n := startReleased(t, old, loneCity())
+		c := &storedNetwork{testNetwork: n, old: old, home: n.Centres[0]}
+
+		c.agreeOnCustody()
+		number := c.registerPackage(c.writeVolumes("A", "AJ.csv", "内部"), "--metadata", "保管期限=10年")
+		restricted, public := number+"-0001", number+"-0002"
+		c.acceptTransfer(c.signTransfer(number))
+		c.run(c.home, nil, "item", "opening", "decide", "opened", restricted, public, "--reason", "已逐件查看")
+
+		n.KillAll(t)
+		n.startUpgraded()
+
+		opened := c.await(fmt.Sprintf(`{"items": [{"id": %q}]}`, public), "item", "opening", "list", "--state", "opened")
+		if strings.Contains(opened, restricted) {
+			t.Errorf("%s is still opened: %s", restricted, opened)
+		}
+
+		c.run(c.home, nil, "item", "opening", "decide", "opened", restricted, "--reason", "已再次查看")
+		c.await(fmt.Sprintf(`{"items": [{"id": %q}]}`, restricted), "item", "opening", "list", "--state", "opened")
+	})
+}
+
 type labelAndTerm struct {
 	TradeSecret bool `json:"trade_secret"`
 	Retention   string
@@ -63,13 +89,13 @@ func (c *storedNetwork) wantItem(id string, want labelAndTerm) {
 	}
 }
 
-// writeVolumes writes a delivery with an item in a permanent volume of trade secrets, and one in a public volume of ten years.
-func (c *storedNetwork) writeVolumes(prefix, volumeTable string) (dir string) {
+// writeVolumes writes a delivery with an item in a permanent volume with a label, and one in a public volume of ten years.
+func (c *storedNetwork) writeVolumes(prefix, volumeTable, label string) (dir string) {
 	text := func(s string) []byte { return []byte(strings.ReplaceAll(s, "#", prefix)) }
 
 	dir = c.Path("in", prefix)
 	files{
-		{volumeTable, text("档号,题名,保管期限,密级\n#-1,甲卷,永久,商业秘密\n#-2,乙卷,10年,公开\n")},
+		{volumeTable, text("档号,题名,保管期限,密级\n#-1,甲卷,永久," + label + "\n#-2,乙卷,10年,公开\n")},
 		{"卷内目录.csv", text("档号,题名,年度\n#-1-1,封存的通知,1980\n#-2-1,普通的通知,1980\n")},
 		{prefix + "-1-1.txt", text("# 甲")},
 		{prefix + "-2-1.txt", text("# 乙")},

@@ -80,6 +80,18 @@ func (s *Service) dropControlledSince(ctx context.Context, rec *registrypb.Recor
 	return err
 }
 
+// dropClosedByVolume ends the opening of the items that officers have reviewed without the label or the opinion of their volume.
+func (s *Service) dropClosedByVolume(ctx context.Context, rec *registrypb.Record, last map[int]*decision) error {
+	isEarlier := func(d *decision) bool { return d.State == stateOpened && !d.Inherited }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(last)), isEarlier) {
+		return nil
+	}
+
+	isClosed, err := s.c.Lists.ClosedByInheritance(ctx, rec)
+	maps.DeleteFunc(last, func(ordinal int, d *decision) bool { return isEarlier(d) && isClosed(ordinal) })
+	return err
+}
+
 // dropClosedConversions ends the opening of a conversion when any item of its original gets a stricter label, since it may have that one's pages.
 func (s *Service) dropClosedConversions(seq uint64, last map[int]*decision) error {
 	rec, errRecord := s.c.Ledger.State().RecordBySeq(seq)

@@ -24,15 +24,16 @@ type decision struct {
 	Reason string `json:"reason"`
 
 	Corrections uint64 `json:"corrections,omitempty"` // position of the record's newest ones that the officers have seen
+	Inherited   bool   `json:"inherited,omitempty"`   // they have seen what the items have from their volumes; releases up to 0.5 did not show it
 
 	atMillis int64
 }
 
-// decisions returns the last decision on each item of a record, unless a correction has ended it.
+// decisions returns the last decision on each item of a record, unless a stricter label or opinion has ended it.
 func (s *Service) decisions(ctx context.Context, rec *registrypb.Record) (map[int]*decision, error) {
 	last, err := s.registeredDecisions(rec.GetSeq())
 	if err == nil {
-		err = s.dropControlledSince(ctx, rec, last)
+		err = errors.Join(s.dropControlledSince(ctx, rec, last), s.dropClosedByVolume(ctx, rec, last))
 	}
 	return last, err
 }
@@ -210,7 +211,7 @@ func (s *Service) eventsOf(ctx context.Context, byRecord map[reviewed][]int, sta
 		if state == stateOpened {
 			note = message.New("note.opening_opened", "n", strconv.Itoa(len(ordinals)))
 		}
-		d := decision{State: state, Items: ordinals, Reason: strings.TrimSpace(reason), Corrections: of.corrections}
+		d := decision{State: state, Items: ordinals, Reason: strings.TrimSpace(reason), Corrections: of.corrections, Inherited: state == stateOpened}
 		command, err := s.events.New(of.record, d, call.AccountOf(rpc.CallerOf(ctx).Subject), note.Text)
 		if err != nil {
 			return nil, err

@@ -24,6 +24,7 @@ import (
 // inheritance is what the items of a record have from their volumes. The zero value has nothing.
 type inheritance struct {
 	elements map[int][][]item.Element // by ordinal, from each row that may be the item's
+	closed   map[int]bool             // the items with a stricter label or opinion
 	terms    bool                     // some item is kept longer
 	lost     bool                     // the catalogue cannot be read any more
 }
@@ -46,6 +47,12 @@ func (l *Lists) mayInherit(rec *registrypb.Record) bool {
 func (l *Lists) HasInheritedTerms(ctx context.Context, rec *registrypb.Record) (bool, error) {
 	h, err := l.readInheritance(ctx, rec)
 	return h.terms, err
+}
+
+// ClosedByInheritance returns a test for the items of a record that may have a stricter label or opinion than they were registered with.
+func (l *Lists) ClosedByInheritance(ctx context.Context, rec *registrypb.Record) (func(ordinal int) bool, error) {
+	h, err := l.readInheritance(ctx, rec)
+	return func(ordinal int) bool { return h.lost || h.closed[ordinal] }, err
 }
 
 // readInheritance reads a record's catalogue once.
@@ -137,7 +144,7 @@ func (l *Lists) readInheritingRows(ctx context.Context, rec *registrypb.Record) 
 
 // matchRows keeps of the rows what changes a registered item.
 func (l *Lists) matchRows(ctx context.Context, rec *registrypb.Record, rows inheritingRows) (inheritance, error) {
-	h := inheritance{elements: map[int][][]item.Element{}}
+	h := inheritance{elements: map[int][][]item.Element{}, closed: map[int]bool{}}
 	_, _, err := l.read(ctx, rec, func(ordinal int, line []byte) error {
 		it, err := parse(rec, line)
 		if err != nil || it.Accompanying {
@@ -146,8 +153,9 @@ func (l *Lists) matchRows(ctx context.Context, rec *registrypb.Record, rows inhe
 
 		for _, elements := range rows.of(it) {
 			closed, extended := inherit(it, elements)
-			if h.terms = h.terms || extended; closed || extended {
+			if closed || extended {
 				h.elements[ordinal] = append(h.elements[ordinal], elements)
+				h.closed[ordinal], h.terms = h.closed[ordinal] || closed, h.terms || extended
 			}
 		}
 		return nil
