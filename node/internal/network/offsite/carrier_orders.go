@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -54,10 +55,11 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 		return nil, err
 	}
 
+	var lost []uint64 // manifests
 	for sequence := x.GetManifestSequence(); sequence > 0; sequence-- {
 		files, err := l.brought(ctx, sequence)
 		if errors.Is(err, rpc.ErrLost) { // it may have brought any of them
-			found = append(found, releasedFile{carrier.Mark{Manifest: sequence}, x, true})
+			found, lost = append(found, releasedFile{carrier.Mark{Manifest: sequence}, x, true}), append(lost, sequence)
 			continue
 		}
 		if err != nil {
@@ -86,6 +88,12 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 		if err := s.addReleased(ctx, wanted, repackedFrom(m, orders)...); err != nil {
 			return nil, err
 		}
+	}
+
+	// Until its loss is registered, a manifest stays in the chain and may come back, as all do in a recovery from media.
+	chain, err := s.ledger.State().ManifestChain(x.GetRepository(), math.MaxUint64)
+	if err != nil || slices.ContainsFunc(chain, func(m *registrypb.Manifest) bool { return slices.Contains(lost, m.GetSequence()) }) {
+		return found, err
 	}
 
 	if s.released.of == nil {
