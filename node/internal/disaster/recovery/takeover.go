@@ -12,6 +12,7 @@ import (
 	"dengbei/node/escrow"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -51,6 +52,9 @@ func (s *Service) takeoverJob() job.Job {
 				}
 			}
 			s.takeoverErr.Store(&err)
+			if ledger.Unavailable(err) { // the closed centre may have led; an outage that lasts has its own alarm
+				return job.Handled(err)
+			}
 			return err
 		}),
 	}
