@@ -3,6 +3,7 @@
 package simulation
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -112,7 +113,7 @@ func (w *world) block() {
 
 func (r *record) block() {
 	r.centre.registrar.do("record purge", r.number, "--reason", "保密局通知")
-	r.blocked, r.cleared = true, false
+	r.blocked, r.blockedOn, r.cleared = true, r.centre.enrolled, false
 	for _, c := range r.conversions {
 		c.cleared = false
 	}
@@ -151,6 +152,14 @@ func (w *world) canPurge(r *record) bool {
 
 func (w *world) approvePurge(r *record) {
 	w.giveUpAll(r.centre)
+
+	// The accounts have no full names, so a deputy whom the blocking machine did not know may be the registrar herself.
+	if c := r.centre; r.blocked && c.hasDeputy() && !slices.Contains(c.deputyKnownOn, r.blockedOn) {
+		_, err := c.deputy.try("record approve-purge", r.number)
+		expect(strings.Contains(fmt.Sprint(err), "on an earlier server"), "nobody takes both steps of a purge", "%s: %v", r.number, err)
+		r.unblock()
+	}
+
 	if !r.blocked {
 		r.block()
 	}

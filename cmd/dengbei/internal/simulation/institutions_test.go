@@ -45,12 +45,12 @@ func (w *world) addCentre(node *network.Centre) *centre {
 func (c *centre) hasDeputy() bool { return c.hasUnits() && !c.small }
 
 func (w *world) hire(c *centre) {
-	c.deputyAccount = w.name("deputy")
+	c.deputyAccount, c.deputyKnownOn = w.name("deputy"), nil
 	w.equipDeputy(c)
 }
 
 func (w *world) equipDeputy(c *centre, flags ...string) {
-	c.deputy = w.newPerson(c)
+	c.deputy, c.deputyKnownOn = w.newPerson(c), append(c.deputyKnownOn, c.enrolled)
 	c.operator.do("account add --role registrar", append(flags, c.deputyAccount, "--out", c.deputy.target.CredentialDir)...)
 	c.deputy.password = decode[struct {
 		Password string `json:"one_time_password"`

@@ -43,8 +43,9 @@ type centre struct {
 
 	deputy        *person // a second registrar, where there are units
 	deputyAccount string
-	enrolled      int  // orders the machines by age
-	small         bool // operator and registrar are its whole staff
+	deputyKnownOn []int // the machines on which she has had that account
+	enrolled      int   // orders the machines by age
+	small         bool  // operator and registrar are its whole staff
 	shares        []share
 	volumes       []string
 	carriers      []*carrier
@@ -197,7 +198,8 @@ type record struct {
 	reverted      bool // holders keep what they got of it, and no order names that
 	leftOut       bool // superseded, while its items stay in the holdings
 
-	checked string // its fingerprint at the last check
+	checked   string // its fingerprint at the last check
+	blockedOn int    // the machine, as in centre.enrolled
 
 	held, blocked, superseded bool
 	appraised, inTransfer     bool

@@ -148,6 +148,7 @@ func TestKnownHistories(t *testing.T) {
 		"older volumes":           "@330282v,330000 put-back-volume:1 put-back-volume:12 replug-volume replug-volume:1",
 		"recovered successor":     "@330205v,330282 submit submit:1 lose-ca merge-county close-county",
 		"report of a lost backup": "@330282v,330000 import lose-uncopied:518 correct:84",
+		"purge by a new deputy":   "@330282v,330000 submit block lose-ca replace-officer purge",
 
 		// It takes 16 index files until they are merged.
 		"index of a lost pack": "@330282v " + strings.Repeat("submit ", 16) + "days:434 lose-file-everywhere:216 lose-file-everywhere:720",
