@@ -4,10 +4,14 @@ package compat
 
 import (
 	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
 	"strings"
 	"testing"
 
 	"dengbei/node/identity"
+	"dengbei/registry/structure/structuretest"
 )
 
 // TestStoredItemsInherit has a release register items whose label and term only their volume states. Under this tree they have both, even
@@ -72,6 +76,50 @@ func TestOpenedItemsInherit(t *testing.T) {
 
 		c.run(c.home, nil, "item", "opening", "decide", "opened", restricted, "--reason", "已再次查看")
 		c.await(fmt.Sprintf(`{"items": [{"id": %q}]}`, restricted), "item", "opening", "list", "--state", "opened")
+	})
+}
+
+// TestConversionsInherit has a release convert and open an item of a restricted, permanent volume. The conversion follows its item.
+func TestConversionsInherit(t *testing.T) {
+	if _, err := exec.LookPath("gs"); err != nil {
+		t.Skip("needs Ghostscript")
+	}
+
+	eachReleaseIf(t, func(b build) bool { return b.name == "0.5" }, func(t *testing.T, old build) {
+		n := startReleased(t, old, loneCity())
+		c := &storedNetwork{testNetwork: n, old: old, home: n.Centres[0]}
+		c.home.AddOfficer(t, "reader", identity.Registrar, c.Path("reader"))
+		c.agreeOnCustody()
+
+		dir := c.writeVolumes("A", "AJ.csv", "内部")
+		check(t, os.Remove(filepath.Join(dir, "A-1-1.txt")))
+		c.addFile("A", "A-1-1.pdf", structuretest.TextPDF("甲方转让酿造配方。"))
+		original := c.registerPackage(dir, "--metadata", "保管期限=10年")
+
+		c.run(c.home, nil, "record", "convert", original+"-0001", "--wait")
+		conversion := c.records(c.home)[1].Number
+		c.proof(conversion+"-0001", "conversion")
+		c.wantDue(original, conversion)
+
+		c.acceptTransfer(c.signTransfer(original))
+		c.acceptTransfer(c.signTransfer(conversion))
+		c.run(c.home, nil, "item", "opening", "decide", "opened", original+"-0002", conversion+"-0001", "--reason", "已逐件查看")
+
+		n.KillAll(t)
+		n.startUpgraded()
+
+		opened := c.await(fmt.Sprintf(`{"items": [{"id": "%s-0002"}]}`, original), "item", "opening", "list", "--state", "opened")
+		if strings.Contains(opened, conversion) {
+			t.Errorf("%s is still opened: %s", conversion, opened)
+		}
+
+		c.run(c.home, nil, "account", "limit", "reader", "--public-only")
+		listed := c.await(fmt.Sprintf(`{"records": [{"number": %q}]}`, original), "record", "list", "--credential", c.Path("reader"))
+		if strings.Contains(listed, conversion) {
+			t.Errorf("an account for public records sees %s: %s", conversion, listed)
+		}
+
+		c.wantDue(original + "-0002")
 	})
 }
 

@@ -88,7 +88,7 @@ func (s *Service) dropClosedByVolume(ctx context.Context, rec *registrypb.Record
 	}
 
 	isClosed, err := s.c.Lists.ClosedByInheritance(ctx, rec)
-	maps.DeleteFunc(last, func(ordinal int, d *decision) bool { return isEarlier(d) && isClosed(ordinal) })
+	maps.DeleteFunc(last, func(ordinal int, d *decision) bool { return isEarlier(d) && isClosed != nil && isClosed(ordinal) })
 	return err
 }
 

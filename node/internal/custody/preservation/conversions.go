@@ -21,7 +21,7 @@ func (s *Service) convertedItems(ctx context.Context, rec *registrypb.Record) (k
 	if err != nil || o.Record == nil || o.Scans || storage.NotDestroyed(o.Record) != nil {
 		return nil, err
 	}
-	longer, err := s.mayBeKeptLonger(o.Record)
+	longer, err := s.mayBeKeptLonger(ctx, o.Record)
 	if err != nil || !longer && !o.ByUnit {
 		return nil, err
 	}
@@ -33,10 +33,13 @@ func (s *Service) convertedItems(ctx context.Context, rec *registrypb.Record) (k
 	return items, err
 }
 
-// mayBeKeptLonger reports whether an appraisal or a correction has extended the term of a record or of one of its items.
-func (s *Service) mayBeKeptLonger(rec *registrypb.Record) (bool, error) {
+// mayBeKeptLonger reports whether an appraisal, a correction or a volume has extended the term of a record or of one of its items.
+func (s *Service) mayBeKeptLonger(ctx context.Context, rec *registrypb.Record) (bool, error) {
 	extended, err := s.hasExtendedTerm(rec)
-	return extended || rec.GetKeepUntilMillis() != 0 || registry.ItemsKeptUntil(rec) != 0, err
+	if err != nil || extended || rec.GetKeepUntilMillis() != 0 || registry.ItemsKeptUntil(rec) != 0 {
+		return true, err
+	}
+	return s.lists.HasInheritedTerms(ctx, rec)
 }
 
 // endFor returns the least end of the term of a conversion of one of the items. If nobody knows of which, each of them counts.

@@ -32,7 +32,7 @@ func (s *Service) TermsOf(ctx context.Context, rec *registrypb.Record) (catalogu
 	}
 	terms, err := s.readTerms(ctx, rec, hidden)
 	switch {
-	case errors.Is(err, rpc.ErrLost) && itemlist.MayBeCode(sealed.Retention):
+	case errors.Is(err, rpc.ErrLost) && (itemlist.MayBeCode(sealed.Retention) || itemlist.MayLackVolumes(rec, hidden)):
 		sealed.Retention = 0
 		return sealed, nil
 	case errors.Is(err, rpc.ErrLost): // its items cannot be asked any more

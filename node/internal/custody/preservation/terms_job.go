@@ -181,7 +181,7 @@ func (s *Service) NoteEnds(ctx context.Context, seqs ...uint64) {
 
 // noteEnd notes when the terms of a record and its conversions end, if that may be later than they were registered with.
 func (s *Service) noteEnd(ctx context.Context, rec *registrypb.Record) error {
-	longer, errLonger := s.mayBeKeptLonger(rec)
+	longer, errLonger := s.mayBeKeptLonger(ctx, rec)
 	o, err := s.lists.Original(rec)
 	if err = errors.Join(errLonger, err); err != nil || !longer && o.Record == nil {
 		return err

@@ -26,16 +26,12 @@ type inheritance struct {
 	elements map[int][][]item.Element // by ordinal, from each row that may be the item's
 	closed   map[int]bool             // the items with a stricter label or opinion
 	terms    bool                     // some item is kept longer
-	lost     bool                     // the catalogue cannot be read any more
+	unknown  error                    // why the catalogue cannot be read: it is lost, blocked or destroyed
 }
 
-// mayInherit reports, without reading its files, whether a record's list may lack what its volumes state.
-func (l *Lists) mayInherit(rec *registrypb.Record) bool {
-	if rec.GetImport() != nil || !l.ledger.State().Keeps(l.cfg.Centre, rec) || storage.NotDestroyed(rec) != nil {
-		return false
-	}
-	hidden, err := l.keys.OpenRecord(rec) // without its keys, its files cannot be read either
-	if err != nil || hidden.Fields[keyring.SealedByItem] == keyring.TermsWithoutCodes {
+// MayLackVolumes reports, without reading its files, whether a record's list may lack what its volumes state.
+func MayLackVolumes(rec *registrypb.Record, hidden keyring.Hidden) bool {
+	if rec.GetImport() != nil || hidden.Fields[keyring.SealedByItem] == keyring.TermsWithoutCodes {
 		return false
 	}
 
@@ -43,22 +39,49 @@ func (l *Lists) mayInherit(rec *registrypb.Record) bool {
 	return slices.ContainsFunc(withVolumes, func(form string) bool { return strings.HasPrefix(hidden.Fields[keyring.SealedPackage], form) })
 }
 
-// HasInheritedTerms reports whether a volume or a sheet keeps some item of a record longer than it was registered for.
+// mayInherit is [MayLackVolumes] for a record that this centre keeps.
+func (l *Lists) mayInherit(rec *registrypb.Record) bool {
+	if rec == nil || !l.ledger.State().Keeps(l.cfg.Centre, rec) {
+		return false
+	}
+	hidden, err := l.keys.OpenRecord(rec) // without its keys, its files cannot be read either
+	return err == nil && MayLackVolumes(rec, hidden)
+}
+
+// HasInheritedTerms reports whether a volume or a sheet keeps some item of a record longer than it was registered for. If nobody can
+// tell, it reports true with the reason.
 func (l *Lists) HasInheritedTerms(ctx context.Context, rec *registrypb.Record) (bool, error) {
 	h, err := l.readInheritance(ctx, rec)
+	if h.unknown != nil {
+		return true, h.unknown
+	}
 	return h.terms, err
 }
 
-// ClosedByInheritance returns a test for the items of a record that may have a stricter label or opinion than they were registered with.
+// ClosedByInheritance returns a test for the items of a record that may have a stricter label or opinion than they were registered with,
+// or nil if there is none. Renditions follow their originals.
 func (l *Lists) ClosedByInheritance(ctx context.Context, rec *registrypb.Record) (func(ordinal int) bool, error) {
-	h, err := l.readInheritance(ctx, rec)
-	return func(ordinal int) bool { return h.lost || h.closed[ordinal] }, err
+	o, errOriginal := l.Original(rec)
+	own, errOwn := l.readInheritance(ctx, rec)
+	original, err := l.readInheritance(ctx, o.Record)
+	if err := errors.Join(errOriginal, errOwn, err); err != nil {
+		return nil, err
+	}
+
+	all := own.unknown != nil || original.unknown != nil || o.ByUnit && len(original.closed) > 0 // a unit's conversion may have any item's pages
+	if !all && len(own.closed) == 0 && !slices.ContainsFunc(o.Ordinals(), func(ordinal int) bool { return original.closed[ordinal] }) {
+		return nil, nil
+	}
+	return func(ordinal int) bool { return all || own.closed[ordinal] || original.closed[o.Ordinal(ordinal)] }, nil
 }
 
 // readInheritance reads a record's catalogue once.
 func (l *Lists) readInheritance(ctx context.Context, rec *registrypb.Record) (h inheritance, _ error) {
 	if !l.mayInherit(rec) {
 		return h, nil
+	}
+	if gone := storage.NotDestroyed(rec); gone != nil {
+		return inheritance{unknown: gone}, nil
 	}
 	if known, ok := l.inherited.Load(rec.GetSeq()); ok {
 		return known.(inheritance), nil
@@ -69,7 +92,7 @@ func (l *Lists) readInheritance(ctx context.Context, rec *registrypb.Record) (h 
 	case ctx.Err() != nil:
 		return h, ctx.Err()
 	case errors.Is(err, rpc.ErrLost) && !errors.Is(err, rpc.ErrVolume): // it may come back, so this is not remembered
-		return inheritance{lost: true}, nil
+		return inheritance{unknown: err}, nil
 	case err == nil && len(rows) > 0:
 		h, err = l.matchRows(ctx, rec, rows)
 	}
@@ -155,8 +178,11 @@ func (l *Lists) matchRows(ctx context.Context, rec *registrypb.Record, rows inhe
 			closed, extended := inherit(it, elements)
 			if closed || extended {
 				h.elements[ordinal] = append(h.elements[ordinal], elements)
-				h.closed[ordinal], h.terms = h.closed[ordinal] || closed, h.terms || extended
 			}
+			if closed {
+				h.closed[ordinal] = true
+			}
+			h.terms = h.terms || extended
 		}
 		return nil
 	})
@@ -165,38 +191,31 @@ func (l *Lists) matchRows(ctx context.Context, rec *registrypb.Record, rows inhe
 
 // applyTo gives an item what it inherits, and reports whether that may have changed it.
 func (h inheritance) applyTo(it *item.Item, ordinal int) bool {
-	if h.lost && !hasCorrectedLabel(it) { // nobody knows any more whether it was public
+	if h.unknown != nil && !hasOrHad(it, isRestricted) { // nobody knows any more whether it was public
 		it.Restricted = true
 	}
 	for _, elements := range h.elements[ordinal] {
 		inherit(it, elements)
 	}
-	return h.lost || len(h.elements[ordinal]) > 0
+	return h.unknown != nil || len(h.elements[ordinal]) > 0
 }
 
-// inherit adds the stricter ones of some elements to an item, unless officers have corrected what they are about.
+// inherit adds the stricter ones of some elements to an item. A correction lifts only what its officers have seen.
 func inherit(it *item.Item, elements []item.Element) (closed, extended bool) {
-	correctedOpening := slices.ContainsFunc(it.Revisions(), func(r item.Revision) bool { return r.Before.Opening != it.Opening })
 	for _, e := range elements {
 		switch stated := fieldsOf(nil, []item.Element{e}); {
-		case (stated.Restricted && !it.Restricted || stated.TradeSecret && !it.TradeSecret) && !hasCorrectedLabel(it):
+		case stated.TradeSecret && !hasOrHad(it, isTradeSecret), stated.Restricted && !hasOrHad(it, isRestricted):
 			addLabel(it, stated)
 			closed = true
 			setElement(it, e)
-		case stated.Opening == intake.OpeningControlled && it.Opening != stated.Opening && !correctedOpening:
+		case isControlled(stated) && !hasOrHad(it, isControlled):
 			it.Opening, closed = stated.Opening, true
 			setElement(it, e)
 		}
 	}
 
 	volume := fieldsOf(nil, elements)
-	volume.Year = max(volume.Year, it.Year)
-	switch years, notYears := strconv.Atoi(it.Retention); {
-	case volume.Retention == "", !MayEndEarlier(it, volume), HasCorrectedTerm(it):
-		return closed, false
-	case notYears != nil && volume.Retention != item.Permanent: // an item without a deadline gets none this way
-		return closed, false
-	case MayBeCode(years) && volume.Retention == typed.Ambiguous.String(): // [Current.TermIsCode] says that
+	if hasOrHad(it, func(x *item.Item) bool { return !keepsLonger(*volume, x) }) {
 		return closed, false
 	}
 
@@ -205,15 +224,32 @@ func inherit(it *item.Item, elements []item.Element) (closed, extended bool) {
 			setElement(it, e)
 		}
 	}
-	it.Retention, it.Year = volume.Retention, volume.Year
+	it.Retention, it.Year = volume.Retention, max(volume.Year, it.Year)
 	return closed, true
 }
 
-func hasCorrectedLabel(it *item.Item) bool {
-	return slices.ContainsFunc(it.Revisions(), func(r item.Revision) bool {
-		return r.Before.Restricted != it.Restricted || r.Before.TradeSecret != it.TradeSecret
-	})
+// keepsLonger reports whether the term of a volume replaces that of an item.
+func keepsLonger(volume item.Item, it *item.Item) bool {
+	volume.Year = max(volume.Year, it.Year)
+	switch years, notYears := strconv.Atoi(it.Retention); {
+	case volume.Retention == "", !MayEndEarlier(it, &volume):
+		return false
+	case notYears != nil && volume.Retention != item.Permanent: // an item without a deadline gets none this way
+		return false
+	case MayBeCode(years) && volume.Retention == typed.Ambiguous.String(): // [Current.TermIsCode] says that
+		return false
+	}
+	return true
 }
+
+// hasOrHad reports whether something holds for an item, or did so before one of its corrections.
+func hasOrHad(it *item.Item, holds func(*item.Item) bool) bool {
+	return holds(it) || slices.ContainsFunc(it.Revisions(), func(r item.Revision) bool { return holds(r.Before) })
+}
+
+func isRestricted(it *item.Item) bool  { return it.Restricted }
+func isTradeSecret(it *item.Item) bool { return it.TradeSecret }
+func isControlled(it *item.Item) bool  { return it.Opening == intake.OpeningControlled }
 
 // setElement gives an item new metadata, in which an element replaces those of its name.
 func setElement(it *item.Item, e item.Element) {

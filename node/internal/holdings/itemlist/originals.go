@@ -46,6 +46,7 @@ type originals struct {
 	items  map[int]*item.Item // their fields by ordinal, as far as they matter and can be read
 	byCode map[string]int     // for a unit's conversion
 	closed item.Item          // the strictest label that a correction or a volume has given to any
+	unread bool               // they are gone, and with them what their volumes may have stated
 
 	termCorrected map[int]bool // by ordinal
 }
@@ -74,6 +75,7 @@ func (l *Lists) readOriginals(ctx context.Context, rec *registrypb.Record) (*ori
 	// Nobody knows any more how far these were closed.
 	clear(o.items)
 	clear(o.byCode)
+	o.unread = l.mayInherit(o.Record)
 	for _, ordinal := range closed {
 		o.items[ordinal] = &item.Item{Title: item.ID{Record: o.Record.GetNumber(), Ordinal: ordinal}.String(), TradeSecret: true, Restricted: true}
 		o.closed = *o.items[ordinal]
@@ -180,6 +182,7 @@ func (o *originals) link(e *Entry) {
 			it.Retention = original.Retention
 		}
 	}
+	e.Item.Restricted = e.Item.Restricted || o.unread
 }
 
 // addLabel makes an item at least as closed as another.

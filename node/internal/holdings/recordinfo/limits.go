@@ -45,7 +45,7 @@ func (s *Reader) recordWithin(ctx context.Context, rec *registrypb.Record, mayHa
 		return false
 	case caller.DependsOnItems(all) && !within(all.Labelled(s.labelOf(rec))):
 		return false
-	case caller.DependsOnItems(all) && s.Keeps(rec) && s.LastCorrection(rec) != 0: // its title may be that of its only item, which is closed now
+	case caller.DependsOnItems(all) && s.Keeps(rec) && s.mayBeClosedSince(ctx, rec): // its title may be that of its only item, which is closed now
 		some := false
 		err := s.c.Items.Each(ctx, rec, func(id item.ID, it *item.Item) error {
 			some = some || !it.Accompanying && within(all.With(id.Ordinal, it))
@@ -58,6 +58,15 @@ func (s *Reader) recordWithin(ctx context.Context, rec *registrypb.Record, mayHa
 
 	numbers, _ := s.FondsOf(ctx, rec) // what was sealed will do for the record's own entry
 	return slices.ContainsFunc(numbers, func(fonds string) bool { return within(all.With(0, &item.Item{Fonds: fonds})) })
+}
+
+// mayBeClosedSince reports whether some item of a record may have a stricter label than it was registered with.
+func (s *Reader) mayBeClosedSince(ctx context.Context, rec *registrypb.Record) bool {
+	if s.LastCorrection(rec) != 0 {
+		return true
+	}
+	isClosed, err := s.c.Items.ClosedByInheritance(ctx, rec)
+	return isClosed != nil || err != nil
 }
 
 // WhollyWithin returns nil if the limits of the caller's account allow every item of a record. Whatever may quote any of them takes that:

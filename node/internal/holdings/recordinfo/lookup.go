@@ -47,6 +47,9 @@ type Config struct {
 type Items interface {
 	Each(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error
 	EachRegistered(ctx context.Context, rec *registrypb.Record, visit func(item.ID, *item.Item) error) error
+
+	// ClosedByInheritance returns nil if no item has a stricter label or opinion from its volume than it was registered with.
+	ClosedByInheritance(ctx context.Context, rec *registrypb.Record) (func(ordinal int) bool, error)
 }
 
 // Reader looks records up for callers. It is safe for concurrent use.
