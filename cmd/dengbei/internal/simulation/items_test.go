@@ -63,7 +63,7 @@ func (w *world) checkHoldings() {
 		for _, r := range filter(w.recordsOf(c), func(r *record) bool { return !r.version && !r.lost }) {
 			for _, f := range filter(r.files, func(f *file) bool { return !f.destroyed }) {
 				found := listed[f.code()]
-				if r.blocked || f.replaced || r.superseded && !r.leftOut {
+				if !r.inForce(f) {
 					expect(len(found) == 0, "a blocked or withdrawn item is not listed", "%v", found)
 					continue
 				}

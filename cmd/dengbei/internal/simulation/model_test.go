@@ -216,6 +216,11 @@ func (r *record) onHold() bool { return r.held || r.original != nil && r.origina
 // current reports whether the record can be amended, converted or transferred.
 func (r *record) current() bool { return r.usable() && !r.superseded && !r.version }
 
+// inForce reports whether an item is in the holdings. An amendment leaves there the items that it does not replace.
+func (r *record) inForce(f *file) bool {
+	return r.usable() && !f.destroyed && !f.replaced && (!r.superseded || r.leftOut)
+}
+
 func (m *model) record(number string) *record {
 	i := slices.IndexFunc(m.records, func(r *record) bool { return strings.HasPrefix(number, r.number) })
 	expect(i >= 0, "only what was submitted is registered", "%s", number)

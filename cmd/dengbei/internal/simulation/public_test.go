@@ -38,7 +38,7 @@ func (w *world) open() {
 	r := pick(w, w.records, func(r *record) bool { return r.inCustody && !r.lost })
 	f := oneOf(w, filter(r.files, func(f *file) bool { return !f.opened })...)
 	_, err := r.centre.registrar.try("item opening decide opened", r.itemID(f), "--reason", "期满")
-	f.opened = r.current() && !r.tradeSecret && !f.destroyed
+	f.opened = r.inForce(f) && !r.tradeSecret
 	expect(f.opened == (err == nil), "exactly what is in force and no secret can be opened", "%s: %v", r.itemID(f), err)
 }
 
@@ -60,7 +60,7 @@ func (w *world) checkCatalogues() {
 		for _, r := range w.records {
 			for _, f := range r.files {
 				listed := strings.Contains(page, strings.ToUpper(strings.TrimSuffix(f.name, ".txt")))
-				expect(listed == (r.centre == c && r.current() && f.opened && !f.destroyed), "the public catalogue has exactly what is open",
+				expect(listed == (r.centre == c && r.inForce(f) && f.opened), "the public catalogue has exactly what is open",
 					"%s at %s: listed is %t", r.itemID(f), c.Code, listed)
 			}
 		}

@@ -129,6 +129,7 @@ func TestKnownHistories(t *testing.T) {
 		"clock and keys": "version failed-export block unblock rotate-keys submit:2 wrong-year:4 wrong-year:2 months wrong-clock silence submit:3 purge resume",
 		"deletions":      "submit:5 submit:6 submit:7 appraise appraise:1 purge months destroy destroy lose-centre",
 		"amended":        "submit:6 amend withdraw-items appraise",
+		"left out":       "@330282v submit:2 sign-transfer accept-transfer amend:7 open withdraw-items",
 		"expired form":   "version version days",
 		"mergers":        "submit:3 purge submit:2 submit:3 offline-set:6 offline-set:1 sign-transfer accept-transfer merge-county merge-unit assign-records replace-credential lose-centre close-county carrier block purge",
 
