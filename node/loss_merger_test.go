@@ -2,16 +2,20 @@ package node
 
 import (
 	"crypto/ed25519"
+	"os"
 	"slices"
 	"testing"
+	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -100,10 +104,7 @@ func TestRemovedCentreIsClosedIntoASuccessor(t *testing.T) {
 	fixture.Must(t, err)
 	county.stop()
 
-	block := func(c *liveCentre) (*nodepb.RecordPurge, error) {
-		return purge.Server{Service: c.node().services.Purge}.Block(c.as("zhang"), &nodepb.BlockRecordRequest{Number: rec.GetNumber(), Reason: "涉密"})
-	}
-	_, refused := block(province)
+	_, refused := province.block(rec)
 	fixture.Must(t, province.declare(county))
 	wantRefusal(t, "a purge without the centre", refused, "deletion.removed_centre")
 
@@ -116,11 +117,48 @@ func TestRemovedCentreIsClosedIntoASuccessor(t *testing.T) {
 	machine.mergeInto(successor, province, machine.escrow())
 	machine.stop()
 
-	blocked, err := block(successor)
-	fixture.Must(t, err)
-	_, err = purge.Server{Service: successor.node().services.Purge}.Approve(successor.as("li"), &nodepb.ApprovePurgeRequest{Number: rec.GetNumber(), Id: blocked.GetId()})
-	fixture.Must(t, err)
-	await(t, "the purge", func() bool { return successor.node().current(t, rec).GetPurgedAtMillis() != 0 })
+	successor.purge(rec)
+}
+
+// The closed centre may have been the leader, so a takeover often begins during an election.
+func TestTakeoverWithoutALeaderRaisesNoAlarm(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	voter, successor, county := newMergerNetwork(t)
+	submit := county.newUnit()
+	purged, lost := submit("classified"), submit(largeText(0, "text"))
+
+	// After a purge and a loss, a takeover asks the leader before it looks for content to salvage.
+	county.purge(purged)
+	county.awaitCopy(lost)
+	prepareSpoil(t, lost, dataLoss, county.node(), voter.node())()
+	await(t, "the loss", func() bool {
+		return county.node().readBack(t.Context(), lost) != nil && registry.Lost(county.node().current(t, lost))
+	})
+	county.awaitCopy(submit("sound"))
+	county.mergeInto(successor, voter, county.escrow())
+
+	// Without its stored result the takeover begins again.
+	successor.stop()
+	fixture.Must(t, os.Remove(datadir.Takeovers.File(successor.cfg, county.cfg.Centre)))
+	voter.stop()
+	successor.start()
+
+	closure := func() *nodepb.CentreClosure {
+		services := successor.node().services
+		list, err := recovery.ClosuresServer{Service: services.Recovery, Papers: services.Certificates}.List(successor.as("operator"), nil)
+		fixture.Must(t, err)
+		return list.GetClosures()[0]
+	}
+	await(t, "a failed try", func() bool { return closure().GetWaitsFor() != "" })
+
+	voter.start()
+	await(t, "the takeover", func() bool { return closure().GetState() == "checked" })
+	for _, a := range successor.node().allAlarms(time.Now()) {
+		if a.Kind == alarm.Failure {
+			t.Errorf("the election has left an alarm: %v", a.Message)
+		}
+	}
 }
 
 // newMergerNetwork returns a county, the centre that it can merge into, and the holder of the copies of both.
@@ -137,6 +175,18 @@ func (c *liveCentre) propose(command *registrypb.Command) {
 	c.t.Helper()
 	_, err := c.node().ledger.ProposeOne(c.t.Context(), command)
 	fixture.Must(c.t, err)
+}
+
+func (c *liveCentre) block(rec *registrypb.Record) (*nodepb.RecordPurge, error) {
+	return purge.Server{Service: c.node().services.Purge}.Block(c.as("zhang"), &nodepb.BlockRecordRequest{Number: rec.GetNumber(), Reason: "涉密"})
+}
+
+func (c *liveCentre) purge(rec *registrypb.Record) {
+	blocked, err := c.block(rec)
+	fixture.Must(c.t, err)
+	_, err = purge.Server{Service: c.node().services.Purge}.Approve(c.as("li"), &nodepb.ApprovePurgeRequest{Number: rec.GetNumber(), Id: blocked.GetId()})
+	fixture.Must(c.t, err)
+	await(c.t, "the purge", func() bool { return c.node().current(c.t, rec).GetPurgedAtMillis() != 0 })
 }
 
 // holds agrees to hold another centre's copies.
