@@ -135,6 +135,7 @@ func TestKnownHistories(t *testing.T) {
 
 		"form of a lost record":          "@330282v submit lose-file-everywhere:17 submit-again",
 		"drill of an emptied repository": "@330282v,330000 submit version purge drill",
+		"drill of an emptied copy":       "@330282v,330000,330100 version end-agreement:1 version lose-file-everywhere:6 drill",
 		"import started again":           "@330282v import:1 import-again:1 answer-import",
 		"revert of a first backup":       "@330000v,330282,guard submit:2 revert:1 revert:1 give-up give-up",
 		"orders without a guardian":      "@330282v,330100,guard version days version days version days version days lose-ca purge:1",

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"iter"
+	"math"
 	"os"
 	"slices"
 	"strings"
@@ -164,10 +165,10 @@ func (s *Service) tryCopies(ctx context.Context, r *drill.Report, keep func(dril
 				return err
 			}
 			if t.Cause == drill.NoneHit {
-				if emptied, err := s.dropIfEmptied(ctx, id); err != nil {
+				if needless, err := s.dropIfEmptied(ctx, r, x, copies); err != nil {
 					return err
-				} else if emptied {
-					break
+				} else if needless {
+					continue
 				}
 			}
 			if err := keep(EnterTrial(r, t)); err != nil {
@@ -184,19 +185,37 @@ func hasHolder(copies []*registrypb.Receipt, serverID string) bool {
 	})
 }
 
-// dropIfEmptied reports whether all records of a repository are destroyed, lost or stored elsewhere. Such a repository would leave every
-// drill incomplete. Its earlier results are dropped, since no later trial could clear a failure.
-func (s *Service) dropIfEmptied(ctx context.Context, id string) (bool, error) {
-	state := s.ledger.State()
+// dropIfEmptied takes a copy out of a drill, and reports that, if all its records are destroyed, lost or stored elsewhere. It would leave
+// every drill incomplete. It stays in if the repository has later records and none of the copies has one.
+func (s *Service) dropIfEmptied(ctx context.Context, r *drill.Report, x *registrypb.Receipt, copies []*registrypb.Receipt) (bool, error) {
+	id, holder := x.GetRepository(), registry.ServerID(x.GetHolder(), x.GetHolderSerial())
+	first, err := s.firstManifestWithRecords(ctx, id)
+	hasRecords := func(x *registrypb.Receipt) bool { return x.GetManifestSequence() >= first }
+	if err != nil || hasRecords(x) || first != noManifest && !slices.ContainsFunc(copies, hasRecords) {
+		return false, err
+	}
+
+	r.Trials = slices.DeleteFunc(r.Trials, func(t drill.Trial) bool { return t.Repository == id && t.Holder == holder })
+	if first == noManifest { // no later trial could clear a failure
+		err = datadir.SaveProgress(s.cfg, datadir.Drilled, id, map[string]offsite.Drilled{})
+	}
+	return true, err
+}
+
+const noManifest = math.MaxUint64
+
+// firstManifestWithRecords returns the oldest manifest of a repository with a record that is neither destroyed nor lost, or noManifest.
+func (s *Service) firstManifestWithRecords(ctx context.Context, id string) (uint64, error) {
+	state, first := s.ledger.State(), uint64(noManifest)
 	for rec, err := range ledger.Records(ctx, state, state.Kept(s.cfg.Centre)...) {
 		if err != nil {
-			return false, err
+			return 0, err
 		}
 		if rec.GetRepository() == id && rec.GetDestroyedAtMillis() == 0 && rec.GetPurgedAtMillis() == 0 && !registry.Lost(rec) {
-			return false, nil
+			first = min(first, rec.GetManifestSequence())
 		}
 	}
-	return true, datadir.SaveProgress(s.cfg, datadir.Drilled, id, map[string]offsite.Drilled{})
+	return first, nil
 }
 
 // EnterTrial puts a trial into a report, in the place of what was said of the same copy before.
