@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -48,6 +49,27 @@ func TestDecideHoldsTheGuards(t *testing.T) {
 	if s := c.Phase(t, id, intake.Returned); s.DecidedBy != "registrar@330000-1" {
 		t.Errorf("decided by %q", s.DecidedBy)
 	}
+}
+
+// A status shows a new state as soon as its file is renamed. The quarantine's summaries follow after the sync.
+func TestWhatShowsAsInspectedCanBeAccepted(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	id := c.Received(t, "one")
+	c.Inspected(t, id, "PASS")
+
+	path := c.Config.Path("quarantine", id.Hex(), "state.json")
+	inspected, err := os.ReadFile(path)
+	must(t, err)
+	must(t, c.Quarantine.SetState(id, func(s *intake.State) error {
+		s.Phase, s.Report, s.Inspection = intake.Received, digest.Digest{}, ""
+		return nil
+	}))
+	must(t, os.WriteFile(path, inspected, 0o600))
+
+	c.Phase(t, id, intake.Inspected)
+	must(t, c.Pipeline.Decide(id, "accept", c.Officer("registrar"), nil))
+	c.Phase(t, id, intake.Accepted)
 }
 
 // What only a person can judge holds a submission up until an officer has said so, in the report.

@@ -29,11 +29,15 @@ type acceptance struct {
 
 // acceptAs is [Pipeline.accept] for an officer.
 func (d *Pipeline) acceptAs(officer identity.Subject, id digest.Digest, store func() error) error {
-	if s, _ := d.quarantine.Summary(id); s.Phase == intake.Received { // its inspection may end before store
+	switch s, err := d.quarantine.Load(id); { // the summary can lag behind the state that she was shown
+	case err != nil:
+		return err
+	case s.Phase == intake.Received: // its inspection may end before store
 		return message.New("decision.not_inspected", "phase", string(s.Phase)).Wrap(rpc.ErrState)
-	} else if s.Phase != intake.Inspected {
+	case s.Phase != intake.Inspected:
 		return store() // which says what is wrong
 	}
+
 	sub, _, err := d.quarantine.Submission(id)
 	if err != nil {
 		return err
