@@ -145,7 +145,7 @@ func TestTakeoverWithoutALeaderRaisesNoAlarm(t *testing.T) {
 	successor.start()
 
 	closure := func() *nodepb.CentreClosure {
-		services := successor.node().services
+		services := &successor.node().services
 		list, err := recovery.ClosuresServer{Service: services.Recovery, Papers: services.Certificates}.List(successor.as("operator"), nil)
 		fixture.Must(t, err)
 		return list.GetClosures()[0]
