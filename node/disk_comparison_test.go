@@ -20,6 +20,7 @@ import (
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/nodepb"
+	"dengbei/registry/registrypb"
 )
 
 // compare does what a node does after its start, and reports whether it has to look again.
@@ -175,13 +176,19 @@ func TestReportThatNoManifestNamesIsNoDamage(t *testing.T) {
 	}
 }
 
-func TestRepairUsesAMountedCarrier(t *testing.T) {
-	t.Parallel()
+// newNetworkWithCarrier returns a centre without holders, and a record that is on its mounted carrier.
+func newNetworkWithCarrier(t *testing.T) (*orderNetwork, *registrypb.Record) {
 	media := t.TempDir()
 	w := newOrderNetwork(t, func(cfg *config.Config) { cfg.Carriers.Loaded = []string{media} })
 	rec := w.Expired(t, largeText(1, "a record"))[0]
 	load := &servicetest.LoadStream{Ctx: w.Caller(t, "keeper", identity.Custodian), Dir: media, Number: "K-1"}
 	fixture.Must(t, offsite.CarriersServer{Service: w.Offsite}.Load(&nodepb.LoadRequest{Set: "sealed", SizeBytes: 1 << 30, Number: load.Number}, load))
+	return w, rec
+}
+
+func TestRepairUsesAMountedCarrier(t *testing.T) {
+	t.Parallel()
+	w, rec := newNetworkWithCarrier(t)
 
 	for _, kind := range lossKinds {
 		spoil(t, rec, kind, w.Node)
@@ -190,6 +197,27 @@ func TestRepairUsesAMountedCarrier(t *testing.T) {
 		if why, err := w.base.Repos.Closed(fixture.Owned); why != "" || err != nil {
 			t.Fatalf("without its %s the repository is closed: %s, %v", kind.name, why, err)
 		}
+	}
+}
+
+// Two readers may find the same pack missing, and only one can receive it.
+func TestRepairFromACarrierWaitsForAnother(t *testing.T) {
+	t.Parallel()
+	w, rec := newNetworkWithCarrier(t)
+	name := spoil(t, rec, dataLoss, w.Node)
+
+	set, _, err := w.base.Repos.RegisteredSet(t.Context(), fixture.Owned)
+	fixture.Must(t, err)
+	pack, _ := set.File(name)
+	store, err := w.base.Holdings.Store(fixture.Owned, false)
+	fixture.Must(t, err)
+	other, err := filestore.RepairingStore{Store: store}.Receive(t.Context(), pack)
+	fixture.Must(t, err)
+	time.AfterFunc(time.Second, func() { other.Close() })
+
+	fixture.Must(t, w.readBack(t.Context(), rec))
+	if why, err := w.base.Repos.Closed(fixture.Owned); why != "" || err != nil {
+		t.Errorf("the repository is closed: %s, %v", why, err)
 	}
 }
 

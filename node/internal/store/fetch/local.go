@@ -8,8 +8,10 @@ import (
 	"io"
 	"io/fs"
 	"slices"
+	"time"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
@@ -20,6 +22,12 @@ import (
 // errUnreadable marks a fault of the source, after which another one is tried.
 var errUnreadable = errors.New("the source cannot be read")
 
+// How long to wait for another transfer of the same file, and how often to look.
+const (
+	busyPatience = time.Minute
+	busyPause    = 100 * time.Millisecond
+)
+
 // Carriers returns the mounted carriers of a repository.
 func (f *Fetcher) Carriers(repository string) []carrier.Loaded {
 	return slices.DeleteFunc(carrier.FindLoaded(f.CarrierDirs...), func(c carrier.Loaded) bool { return c.Repository != repository })
@@ -29,25 +37,48 @@ func (f *Fetcher) Carriers(repository string) []carrier.Loaded {
 func (f *Fetcher) takeLocal(ctx context.Context, r *registrypb.Repository, req Request) (left []manifest.File, _ error) {
 	carriers := f.Carriers(r.GetId())
 	for _, file := range req.Files {
-		size, here, err := req.Store.Has(ctx, file.Name)
-		if err = errors.Join(err, ctx.Err()); err != nil {
-			return nil, fmt.Errorf("%s: %w", file.Name, err)
-		}
-		if here && size == file.SizeBytes {
-			continue
-		}
-
-		source, err := f.takeOne(ctx, r, carriers, req.Store, file)
-		switch {
-		case errors.Is(err, fs.ErrExist), errors.Is(err, replication.ErrBusy), err == nil && source == "":
-			left = append(left, file) // a transfer knows how to wait for another one
-		case err != nil:
+		here, err := f.takeWhenFree(ctx, r, carriers, req, file)
+		if err != nil {
 			return nil, err
-		case req.OnFile != nil:
-			req.OnFile(source, file)
+		}
+		if !here {
+			left = append(left, file)
 		}
 	}
 	return left, nil
+}
+
+// takeWhenFree reports whether the store has a file afterwards. It waits for another transfer of it: the centres may lack what a carrier
+// has, and the file would then be taken for lost.
+func (f *Fetcher) takeWhenFree(ctx context.Context, r *registrypb.Repository, carriers []carrier.Loaded, req Request, file manifest.File) (bool, error) {
+	has := func() (bool, error) {
+		size, here, err := req.Store.Has(ctx, file.Name)
+		if err = errors.Join(err, ctx.Err()); err != nil {
+			return false, fmt.Errorf("%s: %w", file.Name, err)
+		}
+		return here && size == file.SizeBytes, nil
+	}
+
+	for range busyPatience / busyPause {
+		if here, err := has(); here || err != nil {
+			return here, err
+		}
+
+		switch source, err := f.takeOne(ctx, r, carriers, req.Store, file); {
+		case errors.Is(err, replication.ErrBusy):
+			job.Sleep(ctx, busyPause)
+		case errors.Is(err, fs.ErrExist): // the other transfer has just ended
+			return has()
+		case err != nil, source == "":
+			return false, err
+		default:
+			if req.OnFile != nil {
+				req.OnFile(source, file)
+			}
+			return true, nil
+		}
+	}
+	return false, fmt.Errorf("%s: %w", file.Name, replication.ErrBusy)
 }
 
 // takeOne returns where a file has come from, or "".
