@@ -91,18 +91,27 @@ func (w *world) checkAlarms() {
 			caused := c.cause != "" && a.Times > 0 && strings.Contains(a.Text, c.cause)
 			// A new key of the log, as after a retirement, waits for every voter.
 			awaited := a.Kind == alarm.Keys && slices.ContainsFunc(w.voters(), func(v *centre) bool { return v.silent && strings.Contains(a.Text, "until "+v.lastID) })
-			expect(skipped || guarded || caused || awaited || w.reportsGap(a) || c.metHarm(a) || slices.Contains(slices.Concat(certain, possible, c.incidents, c.tolerated), a.Kind), "an alarm has its cause", "%s at %s: %s", a.Kind, c.Code, a.Text)
+			expect(skipped || guarded || caused || awaited || w.reportsGap(a) || c.metHarm(a) || c.metLostFile(a) || slices.Contains(slices.Concat(certain, possible, c.incidents, c.tolerated), a.Kind), "an alarm has its cause", "%s at %s: %s", a.Kind, c.Code, a.Text)
 		}
 		for _, a := range filter(all, func(a raised) bool { return a.Times > 0 }) {
 			c.acknowledge(a)
 		}
-		c.incidents, c.tolerated, c.cause = nil, nil, ""
+		c.incidents, c.tolerated, c.cause, c.lostLines = nil, nil, "", ""
 	}
 }
 
 // metHarm reports whether a deletion has found the damaged file before the scrub did.
 func (c *centre) metHarm(a raised) bool {
 	return a.Kind == alarm.Undeleted && c.harmed != "" && strings.Contains(a.Text, c.harmed)
+}
+
+// metLostFile reports whether a job has missed a file that the recovery reports as lost, before that loss was registered.
+func (c *centre) metLostFile(a raised) bool {
+	named := func(line string) bool {
+		repository, file, _ := strings.Cut(line, " ")
+		return strings.Contains(a.Text, "repository="+repository+" file="+file+" ")
+	}
+	return a.Kind == alarm.Damaged && a.Times > 0 && slices.ContainsFunc(strings.Split(c.lostLines, "\n"), named)
 }
 
 // reportsGap reports whether a new holder of a released member's audit log says that it lacks the entries of the lost time.

@@ -295,7 +295,7 @@ func (w *world) noteLosses(c *centre, plan recoveryPlan, report string) {
 		expect(slices.Contains(plan.mayLose, r), "what was called safe comes back", "%s: %s", r.number, report)
 		r.lost = true
 	}
-	c.hasLostFiles = c.hasLostFiles || report != ""
+	c.hasLostFiles, c.lostLines = c.hasLostFiles || report != "", report
 
 	anyLost := slices.ContainsFunc(w.recordsOf(c), func(r *record) bool { return r.lost })
 	expect(report == "" || anyLost || plan.importing, "a recovery reports only real losses", "%s", report)
