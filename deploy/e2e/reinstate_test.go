@@ -108,10 +108,17 @@ func TestWholeCentreComesBack(t *testing.T) {
 			if got := paper("supervision", "dossier"); strings.Contains(got, first) == whole || !strings.Contains(got, "发现问题 0 处") {
 				t.Errorf("with the logs %v the dossier is\n%s", v.GetAuditLogs(), got)
 			}
-			must(t, os.RemoveAll(c.Config.Path("logbooks", first)))
-			if got := paper("supervision", "dossier"); !strings.Contains(got, "未核对。</td><td class=\"short\">未测量") {
-				t.Errorf("without the earlier log the dossier is\n%s", got)
-			}
+
+			// The job that has waited for the recovery may still have a retry to come, which fetches the log again.
+			network.Until(t, time.Minute, "a dossier without the earlier log says so", func(context.Context) error {
+				if err := os.RemoveAll(c.Config.Path("logbooks", first)); err != nil {
+					return err
+				}
+				if got := paper("supervision", "dossier"); !strings.Contains(got, "未核对。</td><td class=\"short\">未测量") {
+					return fmt.Errorf("it is\n%s", got)
+				}
+				return nil
+			})
 		}
 		if texts := alarmsOf(t, c, "healed", "mass-damage", "damaged"); len(texts) > 0 {
 			t.Errorf("alarms of damage: %q", texts)
