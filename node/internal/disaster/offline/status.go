@@ -3,6 +3,7 @@ package offline
 import (
 	"cmp"
 	"context"
+	"errors"
 	"maps"
 	"slices"
 
@@ -10,6 +11,7 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/carrier"
@@ -31,6 +33,9 @@ func (s *Service) stock(ctx context.Context) (v stock, err error) {
 func (s *Service) readStock(ctx context.Context) (v stock, err error) {
 	if v.all, err = s.c.Offsite.AllCarriers(); err == nil {
 		v.outdated, err = s.c.Offsite.Outdated(ctx, v.all)
+	}
+	if errors.Is(err, rpc.ErrRecovering) { // the orders are on the media, which a recovery has to list and read
+		return v, nil
 	}
 	return v, err
 }

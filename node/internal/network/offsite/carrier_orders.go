@@ -5,13 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"sync"
 
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
+	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
@@ -29,7 +29,13 @@ type releasedFile struct {
 // releasedFiles caches [Service.releasedBy], which reads all earlier manifests.
 type releasedFiles struct {
 	mu sync.Mutex // guards of; held while manifests are read
-	of map[string][]releasedFile
+	of map[string]releasedAnswer
+}
+
+// releasedAnswer holds until a manifest that it had to do without comes back, as all do in a recovery from media.
+type releasedAnswer struct {
+	files []releasedFile
+	lost  []*registrypb.Manifest
 }
 
 // releasedBy returns the files that an order has released, and those from which earlier orders had repacked them.
@@ -37,8 +43,8 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 	s.released.mu.Lock()
 	defer s.released.mu.Unlock()
 	key := fmt.Sprint(x.GetRepository(), " ", x.GetManifestSequence())
-	if known, ok := s.released.of[key]; ok {
-		return known, nil
+	if known, ok := s.released.of[key]; ok && !slices.ContainsFunc(known.lost, s.repos.HasManifest) {
+		return known.files, nil
 	}
 	orders, err := s.ledger.State().Releases(x.GetRepository())
 	if err != nil {
@@ -55,11 +61,18 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 		return nil, err
 	}
 
-	var lost []uint64 // manifests
+	var lost []*registrypb.Manifest
 	for sequence := x.GetManifestSequence(); sequence > 0; sequence-- {
+		m, err := s.ledger.State().Manifest(x.GetRepository(), sequence)
+		if err != nil {
+			return nil, err
+		}
 		files, err := l.brought(ctx, sequence)
 		if errors.Is(err, rpc.ErrLost) { // it may have brought any of them
-			found, lost = append(found, releasedFile{carrier.Mark{Manifest: sequence}, x, true}), append(lost, sequence)
+			if err := s.requireRecovered(); err != nil {
+				return nil, err
+			}
+			found, lost = append(found, releasedFile{carrier.Mark{Manifest: sequence}, x, true}), append(lost, m)
 			continue
 		}
 		if err != nil {
@@ -81,26 +94,25 @@ func (s *Service) releasedBy(ctx context.Context, x *registrypb.Release) (found 
 		if !follow {
 			continue
 		}
-		m, err := s.ledger.State().Manifest(x.GetRepository(), sequence)
-		if err != nil {
-			return nil, err
-		}
 		if err := s.addReleased(ctx, wanted, repackedFrom(m, orders)...); err != nil {
 			return nil, err
 		}
 	}
 
-	// Until its loss is registered, a manifest stays in the chain and may come back, as all do in a recovery from media.
-	chain, err := s.ledger.State().ManifestChain(x.GetRepository(), math.MaxUint64)
-	if err != nil || slices.ContainsFunc(chain, func(m *registrypb.Manifest) bool { return slices.Contains(lost, m.GetSequence()) }) {
-		return found, err
-	}
-
 	if s.released.of == nil {
-		s.released.of = map[string][]releasedFile{}
+		s.released.of = map[string]releasedAnswer{}
 	}
-	s.released.of[key] = found
+	s.released.of[key] = releasedAnswer{found, lost}
 	return found, nil
+}
+
+// requireRecovered keeps a new server from asking for the destruction of media that it has yet to read.
+func (s *Service) requireRecovered() error {
+	recovering, err := s.repos.Recovering()
+	if recovering {
+		return message.New("recovery.pending").Wrap(rpc.ErrRecovering)
+	}
+	return err
 }
 
 // addReleased notes for each file of some orders which of them has released it.

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"dengbei/chunkstore"
-	"dengbei/chunkstore/digest"
 	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
@@ -75,12 +74,7 @@ func (k *Repositories) isCurrent(own *Repository) (bool, error) {
 	if next < 0 {
 		return false, nil
 	}
-	d, err := digest.FromBytes(digest.SHA256, chain[next].GetDigest())
-	if err != nil {
-		return false, err
-	}
-	_, missing := k.docs.Get(own.ID, d)
-	return missing != nil, nil
+	return !k.HasManifest(chain[next]), nil
 }
 
 // snapshotsNeeding returns the snapshots whose blobs may be named only in some missing index files, and would be taken for lost. A fire

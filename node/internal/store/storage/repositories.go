@@ -512,3 +512,12 @@ func (k *Repositories) Document(ctx context.Context, id string, sum []byte) ([]b
 	}
 	return k.Healer.Document(ctx, id, d, err)
 }
+
+// HasManifest reports whether a sound copy of a manifest is here. It asks no other centre.
+func (k *Repositories) HasManifest(m *registrypb.Manifest) bool {
+	d, err := digest.FromBytes(digest.SHA256, m.GetDigest())
+	if err == nil {
+		_, err = k.docs.Get(m.GetRepository(), d)
+	}
+	return err == nil
+}
