@@ -64,8 +64,10 @@ func TestFounderIsPutBack(t *testing.T) {
 	n.wantGreen()
 	n.wantRecords(founder)
 
+	// The advice after a kill mentions rollbacks too.
 	for _, c := range n.centres {
-		n.await(c, "alarms", `document.querySelector("#due") && !/退回|不一致|回滚/.test(document.querySelector("#due").textContent)`)
+		n.await(c, "alarms", `document.querySelector("#due") &&
+			![...document.querySelectorAll("#due tr")].some(row => /退回|不一致|回滚/.test(row.textContent) && !row.textContent.includes("没有正常停止"))`)
 		n.as(c.started, firstOfficer, "records/"+purged.number).sees("因涉密，已清除")
 	}
 	n.wantErased(purged, forgotten, snapshot)
