@@ -13,6 +13,7 @@ import (
 	"unicode/utf16"
 
 	"dengbei/chunkstore/chunktest"
+	"dengbei/registry/item"
 )
 
 // pdfLines returns the operators that print lines from a point down.
@@ -56,6 +57,7 @@ func TestExtractOfPDFWithoutOCR(t *testing.T) {
 	chunktest.Long(t)
 	scan := asJPEG(t, image.NewRGBA(image.Rect(0, 0, 8, 8)))
 	text := pdfLines(20, 500, digitiserStamp)
+	const boundary = "\t" + item.TextBoundary + "\n" + item.TextBoundary + "\t" // between the joined lines of two page breaks
 	checkExtracts(t, open(t, Config{Timeout: 5 * time.Minute}), []extractCase{
 		{"blank page.pdf", squarePDF("", "", text, ""), "副本", false},
 		{"scanned page.pdf", squarePDF(scan, "", text, "/S Do "+text), "副本", true},
@@ -68,7 +70,7 @@ func TestExtractOfPDFWithoutOCR(t *testing.T) {
 		{"page numbers.pdf", squarePDF("", "", pdfLines(20, 500, "任命诸葛", "第十二页"), pdfLines(20, 500, "000124", "长风为科长")), "诸葛\n长风", false},
 		{"page break.pdf", squarePDF("", "", pdfLines(20, 500, "示例县公报", "身份证号33010219", "— 1 —"),
 			pdfLines(20, 500, "示例县公报", "6501010017，任命欧阳", "第 2 页 共 3 页"), pdfLines(20, 500, "3", "明为科长")),
-			"身份证号33010219\n6501010017，任命欧阳\t\n6501010017，任命欧阳\n明为科长", false},
+			"身份证号33010219\n6501010017，任命欧阳" + boundary + "6501010017，任命欧阳\n明为科长", false},
 	})
 }
 
