@@ -231,6 +231,28 @@ func TestSilences(t *testing.T) {
 	}
 }
 
+// A voter may be elected before the leader that it replaces has registered its return.
+func TestLeaderEndsItsOwnSilence(t *testing.T) {
+	t.Parallel()
+	o := servicetest.NewOwner(t)
+	o.Holder(t, "330100")
+	m, err := o.State.Member("330100")
+	must(t, err)
+	now := time.Now()
+	leads := &consensus.Health{Members: []consensus.MemberHealth{{
+		Server: consensus.Server{ID: registry.MemberID(m)}, Leader: true, Condition: consensus.Condition{LastContact: -1}, Since: now.Add(-2 * time.Hour),
+	}}}
+
+	if notes, err := offsite.Silences(o.State, leads, now); err != nil || len(notes) > 0 {
+		t.Fatalf("a leader that was never silent says %v, %v; want nothing", notes, err)
+	}
+
+	o.Apply(t, &registrypb.Command{Kind: &registrypb.Command_NoteSilence{NoteSilence: &registrypb.NoteSilence{Code: m.GetCode(), Serial: m.GetSerial()}}})
+	if notes, err := offsite.Silences(o.State, leads, now); err != nil || len(notes) != 1 || !notes[0].GetHeard() {
+		t.Errorf("a leader that was silent says %v, %v; want that it is heard", notes, err)
+	}
+}
+
 // Nobody counts on a copy whose agreement has ended and that has been relieved. It obeys an order to destroy content at once, and has no whole copy
 // afterwards, whatever it once confirmed.
 func TestEmptiedCopyCountsNoMore(t *testing.T) {

@@ -172,15 +172,15 @@ func Silences(state *registry.State, h *consensus.Health, now time.Time) (notes 
 	long := max(min(patience/4, time.Hour), shortestSilence)
 	for _, m := range h.Members {
 		code, serial, err := registry.ParseServerID(m.ID)
-		if err != nil || m.Leader {
+		if err != nil {
 			continue
 		}
 		s := known[code]
 		if s.GetSerial() != serial {
 			s = nil
 		}
-		heard := m.LastContact >= 0 && m.LastContact < long
-		silent := m.LastContact >= long || m.LastContact < 0 && now.Sub(m.Since) >= long
+		heard := m.Leader || m.LastContact >= 0 && m.LastContact < long // it may be elected before its return is registered
+		silent := !heard && (m.LastContact >= long || now.Sub(m.Since) >= long)
 		over := s != nil && s.GetGivenUpAtMillis() == 0 && now.Sub(time.UnixMilli(s.GetSinceMillis())) >= patience
 		if heard && s != nil || silent && (s == nil || over) {
 			notes = append(notes, &registrypb.NoteSilence{Code: code, Serial: serial, Heard: heard})
