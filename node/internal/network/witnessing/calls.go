@@ -100,10 +100,18 @@ func (s *Service) callOnReturn(id string, conn *grpc.ClientConn) {
 	}
 }
 
+// skipBackoff has a failed connection dial at once. gRPC's reset reads a map without its lock, which can crash the process while a
+// new connection fills that map. A failed one has filled it, and no other waits to dial.
+func skipBackoff(conn *grpc.ClientConn) {
+	if conn.GetState() == connectivity.TransientFailure {
+		conn.ResetConnectBackoff()
+	}
+}
+
 // reconnect dials at once, and reports whether the connection is up before ctx ends.
 func reconnect(ctx context.Context, conn *grpc.ClientConn) bool {
 	conn.Connect()
-	conn.ResetConnectBackoff()
+	skipBackoff(conn)
 
 	for state := conn.GetState(); state != connectivity.Ready; state = conn.GetState() {
 		if !conn.WaitForStateChange(ctx, state) {

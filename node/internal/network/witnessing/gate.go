@@ -182,7 +182,7 @@ func (s *Service) MayReplicate(ctx context.Context, serverID string) error {
 	}
 
 	if conn, err := s.c.Peers.Conn(serverID); err == nil {
-		conn.ResetConnectBackoff() // the member has just answered
+		skipBackoff(conn) // the member has just answered
 	}
 	if err := s.ask(ctx, serverID, grpc.WaitForReady(true)); err != nil {
 		return err
