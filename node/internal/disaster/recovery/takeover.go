@@ -45,7 +45,8 @@ func (s *Service) takeoverJob() job.Job {
 	return job.Job{
 		Name: "takeover", Version: func() uint64 { return uint64(len(s.ledger.State().Kept(s.cfg.Centre))) },
 		Retry: job.Backoff{First: time.Second, Max: time.Minute}, Failure: job.Alarm(alarm.Failure, message.New("closure.unfinished")),
-		Run: job.Plain(func(ctx context.Context) (err error) {
+		Run: job.Plain(func(ctx context.Context) error {
+			var err error // not the result, which changes while others read this
 			for _, code := range s.ledger.State().Kept(s.cfg.Centre)[1:] {
 				if err == nil {
 					err = s.takeOver(ctx, code)
