@@ -59,6 +59,7 @@ func (w *world) addHolder() {
 	holder := w.addCentre(node)
 	for _, owner := range w.owners() {
 		w.agree(owner, holder)
+		w.resumeOrders(owner) // if it was recovered without a partner, nobody could
 		w.touch(owner)
 	}
 }
