@@ -155,6 +155,7 @@ type network struct {
 	sources  []*centre
 	receipts []replication.Receipt
 	refuse   error // what Confirm gives
+	drop     int   // so many receipts are accepted and then lost
 	changed  chan struct{}
 }
 
@@ -190,6 +191,10 @@ func (n *network) Confirm(_ context.Context, r replication.Receipt) error {
 	defer n.mu.Unlock()
 	if n.refuse != nil {
 		return n.refuse
+	}
+	if n.drop > 0 {
+		n.drop--
+		return nil
 	}
 	n.receipts = append(n.receipts, r)
 	for i := range n.holdings {

@@ -291,8 +291,9 @@ func (r *Replicator) forget(holdings []Holding) {
 			delete(r.received, h.Repository)
 			r.repos[h.Repository] = newProgress(h)
 		}
-		// A receipt that the registry shows is the registry's to take back.
-		if h.Receipted >= r.received[h.Repository] {
+		// A receipt that the registry shows is the registry's to take back. One that it still does not show is confirmed again,
+		// because a recovery of the network drops the entries that only its lost leader had.
+		if h.Receipted >= r.received[h.Repository] || time.Since(r.repos[h.Repository].confirmed) >= r.c.RetryMax {
 			delete(r.received, h.Repository)
 		}
 	}
@@ -364,6 +365,7 @@ func (r *Replicator) mended(repository string, whole bool) {
 func (r *Replicator) confirmed(receipt Receipt) {
 	r.mu.Lock()
 	r.received[receipt.Repository] = receipt.Sequence
+	r.repos[receipt.Repository].confirmed = time.Now()
 	r.mu.Unlock()
 	r.c.Observer.Confirmed(receipt)
 }

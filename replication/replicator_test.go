@@ -500,6 +500,19 @@ func TestRunCachedSet(t *testing.T) {
 	}
 }
 
+// TestRunRepeatsADroppedReceipt: the leader took the receipt and was lost before it had replicated it.
+func TestRunRepeatsADroppedReceipt(t *testing.T) {
+	owner := newCentre(t, "owner-1", nil)
+	bk := newBackup()
+	bk.add(t, owner, sized(2, 1000))
+	net := newNetwork(owner)
+	net.drop, net.holdings = 1, []replication.Holding{bk.holding()}
+
+	h := newHolder(t, net)
+	h.start(t, nil)
+	h.confirms(t, 1)
+}
+
 // TestRunConfirmsTheCachedSet: the process ended before the receipt for a whole copy, and a file of the next backup is lost.
 func TestRunConfirmsTheCachedSet(t *testing.T) {
 	owner := newCentre(t, "owner-1", nil)

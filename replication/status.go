@@ -84,6 +84,8 @@ type progress struct {
 	fetched []uint64
 
 	saved uint64 // sequence of the set in the cache on disk, 0 if unknown. Of the keeper that runs.
+
+	confirmed time.Time // when the registry took the last receipt. Replicator.mu guards it.
 }
 
 func newProgress(h Holding) *progress {
