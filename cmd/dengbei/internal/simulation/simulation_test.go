@@ -149,6 +149,7 @@ func TestKnownHistories(t *testing.T) {
 		"former holders":          "@330282v,330000,330100 end-agreement:1 change-partner:2",
 		"older volumes":           "@330282v,330000 put-back-volume:1 put-back-volume:12 replug-volume replug-volume:1",
 		"recovered successor":     "@330205v,330282 submit submit:1 lose-ca merge-county close-county",
+		"holder as successor":     "@330205v,330282 import:719 submit lose-ca lose-centre:2 lose-centre:4 months:500 appraise months:1 destroy merge-county close-county",
 		"report of a lost backup": "@330282v,330000 import lose-uncopied:518 correct:84",
 		"purge by a new deputy":   "@330282v,330000 submit block lose-ca replace-officer purge",
 

@@ -35,7 +35,7 @@ func (s *Service) holdersAt(r *registrypb.Repository, x *registrypb.Release, del
 		}
 
 		mayHaveFetched := func(a *registrypb.Agreement) bool {
-			return storage.MayHaveFetched(state, a, m, r, since, x.GetReleasedAtMillis())
+			return storage.MayHaveFetched(state, a, m, r, x, since)
 		}
 		if storage.IsDestruction(x) && slices.ContainsFunc(agreements, mayHaveFetched) { // only a destruction is answered by all of them
 			holders.fetchers = append(holders.fetchers, m)

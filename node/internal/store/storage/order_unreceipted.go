@@ -14,12 +14,14 @@ import (
 // A centre fetches files before it signs its first receipt, and may lose its place before that. The registry cannot tell that it did,
 // so every centre that an agreement has allowed to fetch answers each destruction.
 
-// MayHaveFetched reports whether an agreement has let a member fetch files of a repository between two instants.
-func MayHaveFetched(state *registry.State, a *registrypb.Agreement, m *registrypb.Member, r *registrypb.Repository, fromMillis, untilMillis int64) bool {
-	if a.GetHolder() != m.GetCode() || !coversRepository(state, a, r) {
+// MayHaveFetched reports whether an agreement has let a member fetch files of a repository between an instant and an order.
+func MayHaveFetched(state *registry.State, a *registrypb.Agreement, m *registrypb.Member, r *registrypb.Repository, x *registrypb.Release, fromMillis int64) bool {
+	// The owner is the one that gave the order: a holder that has taken the repository over since was a holder then.
+	if a.GetHolder() != m.GetCode() || m.GetCode() == x.GetAuthority() || !coversRepository(state, a, r) {
 		return false
 	}
 
+	untilMillis := x.GetReleasedAtMillis()
 	began := max(fromMillis, a.GetFromMillis(), a.GetOwnerApprovedAtMillis(), a.GetHolderApprovedAtMillis(), m.GetEnrolledAtMillis())
 	if !registry.Active(m) {
 		untilMillis = min(untilMillis, m.GetRevokedAtMillis())
@@ -32,7 +34,7 @@ func MayHaveFetched(state *registry.State, a *registrypb.Agreement, m *registryp
 
 // coversRepository reports whether an agreement is or was one for a repository, also with an earlier owner.
 func coversRepository(state *registry.State, a *registrypb.Agreement, r *registrypb.Repository) bool {
-	return registry.Approved(a) && registry.Covers(a, r.GetClass()) && state.CentreOf(a.GetOwner()) == r.GetOwner() && a.GetHolder() != r.GetOwner()
+	return registry.Approved(a) && registry.Covers(a, r.GetClass()) && state.CentreOf(a.GetOwner()) == r.GetOwner()
 }
 
 // everAgreed returns the repositories of others for which this centre has or had an agreement.
@@ -53,7 +55,8 @@ func (s *Service) everAgreed() (all []*registrypb.Repository, _ error) {
 			return nil, err
 		}
 		for _, r := range theirs {
-			if slices.ContainsFunc(agreements, func(a *registrypb.Agreement) bool { return coversRepository(state, a, r) }) {
+			covers := func(a *registrypb.Agreement) bool { return coversRepository(state, a, r) }
+			if r.GetOwner() != s.cfg.Centre && slices.ContainsFunc(agreements, covers) {
 				all = append(all, r)
 			}
 		}
@@ -123,6 +126,6 @@ func (s *Service) isAsked(r *registrypb.Repository, x *registrypb.Release) (bool
 
 	agreements, err := state.Agreements("", s.cfg.Centre)
 	return slices.ContainsFunc(agreements, func(a *registrypb.Agreement) bool {
-		return MayHaveFetched(state, a, self, r, 0, x.GetReleasedAtMillis())
+		return MayHaveFetched(state, a, self, r, x, 0)
 	}), err
 }
