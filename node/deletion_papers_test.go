@@ -9,9 +9,11 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
@@ -24,14 +26,17 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/fixture/storagetest"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/volumes"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/appraisal"
 	"dengbei/registry/intake"
+	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
 )
@@ -330,6 +335,45 @@ func TestPurgeOfARecordWithoutItsSnapshotStaysOpen(t *testing.T) {
 	if err != nil || errDue != nil || shown.GetState() != "open" || len(due) != 1 {
 		t.Errorf("the purge is %v, %v, and due is %v, %v; want it open, and in the inbox", shown, err, due, errDue)
 	}
+}
+
+// putUnreadableReport registers a report on a carrier that no key of the centre opens, and returns its day.
+func putUnreadableReport(t *testing.T, w *orderNetwork, at time.Time) (day string) {
+	e := &registrypb.Event{Repository: fixture.Owned}
+	fixture.Must(t, w.Outbox.Fill(e, life.Carried, map[string]string{ledger.EventCarrier: "{}"}))
+	e.AtMillis = at.UnixMilli()
+	e.Sealed[len(e.Sealed)-1]++
+
+	_, err := w.ledger.ProposeOne(t.Context(), &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: e}})
+	fixture.Must(t, err)
+	return at.In(beijing.Zone).Format(time.DateOnly)
+}
+
+// A centre that is recovered with older shares cannot read what it has registered since.
+func TestPapersSayThatMediaCannotBeListed(t *testing.T) {
+	forEachDeletion(t, func(t *testing.T, remove deletionKind) {
+		w := newOrderNetwork(t)
+		rec := w.Expired(t, doomedText)[0]
+		w.Catalogued(t)
+		paper := remove(t, w, rec)
+		_, err := w.Purge.Jobs()[1].Run(t.Context())
+		fixture.Must(t, err)
+
+		putUnreadableReport(t, w, time.UnixMilli(rec.GetReceivedAtMillis()).Add(-time.Hour))
+		before := paper()
+		before.names(t)
+
+		day := putUnreadableReport(t, w, time.Now())
+		after := paper()
+		if !slices.Equal(after.places, []string{"unknown_media " + day}) || !strings.Contains(after.page, "无法读取这期间的载体登记") {
+			t.Errorf("the open places are %q; want the media of %s, on the page too", after.places, day)
+		}
+
+		open := regexp.MustCompile("清除尚不彻底|尚有副本未确认销毁")
+		if open.MatchString(before.page) || !open.MatchString(after.page) || strings.Contains(after.page, "离线载体</th><td>无<") {
+			t.Errorf("the paper must change from complete to open, and not say that no medium has the record: %s", after.page)
+		}
+	})
 }
 
 func TestDisposalOfARecordWithoutItsSnapshotStaysOpen(t *testing.T) {

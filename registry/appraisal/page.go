@@ -258,6 +258,7 @@ func (p page) Scope() string {
 func (p page) Left() bool {
 	return slices.ContainsFunc(p.P.Releases, func(r Release) bool {
 		return len(r.Carriers) > 0 || slices.ContainsFunc(r.DestroyedCarriers, func(c DestroyedCarrier) bool { return c.Lost }) ||
+			slices.ContainsFunc(r.Others, func(c OtherCopy) bool { return c.Kind == "unknown_media" }) ||
 			slices.ContainsFunc(r.Copies, func(c Copy) bool { return c.DeletedAt.IsZero() })
 	})
 }

@@ -100,7 +100,7 @@ type releaseView struct {
 }
 
 type otherCopyView struct {
-	Kind    string `json:"kind"` // given_up_carrier, given_out, conversion, untraced, unlisted_packs or volume
+	Kind    string `json:"kind"` // given_up_carrier, given_out, conversion, untraced, unlisted_packs, volume or unknown_media
 	Subject string `json:"subject"`
 }
 

@@ -179,6 +179,7 @@ func (v purgeView) text(w io.Writer) {
 			"untraced":       "the record was not found in full in this repository, because files are lost",
 			"unlisted_packs": "keeps files that no backup lists, as after a revert",
 			"volume":         "no order reaches this volume: people must destroy what is on it",
+			"unknown_media":  "the reports on media from these days cannot be read: recover the key, or check each of those media",
 		}[c.Kind])
 	}
 	for _, r := range v.Sharing {

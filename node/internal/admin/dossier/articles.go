@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/registry/drill"
@@ -89,7 +90,7 @@ func (r *report) appraisals(ctx context.Context) (measurement, error) {
 
 func (r *report) destructions(ctx context.Context) (measurement, error) {
 	repositories, err := r.s.Ledger.State().Repositories(r.s.Centre)
-	orders, copies, carriers := 0, 0, map[string]bool{}
+	orders, copies, carriers, unknown := 0, 0, map[string]bool{}, false
 	for _, repository := range repositories {
 		all, err := r.s.Repositories.Destructions(repository.GetId())
 		if err != nil {
@@ -101,6 +102,7 @@ func (r *report) destructions(ctx context.Context) (measurement, error) {
 				return measurement{}, err
 			}
 			orders++
+			unknown = unknown || preservation.OpenPlaces(shown.GetOtherCopies()).HasUnknownMedia()
 			copies += len(slices.DeleteFunc(shown.GetCopies(), func(c *nodepb.DisposalCopy) bool { return c.GetDeletedAtMillis() != 0 }))
 			for _, number := range shown.GetCarriers() {
 				carriers[number] = true
@@ -115,7 +117,12 @@ func (r *report) destructions(ctx context.Context) (measurement, error) {
 	if orders == 0 {
 		return r.unmeasured("destructions.none"), err
 	}
-	return judge(copies+len(carriers) == 0, r.T("destructions.is", "orders", orders, "copies", copies, "carriers", len(carriers))), err
+
+	key := "destructions.is"
+	if unknown {
+		key = "destructions.unknown"
+	}
+	return judge(copies+len(carriers) == 0 && !unknown, r.T(key, "orders", orders, "copies", copies, "carriers", len(carriers))), err
 }
 
 func (r *report) catalogue(ctx context.Context) (measurement, error) {

@@ -4,9 +4,11 @@ import (
 	"errors"
 	"slices"
 	"strings"
+	"time"
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/scantext"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
@@ -20,6 +22,7 @@ const (
 	openUntraced = "untraced"       // a repository in which the content could not be found in full
 	openUnlisted = "unlisted_packs" // a member and a repository
 	openVolume   = "volume"         // a member and a volume
+	openUnknown  = "unknown_media"  // the days of reports on carriers that this centre cannot read
 )
 
 // hiddenOpen is the sealed field of an order with a line "kind subject" for each open place.
@@ -63,6 +66,11 @@ func (o OpenPlaces) affect(serverID string) bool {
 	return slices.ContainsFunc(o, func(c *nodepb.OtherCopy) bool {
 		return c.GetKind() == openUntraced || strings.HasPrefix(c.GetSubject(), serverID+" ")
 	})
+}
+
+// HasUnknownMedia reports whether the list of the carriers with the content may be incomplete.
+func (o OpenPlaces) HasUnknownMedia() bool {
+	return slices.ContainsFunc(o, func(c *nodepb.OtherCopy) bool { return c.GetKind() == openUnknown })
 }
 
 // placeOf says how a record stands to a repository.
@@ -226,4 +234,30 @@ func (s *Service) openPlaces(x *registrypb.Release, deletions []*registrypb.Dele
 		open.addRemains(d)
 	}
 	return open
+}
+
+// reportDelay is how long after an order a carrier with its content may be reported: writing one takes hours, and clocks differ.
+const reportDelay = 24 * time.Hour
+
+// noteUnknownMedia adds the days of the unreadable reports on carriers that may have the content of an order.
+func (s *Service) noteUnknownMedia(open *OpenPlaces, x *registrypb.Release) error {
+	unread, err := s.offsite.UnreadReports()
+	if err != nil || len(unread) == 0 {
+		return err
+	}
+	since, err := storage.StoredSince(s.ledger.State(), storage.OrderedRecords(x))
+	if err != nil {
+		return err
+	}
+
+	until := x.GetReleasedAtMillis() + reportDelay.Milliseconds()
+	unread = slices.DeleteFunc(unread, func(at int64) bool { return at < since || at > until })
+	if len(unread) == 0 {
+		return nil
+	}
+
+	day := func(millis int64) string { return time.UnixMilli(millis).In(beijing.Zone).Format(time.DateOnly) }
+	days := slices.Compact([]string{day(slices.Min(unread)), day(slices.Max(unread))})
+	open.Add(&nodepb.OtherCopy{Kind: openUnknown, Subject: strings.Join(days, " – ")})
+	return nil
 }

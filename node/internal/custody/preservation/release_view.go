@@ -34,6 +34,9 @@ func (s *Service) ShowRelease(ctx context.Context, x *registrypb.Release) (*node
 		return nil, err
 	}
 	open := s.openPlaces(x, deletions)
+	if err := s.noteUnknownMedia(&open, x); err != nil {
+		return nil, err
+	}
 	r.OtherCopies = open
 	if r.Copies, err = s.deleted(holders, open); err != nil {
 		return nil, err

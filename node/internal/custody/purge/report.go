@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"dengbei/node/handover"
+	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
@@ -42,6 +43,11 @@ func (r *report) When(millis int64) string { return r.At(call.TimeOf(millis)) }
 func (r *report) Centre(id string) string {
 	code, _, _ := strings.Cut(id, "-")
 	return r.divisions.FullNameAt(code, r.Purge.GetBlockedAtMillis()) + " " + id
+}
+
+// HasUnknownMedia reports whether more carriers may have the record than the report names.
+func (r *report) HasUnknownMedia() bool {
+	return preservation.OpenPlaces(r.Purge.GetOpenPlaces()).HasUnknownMedia()
 }
 
 // Exports lists the registry snapshots that centres have exported.

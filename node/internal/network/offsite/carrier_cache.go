@@ -28,6 +28,7 @@ type openedReports struct {
 	keys      reportKeys
 	texts     map[eventDigest]string // empty for a report that does not open, or that the centre has not signed
 	inventory *carrier.Inventory
+	unread    []int64 // when the reports without a text were made, in milliseconds
 }
 
 // reportKeys stands for all that decides whether a report counts, apart from its event.
@@ -53,17 +54,33 @@ func (s *Service) ForgetCarriers() {
 
 // inventory returns the carriers of a centre as it has signed them. The caller may change the result.
 func (s *Service) inventory(code string) (*carrier.Inventory, error) {
+	known, err := s.reportsOf(code)
+	if known.inventory == nil {
+		return &carrier.Inventory{}, err
+	}
+	return known.inventory.Clone(), nil
+}
+
+// UnreadReports returns when the reports on this centre's carriers were made that it cannot read, as after the loss of a key.
+// The carriers of those reports may be missing from every list.
+func (s *Service) UnreadReports() (atMillis []int64, _ error) {
+	known, err := s.reportsOf(s.cfg.Centre)
+	return slices.Clone(known.unread), err
+}
+
+// reportsOf returns the cached reports of a centre, brought up to date. The result is shared: do not change it.
+func (s *Service) reportsOf(code string) (openedReports, error) {
 	s.carriers.mu.Lock()
 	defer s.carriers.mu.Unlock()
 
 	state := s.ledger.State()
 	events, err := carrierEvents(state, code)
 	if err != nil || len(events) == 0 {
-		return &carrier.Inventory{}, err
+		return openedReports{}, err
 	}
 	keys, err := s.reportKeys(state, code)
 	if err != nil {
-		return &carrier.Inventory{}, err
+		return openedReports{}, err
 	}
 
 	known := s.carriers.byCentre[code]
@@ -76,16 +93,17 @@ func (s *Service) inventory(code string) (*carrier.Inventory, error) {
 	}
 	if len(events) != len(known.texts) || slices.ContainsFunc(events, isNew) {
 		if known.texts, err = s.openReports(state, code, events, known.texts); err != nil {
-			return &carrier.Inventory{}, err
+			return openedReports{}, err
 		}
 		known.inventory = inventoryOf(decodeReports(events, known.texts), code)
+		known.unread = unreadTimes(events, known.texts)
 
 		if s.carriers.byCentre == nil {
 			s.carriers.byCentre = map[string]openedReports{}
 		}
 		s.carriers.byCentre[code] = known
 	}
-	return known.inventory.Clone(), nil
+	return known, nil
 }
 
 // carrierEvents returns the events about the carriers of a centre, by repository and time.
@@ -149,4 +167,13 @@ func decodeReports(events []carrierEvent, texts map[eventDigest]string) (all []d
 	}
 	slices.SortStableFunc(all, func(a, b datedReport) int { return a.at.Compare(b.at) })
 	return all
+}
+
+func unreadTimes(events []carrierEvent, texts map[eventDigest]string) (atMillis []int64) {
+	for _, e := range events {
+		if texts[e.digest] == "" {
+			atMillis = append(atMillis, e.GetAtMillis())
+		}
+	}
+	return atMillis
 }
