@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"google.golang.org/protobuf/proto"
 
@@ -63,6 +64,55 @@ func (r *Reader) Handovers(authority string) (offers []*registrypb.ClosureStep) 
 		}
 	}
 	return offers
+}
+
+// JoinedAtMillis returns when a closure brought a repository and an agreement of another centre to one owner. It is 0 if none did.
+func (r *Reader) JoinedAtMillis(a *registrypb.Agreement, repository string) (int64, error) {
+	first, err := r.firstOwnerOf(a)
+	if err != nil {
+		return 0, err
+	}
+
+	ofRepository := r.ownersFrom(FirstOwner(repository))
+	for _, o := range r.ownersFrom(first) {
+		if i := slices.IndexFunc(ofRepository, func(other ownership) bool { return other.code == o.code }); i >= 0 {
+			return max(o.sinceMillis, ofRepository[i].sinceMillis), nil
+		}
+	}
+	return 0, nil
+}
+
+// ownership says since when a centre has had something; 0 for its first owner.
+type ownership struct {
+	code        string
+	sinceMillis int64
+}
+
+// ownersFrom returns a centre and its successors, oldest first.
+func (r *Reader) ownersFrom(first string) []ownership {
+	owners := []ownership{{code: first}}
+	for _, offer := range r.Handovers(first) {
+		owners = append(owners, ownership{offer.GetSuccessor(), r.Closure(offer.GetCode()).GetClosedAtMillis()})
+	}
+	return owners
+}
+
+// firstOwnerOf returns the owner that has made an agreement. A closure changes its owner, and leaves its ID under the former parties.
+func (r *Reader) firstOwnerOf(a *registrypb.Agreement) (string, error) {
+	first := a.GetOwner()
+	for _, c := range r.divisions.Load().stored.GetClosures() {
+		code := c.GetOffer().GetCode()
+		var ids []byte
+		err := r.reading(func() (err error) { ids, err = read(r.db, key(keyParties, code, a.GetHolder())); return err })
+		if err != nil && !errors.Is(err, ErrNotFound) {
+			return "", fmt.Errorf("agreements of %s: %w", code, err)
+		}
+
+		if slices.Contains(strings.Split(string(ids), "\x00"), a.GetId()) && len(r.Handovers(code)) > len(r.Handovers(first)) {
+			first = code
+		}
+	}
+	return first, nil
 }
 
 // everOwned reports whether a centre owns a repository, or did until it was closed.

@@ -64,3 +64,40 @@ func TestClosureNeedsBothCentres(t *testing.T) {
 		t.Errorf("after a restart %s keeps %v, %v; want all three", hangzhou, l.s.Kept(hangzhou), err)
 	}
 }
+
+func TestAgreementCoversTheOtherCentresRepositoriesFromTheClosure(t *testing.T) {
+	l := newLog(t, append(testNetwork(), cmd(started, testRepository(wenzhou, 1)))...)
+	apply := func(atMillis int64, kinds ...any) {
+		t.Helper()
+		for _, kind := range kinds {
+			if err := l.apply(cmd(atMillis, kind))[0].Err(); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	for _, owner := range []string{shangcheng, wenzhou} {
+		a := &registrypb.Agreement{Id: "of-" + owner, Owner: owner, Holder: hangzhou, FromMillis: started - day}
+		apply(started, a, &registrypb.PutAgreement{Agreement: a, By: hangzhou})
+	}
+
+	const closed = started + day
+	apply(started, testDivisionChange(1, &registrypb.Division{Code: shangcheng, Name: "上城区", Level: 3, Parent: hangzhou, Successor: wenzhou}))
+	apply(started, testConsent(t, l.s, shangcheng), testClosure(shangcheng, wenzhou, shangcheng, 1))
+	apply(closed, testClosure(shangcheng, wenzhou, wenzhou, 2))
+
+	agreements, repositories := must(l.s.Agreements(wenzhou, hangzhou))(t), must(l.s.Repositories(wenzhou))(t)
+	if len(agreements) != 2 || len(repositories) != 2 {
+		t.Fatalf("the successor has %d agreements and %d repositories; want two of each", len(agreements), len(repositories))
+	}
+	for _, a := range agreements {
+		for _, r := range repositories {
+			want := int64(closed)
+			if a.GetId() == "of-"+FirstOwner(r.GetId()) {
+				want = 0
+			}
+			if got := must(l.s.JoinedAtMillis(a, r.GetId()))(t); got != want {
+				t.Errorf("agreement %s covers %s from %d; want %d", a.GetId(), r.GetId(), got, want)
+			}
+		}
+	}
+}

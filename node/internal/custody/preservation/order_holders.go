@@ -34,10 +34,11 @@ func (s *Service) holdersAt(r *registrypb.Repository, x *registrypb.Release, del
 			holders.revoked = append(holders.revoked, m)
 		}
 
-		mayHaveFetched := func(a *registrypb.Agreement) bool {
-			return storage.MayHaveFetched(state, a, m, r, x, since)
+		mayHaveFetched, err := storage.MayHaveFetched(state, agreements, m, r, x, since)
+		if err != nil {
+			return orderHolders{}, err
 		}
-		if storage.IsDestruction(x) && slices.ContainsFunc(agreements, mayHaveFetched) { // only a destruction is answered by all of them
+		if storage.IsDestruction(x) && mayHaveFetched { // only a destruction is answered by all of them
 			holders.fetchers = append(holders.fetchers, m)
 		}
 	}

@@ -14,14 +14,31 @@ import (
 // A centre fetches files before it signs its first receipt, and may lose its place before that. The registry cannot tell that it did,
 // so every centre that an agreement has allowed to fetch answers each destruction.
 
-// MayHaveFetched reports whether an agreement has let a member fetch files of a repository between an instant and an order.
-func MayHaveFetched(state *registry.State, a *registrypb.Agreement, m *registrypb.Member, r *registrypb.Repository, x *registrypb.Release, fromMillis int64) bool {
+// MayHaveFetched reports whether one of some agreements has let a member fetch files of a repository between an instant and an order.
+func MayHaveFetched(state *registry.State, agreements []*registrypb.Agreement, m *registrypb.Member, r *registrypb.Repository, x *registrypb.Release,
+	fromMillis int64) (bool, error) {
 	// The owner is the one that gave the order: a holder that has taken the repository over since was a holder then.
-	if a.GetHolder() != m.GetCode() || m.GetCode() == x.GetAuthority() || !coversRepository(state, a, r) {
-		return false
+	if m.GetCode() == x.GetAuthority() {
+		return false, nil
 	}
 
-	untilMillis := x.GetReleasedAtMillis()
+	for _, a := range agreements {
+		if a.GetHolder() != m.GetCode() || !coversRepository(state, a, r) {
+			continue
+		}
+		joined, err := state.JoinedAtMillis(a, r.GetId())
+		if err != nil {
+			return false, err
+		}
+		if allowedBetween(a, m, max(fromMillis, joined), x.GetReleasedAtMillis()) {
+			return true, nil
+		}
+	}
+	return false, nil
+}
+
+// allowedBetween reports whether an agreement may have been in force for a member at some time between two instants.
+func allowedBetween(a *registrypb.Agreement, m *registrypb.Member, fromMillis, untilMillis int64) bool {
 	began := max(fromMillis, a.GetFromMillis(), a.GetOwnerApprovedAtMillis(), a.GetHolderApprovedAtMillis(), m.GetEnrolledAtMillis())
 	if !registry.Active(m) {
 		untilMillis = min(untilMillis, m.GetRevokedAtMillis())
@@ -125,7 +142,8 @@ func (s *Service) isAsked(r *registrypb.Repository, x *registrypb.Release) (bool
 	}
 
 	agreements, err := state.Agreements("", s.cfg.Centre)
-	return slices.ContainsFunc(agreements, func(a *registrypb.Agreement) bool {
-		return MayHaveFetched(state, a, self, r, x, 0)
-	}), err
+	if err != nil {
+		return false, err
+	}
+	return MayHaveFetched(state, agreements, self, r, x, 0)
 }
