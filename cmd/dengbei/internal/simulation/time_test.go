@@ -29,7 +29,7 @@ func (w *world) pass(d time.Duration) {
 			w.touched.all = true
 		}
 		w.awaitQuiet()
-		w.noteWaitingFormerHolders()
+		w.noteWaitingOrders()
 		w.passed += part
 		clock.pass(part)
 		w.disconnect()
@@ -38,14 +38,12 @@ func (w *world) pass(d time.Duration) {
 	w.replaceExpired()
 }
 
-// noteWaitingFormerHolders precedes a move of the clock, after which the leader takes all others for silent until their next heartbeat.
-// A former holder whose order comes due in that moment must not rely on their copies, and says so.
-func (w *world) noteWaitingFormerHolders() {
-	for _, owner := range w.centres {
-		for _, c := range filter(owner.formerPartners, (*centre).up) {
-			if w.layout.guard && c.cause == "" && len(c.guards().Orders) > 0 {
-				c.cause = "no other centre has a whole copy of the records that stay"
-			}
+// noteWaitingOrders precedes a move of the clock, after which the leader takes all others for silent until their next heartbeat.
+// A holder that no longer fetches, and whose order comes due in that moment, must not rely on their copies, and says so.
+func (w *world) noteWaitingOrders() {
+	for _, c := range filter(w.centres, (*centre).up) {
+		if w.layout.guard && c.cause == "" && len(c.guards().Orders) > 0 {
+			c.cause = "no other centre has a whole copy of the records that stay"
 		}
 	}
 }
