@@ -88,7 +88,7 @@ func (w *world) checkAlarms() {
 			skipped := a.Kind == alarm.Holder && strings.Contains(a.Text, "has not proved for a long time")
 			// Under the guard, a holder is told of orders that wait, which the owner's jobs give by themselves.
 			guarded := a.Kind == alarm.Deletion && w.layout.guard && len(w.ownersEverAt(c)) > 0 && strings.Contains(a.Text, "unusual amount")
-			caused := c.cause != "" && a.Times > 0 && strings.Contains(a.Text, c.cause)
+			caused := a.Times > 0 && slices.ContainsFunc(c.causes, func(cause string) bool { return strings.Contains(a.Text, cause) })
 			// A new key of the log, as after a retirement, waits for every voter.
 			awaited := a.Kind == alarm.Keys && slices.ContainsFunc(w.voters(), func(v *centre) bool { return v.silent && strings.Contains(a.Text, "until "+v.lastID) })
 			expect(skipped || guarded || caused || awaited || w.reportsGap(a) || c.metHarm(a) || c.metLostFile(a) || slices.Contains(slices.Concat(certain, possible, c.incidents, c.tolerated), a.Kind), "an alarm has its cause", "%s at %s: %s", a.Kind, c.Code, a.Text)
@@ -96,7 +96,7 @@ func (w *world) checkAlarms() {
 		for _, a := range filter(all, func(a raised) bool { return a.Times > 0 }) {
 			c.acknowledge(a)
 		}
-		c.incidents, c.tolerated, c.cause, c.lostLines = nil, nil, "", ""
+		c.incidents, c.tolerated, c.causes, c.lostLines = nil, nil, nil, ""
 	}
 }
 

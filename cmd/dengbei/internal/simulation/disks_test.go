@@ -90,5 +90,5 @@ func (w *world) failVolume(fault diskFault) {
 		w.eventually(w.checkCopies)
 		w.eventually(func() { c.expectNoCondition(alarm.Volume) })
 	})
-	c.cause = c.volumes[len(c.volumes)-1] // as of a scrub or a deletion that was due meanwhile
+	c.causes = append(c.causes, c.volumes[len(c.volumes)-1]) // as of a scrub or a deletion that was due meanwhile
 }

@@ -70,7 +70,7 @@ type centre struct {
 
 	incidents []alarm.Kind // that must be raised
 	tolerated []alarm.Kind // that the last event may have caused, depending on timing
-	cause     string       // an error that the last event has caused: each job that met it may have raised an incident
+	causes    []string     // errors that the last event has caused: each job that met one may have raised an incident
 	lostLines string       // what the recovery in the last event has reported as lost
 }
 

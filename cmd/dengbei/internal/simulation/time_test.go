@@ -42,8 +42,8 @@ func (w *world) pass(d time.Duration) {
 // A holder that no longer fetches, and whose order comes due in that moment, must not rely on their copies, and says so.
 func (w *world) noteWaitingOrders() {
 	for _, c := range filter(w.centres, (*centre).up) {
-		if w.layout.guard && c.cause == "" && len(c.guards().Orders) > 0 {
-			c.cause = "no other centre has a whole copy of the records that stay"
+		if w.layout.guard && len(c.guards().Orders) > 0 {
+			c.causes = append(c.causes, "no other centre has a whole copy of the records that stay")
 		}
 	}
 }

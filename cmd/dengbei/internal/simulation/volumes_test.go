@@ -59,7 +59,7 @@ func (w *world) replugVolume() {
 	older.putBack()
 	w.eventually(func() { c.expectNoCondition(alarm.Volume) })
 	w.awaitRepair(older)
-	c.cause = filepath.Base(dir) // as of a job that was due meanwhile
+	c.causes = append(c.causes, filepath.Base(dir)) // as of a job that was due meanwhile
 }
 
 // workPastVolume copies some directories of a centre. Then a unit's centre registers a record, and at times purges an earlier one.
@@ -123,8 +123,11 @@ func (w *world) awaitRepair(v olderVolume) {
 // noteRefetch explains the alarm of a repairing holder's sources. They cannot tell it from one that borrows files for an audit.
 func (w *world) noteRefetch(holder *centre) {
 	for _, source := range except(w.running(), holder) {
-		source.cause = "requests files that it confirmed it has: " + holder.Code
+		source.causes = append(source.causes, "requests files that it confirmed it has: "+holder.Code)
 	}
+
+	// An order that it has to obey again waits until the missing files are back.
+	holder.causes = append(holder.causes, "the files that stay are not all sound here")
 }
 
 // awaitDisks returns when missing files are back and purged ones are gone. It skips hours at most, so it does not wait for a scrub.
