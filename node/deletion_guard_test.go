@@ -186,6 +186,35 @@ func TestNothingShortensTheWaitUnderAGuard(t *testing.T) {
 	confirmed(2)
 }
 
+func TestFormerHolderObeysAnOrderThatAPurgeHasOvertaken(t *testing.T) {
+	t.Parallel()
+	w := newGuardedNetwork(t)
+	former := w.addHolder(t, "330200", 30*oneDay)
+	w.Expired(t, "earlier")
+	w.settle(t)
+	earlier, _ := w.onDisk(t, fixture.Owned)
+	fixture.Must(t, w.order(unusedOrder(), earlier, nil))
+	rec := w.Expired(t, "classified")[0]
+	w.settle(t)
+
+	w.endAgreement(t, former)
+	w.purge(rec, "deputy")
+	w.agree()
+	w.orderPurges()
+	if held, _ := former.onDisk(t, fixture.Owned); !slices.Equal(held, earlier) {
+		t.Fatalf("after the purge it has %v; want only the files of the order that waits, %v", held, earlier)
+	}
+
+	w.pass(t, 31*oneDay)
+	w.settle(t)
+	head, err := w.ledger.State().Head(fixture.Owned)
+	fixture.Must(t, err)
+	confirmed, err := w.ledger.State().Deletions(fixture.Owned, head.GetSequence())
+	if held, _ := former.onDisk(t, fixture.Owned); len(held) > 0 || len(confirmed) != 3 {
+		t.Errorf("after the wait it has %v, and the purge is confirmed by %v, %v; want no file, and all three", held, confirmed, err)
+	}
+}
+
 func TestRevocationSuspendsWaitingOrders(t *testing.T) {
 	t.Parallel()
 	w := newGuardedNetwork(t)

@@ -451,6 +451,11 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 	if err = errors.Join(err, gap); err != nil {
 		return false, err
 	}
+	if role != copyCounts {
+		if set, err = s.withoutDeletedEarly(ctx, store, set, sequence, later); err != nil {
+			return false, err
+		}
+	}
 	touched, err := s.checkHeldOrder(ctx, store, g, x, set, receipt)
 	if err != nil {
 		return false, err

@@ -44,6 +44,40 @@ func (s *Service) checkBreaking(ctx context.Context, store *filestore.Store, x *
 	return true, nil
 }
 
+// withoutDeletedEarly takes out of the set of a sequence what later orders have deleted here, since a purge overtakes an order that waits.
+// This copy never got their replacements, so another one must be whole.
+func (s *Service) withoutDeletedEarly(ctx context.Context, store *filestore.Store, set manifest.Set, sequence uint64, later []*registrypb.Release) (
+	manifest.Set, error) {
+	for _, x := range later {
+		if x.GetManifestSequence() <= sequence {
+			continue
+		}
+		doc, err := s.repos.Order(ctx, x)
+		if err != nil { // then it has not been obeyed
+			continue
+		}
+
+		deleted := slices.DeleteFunc(slices.Clone(doc.Released), func(name string) bool {
+			_, listed := set.File(name)
+			_, here, err := store.Size(ctx, name)
+			return !listed || here || err != nil
+		})
+		if len(deleted) == 0 {
+			continue
+		}
+
+		others, err := s.replacements(store.ID, x.GetManifestSequence())
+		if err != nil {
+			return set, err
+		}
+		if len(others) == 0 {
+			return set, s.repos.stalled(ctx, store.ID, message.New("deletion.last_copy"))
+		}
+		set = set.Without(deleted)
+	}
+	return set, nil
+}
+
 // DueFormerCopies lists the copies here whose agreement has ended and that others have replaced.
 func (s *Service) DueFormerCopies(_, _ time.Time) (items []*nodepb.DueItem, _ error) {
 	state := s.ledger.State()
