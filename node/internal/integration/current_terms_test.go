@@ -1,14 +1,21 @@
 package integration
 
 import (
+	"os"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"dengbei/node/identity"
+	"dengbei/node/internal/custody/preservation"
+	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/nodepb"
+	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )
@@ -40,6 +47,42 @@ func TestOnlyAnApprovedAppraisalOrALongerTermEndsABacklog(t *testing.T) {
 	c.Catalogued(t)
 	must(t, errorOf(c.Preservation.ReadTerms(t.Context(), time.Now())))
 	wantUnappraised(t, c, "after the purge of one of two more", 1)
+}
+
+func TestDossierDoesNotTakeUnreadTermsForMet(t *testing.T) {
+	t.Parallel()
+	c := servicetest.NewCentre(t)
+	wantArticle := func(when, want string) {
+		t.Helper()
+		d, err := c.Dossiers.Write(c.Caller(t, "registrar", identity.Registrar), nil)
+		must(t, err)
+		i := slices.IndexFunc(d.GetRows(), func(row *nodepb.DossierRow) bool { return row.GetId() == "article-29" })
+		wantEqual(t, "article 29 "+when, d.GetRows()[i].GetVerdict(), want)
+	}
+	readTerms := func() {
+		c.Catalogued(t)
+		must(t, errorOf(c.Preservation.ReadTerms(t.Context(), time.Now())))
+	}
+
+	c.RegisteredRecords(t, "without a term")
+	readTerms()
+	wantArticle("while nothing is due", "met")
+	c.Expired(t, "overdue")
+	readTerms()
+	wantArticle("with an overdue record", "not_met")
+
+	// A new server has neither the key nor the catalogue.
+	must(t, os.Remove(c.Config.Path("keys", "sealing.key")))
+	c.ReloadKeys(t)
+	options := records.CatalogueOptions(c.Ledger.State, c.Config.Centre, c.Keys, nil, preservation.HasUnreadTerms)
+	empty, err := catalogue.Open(filepath.Join(t.TempDir(), "catalogue.db"), options)
+	must(t, err)
+	fixture.CloseWith(t)(empty.Close)
+	c.Catalogue = empty
+	c.Rewire(t)
+
+	readTerms()
+	wantArticle("without the sealing key", "not_measured")
 }
 
 func TestUnitsConversionFollowsTheItemWithItsCode(t *testing.T) {

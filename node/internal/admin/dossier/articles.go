@@ -2,6 +2,7 @@ package dossier
 
 import (
 	"context"
+	"errors"
 	"slices"
 
 	"dengbei/node/internal/custody/preservation"
@@ -84,8 +85,14 @@ func (r *report) appraisals(ctx context.Context) (measurement, error) {
 	if len(r.repositories) == 0 {
 		return r.unmeasured("no_backups"), nil
 	}
+
+	// In this order, a record that is read meanwhile is in one of the two.
+	unread, errUnread := r.s.Preservation.MayMissTerms(ctx)
 	overdue, err := r.s.Preservation.Unappraised(ctx, r.Now)
-	return judge(overdue == 0, r.T("appraisals.is", "n", overdue)), err
+	if unread && overdue == 0 {
+		return r.unmeasured("unread"), nil
+	}
+	return judge(overdue == 0, r.T("appraisals.is", "n", overdue)), errors.Join(errUnread, err)
 }
 
 func (r *report) destructions(ctx context.Context) (measurement, error) {

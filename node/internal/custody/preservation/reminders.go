@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -71,6 +72,28 @@ func (s *Service) Unappraised(ctx context.Context, now time.Time) (records int, 
 		}
 	}
 	return records, errors.Join(errItems, errRegistered, err)
+}
+
+// MayMissTerms reports whether [Service.Unappraised] may miss a record, because its terms have not been read or cannot be.
+func (s *Service) MayMissTerms(ctx context.Context) (bool, error) {
+	if recovering, err := s.repos.Recovering(); err != nil || recovering {
+		return true, err
+	}
+	seqs, err := s.catalogue.UnreadTerms(ctx, time.UnixMilli(math.MaxInt64), math.MaxInt)
+	if err != nil {
+		return true, err
+	}
+
+	for _, seq := range seqs {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		if err != nil {
+			return true, err
+		}
+		if rec.GetEnded() == nil && rec.GetGivenUpAtMillis() == 0 && storage.NotDestroyed(rec) == nil { // no other can be appraised
+			return true, nil
+		}
+	}
+	return false, nil
 }
 
 func (s *Service) withCurrentTerms(ctx context.Context, items []*nodepb.DueItem, horizon time.Time, counts func(*registrypb.Disposal) bool) (

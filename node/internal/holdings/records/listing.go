@@ -35,14 +35,15 @@ func unsealForCatalogue(divisions *registry.DivisionTable, centre string, k *key
 	if !keyring.SealedTo(divisions, centre, rec.GetAuthority()) {
 		return catalogue.Details{}, false
 	}
+	own := divisions.CentreOf(rec.GetAuthority()) == centre
 	hidden, err := k.OpenHidden(rec.GetContent().GetSealed())
-	if err != nil {
-		return catalogue.Details{}, false
+	if err != nil { // without its key, its term is unknown and not absent
+		return catalogue.Details{Title: rec.GetContent().GetTitle(), UnreadTerms: true}, own && len(rec.GetContent().GetSealed()) > 0
 	}
 	title, files, size := hidden.Title()
 	return catalogue.Details{
 		Title: title, Files: files, Bytes: size, Terms: SealedTerms(hidden), Batch: hidden.Fields[keyring.HiddenBatch], Form: PackageForm(hidden),
-		Converts: hidden.Fields[keyring.SealedConverts], UnreadTerms: divisions.CentreOf(rec.GetAuthority()) == centre && unreadTerms(rec, hidden),
+		Converts: hidden.Fields[keyring.SealedConverts], UnreadTerms: own && unreadTerms(rec, hidden),
 	}, files > 0 || size > 0
 }
 
