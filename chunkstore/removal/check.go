@@ -52,7 +52,7 @@ func (t *trace) without(ctx context.Context, names []chunkstore.Name, wanted fun
 
 	var content []byte
 	for l := range t.repo.Blobs() {
-		if !wanted(l.Blob) {
+		if !wanted(l.Blob) || t.wasRemoved(l.Pack) {
 			continue
 		}
 		if files.gone(l.Pack) == nil {

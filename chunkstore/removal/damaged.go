@@ -27,11 +27,12 @@ func (s Store) pruneDamaged(ctx context.Context, paths []string, p *Plan) error 
 	if err != nil {
 		return err
 	}
+	stale := t.stalePacks()
 	if err := t.repack(ctx, surplus); err != nil {
 		return err
 	}
 	p.Untraced = t.untraced(surplus)
-	if err := t.reindex(ctx, surplus); err != nil {
+	if err := t.reindex(ctx, surplus, stale); err != nil {
 		return err
 	}
 	for _, m := range p.Moves {
@@ -157,9 +158,37 @@ func readEnvelope(ctx context.Context, repo *repository.Repository, l repository
 	return env, err
 }
 
-// reindex writes the index files that name a surplus pack anew without it, and adds the old ones to the surplus.
-func (t *trace) reindex(ctx context.Context, surplus map[chunkstore.Name]bool) error {
-	goes := func(pack repository.IndexedPack) bool { return surplus[packName(pack.ID)] }
+// wasRemoved reports whether an earlier plan has taken a pack away. An index that another plan wrote meanwhile may still name it.
+func (t *trace) wasRemoved(pack chunkstore.Name) bool {
+	return !t.present[pack] && !t.Stays(pack) && !t.Lost[pack]
+}
+
+// stalePacks returns the removed packs that an index names, if other packs have all that is kept of them. After a loss there are none:
+// their entries may still tell what a file that turns up belongs to. It must be called before any pack is written.
+func (t *trace) stalePacks() map[chunkstore.Name]bool {
+	stale := map[chunkstore.Name]bool{}
+	if len(t.Lost) > 0 || t.Partial {
+		return stale
+	}
+
+	var entries []repository.Location
+	for l := range t.repo.Blobs() {
+		if t.wasRemoved(l.Pack) {
+			entries, stale[l.Pack] = append(entries, l), true
+		}
+	}
+	present := func(l repository.Location) bool { return t.present[l.Pack] }
+	for _, l := range entries {
+		if t.keeps(l.Blob) && !slices.ContainsFunc(t.repo.Locate(l.Blob.Type, l.Blob.ID), present) {
+			delete(stale, l.Pack)
+		}
+	}
+	return stale
+}
+
+// reindex writes the index files that name a surplus or stale pack anew without it, and adds the old ones to the surplus.
+func (t *trace) reindex(ctx context.Context, surplus, stale map[chunkstore.Name]bool) error {
+	goes := func(pack repository.IndexedPack) bool { return surplus[packName(pack.ID)] || stale[packName(pack.ID)] }
 	return t.eachIndex(ctx, func(f *repository.IndexFile) error {
 		if !slices.ContainsFunc(f.Packs, goes) && !slices.ContainsFunc(f.PacksToDelete, goes) {
 			return nil

@@ -191,6 +191,39 @@ func TestPlanIsHeldAgainstWhatCameSince(t *testing.T) {
 	}
 }
 
+// Two plans can wait at once, and the index files of one name packs that the other takes away.
+func TestNextPlanDropsTheIndexEntriesOfRemovedPacks(t *testing.T) {
+	for name, paths := range map[string][]string{"unused files": nil, "another record": {"/records/5"}} {
+		t.Run(name, func(t *testing.T) {
+			files := archive(t)
+			first, err := Rewrite(t.Context(), store(files), doomed)
+			chunktest.Must(t, err)
+
+			repo, err := open(t.Context(), files)
+			chunktest.Must(t, err)
+			for _, name := range slices.DeleteFunc(slices.Clone(first.Surplus), func(n chunkstore.Name) bool { return n.Kind != chunkstore.Index }) {
+				f, err := repo.LoadIndexFile(t.Context(), name)
+				chunktest.Must(t, err)
+				_, err = repo.SaveIndexFile(t.Context(), f)
+				chunktest.Must(t, err)
+			}
+			remove(t, files, first.Surplus)
+
+			plan := func() (*Plan, error) { return Rewrite(t.Context(), store(files), paths) }
+			want := strings.TrimSuffix(rest, "; 5: own5")
+			if paths == nil {
+				plan, want = func() (*Plan, error) { return Unused(t.Context(), store(files)) }, rest
+			}
+			next, err := plan()
+			chunktest.Must(t, err)
+			remove(t, files, next.Surplus)
+			if got := holds(t, files); got != want {
+				t.Errorf("afterwards: %s; want %s", got, want)
+			}
+		})
+	}
+}
+
 func TestCheckRefusesAPlanThatTakesMore(t *testing.T) {
 	files := archive(t)
 	s := store(files)
