@@ -29,7 +29,7 @@ func (w *world) pass(d time.Duration) {
 			w.touched.all = true
 		}
 		w.awaitQuiet()
-		w.noteWaitingOrders()
+		w.noteSilentMoment()
 		w.passed += part
 		clock.pass(part)
 		w.disconnect()
@@ -38,13 +38,11 @@ func (w *world) pass(d time.Duration) {
 	w.replaceExpired()
 }
 
-// noteWaitingOrders precedes a move of the clock, after which the leader takes all others for silent until their next heartbeat.
-// A holder that no longer fetches, and whose order comes due in that moment, must not rely on their copies, and says so.
-func (w *world) noteWaitingOrders() {
+// noteSilentMoment precedes a move of the clock, after which the leader takes all others for silent until their next heartbeat.
+// A holder that no longer fetches, and that turns to an order in that moment, must not rely on their copies, and says so.
+func (w *world) noteSilentMoment() {
 	for _, c := range filter(w.centres, (*centre).up) {
-		if w.layout.guard && len(c.guards().Orders) > 0 {
-			c.causes = append(c.causes, "no other centre has a whole copy of the records that stay")
-		}
+		c.causes = append(c.causes, "no other centre has a whole copy of the records that stay")
 	}
 }
 
