@@ -74,7 +74,7 @@ func (s *Service) Unappraised(ctx context.Context, now time.Time) (records int, 
 	return records, errors.Join(errItems, errRegistered, err)
 }
 
-// MayMissTerms reports whether [Service.Unappraised] may miss a record, because its terms have not been read or cannot be.
+// MayMissTerms reports whether [Service.Unappraised] may miss a record. It reads the terms that wait for their job, unless they are many.
 func (s *Service) MayMissTerms(ctx context.Context) (bool, error) {
 	if recovering, err := s.repos.Recovering(); err != nil || recovering {
 		return true, err
@@ -84,12 +84,16 @@ func (s *Service) MayMissTerms(ctx context.Context) (bool, error) {
 		return true, err
 	}
 
+	read := 0
 	for _, seq := range seqs {
 		rec, err := s.ledger.State().RecordBySeq(seq)
 		if err != nil {
 			return true, err
 		}
-		if rec.GetEnded() == nil && rec.GetGivenUpAtMillis() == 0 && storage.NotDestroyed(rec) == nil { // no other can be appraised
+		if rec.GetEnded() != nil || rec.GetGivenUpAtMillis() != 0 || storage.NotDestroyed(rec) != nil { // it cannot be appraised
+			continue
+		}
+		if read++; read > call.MaxPageSize || s.noteAllTerms(ctx, rec) != nil {
 			return true, nil
 		}
 	}
