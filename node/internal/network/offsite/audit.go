@@ -48,6 +48,29 @@ type audited struct {
 	Incomplete bool `json:"incomplete,omitempty"` // by its own word, which it could not register
 }
 
+// corrected returns a without times that were stored under a clock that was ahead: they would put off the alarm and the doubt until their date.
+func (a audited) corrected(now time.Time) audited {
+	if a.Since.IsZero() || a.Since.After(now) {
+		a.Since = now
+	}
+	if a.Proven.After(now) {
+		a.Proven = now
+	}
+	if a.Told.After(now) {
+		a.Told = time.Time{}
+	}
+	return a
+}
+
+// provenSince reports whether the holder has passed an audit since a doubt was registered.
+// Of a doubt from a clock that was ahead the true time is not known, so the last round counts.
+func (a audited) provenSince(doubted, now time.Time, every time.Duration) bool {
+	if doubted.After(now) {
+		doubted = now.Add(-every)
+	}
+	return a.Proven.UnixMilli() >= doubted.UnixMilli()
+}
+
 // auditJob asks every holder of this centre's repositories once in each AuditEvery for a few pieces of its copy. Half of them follow from the
 // public log as it stood when the round began, so that the owner cannot spare a holder; half from a nonce, so that the holder foresees nothing even
 // while the log stands still.
@@ -140,9 +163,7 @@ func (s *Service) auditRepository(ctx context.Context, r *registrypb.Repository,
 		if a.Round.Equal(round) || !job.Due(a.Round, round, 0) {
 			continue
 		}
-		if a.Since.IsZero() {
-			a.Since = time.Now()
-		}
+		a = a.corrected(time.Now())
 		upTo := x.GetManifestSequence()
 		set, ok := sets[upTo]
 		if !ok { // most holders are at the same place
@@ -242,7 +263,7 @@ func (s *Service) doubtCopy(ctx context.Context, x *registrypb.Receipt, a audite
 		if before.GetHolder() != d.GetHolder() {
 			continue
 		}
-		if was && a.Proven.UnixMilli() < before.GetAtMillis() { // it has shown nothing since
+		if was && !a.provenSince(time.UnixMilli(before.GetAtMillis()), time.Now(), s.cfg.AuditEvery) {
 			return nil
 		}
 		d.AtMillis = max(d.GetAtMillis(), before.GetAtMillis()+1)

@@ -34,3 +34,33 @@ func TestNoChallengeComesTwice(t *testing.T) {
 		t.Error("want the next round to begin with what is owed, and to go on with other leaves")
 	}
 }
+
+// Times that were stored while the clock was a year ahead put off neither the alarm for a silent holder nor the end of a doubt.
+func TestAuditAfterAClockThatWasAhead(t *testing.T) {
+	const day = 24 * time.Hour
+	now := time.Now()
+	ahead, past := now.Add(365*day), now.Add(-30*day)
+
+	for _, c := range []struct {
+		name   string
+		stored audited
+		want   time.Time // from when the silence counts
+	}{
+		{"told ahead", audited{Since: past, Proven: past, Told: ahead}, past},
+		{"proven ahead", audited{Since: past, Proven: ahead}, now},
+		{"first asked ahead", audited{Since: ahead}, now},
+		{"right clock", audited{Since: past, Proven: past, Told: past.Add(day)}, past.Add(day)},
+	} {
+		a := c.stored.corrected(now)
+		if got := latest(a.Proven, a.Since, a.Told); !got.Equal(c.want) {
+			t.Errorf("%s: silent since %v, want %v", c.name, got, c.want)
+		}
+	}
+
+	if !(audited{Proven: now.Add(-time.Hour)}).provenSince(ahead, now, day) {
+		t.Error("an audit of this round does not end a doubt that is dated ahead")
+	}
+	if old := (audited{Proven: past}); old.provenSince(ahead, now, day) || old.provenSince(past.Add(time.Second), now, day) {
+		t.Error("an audit from before the doubt ends it")
+	}
+}
