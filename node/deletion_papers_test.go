@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -385,6 +386,22 @@ func TestDisposalOfARecordWithoutItsSnapshotStaysOpen(t *testing.T) {
 	}
 	p.names(t, "untraced "+fixture.Owned)
 	fixture.Must(t, w.Restore(t, sound.GetNumber()))
+}
+
+func TestALaterHolderGetsNoRowOnAnOpenPaper(t *testing.T) {
+	forEachDeletion(t, func(t *testing.T, destroy deletionKind) {
+		w, _, lost := newLostSnapshot(t, true)
+		paper := destroy(t, w, lost)
+		signed := paper()
+
+		w.pass(t, 2*oneDay)
+		later := w.addHolder(t, "330100", oneDay)
+		w.settle(t)
+		if p := paper(); !maps.Equal(p.open, signed.open) {
+			t.Errorf("the paper was %v, and is %v; want no row for %s", signed.open, p.open, later.serverID)
+		}
+		paper().names(t, "untraced "+fixture.Owned)
+	})
 }
 
 func TestDeletionBesideALossLeavesItsRemains(t *testing.T) {

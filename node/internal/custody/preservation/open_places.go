@@ -63,9 +63,12 @@ func (o *OpenPlaces) addRemains(d *registrypb.Deletion) {
 
 // affect reports whether a member may still have the content. Any holder may have the packs of an untraced repository.
 func (o OpenPlaces) affect(serverID string) bool {
-	return slices.ContainsFunc(o, func(c *nodepb.OtherCopy) bool {
-		return c.GetKind() == openUntraced || strings.HasPrefix(c.GetSubject(), serverID+" ")
-	})
+	return o.areAt(serverID) || slices.ContainsFunc(o, func(c *nodepb.OtherCopy) bool { return c.GetKind() == openUntraced })
+}
+
+// areAt reports whether a place is on a member's own storage.
+func (o OpenPlaces) areAt(serverID string) bool {
+	return slices.ContainsFunc(o, func(c *nodepb.OtherCopy) bool { return strings.HasPrefix(c.GetSubject(), serverID+" ") })
 }
 
 // HasUnknownMedia reports whether the list of the carriers with the content may be incomplete.

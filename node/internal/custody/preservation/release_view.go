@@ -82,7 +82,9 @@ func (s *Service) deleted(holders orderHolders, open OpenPlaces) (out []*nodepb.
 		owner := d.GetHolder() == x.GetAuthority() && len(history) == 0
 		fetcher := slices.ContainsFunc(fetchers, func(m *registrypb.Member) bool { return registry.MemberID(m) == id })
 		held := confirms(d, x, lastToHold(holders.relevant(history), x))
-		if owner || held || fetcher && d.GetFiles() > 0 || c.GetIncomplete() {
+
+		// The line on an untraced repository covers its later holders. A row for each would change a signed paper.
+		if owner || held || fetcher && (d.GetFiles() > 0 || c.GetIncomplete()) || open.areAt(id) {
 			out = append(out, c)
 		}
 	}
