@@ -352,3 +352,30 @@ func TestEachFurtherLossOfAHeldCopyRaisesTheAlarmOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestLossOfASpareCopyRaisesTheAlarmOnceItIsNeededAgain(t *testing.T) {
+	t.Parallel()
+	w := newPair(t)
+	w.endAgreement(t, w.holder)
+	w.cutOff(w.holder)
+	w.holders = nil
+	w.addHolder(t, "330200", 0)
+	successor := w.addHolder(t, "330300", 0)
+	w.settle(t)
+	told := func() bool {
+		w.holder.compare(t)
+		return slices.ContainsFunc(w.holder.alarms.Incidents(), func(a alarm.Alarm) bool { return a.Kind == alarm.Healed })
+	}
+
+	packs, err := filepath.Glob(filepath.Join(w.holder.repositoryDir(), "data", "*", "*"))
+	fixture.Must(t, err)
+	fixture.Must(t, os.Remove(packs[0]))
+	if told() {
+		t.Fatal("a copy that nobody needs is repaired")
+	}
+
+	w.revoke(t, successor)
+	if !told() {
+		t.Error("the copy is repaired, and nobody is told that its disk has lost a file")
+	}
+}

@@ -175,7 +175,12 @@ func (s *Service) startRepair(ctx context.Context, c localCopy, store *filestore
 			damaged = append(damaged, name)
 		}
 	}
-	if slices.ContainsFunc(names, s.disks.get(c.GetId()).isNewlyMissing) {
+
+	last := s.disks.get(c.GetId())
+	if last.basis.role != c.role {
+		last = comparison{} // nobody was told of what a spare copy lacked
+	}
+	if slices.ContainsFunc(names, last.isNewlyMissing) {
 		s.incidents.Raise(alarm.Healed, message.New("copy.incomplete"),
 			message.New("copy.missing_files", "n", fmt.Sprint(len(names)), "repository", c.GetId()))
 	}
