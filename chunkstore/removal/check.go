@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 
 	"dengbei/chunkstore"
@@ -11,10 +12,40 @@ import (
 )
 
 // Check proves that a plan for these paths still holds: what took another snapshot's place lacks the paths and nothing else, no snapshot
-// has any of them, and each blob that is kept of a surplus pack was read from a pack that stays. If not, the error matches [ErrNeeded].
+// has any of them, no pack that stays has content that must be destroyed, and each blob that is kept of a surplus pack was read from a pack
+// that stays. If not, the error matches [ErrNeeded].
 func Check(ctx context.Context, s Store, paths []string, p *Plan) error {
-	if _, err := s.check(ctx, paths, p); err != nil {
+	t, err := s.check(ctx, paths, p)
+	if err == nil && s.destroys(paths) {
+		err = t.checkPacks(p)
+	}
+	if err != nil {
 		return fmt.Errorf("take %d paths out of a repository: %w", len(paths), err)
+	}
+	return nil
+}
+
+// checkPacks proves that the content of the paths goes with the surplus. Another plan may have copied it into a new pack since, and a
+// backup that was cut off may have left some that no snapshot or index names.
+func (t *trace) checkPacks(p *Plan) error {
+	stays := maps.Clone(t.present)
+	for _, name := range p.Surplus {
+		delete(stays, name)
+	}
+	for pack := range stays {
+		if !t.repo.Indexed(pack) && !t.Lost[pack] {
+			return fmt.Errorf("no index says what %s has: %w", pack, ErrNeeded)
+		}
+	}
+
+	if len(p.Untraced) == len(t.paths) { // the plan itself says that content may stay
+		return nil
+	}
+	for l := range t.repo.Blobs() {
+		leftOver := t.useOf(l.Blob) == 0 && !t.Stays(l.Pack) // of a backup that was never registered, so no lost snapshot needs it
+		if stays[l.Pack] && (leftOver || !t.keeps(l.Blob)) {
+			return fmt.Errorf("%s may have some of their content: %w", l.Pack, ErrNeeded)
+		}
 	}
 	return nil
 }

@@ -3,6 +3,7 @@ package removal
 import (
 	"context"
 	"errors"
+	"path"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -189,6 +190,42 @@ func TestPlanIsHeldAgainstWhatCameSince(t *testing.T) {
 	if got, want := holds(t, files), rest+"; 6: own1 own6"; got != want {
 		t.Errorf("afterwards: %s; want %s", got, want)
 	}
+}
+
+// oneSnapshot has four records in one pack.
+func oneSnapshot(t *testing.T) *chunktest.Memory {
+	t.Helper()
+	files := new(chunktest.Memory)
+	_, err := repository.Init(t.Context(), files, chunktest.Password, repository.Options{Scrypt: chunktest.Cheap()})
+	chunktest.Must(t, err)
+	snapshot(t, files, map[string][]string{"1": {"own1"}, "2": {"own2"}, "3": {"own3"}, "4": {"own4"}})
+	return files
+}
+
+// Each of two waiting plans copies the content of the other. They must end, and leave none of it.
+func TestPlansThatTakeTurns(t *testing.T) {
+	files := oneSnapshot(t)
+	paths := [][]string{{"/records/1"}, {"/records/3"}}
+	_, err := Rewrite(t.Context(), store(files), paths[0])
+	chunktest.Must(t, err)
+	between, err := Rewrite(t.Context(), store(files), []string{"/records/2"})
+	chunktest.Must(t, err)
+	remove(t, files, between.Surplus)
+
+	plans := make([]*Plan, len(paths))
+	for turn := 1; turn < 8; turn++ {
+		i := turn % len(paths)
+		if plans[i] != nil && Check(t.Context(), store(files), paths[i], plans[i]) == nil {
+			remove(t, files, plans[i].Surplus)
+			if gone := "own" + path.Base(paths[i][0]); slices.Contains(inPacks(t, files), gone) {
+				t.Errorf("the plan of turn %d leaves %s in a pack", turn, gone)
+			}
+			return
+		}
+		plans[i], err = Rewrite(t.Context(), store(files), paths[i])
+		chunktest.Must(t, err)
+	}
+	t.Error("each plan keeps outdating the other")
 }
 
 // Two plans can wait at once, and the index files of one name packs that the other takes away.

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"time"
 
-	"dengbei/node/internal/host/datadir"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )
@@ -31,26 +30,24 @@ func (w *Rewriter) AppendDerived(ctx context.Context, b Batch, command func(*reg
 		}
 	}
 
-	return w.withoutDisposalPlan(func() error {
-		snapshot, added, err := k.store(ctx, own, b, time.Now(), false)
-		if err != nil {
-			return err
-		}
-		t, err := k.next(own, snapshot.Hex(), added, nil)
-		if err != nil {
-			return err
-		}
-
-		c := command(t.Manifest)
-		outcome, err := w.service.ledger.ProposeOne(ctx, c)
-		if outcome == nil {
-			k.unanswered.Store(c)
-		}
-		if err == nil {
-			(&Writer{repos: k, own: own}).Registered(t)
-		}
+	snapshot, added, err := k.store(ctx, own, b, time.Now(), false)
+	if err != nil {
 		return err
-	})
+	}
+	t, err := k.next(own, snapshot.Hex(), added, nil)
+	if err != nil {
+		return err
+	}
+
+	c := command(t.Manifest)
+	outcome, err := w.service.ledger.ProposeOne(ctx, c)
+	if outcome == nil {
+		k.unanswered.Store(c)
+	}
+	if err == nil {
+		(&Writer{repos: k, own: own}).Registered(t)
+	}
+	return err
 }
 
 // dropReturned deletes released files that were brought back for a loss. The next manifest would register them again.
@@ -60,25 +57,4 @@ func (w *Rewriter) dropReturned(ctx context.Context) error {
 		return err
 	}
 	return errors.Join(w.dropReleased(ctx, s), done())
-}
-
-// withoutDisposalPlan calls write, and has a waiting disposal planned anew unless that succeeds. A backup that fails or is cut off may
-// leave packs with content of the records to be destroyed, and the check of an earlier plan sees only snapshots.
-func (w *Rewriter) withoutDisposalPlan(write func() error) error {
-	s, plan := w.service, &Rewritten{}
-	name := Removal{Reason: registrypb.OrderReason_ORDER_REASON_DISPOSAL}.progressName(w.own.ID)
-	if err := datadir.LoadProgress(s.cfg, s.log, datadir.RemovalPlans, name, plan); err != nil {
-		return err
-	}
-	if len(plan.Surplus) == 0 {
-		return write()
-	}
-
-	if err := datadir.SaveProgress(s.cfg, datadir.RemovalPlans, name, &Rewritten{}); err != nil {
-		return err
-	}
-	if err := write(); err != nil {
-		return err
-	}
-	return datadir.SaveProgress(s.cfg, datadir.RemovalPlans, name, plan)
 }

@@ -121,7 +121,7 @@ type Rewritten struct {
 }
 
 func (r *Rewritten) plan() (*removal.Plan, error) {
-	p := &removal.Plan{}
+	p := &removal.Plan{Untraced: r.Untraced}
 	for _, m := range r.Moves {
 		from, err := digest.Parse(m[0])
 		if err != nil {
