@@ -81,7 +81,11 @@ func (d *Destruction) release(ctx context.Context, r *registrypb.Repository) err
 		if err != nil || order == nil {
 			return err
 		}
-		return w.ReleaseAndDelete(ctx, surplus, func(m *registrypb.Manifest) error { return d.Register(ctx, order, m) })
+		if err := w.ReleaseAndDelete(ctx, surplus, func(m *registrypb.Manifest) error { return d.Register(ctx, order, m) }); err != nil {
+			return err
+		}
+		w.ForgetPlan(d.removal())
+		return nil
 	})
 }
 

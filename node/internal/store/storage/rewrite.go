@@ -100,10 +100,10 @@ const unusedPercent = 20
 
 func (r Removal) isDisposal() bool { return r.Reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL }
 
-// progressName names the file in which a node remembers the plan for a repository.
+// progressName names the file in which a node remembers the plan for a repository. Several disposals can wait at once.
 func (r Removal) progressName(repository string) string {
 	if r.isDisposal() {
-		return repository
+		return fmt.Sprintf("%s.%x", repository, r.Appraisal)
 	}
 	return fmt.Sprintf("%s.%d", repository, r.Reason)
 }
@@ -175,6 +175,11 @@ func (w *Rewriter) Prepare(ctx context.Context, r Removal) (_ *Rewritten, err er
 		return nil, err
 	}
 	return w.current(ctx, s, r)
+}
+
+// ForgetPlan deletes a plan that was carried out. One that stays is never used again, because its files are released.
+func (w *Rewriter) ForgetPlan(r Removal) {
+	_ = os.Remove(datadir.RemovalPlans.File(w.service.cfg, r.progressName(w.own.ID)))
 }
 
 // fetchMissing fetches the registered files of some kinds that are missing here or cut off, unless they were declared lost.
