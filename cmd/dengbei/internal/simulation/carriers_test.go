@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 )
 
 func carrierEvents() []event {
@@ -89,19 +90,36 @@ func (r *record) belongsOn(set string) bool {
 	return r.usable() && (set != readableSet || !r.tradeSecret)
 }
 
-// writeSet brings a complete set up to date.
+// writeSet brings a complete set up to date. A record whose item list is not under a checkpoint yet is named, and waits for the next run.
 func (w *world) writeSet(c *centre, set string) {
+	run := w.writeMedia(c, set)
+	for again := 0; again < 5 && run.Omitted["not_ready"]+run.Incomplete["not_ready"] > 0; again++ {
+		time.Sleep(time.Second)
+		w.settle()
+		run = w.writeMedia(c, set)
+	}
+	w.checkSet(c, set)
+}
+
+// setRun is the outcome of `carrier set write`. The numbers are of records, by the reason.
+type setRun struct {
+	Media               []string
+	Omitted, Incomplete map[string]int
+}
+
+func (w *world) writeMedia(c *centre, set string) setRun {
 	drive := filepath.Join(w.dir, "media", c.Code)
 	must(os.MkdirAll(drive, 0o700))
 	out := c.custodian.do("carrier set write --medium drive --own-disk", set, "--to", drive, fmt.Sprint("--readable=", set == readableSet))
-	for _, number := range decode[struct{ Media []string }](out).Media {
+	run := decode[setRun](out)
+	for _, number := range run.Media {
 		k := w.addCarrier(c, filepath.Join(drive, number), set)
 		for _, r := range w.records {
 			r.exportedElsewhere = r.exportedElsewhere || r.centre != c && !r.purged
 			expect(set != readableSet || k.marks[r.title] == nil || r.centre == c && r.belongsOn(set), "a readable set has nothing secret", "%s in %v", r.number, k.marks[r.title])
 		}
 	}
-	w.checkSet(c, set)
+	return run
 }
 
 // checkSet looks for every kept file on the media of a set that has just been written.
@@ -171,7 +189,8 @@ func (w *world) seed() {
 	drive := filepath.Join(w.dir, "media", w.name("drive"))
 	must(os.MkdirAll(drive, 0o700))
 	out := c.custodian.do("carrier seed write --own-disk", holder.Code, "--to", drive)
-	for _, number := range decode[struct{ Media []string }](out).Media {
+	run := decode[setRun](out)
+	for _, number := range run.Media {
 		w.addCarrier(c, filepath.Join(drive, number), "")
 	}
 
