@@ -185,11 +185,16 @@ func givePacks(t *testing.T, dir string, n *Node) {
 // declareLost registers a loss of a centre that has no holder.
 func (w *orderNetwork) declareLost(t *testing.T, id string, files []string, records ...uint64) {
 	t.Helper()
+	w.declare(t, &registrypb.DeclareLoss{Repository: id, LostFiles: files, LostRecords: records})
+}
+
+func (w *orderNetwork) declare(t *testing.T, c *registrypb.DeclareLoss) {
+	t.Helper()
 	keys, err := w.keys.Signing()
 	fixture.Must(t, err)
-	fixture.Must(t, w.base.Storage.Rewrite(t.Context(), id, func(r *storage.Rewriter) error {
+	fixture.Must(t, w.base.Storage.Rewrite(t.Context(), c.GetRepository(), func(r *storage.Rewriter) error {
 		return r.Release(nil, func(m *registrypb.Manifest) error {
-			c := &registrypb.DeclareLoss{Authority: "330000", Repository: id, Head: m.GetParent(), Manifest: m, LostFiles: files, LostRecords: records}
+			c.Authority, c.Head, c.Manifest = "330000", m.GetParent(), m
 			c.Signature = ed25519.Sign(keys.Receipt, registry.DataLossStatement(fixture.Origin, c))
 			_, err := w.ledger.ProposeOne(t.Context(), &registrypb.Command{Kind: &registrypb.Command_DeclareLoss{DeclareLoss: c}})
 			return err

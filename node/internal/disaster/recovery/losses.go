@@ -54,7 +54,7 @@ func (r *Session) registerLosses(ctx context.Context, repos []*registrypb.Reposi
 }
 
 // lostAlready reports a record that is known to be lost without reading it, and says whether it is.
-func (r *Session) lostAlready(rec *registrypb.Record) (bool, error) {
+func (r *Session) lostAlready(ctx context.Context, rec *registrypb.Record) (bool, error) {
 	if err := r.noteReverted(rec); err != nil {
 		return false, err
 	}
@@ -67,7 +67,7 @@ func (r *Session) lostAlready(rec *registrypb.Record) (bool, error) {
 	case beyond && r.reverted[id]:
 		r.lose(rec, rec.GetNumber()+": registered after the break-in, and taken back by the revert; holders may keep its files, which are not trusted; ask "+
 			unit+" for the originals")
-	case beyond || registry.Lost(rec):
+	case beyond || registry.Lost(rec) && !r.mayBeBack(ctx, rec):
 		r.lose(rec, rec.GetNumber()+": registered, but no centre has its copy; ask "+unit+" for the originals")
 	default:
 		return false, nil
@@ -75,6 +75,16 @@ func (r *Session) lostAlready(rec *registrypb.Record) (bool, error) {
 
 	r.service.losses.Mark(rec, true)
 	return true, nil
+}
+
+// mayBeBack reports whether a record that was declared lost is worth reading: later shares may have brought its keys.
+func (r *Session) mayBeBack(ctx context.Context, rec *registrypb.Record) bool {
+	s := r.service
+	if lost, err := s.ledger.State().LostFiles(rec.GetRepository()); err != nil || len(lost) > 0 { // the holders were asked for these already
+		return false
+	}
+	_, err := s.keys.OpenRecord(rec)
+	return err == nil && s.repos.Present(ctx, rec) == nil
 }
 
 // traceBlocked looks for the files of a blocked record. A block hides its content, and must not hide its loss.

@@ -495,7 +495,7 @@ func (r *Session) verifyUnits(ctx context.Context, scopes scheduling.Priority, p
 		if gone || scopes.Scope(rec.GetRegistrant()).Priority() != priority {
 			continue
 		}
-		if lost, err := r.lostAlready(rec); err != nil {
+		if lost, err := r.lostAlready(ctx, rec); err != nil {
 			return err
 		} else if lost {
 			whole[rec.GetRepository()] = false
