@@ -124,6 +124,7 @@ func (w *world) awaitRepair(v olderVolume) {
 func (w *world) noteRefetch(holder *centre) {
 	for _, source := range except(w.running(), holder) {
 		source.causes = append(source.causes, "requests files that it confirmed it has: "+holder.Code)
+		source.causes = append(source.causes, "failed the audit of a copy that it confirmed: "+holder.Code) // if it came before the files
 	}
 
 	// An order that it has to obey again waits until the missing files are back.
