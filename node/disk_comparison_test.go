@@ -18,6 +18,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/store/filestore"
+	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
@@ -377,5 +378,30 @@ func TestLossOfASpareCopyRaisesTheAlarmOnceItIsNeededAgain(t *testing.T) {
 	w.revoke(t, successor)
 	if !told() {
 		t.Error("the copy is repaired, and nobody is told that its disk has lost a file")
+	}
+}
+
+func TestRepairThatEndsAfterAnOrderIsUndone(t *testing.T) {
+	t.Parallel()
+	w := newPair(t)
+	saved := t.TempDir()
+	copyDataDir(t, saved, w.repositoryDir())
+	before, _ := w.onDisk(t, fixture.Owned)
+	paper := byPurge(t, w.orderNetwork, w.another)
+	w.repair(t, w.Node)
+
+	after, _ := w.onDisk(t, fixture.Owned)
+	givePacks(t, saved, w.Node)
+	for _, name := range before {
+		if strings.HasPrefix(name, "data/") && !slices.Contains(after, name) {
+			w.base.Repos.Healer.Note(t.Context(), storage.Healed{Repository: fixture.Owned, File: name, Source: w.holder.serverID})
+		}
+	}
+
+	_, err := w.base.Storage.CompareDue(t.Context())
+	fixture.Must(t, err)
+	w.wantAt(t, paper(), w.Node, false)
+	if incidents := w.alarms.Incidents(); slices.ContainsFunc(incidents, func(a alarm.Alarm) bool { return a.Kind == alarm.Healed }) {
+		t.Errorf("the incidents are %v; want none for files that an order has deleted", incidents)
 	}
 }

@@ -123,7 +123,7 @@ func (s *Service) comparisonJob() job.Job {
 // comparisonVersion changes when a copy may need a comparison or a report.
 func (s *Service) comparisonVersion() uint64 {
 	state := s.ledger.State()
-	version := s.disks.version.Load() + s.holdings.Volumes.Changes() + s.repos.damage.changes.Load() + state.Revision("")
+	version := s.disks.version.Load() + s.holdings.Volumes.Changes() + s.repos.damage.changes.Load() + s.repos.lateRepairs.Load() + state.Revision("")
 
 	s.disks.mu.Lock()
 	defer s.disks.mu.Unlock()
@@ -167,6 +167,9 @@ func (s *Service) reconcile(ctx context.Context, c localCopy) (done bool, _ erro
 	}
 
 	basis := comparisonBasis{s.holdings.Volumes.Presence(id), c.role, s.disks.requests(id), promised == 0}
+	if c.role == copyOwn {
+		basis.requests += s.repos.lateRepairs.Load()
+	}
 	if c.role == copyOwn && (basis.presence.Refilling || s.repos.awaitsRecovery(id)) {
 		s.disks.set(id, comparison{incomplete: basis.presence.Refilling})
 		keyLost, err := s.repos.KeyLost(id)

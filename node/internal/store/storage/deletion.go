@@ -212,15 +212,18 @@ func (k *Repositories) ReleasedNames(ctx context.Context, id string, set manifes
 
 // isReleased reports whether a file is missing because an order wants it so.
 func (k *Repositories) isReleased(ctx context.Context, id, name string) (bool, error) {
-	releases, err := k.ledger.State().Releases(id)
-	if err != nil || len(releases) == 0 {
-		return false, err
-	}
-	set, gap, err := k.RegisteredSet(ctx, id)
-	if err = errors.Join(err, gap); err != nil {
-		return false, err
-	}
-	names, err := k.ReleasedNames(ctx, id, set)
+	state := k.ledger.State()
+	names, err := k.released.Get(state, id, id, func() (map[string]bool, error) {
+		releases, err := state.Releases(id)
+		if err != nil || len(releases) == 0 {
+			return nil, err
+		}
+		set, gap, err := k.RegisteredSet(ctx, id)
+		if err = errors.Join(err, gap); err != nil {
+			return nil, err
+		}
+		return k.ReleasedNames(ctx, id, set)
+	})
 	return names[name], err
 }
 

@@ -69,6 +69,11 @@ func (h *healer) Note(ctx context.Context, x Healed) {
 	if h.repos.awaitsRecovery(x.Repository) {
 		return // fetched before its turn, not damaged
 	}
+	if h.cameLate(ctx, x) {
+		h.repos.lateRepairs.Add(1)
+		return
+	}
+
 	if l, ok := ctx.Value(healedKey{}).(*HealedList); ok {
 		l.mu.Lock()
 		l.list = append(l.list, x)
@@ -76,6 +81,15 @@ func (h *healer) Note(ctx context.Context, x Healed) {
 	}
 	h.incidents.RaiseFile(alarm.Healed, alarm.Refetched, x.Repository+"/"+x.File, message.New("file.replaced"),
 		message.New("file.replaced_from", "path", x.File, "repository", x.Repository, "centre", x.Source))
+}
+
+// cameLate reports whether an order has released a file while it was fetched. It may have destroyed content, and must be deleted again.
+func (h *healer) cameLate(ctx context.Context, x Healed) bool {
+	if _, isDocument := filestore.DocumentDigest(x.File); isDocument || !h.repos.owns(x.Repository) {
+		return false
+	}
+	released, _ := h.repos.isReleased(context.WithoutCancel(ctx), x.Repository, x.File) // no order is given while a manifest is missing
+	return released
 }
 
 // Heal fetches one file of a repository of this centre from the holders. It returns cause if the file is whole after

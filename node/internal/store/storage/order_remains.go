@@ -188,6 +188,10 @@ func (s *Service) confirmDeletion(ctx context.Context, x *registrypb.Release, d 
 		}
 		d.Remains = nil // its volumes are sealed with the order
 	}
+
+	if s.repos.owns(x.GetRepository()) { // a repair may have fetched a file again, and only those of confirmed orders are looked for
+		defer s.disks.request(x.GetRepository())
+	}
 	return true, s.putDeletion(ctx, x, d)
 }
 

@@ -67,7 +67,9 @@ type Repositories struct {
 	holdings    *Holdings
 
 	lost          registry.Memo[map[string]bool] // by repository
+	released      registry.Memo[map[string]bool] // by repository
 	damageVersion atomic.Uint64
+	lateRepairs   atomic.Uint64 // of files that an order had released meanwhile; each has this centre's repositories compared
 
 	mu     sync.Mutex // guards open, early and epochs; held while a repository is opened or made
 	open   opened
