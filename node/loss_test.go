@@ -342,24 +342,32 @@ func TestCheckPassesWhenALostIndexIsBack(t *testing.T) {
 // A recovery with older shares declares a record lost whose files are all there.
 func TestRecoveryWithLaterSharesEndsALoss(t *testing.T) {
 	t.Parallel()
-	w := newOrderNetwork(t)
-	_, rec := w.submitted(t, "stays")
-	secret := identity.Secret{1}
-	fixture.Must(t, w.services.Recovery.Escrow(t.Context(), secret, 2, 3))
+	for name, blocked := range map[string]bool{"in force": false, "blocked": true} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			w := newOrderNetwork(t)
+			_, rec := w.submitted(t, "stays")
+			secret := identity.Secret{1}
+			fixture.Must(t, w.services.Recovery.Escrow(t.Context(), secret, 2, 3))
 
-	// The machine that has stored a record can declare it lost only with a file.
-	snapshot := []string{"snapshots/" + rec.GetSnapshot()}
-	w.declareLost(t, fixture.Owned, snapshot, rec.GetSeq())
-	w.declare(t, &registrypb.DeclareLoss{Repository: fixture.Owned, FoundFiles: snapshot})
-	w.Losses.Mark(rec, true)
+			// The machine that has stored a record can declare it lost only with a file.
+			snapshot := []string{"snapshots/" + rec.GetSnapshot()}
+			w.declareLost(t, fixture.Owned, snapshot, rec.GetSeq())
+			w.declare(t, &registrypb.DeclareLoss{Repository: fixture.Owned, FoundFiles: snapshot})
+			w.Losses.Mark(rec, true)
+			if blocked {
+				w.Block(t, rec.GetNumber())
+			}
 
-	report, err := w.services.Recovery.Recover(w.Caller(t, "operator", identity.Operator), &secret, nil, servicetest.Quiet)
-	if err != nil || len(report.GetLost()) > 0 {
-		t.Fatalf("Recover = %v, %v; want no loss", report, err)
-	}
+			report, err := w.services.Recovery.Recover(w.Caller(t, "operator", identity.Operator), &secret, nil, servicetest.Quiet)
+			if err != nil || len(report.GetLost()) > 0 {
+				t.Fatalf("Recover = %v, %v; want no loss", report, err)
+			}
 
-	fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
-	if now, err := w.ledger.State().RecordBySeq(rec.GetSeq()); err != nil || registry.Lost(now) {
-		t.Errorf("the record is %v, %v; want it registered as found", now, err)
+			fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
+			if now, err := w.ledger.State().RecordBySeq(rec.GetSeq()); err != nil || registry.Lost(now) {
+				t.Errorf("the record is %v, %v; want it registered as found", now, err)
+			}
+		})
 	}
 }

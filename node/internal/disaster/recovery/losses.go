@@ -83,7 +83,11 @@ func (r *Session) mayBeBack(ctx context.Context, rec *registrypb.Record) bool {
 	if lost, err := s.ledger.State().LostFiles(rec.GetRepository()); err != nil || len(lost) > 0 { // the holders were asked for these already
 		return false
 	}
-	_, err := s.keys.OpenRecord(rec)
+
+	sealed, err := s.ledger.State().BehindBlock(rec.GetSeq())
+	if err == nil {
+		_, err = s.keys.OpenRecord(sealed)
+	}
 	return err == nil && s.repos.Present(ctx, rec) == nil
 }
 
@@ -93,5 +97,7 @@ func (r *Session) traceBlocked(ctx context.Context, rec *registrypb.Record) {
 	if err != nil && ctx.Err() == nil && errors.Is(filestore.Unreadable(err), rpc.ErrLost) {
 		r.lose(rec, rec.GetNumber()+": blocked, and some of its files are lost")
 		r.service.losses.Mark(rec, true)
+	} else if err == nil && registry.Lost(rec) {
+		r.service.losses.Mark(rec, false)
 	}
 }
