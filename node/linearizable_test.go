@@ -144,6 +144,12 @@ func (w *clients) found() {
 			}
 			_, err := proposer.ledger.ProposeOne(t.Context(), command)
 			deposed := from == leader && errors.Is(err, rpc.ErrDenied)
+
+			// A real founder is the only voter. Here a busy machine may elect another, which takes no founding from it.
+			if other := w.c.leader(); command.GetFoundNetwork() != nil && errors.Is(err, rpc.ErrDenied) && other != nil && other != proposer {
+				_ = other.raft.TransferLeadership(t.Context(), proposer.serverID) // it may be behind
+				return false
+			}
 			if unknown := errors.Is(err, rpc.ErrOutcomeUnknown); unknown || deposed || errors.Is(err, rpc.ErrNoLeader) {
 				maybeApplied = maybeApplied || unknown
 				return false
