@@ -9,11 +9,15 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"dengbei/node/assignment"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
@@ -272,4 +276,36 @@ func TestFormerHolderDoesNotCountWithoutTheRebuiltIndex(t *testing.T) {
 	fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
 	w.wantCopies(t, later, 0)
 	w.wantCopies(t, w.rec, 1)
+}
+
+func TestAuditAndDrillUnderAClockThatWasAheadHaveNoDate(t *testing.T) {
+	t.Parallel()
+	w := newPair(t)
+	type stored struct{ Round, Proven, At time.Time } // the times of an audit and of a drill
+	ahead := time.Now().AddDate(1, 0, 0)
+	for _, store := range []datadir.Store{datadir.Audited, datadir.Drilled} {
+		fixture.Must(t, datadir.SaveProgress(w.cfg, store, fixture.Owned, map[string]stored{"330100": {ahead, ahead, ahead}}))
+	}
+	shown := func() *nodepb.Holder {
+		reply, err := offsite.BackupsServer{Service: w.services.Offsite}.Holders(w.Caller(t, "wang", identity.Custodian), nil)
+		fixture.Must(t, err)
+		return reply.GetHolders()[0]
+	}
+
+	if h := shown(); h.GetProvenAtMillis() != 0 || h.GetDrilledAtMillis() != 0 {
+		t.Errorf("after the clock is corrected: %v; want no date", h)
+	}
+
+	dial := w.dial
+	w.dial = func(string) (grpc.ClientConnInterface, error) { return nil, errors.New("no route") }
+	fixture.Must(t, w.services.Offsite.AuditRound(t.Context(), time.Now(), []byte{1}))
+	if h := shown(); h.GetProvenAtMillis() != 0 {
+		t.Errorf("after an audit without an answer: %v; want no date", h)
+	}
+
+	w.dial = dial
+	fixture.Must(t, w.services.Offsite.AuditRound(t.Context(), time.Now(), []byte{2}))
+	if h := shown(); h.GetProvenAtMillis() == 0 {
+		t.Errorf("after an audit that passed: %v; want its date", h)
+	}
 }

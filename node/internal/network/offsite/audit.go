@@ -53,8 +53,8 @@ func (a audited) corrected(now time.Time) audited {
 	if a.Since.IsZero() || a.Since.After(now) {
 		a.Since = now
 	}
-	if a.Proven.After(now) {
-		a.Proven = now
+	if a.Proven.After(now) { // when it really passed is not known
+		a.Proven, a.Since = time.Time{}, now
 	}
 	if a.Told.After(now) {
 		a.Told = time.Time{}
@@ -369,15 +369,16 @@ func (s *Service) holdersOf(r *registrypb.Repository) (all []*nodepb.Holder, _ e
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}
+	now := time.Now()
 	for _, c := range copies {
 		x := c.Receipt
-		a, d := audits[x.GetHolder()], drills[x.GetHolder()]
+		a, d := audits[x.GetHolder()].corrected(now), drills[x.GetHolder()]
 		h := &nodepb.Holder{Repository: r.GetId(), Centre: x.GetHolder(), Sequence: x.GetManifestSequence(), Newest: head.GetSequence(),
 			ConfirmedAtMillis: x.GetVerifiedAtMillis(), Fault: cmp.Or(a.Fault, s.faultOf(c, a)), DrillSeconds: d.Took.Seconds(), DrillProblem: d.Problem}
 		if !a.Proven.IsZero() {
 			h.ProvenAtMillis = a.Proven.UnixMilli()
 		}
-		if !d.At.IsZero() {
+		if !d.At.IsZero() && !d.At.After(now) {
 			h.DrilledAtMillis = d.At.UnixMilli()
 		}
 		all = append(all, h)

@@ -11,6 +11,7 @@ import (
 
 func TestOnlySoundCopiesCount(t *testing.T) {
 	class := &registrypb.ProtectionClass{Copies: 2}
+	soon, nextYear := time.Now().Add(time.Hour).UnixMilli(), time.Now().AddDate(1, 0, 0).UnixMilli()
 	for what, tt := range map[string]struct {
 		holder   *nodepb.Holder
 		obstacle string
@@ -19,6 +20,8 @@ func TestOnlySoundCopiesCount(t *testing.T) {
 		"whole":           {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 5}, "", 5},
 		"never audited":   {&nodepb.Holder{Sequence: 3, ConfirmedAtMillis: 4}, "", 0},
 		"silent for long": {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 2}, "unheard", 2},
+		"a fast clock":    {&nodepb.Holder{Sequence: 3, ConfirmedAtMillis: soon}, "", 0},
+		"a wrong clock":   {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 2, ConfirmedAtMillis: nextYear}, "unheard", 2},
 		"behind":          {&nodepb.Holder{Sequence: 2, ProvenAtMillis: 5}, "behind", 5},
 		"no receipt":      {&nodepb.Holder{}, "no_receipt", 0},
 		"failed an audit": {&nodepb.Holder{Sequence: 3, ProvenAtMillis: 5, Fault: "x"}, "failed", 0},

@@ -89,10 +89,19 @@ func against(h *nodepb.Holder, heardSince int64) string {
 		return "incomplete"
 	case h.GetFault() != "" || h.GetDrillProblem() != "":
 		return "failed"
-	case h != nil && max(h.GetProvenAtMillis(), h.GetConfirmedAtMillis()) < heardSince:
+	case h != nil && lastChecked(h) < heardSince:
 		return "unheard"
 	}
 	return ""
+}
+
+// lastChecked returns when a holder last showed its copy. A receipt that is dated more than a day ahead was signed under a wrong clock, and
+// would keep a silent holder counted until that date.
+func lastChecked(h *nodepb.Holder) (millis int64) {
+	if h.GetConfirmedAtMillis() > time.Now().Add(24*time.Hour).UnixMilli() {
+		return h.GetProvenAtMillis()
+	}
+	return max(h.GetProvenAtMillis(), h.GetConfirmedAtMillis())
 }
 
 // assess decides which copies count for the class at the backup of a sequence, and why the others do not. The plan's order puts its own
@@ -167,7 +176,7 @@ func (f findings) flaw(x *nodepb.CopyStanding, c *nodepb.PlannedCopy, repository
 	i := slices.IndexFunc(f.holders, func(h *nodepb.Holder) bool { return h.GetCentre() == x.GetCentre() })
 	if i >= 0 && x.GetKind() == "centre" {
 		h = f.holders[i]
-		x.CheckedAtMillis = max(h.GetProvenAtMillis(), h.GetConfirmedAtMillis())
+		x.CheckedAtMillis = lastChecked(h)
 	}
 	objection := against(h, f.heardSince)
 	switch {
