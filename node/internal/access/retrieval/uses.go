@@ -5,7 +5,6 @@ import (
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
-	"encoding/binary"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -145,9 +144,7 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest) (*aske
 	if err != nil {
 		return nil, err
 	}
-	var at [8]byte
-	copy(at[2:], id)
-	if off := time.Since(time.UnixMilli(int64(binary.BigEndian.Uint64(at[:])))); off.Abs() > useClock {
+	if off := time.Since(ledger.DateOfID(id)); off.Abs() > useClock {
 		return nil, fmt.Errorf("the ID of the request is %s off this centre's clock, set the one that is wrong: %w", off.Round(time.Minute),
 			rpc.ErrInvalid)
 	}

@@ -84,7 +84,11 @@ func (s *Service) DrillDue(ctx context.Context, now time.Time) error {
 		if err != nil {
 			return err
 		}
-		r = drillRound{Due: began, Report: s.newDrill(drill.Copies, drill.System, now)}
+		report, err := s.newDrill(drill.Copies, drill.System, now)
+		if err != nil {
+			return err
+		}
+		r = drillRound{Due: began, Report: report}
 		r.Report.Seed = &drill.Seed{LogSize: cp.GetSize(), Root: hex.EncodeToString(cp.GetRoot())}
 	}
 	if r.Registered {
@@ -256,12 +260,16 @@ func (s *Service) tryCopy(ctx context.Context, r *drill.Report, x *registrypb.Re
 	if err := s.DrillWith(ctx, x, records, &t, routine); err != nil {
 		return t, err
 	}
-	if t.Result == drill.NotRun {
+
+	if d.At.After(time.Now()) { // from a clock that was ahead: it would look recent when that date comes
+		d.At = time.Time{}
+	} else if t.Result == drill.NotRun {
 		return t, nil
 	}
-	if t.Result == drill.Back {
+	switch t.Result {
+	case drill.Back:
 		d = offsite.Drilled{At: time.Now(), Took: time.Duration(t.Millis) * time.Millisecond}
-	} else {
+	case drill.Failed:
 		d.Problem = strings.TrimSpace("record " + t.Record + ": " + t.Detail)
 	}
 	known[x.GetHolder()] = d

@@ -32,9 +32,18 @@ const sealedDrill = "drill"
 // exposedFor is how far back a report looks at how long registrations were without a copy elsewhere.
 const exposedFor = 30 * 24 * time.Hour
 
-// newDrill begins a report.
-func (s *Service) newDrill(kind drill.Kind, by string, now time.Time) drill.Report {
-	return drill.Report{ID: hex.EncodeToString(ledger.NewDatedID(now)), Centre: s.cfg.Centre, Kind: kind, By: by, Began: now.UTC().Truncate(time.Second)}
+// newDrill begins a report. Drills are ordered by their IDs, so its ID follows the registered ones whatever the clock has done since.
+func (s *Service) newDrill(kind drill.Kind, by string, now time.Time) (drill.Report, error) {
+	earlier, err := s.ledger.State().Drills(s.cfg.Centre)
+	if err != nil {
+		return drill.Report{}, err
+	}
+
+	id := ledger.NewDatedID(now)
+	if n := len(earlier); n > 0 && bytes.Compare(id, earlier[n-1].GetId()) <= 0 {
+		id = ledger.NewDatedID(ledger.DateOfID(earlier[n-1].GetId()).Add(time.Millisecond))
+	}
+	return drill.Report{ID: hex.EncodeToString(id), Centre: s.cfg.Centre, Kind: kind, By: by, Began: now.UTC().Truncate(time.Second)}, nil
 }
 
 // registerDrill completes a report, signs and registers it. Done again it finds what was registered the first time.
@@ -277,7 +286,10 @@ func (s DrillsServer) Run(req *nodepb.RunDrillRequest, stream nodepb.Drills_RunS
 	if err != nil {
 		return fmt.Errorf("nothing is published yet that a record could be drawn by: %w", err)
 	}
-	r := s.newDrill(drill.Copies, call.AccountOf(rpc.CallerOf(ctx).Subject), time.Now())
+	r, err := s.newDrill(drill.Copies, call.AccountOf(rpc.CallerOf(ctx).Subject), time.Now())
+	if err != nil {
+		return err
+	}
 	r.Whole, r.Seed = req.GetWhole(), &drill.Seed{LogSize: cp.GetSize(), Root: hex.EncodeToString(cp.GetRoot())}
 	tell := func(t drill.Trial) error {
 		return stream.Send(&nodepb.RunDrillReply{Trying: fmt.Sprintf("%s %s %s: %s", t.Repository, t.Holder, t.Record, t.Result)})
@@ -333,7 +345,10 @@ func (s *Service) TryKeys(ctx context.Context, secret identity.Secret) (*nodepb.
 	if err := errors.Join(err, unread); err != nil {
 		return nil, err
 	}
-	r := s.newDrill(drill.Keys, call.AccountOf(rpc.CallerOf(ctx).Subject), time.Now())
+	r, err := s.newDrill(drill.Keys, call.AccountOf(rpc.CallerOf(ctx).Subject), time.Now())
+	if err != nil {
+		return nil, err
+	}
 	r.Split = &drill.Split{Number: number, Newest: newest, Threshold: e.GetThreshold(), Shares: e.GetShares()}
 	for _, name := range slices.Sorted(maps.Keys(want)) {
 		t := drill.Trial{Repository: name, Result: drill.Back}

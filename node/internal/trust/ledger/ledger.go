@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -491,4 +492,11 @@ func NewDatedID(now time.Time) []byte {
 	id := make([]byte, registry.VerificationIDBytes)
 	rand.Read(id[copy(id, registry.VerificationsSince(now.UnixMilli())):])
 	return id
+}
+
+// DateOfID returns the time at the start of an ID that [NewDatedID] has made.
+func DateOfID(id []byte) time.Time {
+	var millis [8]byte
+	copy(millis[2:], id)
+	return time.UnixMilli(int64(binary.BigEndian.Uint64(millis[:])))
 }
