@@ -86,7 +86,7 @@ func (s *Server) Write(ctx context.Context, req *nodepb.WriteDossierRequest) (*n
 	if err != nil {
 		return nil, err
 	}
-	err = ledger.EachRecord(ctx, s.Ledger.State(), s.Centre, time.Time{}, r.Until, func(rec *registrypb.Record) {
+	err = ledger.EachRecord(ctx, s.Ledger.State(), s.Centre, time.Time{}, r.end(), func(rec *registrypb.Record) {
 		if r.repositories[rec.GetRepository()] = true; r.within(rec.GetRegisteredAtMillis()) {
 			r.records++
 			r.inspected += min(len(rec.GetContent().GetReport()), 1)
@@ -151,5 +151,17 @@ func (r *report) Summary() string {
 }
 
 func (r *report) within(millis int64) bool {
-	return millis >= r.From.UnixMilli() && millis < r.Until.UnixMilli()
+	return millis >= r.From.UnixMilli() && r.beforeEnd(millis)
+}
+
+func (r *report) beforeEnd(millis int64) bool {
+	return r.end().IsZero() || millis < r.end().UnixMilli()
+}
+
+// end is zero for a period that lasts until the signing. All that is stored has happened by then, even if a clock that was ahead has dated it.
+func (r *report) end() time.Time {
+	if r.Until.Before(r.Now) {
+		return r.Until
+	}
+	return time.Time{}
 }

@@ -86,7 +86,7 @@ func (r *report) registration(ctx context.Context) (measurement, error) {
 }
 
 func (r *report) offsite(ctx context.Context) (measurement, error) {
-	x, err := r.s.Recovery.Exposure(ctx, r.From, r.Until, r.Now)
+	x, err := r.s.Recovery.Exposure(ctx, r.From, r.end(), r.Now)
 	if err != nil || x.Backups == 0 {
 		return r.unmeasured("no_records"), err
 	}
@@ -135,7 +135,9 @@ func (r *report) checks(passed, failed life.Event) measure {
 		for id := range r.repositories {
 			var last life.Event
 			err := state.RepositoryEvents(id, []life.Event{passed, failed}, func(e *registrypb.Event) bool {
-				if !e.GetHeld() && r.within(e.GetAtMillis()) {
+				// Events are ordered by their dates, so a pass that is dated ahead would hide a later failure.
+				ahead := e.GetKind() == string(passed) && e.GetAtMillis() >= r.Until.UnixMilli()
+				if !e.GetHeld() && !ahead && r.within(e.GetAtMillis()) {
 					last = life.Event(e.GetKind())
 					all[last]++
 				}
@@ -247,7 +249,7 @@ func (r *report) log(ctx context.Context) (measurement, error) {
 	}
 	var n logCount
 	for _, m := range members {
-		if m.GetCode() == r.s.Centre && m.GetEnrolledAtMillis() < r.Until.UnixMilli() && (registry.Active(m) || m.GetRevokedAtMillis() >= r.From.UnixMilli()) {
+		if m.GetCode() == r.s.Centre && r.beforeEnd(m.GetEnrolledAtMillis()) && (registry.Active(m) || m.GetRevokedAtMillis() >= r.From.UnixMilli()) {
 			if err := r.readLog(ctx, registry.MemberID(m), &n); err != nil {
 				return measurement{}, err
 			}
