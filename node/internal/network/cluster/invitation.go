@@ -194,7 +194,8 @@ func (s *Service) InviteWith(ctx context.Context, req *nodepb.InviteRequest, tok
 	if valid < time.Second || valid > longestInvitation {
 		return nil, fmt.Errorf("an invitation is valid for 1 second to %s: %w", longestInvitation, rpc.ErrInvalid)
 	}
-	reply := &nodepb.InviteReply{ExpiresAtMillis: time.Now().Add(valid).UnixMilli()}
+	// The registry judges the expiry by its own time, which stays ahead after a leader's clock was.
+	reply := &nodepb.InviteReply{ExpiresAtMillis: max(time.Now().UnixMilli(), s.ledger.State().NowMillis()) + valid.Milliseconds()}
 	active, err := s.ledger.State().Member(req.GetCode())
 	switch {
 	case err == nil && !req.GetReplace():
