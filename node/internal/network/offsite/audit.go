@@ -374,7 +374,7 @@ func (s *Service) holdersOf(r *registrypb.Repository) (all []*nodepb.Holder, _ e
 		x := c.Receipt
 		a, d := audits[x.GetHolder()].corrected(now), drills[x.GetHolder()]
 		h := &nodepb.Holder{Repository: r.GetId(), Centre: x.GetHolder(), Sequence: x.GetManifestSequence(), Newest: head.GetSequence(),
-			ConfirmedAtMillis: x.GetVerifiedAtMillis(), Fault: cmp.Or(a.Fault, s.faultOf(c, a)), DrillSeconds: d.Took.Seconds(), DrillProblem: d.Problem}
+			ConfirmedAtMillis: confirmedAt(x), Fault: cmp.Or(a.Fault, s.faultOf(c, a)), DrillSeconds: d.Took.Seconds(), DrillProblem: d.Problem}
 		if !a.Proven.IsZero() {
 			h.ProvenAtMillis = a.Proven.UnixMilli()
 		}
@@ -384,6 +384,11 @@ func (s *Service) holdersOf(r *registrypb.Repository) (all []*nodepb.Holder, _ e
 		all = append(all, h)
 	}
 	return all, nil
+}
+
+// confirmedAt returns the date of a receipt. If it lies after the registration, the holder's clock was ahead.
+func confirmedAt(x *registrypb.Receipt) (millis int64) {
+	return min(x.GetVerifiedAtMillis(), x.GetRegisteredAtMillis())
 }
 
 // faultIncomplete is the fault of a holder whose own comparison has found files missing.
