@@ -45,6 +45,7 @@ func TestUse(t *testing.T) {
 		}
 	}
 	awaitOffsite(t, all, 1)
+	awaitDisksCompared(t, c)
 	for _, p := range packs(t, n, c, c.Code) {
 		if err := os.Remove(p.path); err != nil {
 			t.Fatal(err)
@@ -133,6 +134,20 @@ func TestUse(t *testing.T) {
 		err := n.CLI(ctx, &shown, append([]string{"use", "show", use.ID}, archivist...)...)
 		if err == nil && (shown.State != "used-up" || len(shown.Restores) != 1 || shown.Restores[0].List != restored.List) {
 			err = fmt.Errorf("%+v", shown)
+		}
+		return err
+	})
+}
+
+// awaitDisksCompared waits for the comparison that follows a centre's first backup, which would repair what a test removes. The job looks
+// for work every second.
+func awaitDisksCompared(t *testing.T, c *network.Centre) {
+	t.Helper()
+	began := time.Now()
+	network.Until(t, time.Minute, "the disks are compared", func(ctx context.Context) error {
+		job, err := c.Job(ctx, "compare-disks")
+		if err == nil && (job.GetRunning() || time.Since(began) < 3*time.Second) {
+			err = errors.New("a comparison may be due")
 		}
 		return err
 	})
