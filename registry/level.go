@@ -11,7 +11,7 @@ import (
 
 // BuildLevel is how new this build is. It rises with each release that has a kind of command, or a field of one, which the release before
 // cannot read; what came with it is then named in levelOf.
-const BuildLevel = 8
+const BuildLevel = 9
 
 // divisionsLevel is the level from which on the table of divisions is in the registry.
 const divisionsLevel = 4
