@@ -5,6 +5,7 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -107,6 +108,28 @@ func TestRecoveryGoesOnWithoutShares(t *testing.T) {
 	c.Rewire(t)
 	if _, err := c.recoverByCommand(t); !errors.Is(err, identity.ErrTooFewShares) {
 		t.Errorf("recover after the report = %v; want the shares asked for", err)
+	}
+}
+
+func TestRecoveryReportCoversEveryAttempt(t *testing.T) {
+	t.Parallel()
+	c, _ := restartedRecovery(t)
+
+	began := time.Now()
+	must(t, c.runRecoveryJob(t))
+	took := time.Since(began)
+	c.Rewire(t)
+
+	r, err := c.recoverByCommand(t)
+	must(t, err)
+	fromHolder := func(s *nodepb.RecoverySource) bool {
+		return strings.HasPrefix(s.GetServerId(), "330100-") && s.GetFiles() > 0 && s.GetSizeBytes() > 0
+	}
+	if !slices.ContainsFunc(r.GetSources(), fromHolder) || r.GetRepositoryFiles() == 0 {
+		t.Errorf("sources %v of %d files; want the holder that the first attempt fetched them from", r.GetSources(), r.GetRepositoryFiles())
+	}
+	if seconds := r.GetSeconds(); seconds <= 0 || seconds > took.Seconds() {
+		t.Errorf("the recovery took %f s; want the time of the first attempt, at most %s", seconds, took)
 	}
 }
 

@@ -18,7 +18,6 @@ import (
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/message"
-	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
@@ -162,8 +161,9 @@ func (r *Session) fetch(ctx context.Context, store replication.Store, repo *regi
 	if err := r.fetchReplaced(ctx, store, repo, docs, set, missing); err != nil {
 		return "", err
 	}
-	r.Report.RepositoryFiles += uint64(set.Len())
-	r.Report.RepositoryBytes += uint64(set.SizeBytes())
+	r.counter.expect(id, amount{Files: uint64(set.Len()), Bytes: uint64(set.SizeBytes())})
+	r.counter.flush() // a later attempt passes over a repository that is back
+
 	for _, f := range missing {
 		r.Report.Lost = append(r.Report.Lost, id+" "+f.Name)
 	}
@@ -261,12 +261,19 @@ func (r *Session) gather(ctx context.Context, store replication.Store, repo *reg
 	err = r.ask(ctx, repo, func() (fetch.Result, error) {
 		result, err := r.service.repos.Fetcher.Files(ctx, fetch.Request{
 			Repository: repo.GetId(), Files: files, Priority: priority, Store: store,
-			OnFile: func(string, manifest.File) { progress <- struct{}{} },
+			OnFile: func(source string, f manifest.File) {
+				if source != "" { // else all of it came in an earlier transfer
+					r.counter.fetched(source, f.SizeBytes)
+				}
+				progress <- struct{}{}
+			},
 			Flow: func(ctx context.Context, _ string, _ int) error {
 				return r.service.repos.Early.Requested.WaitQuiet(ctx, readerGap)
 			},
 		})
-		r.count(result)
+		for _, b := range result.Damaged {
+			r.counter.blame(b.Name, b.Source)
+		}
 		files = slices.DeleteFunc(files, func(f manifest.File) bool { return result.Came(f.Name) })
 		return result, err
 	})
@@ -293,25 +300,6 @@ func absent(ctx context.Context, store replication.Store, files []manifest.File)
 		}
 	}
 	return out, nil
-}
-
-// count enters what one gathering did into the report.
-func (r *Session) count(report fetch.Result) {
-	for server, t := range report.Sources {
-		s := r.sources[server]
-		if s == nil {
-			s = &nodepb.RecoverySource{ServerId: server}
-			r.sources[server] = s
-		}
-		s.Files += uint64(t.Files)
-		s.SizeBytes += uint64(t.Bytes)
-	}
-	for _, b := range report.Damaged {
-		if !r.blamed[b] { // a file that nobody has in good order is asked for again
-			r.blamed[b] = true
-			r.Report.Damaged = append(r.Report.Damaged, &nodepb.Healed{File: b.Name, Source: b.Source})
-		}
-	}
 }
 
 // ask repeats a fetch until every centre but those given up has answered. It gives [rpc.ErrAway] if some have not within the

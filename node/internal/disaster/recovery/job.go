@@ -28,6 +28,7 @@ type task struct {
 	NoKey   map[string]string `json:"no_key,omitempty"`  // see [Session.NoKey]
 	Split   uint64            `json:"split,omitempty"`
 	Splits  uint64            `json:"splits,omitempty"`
+	Tally   tally             `json:"tally,omitzero"`
 
 	// Ended says that the job has nothing left to do. The report names files of records, so it is not stored: after a restart, the
 	// records are compared again when somebody asks for it.
@@ -137,6 +138,7 @@ func (s *Service) assign(t task) error {
 
 	if j.task != nil && !j.task.Ended {
 		t.Without = slices.Compact(slices.Sorted(slices.Values(slices.Concat(j.task.Without, t.Without))))
+		t.Tally = j.task.Tally
 	}
 	if err := s.taskFile().Save(t); err != nil {
 		return fmt.Errorf("store that a recovery has begun: %w", err)
@@ -270,7 +272,7 @@ func (s *Service) runAttempt(ctx context.Context) (time.Duration, error) {
 		return 0, nil
 	}
 
-	r := s.sessionOf(t, s.noting(Unobserved))
+	r := s.sessionOf(t, s.noting(Unobserved), s.saveTally)
 	if !a.requested {
 		r.Patience = 0 // the job retries, and carriers can return lost files meanwhile
 	}
@@ -283,6 +285,22 @@ func (s *Service) runAttempt(ctx context.Context) (time.Duration, error) {
 		err = job.Handled(err)
 	}
 	return 0, err
+}
+
+// saveTally stores what the attempts have done so far. A failure must not stop the files from coming back.
+func (s *Service) saveTally(done tally) {
+	j := &s.job
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	if j.task == nil {
+		return
+	}
+
+	counted := *j.task
+	counted.Tally, j.task = done, &counted
+	if err := s.taskFile().Save(counted); err != nil {
+		s.log.Warn("after a restart the recovery's report may count too little", "err", err)
+	}
 }
 
 // startAttempt returns nil if there is nothing to do.

@@ -15,13 +15,13 @@ func (r *Session) lose(rec *registrypb.Record, line string) {
 	r.oldestLost = min(cmp.Or(r.oldestLost, rec.GetRegisteredAtMillis()), rec.GetRegisteredAtMillis())
 }
 
-// measure enters what a recovery that ends now has achieved: how long the centre was away (RTO), and how far back its losses reach (RPO).
-func (r *Session) measure(now time.Time) error {
+// measure enters what a recovery that has ended at some time has achieved: how long the centre was away (RTO), and how far back its losses reach (RPO).
+func (r *Session) measure(ended time.Time) error {
 	missed, err := missedAt(r.service.ledger.State(), r.service.cfg.Centre)
 	if err != nil || missed == 0 {
 		return err
 	}
-	r.Report.MissedAtMillis, r.Report.RtoSeconds = missed, max(0, now.Sub(time.UnixMilli(missed)).Seconds())
+	r.Report.MissedAtMillis, r.Report.RtoSeconds = missed, max(0, ended.Sub(time.UnixMilli(missed)).Seconds())
 	r.Report.Gone = datadir.GoneAfterRecovery()
 	if r.oldestLost != 0 {
 		r.Report.RpoSeconds = float64(max(1, missed-r.oldestLost)) / 1000 // none only if nothing is lost

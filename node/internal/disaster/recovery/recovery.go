@@ -38,7 +38,6 @@ import (
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
-	"dengbei/replication"
 )
 
 // Escrow encrypts this centre's keys under the secret and registers the bundle. Repositories of every class that has an
@@ -172,8 +171,7 @@ func (s *Service) NotEscrowed() ([]error, error) {
 type Session struct {
 	service *Service
 	Report  *nodepb.RecoveryReport
-	sources map[string]*nodepb.RecoverySource // by server ID
-	blamed  map[replication.Blame]bool        // what Report.Damaged has
+	counter *counter
 	tell    Progress
 	by      string // who has begun it; empty for the caller
 
@@ -218,7 +216,7 @@ func (s *Service) Recover(ctx context.Context, secret *identity.Secret, without 
 	if err != nil {
 		return nil, err
 	}
-	return s.sessionOf(t, tell).run(ctx)
+	return s.sessionOf(t, tell, nil).run(ctx)
 }
 
 // noting returns a [Progress] that also informs the pages and the followers.
@@ -270,9 +268,11 @@ func (s *Service) giveUpHolders(ctx context.Context, codes []string) error {
 	return nil
 }
 
-func (s *Service) sessionOf(t task, tell Progress) *Session {
+// sessionOf returns the next attempt at a task. save, which may be nil, keeps its tally for the attempts after it.
+func (s *Service) sessionOf(t task, tell Progress, save func(tally)) *Session {
 	r := NewSession(s, slices.Clone(t.Without), tell)
 	r.by, r.Report.Split, r.Report.Splits = t.By, t.Split, t.Splits
+	r.counter = newCounter(t.Tally, save)
 	maps.Copy(r.NoKey, t.NoKey)
 	return r
 }
@@ -295,7 +295,9 @@ func (r *Session) checkPasswords(repos []*registrypb.Repository) error {
 
 // run takes the steps that follow [Service.prepare]. It gives up no key and no holder.
 func (r *Session) run(ctx context.Context) (*nodepb.RecoveryReport, error) {
-	s, start := r.service, time.Now()
+	s := r.service
+	defer r.counter.flush()
+
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, fmt.Errorf("bring the registry up to date: %w", err)
 	}
@@ -313,10 +315,6 @@ func (r *Session) run(ctx context.Context) (*nodepb.RecoveryReport, error) {
 	if err := r.fetchAll(ctx, repos); err != nil {
 		return nil, err
 	}
-	for _, s := range r.sources {
-		r.Report.Sources = append(r.Report.Sources, s)
-	}
-	slices.SortFunc(r.Report.Sources, func(a, b *nodepb.RecoverySource) int { return strings.Compare(a.GetServerId(), b.GetServerId()) })
 	if err := r.registerLosses(ctx, repos); err != nil {
 		return nil, err
 	}
@@ -329,25 +327,26 @@ func (r *Session) run(ctx context.Context) (*nodepb.RecoveryReport, error) {
 		return nil, err
 	}
 	for _, h := range healed.All() {
-		r.Report.Damaged = append(r.Report.Damaged, &nodepb.Healed{File: h.File, Source: h.Source})
+		r.counter.blame(h.File, h.Source)
 	}
 	r.compared = true
+	done := r.counter.back()
+	done.fill(r.Report)
 
 	if s.reinstate != nil {
 		if err := s.reinstate(ctx); err != nil {
 			return nil, fmt.Errorf("the records are back, but not the centre's history: run `dengbei recover` again: %w", err)
 		}
 	}
-	r.Report.Seconds = time.Since(start).Seconds()
 	s.pipeline.Poke()
-	return r.Report, r.measure(time.Now())
+	return r.Report, r.measure(done.BackAt)
 }
 
 // NewSession returns one run of a recovery. tell is told of its progress.
 func NewSession(s *Service, without []string, tell Progress) *Session {
-	return &Session{service: s, Report: &nodepb.RecoveryReport{}, sources: map[string]*nodepb.RecoverySource{}, tell: tell,
+	return &Session{service: s, Report: &nodepb.RecoveryReport{}, counter: newCounter(tally{}, nil), tell: tell,
 		without: without, Patience: recoveryPatience, LostFrom: map[string]uint64{}, NoKey: map[string]string{}, reverted: map[string]bool{},
-		lacksPacks: map[string]bool{}, blamed: map[replication.Blame]bool{}}
+		lacksPacks: map[string]bool{}}
 }
 
 // openEscrow returns what the newest split holds that the secret belongs to. Later ones may not be this centre's doing, or their

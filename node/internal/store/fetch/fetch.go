@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync/atomic"
 
@@ -50,7 +49,6 @@ type Result struct {
 	Silent  []string // server IDs of the centres that may have some of these, and did not answer
 	Cause   error    // what the sources said about them
 
-	Sources map[string]replication.Tally // what each centre has delivered
 	Damaged []replication.Blame
 }
 
@@ -65,7 +63,7 @@ func (r Result) NobodyHas() bool { return len(r.Missing) > 0 && len(r.Silent) ==
 
 // Files fetches files. An error is a fault of this centre, and says nothing about them.
 func (f *Fetcher) Files(ctx context.Context, req Request) (Result, error) {
-	result := Result{Sources: map[string]replication.Tally{}}
+	var result Result
 	if len(req.Files) == 0 {
 		return result, nil
 	}
@@ -91,7 +89,6 @@ func (f *Fetcher) Files(ctx context.Context, req Request) (Result, error) {
 		})
 
 		result.Missing, result.Damaged = report.Missing, append(result.Damaged, report.Damaged...)
-		maps.Copy(result.Sources, report.PerSource)
 		return err
 	})
 	return result, err
