@@ -3932,6 +3932,7 @@ type Submission struct {
 	Snapshot         string                 `protobuf:"bytes,16,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
 	Paths            []string               `protobuf:"bytes,17,rep,name=paths,proto3" json:"paths,omitempty"`                                       // bag directories inside the snapshot, per record
 	Published        bool                   `protobuf:"varint,18,opt,name=published,proto3" json:"published,omitempty"`                              // every record is under a published checkpoint
+	Provisional      bool                   `protobuf:"varint,300,opt,name=provisional,proto3" json:"provisional,omitempty"`                         // no second centre has its numbers yet, so that they may still change
 	OffsiteCopies    uint32                 `protobuf:"varint,19,opt,name=offsite_copies,json=offsiteCopies,proto3" json:"offsite_copies,omitempty"` // fewest off-site copies of any of its records
 	LastError        string                 `protobuf:"bytes,20,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
 	LastErrorParts   []*MessagePart         `protobuf:"bytes,21,rep,name=last_error_parts,json=lastErrorParts,proto3" json:"last_error_parts,omitempty"`
@@ -4108,6 +4109,13 @@ func (x *Submission) GetPaths() []string {
 func (x *Submission) GetPublished() bool {
 	if x != nil {
 		return x.Published
+	}
+	return false
+}
+
+func (x *Submission) GetProvisional() bool {
+	if x != nil {
+		return x.Provisional
 	}
 	return false
 }
@@ -11982,7 +11990,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x06 \x01(\x04R\tsizeBytes\x12,\n" +
 	"\x12received_at_millis\x18\a \x01(\x03R\x10receivedAtMillis\x12\x1c\n" +
-	"\tsignature\x18\b \x01(\fR\tsignature\"\xb4\n" +
+	"\tsignature\x18\b \x01(\fR\tsignature\"\xd7\n" +
 	"\n" +
 	"\n" +
 	"Submission\x12\x0e\n" +
@@ -12012,7 +12020,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"repository\x12\x1a\n" +
 	"\bsnapshot\x18\x10 \x01(\tR\bsnapshot\x12\x14\n" +
 	"\x05paths\x18\x11 \x03(\tR\x05paths\x12\x1c\n" +
-	"\tpublished\x18\x12 \x01(\bR\tpublished\x12%\n" +
+	"\tpublished\x18\x12 \x01(\bR\tpublished\x12!\n" +
+	"\vprovisional\x18\xac\x02 \x01(\bR\vprovisional\x12%\n" +
 	"\x0eoffsite_copies\x18\x13 \x01(\rR\roffsiteCopies\x12\x1d\n" +
 	"\n" +
 	"last_error\x18\x14 \x01(\tR\tlastError\x12F\n" +
