@@ -156,6 +156,7 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	add(alarm.Overrun, s.Offsite.SlowAudits)
 	add(alarm.Overrun, s.Preservation.SlowInspections)
 	try(alarm.Timestamp, func() ([]error, error) { return s.Checkpoint.EndingRenewals(now) })
+	try(alarm.Uncertified, func() ([]error, error) { return s.Corroboration.Alarms(now) })
 	add(alarm.Volume, s.Volumes.Alarms)
 	add(alarm.Space, s.Volumes.SpaceAlarms)
 	try(alarm.Space, func() ([]error, error) {

@@ -28,6 +28,7 @@ import (
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/network/corroboration"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
 	"dengbei/node/internal/network/witnessing"
@@ -190,6 +191,7 @@ func (n *Node) registerServices(s grpc.ServiceRegistrar) {
 	nodepb.RegisterSealingKeysServer(s, recovery.SealingKeysServer{Service: n.services.Recovery})
 	nodepb.RegisterRecoverySheetsServer(s, recovery.SheetsServer{Service: n.services.Recovery})
 	nodepb.RegisterShortfallsServer(s, offsite.ShortfallsServer{Service: n.services.Offsite})
+	nodepb.RegisterCorroborationServer(s, corroboration.Server{Service: n.services.Corroboration})
 	nodepb.RegisterAuthorityChainsServer(s, n.chains())
 	nodepb.RegisterSingleSignOnServer(s, n.services.SingleSignOn)
 	nodepb.RegisterStaffingServer(s, n.services.Staffing)

@@ -9,6 +9,7 @@ import (
 	"dengbei/node/internal/store/objectstore"
 	"dengbei/node/internal/wiring"
 	"dengbei/node/internal/wiring/base"
+	"dengbei/node/nodepb"
 )
 
 // parts returns what the services are built from, as far as it is open.
@@ -25,7 +26,7 @@ func (n *Node) parts() *wiring.Parts {
 		Observer: observer{n}, OpenBucket: objectstore.Open, FreeBytes: n.freeBytes, Digest: n.digestOf, Export: n.exportTo,
 		ReadLogbookCopy: n.readLogbookAt, UseNotifications: n.useNotifications, RestartWith: n.restartWith, DialPeer: n.dialPeer,
 		MayCertify: n.byGate((*witnessing.Service).MayCertify), MayAnnounce: n.byGate((*witnessing.Service).MayAnnounce),
-		CheckAuditHead: n.checkAuditHead,
+		CheckAuditHead: n.checkAuditHead, AskPosition: n.positionAsker(),
 
 		Notifies: func() bool { return len(n.notifier.Load().Outcomes()) > 0 },
 		Restart:  func() { n.restartWith(withConsoleChanges(n.configInForce())) },
@@ -49,4 +50,18 @@ func (n *Node) wirePapers() {
 		Certificates: n.services.Certificates, Info: n.services.Info, Verifications: n.services.Verifications,
 	})
 	n.papers = papercheck.NewHandler(checker, n.log, n.centreName, console.Policy)
+}
+
+// positionAsker returns nil for a node without ports.
+func (n *Node) positionAsker() func(context.Context, string) (*nodepb.PositionReply, error) {
+	if n.mux == nil {
+		return nil
+	}
+	return func(ctx context.Context, serverID string) (*nodepb.PositionReply, error) {
+		client, err := n.peers.Peering(serverID)
+		if err != nil {
+			return nil, err
+		}
+		return client.Position(ctx, &nodepb.PositionRequest{})
+	}
 }

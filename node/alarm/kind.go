@@ -44,6 +44,7 @@ const (
 	Undelivered Kind = "undelivered"
 	Forged      Kind = "forged"
 	Certificate Kind = "certificate"
+	Uncertified Kind = "uncertified"
 	Logbook     Kind = "logbook"
 	Strangers   Kind = "strangers"
 	Rollback    Kind = "rollback"
@@ -129,6 +130,7 @@ var kinds = map[Kind]struct {
 	Classified:  {Critical, Security},
 	Overrun:     {Warning, Copies},
 	Timestamp:   {Warning, Network},
+	Uncertified: {Warning, Network},
 	CatchUp:     {Warning, Network},
 	Undeleted:   {Warning, Records},
 	Volume:      {Critical, Records},

@@ -46,6 +46,9 @@ func In(divisions *registry.DivisionTable, s *nodepb.Submission, unit *nodepb.Un
 			h.Receiver.Conclusion += ": " + strings.Join(reasons, "; ")
 		}
 	}
+	if s.GetProvisional() { // a sealed paper would outlast a number that changes
+		h.Numbers = nil
+	}
 	if report != nil {
 		h.Receiver.Checks = form.ChecksOf(report)
 	}

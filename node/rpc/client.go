@@ -72,6 +72,7 @@ type Client struct {
 	Witnessing    nodepb.WitnessingClient
 
 	LaterDecisions nodepb.LaterDecisionsClient
+	Corroboration  nodepb.CorroborationClient
 	Losses         nodepb.LossesClient
 
 	Placement     nodepb.PlacementClient
@@ -230,6 +231,7 @@ func newClient(address, secret string, opts ...grpc.DialOption) (*Client, error)
 		Witnessing:    nodepb.NewWitnessingClient(conn),
 
 		LaterDecisions: nodepb.NewLaterDecisionsClient(conn),
+		Corroboration:  nodepb.NewCorroborationClient(conn),
 		Losses:         nodepb.NewLossesClient(conn),
 
 		Placement:     nodepb.NewPlacementClient(conn),

@@ -50,6 +50,7 @@ import (
 	"dengbei/node/internal/host/weburl"
 	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/network/corroboration"
 	"dengbei/node/internal/network/integrity"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
@@ -194,9 +195,12 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, ServerID: c.ServerID, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Documents: c.Docs,
 		Repositories: l.Repos, Holdings: l.Holdings, Storage: l.Storage,
 	})
+	s.Corroboration = corroboration.New(corroboration.Config{
+		Centre: c.Config.Centre, ServerID: c.ServerID, Log: c.Log, State: c.Ledger.State, Ask: p.AskPosition,
+	})
 	s.Checkpoint, err = checkpoint.Open(checkpoint.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, Peers: p.Peers,
-		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner, Repositories: l.Repos, MayCertify: p.MayCertify,
+		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner, Repositories: l.Repos, MayCertify: p.MayCertify, Corroborated: s.Corroboration.Covered,
 	})
 	if err != nil {
 		return err
@@ -263,6 +267,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Verifications = verification.New(verification.Config{
 		Node: c.Config, Incidents: c.Incidents, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos,
 		Catalogue: s.Catalogue, Files: s.FileLists, Asks: s.asks, Info: s.Info, Records: s.Records, Losses: p.Losses,
+		AwaitCorroborated: s.Corroboration.Await,
 	})
 	s.Successions = succession.New(succession.Config{
 		Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Catalogue: s.Catalogue, Records: s.Records,
@@ -283,7 +288,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Ingest = ingest.New(ingest.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses,
 		Repositories: l.Repos, Quarantine: p.Quarantine, Pipeline: s.Pipeline, Info: s.Info, FreeBytes: p.FreeBytes,
-		NoteReceipt: p.noteReceipt,
+		NoteReceipt: p.noteReceipt, Corroborated: s.Corroboration.Covered,
 	})
 	s.Series = s.Ingest.SeriesServer(series.Server{Ledger: c.Ledger, Info: s.Info, Quarantine: p.Quarantine, Describe: s.Records.RecordPage})
 	s.Viewer = viewer.New(viewer.Config{

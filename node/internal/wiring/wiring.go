@@ -48,6 +48,7 @@ import (
 	"dengbei/node/internal/host/syslog"
 	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/network/corroboration"
 	"dengbei/node/internal/network/integrity"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
@@ -116,6 +117,7 @@ type Parts struct {
 	// Only a node with ports asks its witnesses. For any other these may be nil.
 	MayCertify, MayAnnounce func(context.Context) error
 	CheckAuditHead          func()
+	AskPosition             func(ctx context.Context, serverID string) (*nodepb.PositionReply, error)
 }
 
 // Services are the services of a centre and the parts that only they use. The zero value needs a Base.
@@ -144,6 +146,7 @@ type Services struct {
 	Comparer       *replica.Comparer
 	Verdict        replica.Verdict // loaded by the caller, before Raft starts
 	Volumes        *volumes.Service
+	Corroboration  *corroboration.Service
 	Checkpoint     *checkpoint.Service
 	Lister         *itemlist.Lister
 	Cluster        *cluster.Service

@@ -24,7 +24,8 @@ func networkCommand(a *cli.App) *cobra.Command {
 	cmd := &cobra.Command{Use: "network", Short: "found a network, invite and remove centres, see who is there"}
 	cmd.AddCommand(networkInitCommand(a), networkInviteCommand(a), networkMembersCommand(a), networkStatusCommand(a), networkConnectionsCommand(a),
 		networkTakeCACommand(a), networkPromoteCommand(a), networkDemoteCommand(a), networkRemoveCommand(a), networkApproveRemovalCommand(a),
-		networkDrainCommand(a), networkTransferLeadershipCommand(a), networkRecoverCommand(a), networkSnapshotCommand(a), divisionCommand(a))
+		networkDrainCommand(a), networkTransferLeadershipCommand(a), networkRecoverCommand(a), networkSnapshotCommand(a), divisionCommand(a),
+		networkCertifyAloneCommand(a))
 	return cmd
 }
 

@@ -54,6 +54,8 @@ type View struct {
 	ReceiptNumber string   `json:"receipt_number,omitempty"`
 	OpenChecks    []string `json:"open_checks,omitempty"`
 	OpenQuestions uint32   `json:"open_questions,omitempty"`
+
+	Provisional bool `json:"provisional,omitempty"` // no second centre has the numbers yet
 }
 
 // lackingView is what an announced submission lacks.
@@ -106,7 +108,7 @@ func ViewOf(s *nodepb.Submission) View {
 		Corrects: s.GetCorrects(), Repository: s.GetRepository(), Snapshot: s.GetSnapshot(), Paths: s.GetPaths(),
 		Published: s.GetPublished(), Copies: s.GetOffsiteCopies(), LastError: s.GetLastError(), Scope: s.GetScope(), Batch: s.GetBatch(),
 		Lacking: lackingOf(s.GetOutstanding()), ReceiptNumber: s.GetReceiptNumber(), OpenChecks: s.GetOpenChecks(),
-		OpenQuestions: s.GetOpenQuestions(),
+		OpenQuestions: s.GetOpenQuestions(), Provisional: s.GetProvisional(),
 	}
 }
 
@@ -130,6 +132,9 @@ func (v View) text(w io.Writer) {
 	line("receipt number (回执号)", v.ReceiptNumber)
 	line("reasons", strings.Join(v.Reasons, "; "))
 	line("numbers (登记号)", strings.Join(v.Numbers, " "))
+	if v.Provisional {
+		line("provisional (暂定)", "no second centre has these numbers yet, so they may change; wait for the certificate")
+	}
 	line("corrects", v.Corrects)
 	line("batch", v.Batch)
 	if v.Snapshot != "" {

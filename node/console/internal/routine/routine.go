@@ -67,5 +67,5 @@ func Jobs() []Job {
 	return slices.Concat(memberJobs(), addressJobs(), divisionJobs(), agreementJobs(), unitJobs(), accountJobs(), policyJobs(), escrowJobs(), keyJobs(), settingsJobs(), reinstateJobs(),
 		reportJobs(), recordJobs(), conversionJobs(), purgeJobs(), disposalJobs(), transferJobs(), mediaJobs(), batchJobs(), administrationJobs(), volumeJobs(),
 		offlineJobs(), openingJobs(), guardJobs(), chainJobs(), superiorJobs(), lowerShareJobs(), lostCentreJobs(),
-		correctionJobs(), leftOutJobs(), fullTextJobs(), scanJobs(), shortfallJobs())
+		correctionJobs(), leftOutJobs(), fullTextJobs(), scanJobs(), shortfallJobs(), certifyAloneJobs())
 }

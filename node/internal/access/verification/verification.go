@@ -48,6 +48,8 @@ type Config struct {
 	Asks         *call.Limiter // bounds the requests of one account, which stay in the registry for ever
 	Info         *recordinfo.Reader
 	Records      *records.Service
+
+	AwaitCorroborated func(ctx context.Context, seq uint64) error // fails unless a second centre has that entry of the log
 }
 
 // Service registers questions and their answers. It is safe for concurrent use.
@@ -471,7 +473,24 @@ func (s *Service) findings(ctx context.Context, i Inquiry) (*Findings, error) {
 	if f.Settle(); err != nil {
 		return f, err
 	}
+	if err := f.awaitSecondCentre(ctx); err != nil {
+		return f, err
+	}
 	return f, f.markRecords()
+}
+
+// awaitSecondCentre keeps a report from vouching for a number that a certificate could not.
+func (f *Findings) awaitSecondCentre(ctx context.Context) error {
+	for _, named := range f.Report.Records {
+		rec, err := f.service.c.Ledger.State().RecordBySeq(named.Position)
+		if err == nil && rec.GetStatementSignature() == "" {
+			err = f.service.c.AwaitCorroborated(ctx, rec.GetSeq())
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Settle makes a "no" about a file what it is once all were looked for: one that rests on lists that could not be read is none.

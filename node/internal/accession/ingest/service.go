@@ -30,6 +30,7 @@ type Config struct {
 	Info         *recordinfo.Reader
 	FreeBytes    func() (int64, error)               // on the disk of the quarantine
 	NoteReceipt  func(submission, registrant string) // is told of each receipt; may be nil
+	Corroborated func() (size uint64, err error)     // of the log that a second centre has
 }
 
 // Service receives submissions and answers about them; its [Pipeline] moves them on. It is safe for concurrent use.
@@ -46,11 +47,12 @@ type Service struct {
 	pipeline   *Pipeline
 	info       *recordinfo.Reader
 
-	noteReceipt func(submission, registrant string)
-	admission   *Admission
-	uploads     job.Precedence // of the units alone: that of the repositories also counts the snapshots of an import
-	titles      memo[string]
-	items       memo[uint64]
+	noteReceipt  func(submission, registrant string)
+	corroborated func() (uint64, error)
+	admission    *Admission
+	uploads      job.Precedence // of the units alone: that of the repositories also counts the snapshots of an import
+	titles       memo[string]
+	items        memo[uint64]
 }
 
 // New returns the service. Nothing runs before its jobs are started.
@@ -58,7 +60,7 @@ func New(c Config) *Service {
 	s := &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, keys: c.Keys, ledger: c.Ledger, losses: c.Losses,
 		repos: c.Repositories, quarantine: c.Quarantine, pipeline: c.Pipeline, info: c.Info, noteReceipt: c.NoteReceipt,
-		admission: NewAdmission(c.Node.ReserveBytes, c.FreeBytes, c.Quarantine.WaitingBytes),
+		admission: NewAdmission(c.Node.ReserveBytes, c.FreeBytes, c.Quarantine.WaitingBytes), corroborated: c.Corroborated,
 	}
 	s.admission.moved = func(sizeBytes int) {
 		s.repos.Urgent.Moved(sizeBytes)

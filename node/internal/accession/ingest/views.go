@@ -134,6 +134,11 @@ func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 		v.ReceivedAtMillis, v.DecidedBy = first.GetReceivedAtMillis(), s.historyOf(first).DecidedBy
 	}
 
+	covered, err := s.corroborated()
+	if err != nil {
+		return err
+	}
+
 	v.Published = true
 	for i, rec := range records {
 		if registry.Blocked(rec) && i == 0 {
@@ -153,6 +158,9 @@ func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 		}
 		if rec.GetStatementSignature() == "" || !state.Published(rec.GetSeq()) {
 			v.Published = false
+		}
+		if rec.GetStatementSignature() == "" && rec.GetSeq() >= covered {
+			v.Provisional = true
 		}
 	}
 	return nil

@@ -32,7 +32,8 @@ type Config struct {
 	Ledger       *ledger.Ledger
 	Cosigner     *Cosigner
 	Repositories *storage.Repositories
-	MayCertify   func(context.Context) error // is asked before each checkpoint; may be nil
+	MayCertify   func(context.Context) error     // is asked before each checkpoint; may be nil
+	Corroborated func() (size uint64, err error) // of the log that a second centre has
 }
 
 // Service signs this centre's statements, and publishes checkpoints while the node leads. It is safe for concurrent use.
@@ -63,7 +64,7 @@ func Open(c Config) (*Service, error) {
 	}
 	s.Signer = &Signer{
 		centre: c.Node.Centre, ledger: c.Ledger, repos: c.Repositories, keys: c.Keys, alarm: c.Incidents.For(alarm.Forged),
-		copies: func() int { return c.Node.Current().CertificateCopies },
+		copies: func() int { return c.Node.Current().CertificateCopies }, corroborated: c.Corroborated,
 	}
 	var err error
 	if s.Stamper, err = s.newStamper(); err != nil {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"dengbei/node/internal/host/job"
@@ -27,18 +28,34 @@ type Signer struct {
 	alarm  func(what *message.Message, err error)
 	copies func() int // other centres that hold a record before its certificate is made
 
+	corroborated func() (size uint64, err error)
+
 	next  uint64 // the first position that was not looked at
 	again uint64 // one more than the first that was left because too few centres hold it; 0: none was
+	alone bool   // the next record waits for a second centre
 }
 
-const statementsAtOnce = 256
+const (
+	statementsAtOnce = 256
+
+	// corroborationPoll is how soon a waiting record is looked at again: a second centre's answer does not change the registry.
+	corroborationPoll = 100 * time.Millisecond
+)
 
 // job signs the statements of new records.
 func (s *Signer) job() job.Job {
 	return job.Job{
 		Name: "sign-statements", Changed: s.ledger.Changed, Settle: 50 * time.Millisecond, Retry: job.Backoff{First: time.Second},
-		Failure: job.Warn("statements not signed"), Run: job.Batches(s.Some),
+		Failure: job.Warn("statements not signed"), Run: s.run,
 	}
+}
+
+func (s *Signer) run(ctx context.Context) (time.Duration, error) {
+	next, err := job.Batches(s.Some)(ctx)
+	if next == 0 && err == nil && s.alone {
+		next = corroborationPoll
+	}
+	return next, err
 }
 
 // Some signs the next statements and returns how many records it looked at.
@@ -51,7 +68,14 @@ func (s *Signer) Some(ctx context.Context) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if first, err := state.Unsigned(s.centre, s.next, 1); err != nil || len(first) == 0 {
+	covered, err := s.corroborated()
+	if err != nil {
+		return 0, err
+	}
+	uncovered := func(r *registrypb.Record) bool { return r.GetSeq() >= covered }
+
+	first, err := state.Unsigned(s.centre, s.next, 1)
+	if s.alone = slices.ContainsFunc(first, uncovered); err != nil || len(first) == 0 || s.alone {
 		if s.again > 0 {
 			s.next, s.again = s.again-1, 0
 		}
@@ -62,7 +86,7 @@ func (s *Signer) Some(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	records, err := state.Unsigned(s.centre, s.next, statementsAtOnce)
-	if err != nil || len(records) == 0 {
+	if records = slices.DeleteFunc(records, uncovered); err != nil || len(records) == 0 {
 		return 0, err
 	}
 	now, err := s.keys.Signing()
