@@ -34,6 +34,7 @@ const (
 	GuardStep_STOP             GuardStep_Kind = 5 // no order is registered or obeyed
 	GuardStep_RESUME           GuardStep_Kind = 6
 	GuardStep_REVERT           GuardStep_Kind = 7 // undoes what a revoked centre has done to its repositories
+	GuardStep_ADD_HOLDERS      GuardStep_Kind = 8 // by the centre: its holders guard it while nobody else does. Level 9
 )
 
 // Enum value maps for GuardStep_Kind.
@@ -47,6 +48,7 @@ var (
 		5: "STOP",
 		6: "RESUME",
 		7: "REVERT",
+		8: "ADD_HOLDERS",
 	}
 	GuardStep_Kind_value = map[string]int32{
 		"KIND_UNSPECIFIED": 0,
@@ -57,6 +59,7 @@ var (
 		"STOP":             5,
 		"RESUME":           6,
 		"REVERT":           7,
+		"ADD_HOLDERS":      8,
 	}
 )
 
@@ -214,17 +217,18 @@ func (x *GuardStep) GetNotesBreakIn() bool {
 
 // Guard is what came of the steps about one centre.
 type Guard struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Centre           string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"`
-	ChangedAtMillis  []int64                `protobuf:"varint,2,rep,packed,name=changed_at_millis,json=changedAtMillis,proto3" json:"changed_at_millis,omitempty"` // each change turned it on or off
-	OffAskedAtMillis int64                  `protobuf:"varint,3,opt,name=off_asked_at_millis,json=offAskedAtMillis,proto3" json:"off_asked_at_millis,omitempty"`
-	Stops            []*GuardStep           `protobuf:"bytes,4,rep,name=stops,proto3" json:"stops,omitempty"`                                               // in force, one for each centre
-	RevokedAtMillis  int64                  `protobuf:"varint,5,opt,name=revoked_at_millis,json=revokedAtMillis,proto3" json:"revoked_at_millis,omitempty"` // the centre's last revocation while the guard was on
-	ResumedAtMillis  int64                  `protobuf:"varint,6,opt,name=resumed_at_millis,json=resumedAtMillis,proto3" json:"resumed_at_millis,omitempty"`
-	Last             []*GuardStep           `protobuf:"bytes,7,rep,name=last,proto3" json:"last,omitempty"`                         // the newest step of each centre
-	BreakIns         []*BreakIn             `protobuf:"bytes,8,rep,name=break_ins,json=breakIns,proto3" json:"break_ins,omitempty"` // oldest first
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Centre             string                 `protobuf:"bytes,1,opt,name=centre,proto3" json:"centre,omitempty"`
+	ChangedAtMillis    []int64                `protobuf:"varint,2,rep,packed,name=changed_at_millis,json=changedAtMillis,proto3" json:"changed_at_millis,omitempty"` // each change turned it on or off
+	OffAskedAtMillis   int64                  `protobuf:"varint,3,opt,name=off_asked_at_millis,json=offAskedAtMillis,proto3" json:"off_asked_at_millis,omitempty"`
+	Stops              []*GuardStep           `protobuf:"bytes,4,rep,name=stops,proto3" json:"stops,omitempty"`                                               // in force, one for each centre
+	RevokedAtMillis    int64                  `protobuf:"varint,5,opt,name=revoked_at_millis,json=revokedAtMillis,proto3" json:"revoked_at_millis,omitempty"` // the centre's last revocation while the guard was on
+	ResumedAtMillis    int64                  `protobuf:"varint,6,opt,name=resumed_at_millis,json=resumedAtMillis,proto3" json:"resumed_at_millis,omitempty"`
+	Last               []*GuardStep           `protobuf:"bytes,7,rep,name=last,proto3" json:"last,omitempty"`                                                          // the newest step of each centre
+	BreakIns           []*BreakIn             `protobuf:"bytes,8,rep,name=break_ins,json=breakIns,proto3" json:"break_ins,omitempty"`                                  // oldest first
+	HoldersSinceMillis int64                  `protobuf:"varint,9,opt,name=holders_since_millis,json=holdersSinceMillis,proto3" json:"holders_since_millis,omitempty"` // of the step ADD_HOLDERS; 0 = there was none
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Guard) Reset() {
@@ -311,6 +315,13 @@ func (x *Guard) GetBreakIns() []*BreakIn {
 		return x.BreakIns
 	}
 	return nil
+}
+
+func (x *Guard) GetHoldersSinceMillis() int64 {
+	if x != nil {
+		return x.HoldersSinceMillis
+	}
+	return 0
 }
 
 // BreakIn is a time in which a centre's server was in other hands.
@@ -556,7 +567,7 @@ var File_registry_registrypb_guard_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_guard_proto_rawDesc = "" +
 	"\n" +
-	"\x1fregistry/registrypb/guard.proto\x12\x13dengbei.registry.v1\"\xb0\x03\n" +
+	"\x1fregistry/registrypb/guard.proto\x12\x13dengbei.registry.v1\"\xc1\x03\n" +
 	"\tGuardStep\x127\n" +
 	"\x04kind\x18\x01 \x01(\x0e2#.dengbei.registry.v1.GuardStep.KindR\x04kind\x12\x16\n" +
 	"\x06centre\x18\x02 \x01(\tR\x06centre\x12\x0e\n" +
@@ -569,7 +580,7 @@ const file_registry_registrypb_guard_proto_rawDesc = "" +
 	"\tsignature\x18\t \x01(\tR\tsignature\x12\x1b\n" +
 	"\tat_millis\x18\n" +
 	" \x01(\x03R\batMillis\x12$\n" +
-	"\x0enotes_break_in\x18\v \x01(\bR\fnotesBreakIn\"f\n" +
+	"\x0enotes_break_in\x18\v \x01(\bR\fnotesBreakIn\"w\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x06\n" +
 	"\x02ON\x10\x01\x12\a\n" +
@@ -581,7 +592,8 @@ const file_registry_registrypb_guard_proto_rawDesc = "" +
 	"\n" +
 	"\x06RESUME\x10\x06\x12\n" +
 	"\n" +
-	"\x06REVERT\x10\a\"\xf7\x02\n" +
+	"\x06REVERT\x10\a\x12\x0f\n" +
+	"\vADD_HOLDERS\x10\b\"\xa9\x03\n" +
 	"\x05Guard\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12*\n" +
 	"\x11changed_at_millis\x18\x02 \x03(\x03R\x0fchangedAtMillis\x12-\n" +
@@ -590,7 +602,8 @@ const file_registry_registrypb_guard_proto_rawDesc = "" +
 	"\x11revoked_at_millis\x18\x05 \x01(\x03R\x0frevokedAtMillis\x12*\n" +
 	"\x11resumed_at_millis\x18\x06 \x01(\x03R\x0fresumedAtMillis\x122\n" +
 	"\x04last\x18\a \x03(\v2\x1e.dengbei.registry.v1.GuardStepR\x04last\x129\n" +
-	"\tbreak_ins\x18\b \x03(\v2\x1c.dengbei.registry.v1.BreakInR\bbreakIns\"\xa2\x01\n" +
+	"\tbreak_ins\x18\b \x03(\v2\x1c.dengbei.registry.v1.BreakInR\bbreakIns\x120\n" +
+	"\x14holders_since_millis\x18\t \x01(\x03R\x12holdersSinceMillis\"\xa2\x01\n" +
 	"\aBreakIn\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12!\n" +
 	"\fsince_millis\x18\x02 \x01(\x03R\vsinceMillis\x12,\n" +
