@@ -262,10 +262,32 @@ func TestManifestsTakeNoFileFromAHolder(t *testing.T) {
 	w.holds("after both manifests", true, good...)
 }
 
-func TestWantedGuardOfALoneCentre(t *testing.T) {
+func TestAHolderGuardsACentreWithoutAnotherGuardian(t *testing.T) {
+	t.Parallel()
+	w := &guardedNetwork{orderNetwork: newOrderNetwork(t), t: t}
+	w.holder = w.addHolder(t, "330100", 30*oneDay)
+	w.ChangeVote(t, w.holder.serverID, nil)
+	w.guardian.Service = w.holder.services.Guard
+	w.officer = rpc.WithCaller(t.Context(), identity.Peer{Subject: identity.Subject{Code: "330100", Account: "wang"}})
+	for range 2 {
+		fixture.Must(t, errorOf(w.services.Guard.Job().Run(t.Context())))
+	}
+
+	w.do(guard.Server{Service: w.services.Guard}.TurnOff(w.Caller(t, "registrar", identity.Registrar), nil)) // which only asks
+	rec := w.Expired(t, "classified")[0]
+	classified, _ := w.onDisk(t, fixture.Owned)
+	w.settle(t)
+	w.purge(rec, "deputy")
+	w.holds("before anybody agrees", true, classified...)
+
+	w.agree()
+	w.orderPurges()
+	w.holds("after the purge", false, classified...)
+}
+
+func TestGuardOfALoneCentre(t *testing.T) {
 	t.Parallel()
 	w := newOrderNetwork(t)
-	fixture.Must(t, guard.Want(w.cfg))
 	_, err := w.services.Guard.Job().Run(t.Context())
 	if g, _ := w.ledger.State().Guard("330000"); err != nil || !registry.Guarded(g) {
 		t.Fatalf("the guard is %v, %v; want it on", g, err)

@@ -68,6 +68,7 @@ func newUsedCentre(t *testing.T) *usedCentre {
 	c.county.join(c.province)
 	c.join(c.province)
 	awaitWhole(t, c.province.liveCentre, c.liveCentre, c.county.liveCentre)
+	liftGuards(t, c.province.liveCentre, c.liveCentre, c.county.liveCentre) // until guardAndAppoint
 
 	for _, step := range []func(){
 		c.agreeOnCopies, c.enterUnits, c.changeSettings, c.limitAccounts,

@@ -19,6 +19,7 @@ import (
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/store/guard"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/launch"
 	"dengbei/node/nodepb"
@@ -121,8 +122,38 @@ func newLiveNetwork(t *testing.T, votes ...bool) ([]*liveCentre, replacement.Sha
 	}
 
 	files := founder.split()
+	awaitGuards(t, all...)
 	awaitWhole(t, all...)
 	return all, files
+}
+
+// awaitGuards waits until each centre has turned its deletion guard on by itself.
+func awaitGuards(t *testing.T, all ...*liveCentre) {
+	t.Helper()
+	for _, c := range all {
+		await(t, "the guard of "+c.cfg.Centre, func() bool {
+			g, _ := c.node().ledger.State().Guard(c.cfg.Centre)
+			return registry.Guarded(g)
+		})
+	}
+}
+
+// liftGuards turns the deletion guards of a whole network off, so that a test of another feature need not answer them.
+func liftGuards(t *testing.T, all ...*liveCentre) {
+	t.Helper()
+	turnOff := func(at *liveCentre, code string) (shown *nodepb.GuardsReply) {
+		at.withLeader(func() (err error) {
+			shown, err = guard.Server{Service: at.node().services.Guard}.TurnOff(at.as("registrar"), &nodepb.GuardRequest{Centre: code})
+			return err
+		})
+		return shown
+	}
+
+	for _, c := range all {
+		if own := turnOff(c, "").GetCentres()[0]; own.GetOn() {
+			turnOff(all[slices.IndexFunc(all, func(x *liveCentre) bool { return x.cfg.Centre == own.GetGuardian() })], c.cfg.Centre)
+		}
+	}
 }
 
 // admit invites a further centre and starts it.

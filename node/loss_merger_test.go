@@ -166,6 +166,7 @@ func newMergerNetwork(t *testing.T) (holder, successor, county *liveCentre) {
 	centres, _ := newLiveNetwork(t, false)
 	holder, successor, county = centres[0], centres[1], centres[0].admit("330127", false)
 	awaitWhole(t, holder, successor, county)
+	liftGuards(t, holder, successor, county)
 	holder.holds(county)
 	holder.holds(successor)
 	return holder, successor, county

@@ -76,7 +76,16 @@ func inTurn(all []*registrypb.Member, p *registrypb.Purge, now int64) []*registr
 // Guardians returns the members at which a person can agree to a centre's deletion at an instant. p is nil unless that is a purge.
 func (r *Reader) Guardians(centre string, p *registrypb.Purge, millis int64) ([]*registrypb.Member, error) {
 	members, err := r.Members()
-	return inTurn(guardians(r.Divisions(), slices.Clone(members), centre), p, millis), err
+	all := guardians(r.Divisions(), slices.Clone(members), centre)
+	if err != nil || len(all) > 0 {
+		return inTurn(all, p, millis), err
+	}
+
+	if g, err := r.Guard(centre); err != nil || g.GetHoldersSinceMillis() == 0 {
+		return nil, err
+	}
+	all, err = r.HoldingGuardians(centre)
+	return inTurn(all, p, millis), err
 }
 
 // Guard returns the guard of a centre, nil if no step was ever about it.
@@ -140,7 +149,7 @@ func sizedIf(wanted bool, b []byte, size int) bool {
 
 // takeGuardStep changes g by a step, if that is its centre's to take.
 func (t *tx) takeGuardStep(g *registrypb.Guard, c *registrypb.GuardStep) Result {
-	all := guardians(t.divisions.table, t.members(), c.GetCentre())
+	all := t.guardiansOf(c.GetCentre())
 	rank := slices.IndexFunc(all, func(m *registrypb.Member) bool { return m.GetCode() == c.GetBy() })
 	own, asked := c.GetBy() == c.GetCentre(), rank == 0 && g.GetOffAskedAtMillis() != 0
 	above := rank == 0 || rank > 0 && t.divisions.table.Supervises(c.GetBy(), c.GetCentre())
@@ -148,6 +157,8 @@ func (t *tx) takeGuardStep(g *registrypb.Guard, c *registrypb.GuardStep) Result 
 	switch kind := c.GetKind(); {
 	case kind == registrypb.GuardStep_ON && (own || asked):
 		t.turnGuard(g, true)
+	case kind == registrypb.GuardStep_ADD_HOLDERS && own:
+		t.addHolders(g)
 	case kind == registrypb.GuardStep_OFF && (asked || own && (len(all) == 0 || !Guarded(g))):
 		t.turnGuard(g, false)
 	case kind == registrypb.GuardStep_OFF && own:
@@ -172,11 +183,7 @@ func (t *tx) takeGuardStep(g *registrypb.Guard, c *registrypb.GuardStep) Result 
 
 // everHeld reports whether an owner has ever agreed on copies with a holder. Ending that takes no right away.
 func (t *tx) everHeld(holder, owner string) bool {
-	ids, _ := t.value(key(keyParties, owner, holder))
-	return slices.ContainsFunc(strings.Split(string(ids), "\x00"), func(id string) bool {
-		a, _ := load(t, key(keyAgreement, id), &registrypb.Agreement{})
-		return Approved(a)
-	})
+	return slices.ContainsFunc(t.agreementsBetween(owner, holder), Approved)
 }
 
 func (t *tx) turnGuard(g *registrypb.Guard, on bool) {
@@ -225,7 +232,7 @@ func (t *tx) checkAgreed(c *registrypb.ReleaseRecords) Result {
 	if terms.GetPurge() != nil {
 		p, _ = load(t, purgeKey(terms.GetPurge().GetSeq()), &registrypb.Purge{})
 	}
-	able, by := inTurn(guardians(t.divisions.table, t.members(), c.GetAuthority()), p, t.meta.now), terms.GetCountersigner()
+	able, by := inTurn(t.guardiansOf(c.GetAuthority()), p, t.meta.now), terms.GetCountersigner()
 	if len(able) == 0 && terms != nil && by+terms.GetAgreedBy() == "" {
 		return Result{}
 	}

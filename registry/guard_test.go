@@ -157,3 +157,33 @@ func TestRevertUndoesWhatAThiefHasRegistered(t *testing.T) {
 		t.Errorf("receipt %v, profile %v; want those of before", r, p)
 	}
 }
+
+func TestHoldersGuardOnlyFromTheirStepOn(t *testing.T) {
+	terms := &registrypb.Agreement{Id: "a2", Owner: hangzhou, Holder: wenzhou, Class: "standard", FromMillis: started - day}
+	agreement, approval := &registrypb.PutAgreement{Agreement: terms, By: hangzhou}, &registrypb.PutAgreement{Agreement: terms, By: wenzhou}
+	ending := change(proto.CloneOf(agreement), func(c *registrypb.PutAgreement) { c.Agreement.Ended = true })
+	l := newSeriesLog(t)
+	step := func(number uint64, kind registrypb.GuardStep_Kind) *registrypb.Command {
+		c := &registrypb.GuardStep{Kind: kind, Centre: hangzhou, By: hangzhou, Officer: "a", Number: number}
+		c.Signature = sayAs(hangzhou, GuardStatement(testOrigin, c))
+		return cmd(started, c)
+	}
+	want := func(when string, guardians int) {
+		t.Helper()
+		got := must(l.s.Guardians(hangzhou, nil, started))(t)
+		unasked := l.s.hadNoHolder(must(l.s.Guard(hangzhou))(t), started+1)
+		if len(got) != guardians || errors.Is(unasked, ErrSignature) != (guardians > 0) {
+			t.Errorf("%s the guardians are %v, and a holder says of an order without any: %v; want %d", when, got, unasked, guardians)
+		}
+	}
+
+	l.done(cmd(started, agreement), cmd(started, approval), step(1, registrypb.GuardStep_ON))
+	want("before the step", 0)
+	l.done(step(2, registrypb.GuardStep_ADD_HOLDERS))
+	want("after it", 1)
+	l.done(cmd(started, ending), step(3, registrypb.GuardStep_OFF))
+	want("after the agreement has ended", 1)
+	if g := must(l.s.Guard(hangzhou))(t); !Guarded(g) || levelOf(step(4, registrypb.GuardStep_ADD_HOLDERS)) != 9 {
+		t.Errorf("the guard is %v; want it on until the holder agrees, and a step of level 9", g)
+	}
+}

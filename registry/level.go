@@ -57,6 +57,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if d := c.GetPutDeletion(); d.GetLocked() || d.GetLockedUntilMillis() != 0 {
 		return deferralLevel
 	}
+	if c.GetPutGuardStep().GetKind() == registrypb.GuardStep_ADD_HOLDERS {
+		return holdingGuardLevel
+	}
 	if c.GetPutGuardStep() != nil || c.GetReleaseRecords().GetTerms().GetAgreedBy() != "" {
 		return guardLevel
 	}

@@ -212,6 +212,11 @@ func (r *Reader) verifyOrder(x *registrypb.Release) error {
 	if !needed {
 		return nil
 	}
+	if needsPerson {
+		if err := r.hadNoHolder(g, x.GetReleasedAtMillis()); err != nil {
+			return err
+		}
+	}
 	return r.wasLone(owner, x.GetReleasedAtMillis())
 }
 

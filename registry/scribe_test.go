@@ -176,7 +176,7 @@ func (g *scribe) kind() proto.Message {
 		return &registrypb.RefundRestore{Centre: code, Id: testRestore(g.random.IntN(50), 0).GetId()}
 	}
 	if g.seldom(50) {
-		return g.guard(code, registrypb.GuardStep_Kind(g.random.IntN(8)))
+		return g.guard(code, registrypb.GuardStep_Kind(g.random.IntN(9)))
 	}
 	if g.seldom(1000) {
 		return g.recovery()

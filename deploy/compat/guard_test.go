@@ -3,9 +3,12 @@
 package compat
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
+	"time"
 
+	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
 )
 
@@ -35,4 +38,19 @@ func (c *storedNetwork) deletionGuard() func() {
 		c.run(c.city, nil, "disposal", "guard", "agree", asked.Requests[0].ID)
 		c.await(`{"state": "done"}`, "record", "purge-report", number)
 	}
+}
+
+// agreeToPurge has the city agree to each order of a purge, until that is done.
+func (c *storedNetwork) agreeToPurge(number string) {
+	network.Until(c.t, 2*time.Minute, "the agreed purge", func(ctx context.Context) error {
+		if err := c.city.AgreeToDeletions(ctx, c.home); err != nil {
+			return err
+		}
+
+		var report struct{ State string }
+		if err := c.CLI(ctx, &report, "record", "purge-report", number, "--config", c.home.File); report.State != "done" {
+			return fmt.Errorf("it is %q: %v", report.State, err)
+		}
+		return nil
+	})
 }

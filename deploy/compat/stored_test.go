@@ -158,15 +158,13 @@ func (c *storedNetwork) conversions() func() {
 func (c *storedNetwork) purges() func() {
 	deputy := c.Path("deputy")
 	c.home.AddOfficer(c.t, "deputy", identity.Registrar, deputy)
-	approve := func(number string) (report string) {
-		c.run(c.home, nil, "record", "approve-purge", number, "--credential", deputy)
-		return c.await(`{"state": "done"}`, "record", "purge-report", number)
-	}
+	approve := func(number string) { c.run(c.home, nil, "record", "approve-purge", number, "--credential", deputy) }
 	purged, blocked := c.register("purged"), c.register("blocked")
 	for _, number := range []string{purged, blocked} {
 		c.run(c.home, nil, "record", "purge", number, "--reason", "保密局通知")
 	}
-	report := approve(purged)
+	approve(purged)
+	report := c.await(`{"state": "done"}`, "record", "purge-report", purged)
 	return func() {
 		c.await(report, "record", "purge-report", purged)
 		for _, r := range []struct{ title, number, reason string }{{"purged", purged, "RECORD_DESTROYED"}, {"blocked", blocked, "RECORD_BLOCKED"}} {
@@ -176,7 +174,11 @@ func (c *storedNetwork) purges() func() {
 				c.t.Errorf("restore of the %s record = %v; want %s", r.title, err, r.reason)
 			}
 		}
+
+		// The upgrade has turned the guard on.
+		c.await(fmt.Sprintf(`{"centres": [{"centre": %q, "on": true}]}`, c.home.Code), "disposal", "guard", "show", c.home.Code)
 		approve(blocked)
+		c.agreeToPurge(blocked)
 	}
 }
 

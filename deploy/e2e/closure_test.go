@@ -45,6 +45,7 @@ func (m *mixedItems) closeOwner(t *testing.T) {
 	ctx, dir := t.Context(), t.TempDir()
 	successor, err := m.Join(ctx, network.Spec{Code: district, Name: "拱墅区", Bare: true, More: "disposal_wait: 0s\n"})
 	must(t, err)
+	must(t, m.LiftGuards(ctx, successor))
 	must(t, m.CLI(ctx, nil, "agreement", "propose", "district", "--owner", district, "--holder", "330200", "--config", successor.File),
 		m.CLI(ctx, nil, "agreement", "approve", "district", "--config", m.Centre("330200").File))
 	earlyShares := splitEscrowInto(t, m.Network, successor, t.TempDir())
@@ -225,6 +226,7 @@ func (s *shift) closureJobs(t *testing.T) {
 	const operator = identity.Operator
 	c, err := s.Join(t.Context(), network.Spec{Code: "330127", Name: "淳安县", Bare: true})
 	must(t, err)
+	must(t, s.LiftGuards(t.Context(), c)) // or the closure would pass it on
 	shares := splitEscrowInto(t, s.Network, c, t.TempDir())
 	mergeDivision(t, s.Network, c, s.home.Code)
 	merged := &shift{doors: &doors{Network: s.Network, home: c, people: map[identity.Role]*person{}}, b: s.b, looked: s.looked, contents: s.contents}

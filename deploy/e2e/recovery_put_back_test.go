@@ -34,7 +34,7 @@ func TestFounderIsPutBack(t *testing.T) {
 
 	n.addRecord(founder)
 	forgotten := founder.records[len(founder.records)-1]
-	n.purge(founder, purged)
+	n.purge(founder, partner, purged)
 	n.wantGreen()
 
 	partner.kill()
@@ -90,10 +90,12 @@ func (n *consoleNetwork) putBack(c *consoleCentre, snapshot string) {
 	n.restartWithQuorum(c)
 }
 
-// purge is for a centre without a guardian. It returns when every centre has confirmed.
-func (n *consoleNetwork) purge(c *consoleCentre, r keptRecord) {
+// purge has the centre's holder agree as its guardian. It returns when every centre has confirmed.
+func (n *consoleNetwork) purge(c, guardian *consoleCentre, r keptRecord) {
 	n.as(c.started, firstOfficer, about("records/purge", r.number)).fill("[name=reason]", "保密局通知").click("#job .main")
 	n.as(c.started, secondOfficer, about("records/approve-purge", r.number)).press("[name=final]").click("#job .main")
+	n.await(guardian, "copies/guard", `document.querySelector("[href*='copies/countersign']")`)
+	n.b.click("[href*='copies/countersign']").press("[name=telephoned]").click("#job .main")
 	n.await(c, about("records/purge-progress", r.number), `document.body.innerText.includes("各中心均已确认")`)
 }
 

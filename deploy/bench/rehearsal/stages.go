@@ -149,6 +149,9 @@ func (c *county) purge(ctx context.Context) error {
 	}
 
 	return await(ctx, func() (bool, error) {
+		if err := c.network.Centres[0].AgreeToDeletions(ctx, c.Centre); err != nil {
+			return false, err
+		}
 		purge, err := c.Registrar.Purges.Show(ctx, &nodepb.ShowPurgeRequest{Number: it.GetRecord()})
 		waits := func(x *nodepb.PurgeCentre) bool { return x.GetErasedAtMillis() == 0 || x.GetDeletedAtMillis() == 0 }
 		return len(purge.GetCentres()) == len(c.network.Centres) && !slices.ContainsFunc(purge.GetCentres(), waits), err

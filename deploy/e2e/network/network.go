@@ -72,7 +72,8 @@ type Network struct {
 
 // Start founds a network of the given centres, starts a process for each, and returns when all of them serve, know a
 // leader and see each other in their roles, the agreements are registered, every centre has an auto-approval policy in
-// force, and one registrant. Everything is stopped when the test ends; if it failed, the ends of the logs are printed and
+// force, and one registrant. The officers have turned the deletion guards off, so that a test of another feature need not answer
+// them. Everything is stopped when the test ends; if it failed, the ends of the logs are printed and
 // the logs are kept.
 func Start(t testing.TB, p Programs, specs []Spec) *Network {
 	t.Helper()
@@ -89,12 +90,17 @@ func Start(t testing.TB, p Programs, specs []Spec) *Network {
 	if err := n.found(t.Context(), specs); err != nil {
 		t.Fatalf("start the network: %v", err)
 	}
+	if specs[0].Program == "" { // an earlier release has no guard, or has it off
+		if err := n.LiftGuards(t.Context(), n.Centres...); err != nil {
+			t.Fatalf("start the network: %v", err)
+		}
+	}
 	t.Logf("a network of %d is founded after %.1f s", len(specs), time.Since(began).Seconds())
 	return n
 }
 
 // Open is [Start] for programs that are no tests: the network lies in dir, which must be empty, and runs until
-// [Network.Stop].
+// [Network.Stop]. Its deletion guards stay on.
 func Open(ctx context.Context, p Programs, specs []Spec, dir string) (*Network, error) {
 	n := &Network{Programs: p, dir: dir, launcher: launch.New()}
 	if err := n.found(ctx, specs); err != nil {

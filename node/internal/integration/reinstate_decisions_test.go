@@ -84,7 +84,7 @@ func TestRestrictionsHoldOnceTheKeysAreBack(t *testing.T) {
 	officer := c.Caller(t, "registrar", identity.Registrar)
 	ocr := search.FullTextServer{Service: c.Search}
 	must(t, errorOf(ocr.Limit(officer, &nodepb.FullTextLimits{Hours: "20-6"})), errorOf(ocr.Pause(officer, nil)))
-	must(t, c.Links.Pause(links.Pause{Centre: "330300", By: "li"}), guard.Want(c.Config))
+	must(t, c.Links.Pause(links.Pause{Centre: "330300", By: "li"}))
 	before := scanLimits(t, c)
 	lost.Changed(nodepb.FullText_Pause_FullMethodName)
 
@@ -97,9 +97,8 @@ func TestRestrictionsHoldOnceTheKeysAreBack(t *testing.T) {
 	must(t, n.keys.AddRecovered(lost.keys.SealingSecrets()))
 	n.restrictEarly(t)
 
-	_, wish := os.Stat(datadir.GuardWish.Path(c.Config))
-	if got := scanLimits(t, c); got != before || !slices.Equal(pausedCentres(c), []string{"330300"}) || wish != nil {
-		t.Errorf("OCR %s, paused %v, the wish for the guard: %v; want %s, 330300 and the wish", got, pausedCentres(c), wish, before)
+	if got := scanLimits(t, c); got != before || !slices.Equal(pausedCentres(c), []string{"330300"}) {
+		t.Errorf("OCR %s, paused %v; want %s and 330300", got, pausedCentres(c), before)
 	}
 	now := n.settings.Config.Current()
 	if now.AutomaticVerification || now.DisposalWait != 2160*time.Hour || now.KeepConverted == time.Hour || now.UnitsViewOwn {
@@ -245,33 +244,35 @@ func TestMissingDecisionsComeFromTheOwnProfile(t *testing.T) {
 	wantAlarmAbout(t, c, datadir.PausedLinks.Path(c.Config))
 }
 
-func TestWishForTheGuardOutlivesDamageAndRelease04(t *testing.T) {
+func TestGuardIsOnUnlessOfficersHaveTurnedItOff(t *testing.T) {
 	t.Parallel()
-	for name, wish := range map[string]func(*testing.T, *servicetest.Centre){
-		"damaged": func(t *testing.T, c *servicetest.Centre) {
-			must(t, guard.Want(c.Config))
-			damageFile(t, datadir.GuardWish.Path(c.Config))
-			damageFile(t, datadir.GuardProgress.Path(c.Config))
-		},
-		"release 0.4": func(t *testing.T, c *servicetest.Centre) {
-			must(t, datadir.SaveProgress(c.Config, "orders/", "guard", map[string]bool{"wanted": true}))
-		},
+	for name, tt := range map[string]struct {
+		before []bool // the officers' steps: on or off
+		want   bool
+	}{
+		"nobody has decided":    {nil, true},
+		"turned on and off":     {[]bool{true, false}, false},
+		"off before it went on": {[]bool{false}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			c := servicetest.NewCentre(t)
 			reportLevel(t, c)
-			wish(t, c)
+			server, officer := guard.Server{Service: c.Guard}, c.Caller(t, "registrar", identity.Registrar)
+			for _, on := range tt.before {
+				if on {
+					must(t, errorOf(server.TurnOn(officer, nil)))
+				} else {
+					must(t, errorOf(server.TurnOff(officer, nil)))
+				}
+			}
 			for range 2 {
 				must(t, errorOf(c.Guard.Job().Run(t.Context())))
 			}
 
 			g, err := c.Ledger.State().Guard("330000")
-			if err != nil || !registry.Guarded(g) || g.GetLast()[0].GetNumber() != 1 {
-				t.Errorf("the guard is %v, %v; want it turned on once", g, err)
-			}
-			if again, err := (guard.Wish{Service: c.Guard}).Reinstate(nil); again || err != nil {
-				t.Errorf("an outdated profile wishes again: %t, %v", again, err)
+			if steps := max(len(tt.before), 1); err != nil || registry.Guarded(g) != tt.want || int(g.GetLast()[0].GetNumber()) != steps {
+				t.Errorf("the guard is %v, %v; want it on: %t, after %d steps", g, err, tt.want, steps)
 			}
 		})
 	}

@@ -430,7 +430,6 @@ func (s *Services) CarriedDecisions() map[datadir.Store]reinstate.Decision {
 		datadir.ScanSettings: search.ScanDecision{Service: s.Search},
 		datadir.PausedLinks:  offsite.PauseDecision{Links: s.Links},
 		datadir.DriveWaits:   offsite.WaitDecision{Service: s.Offsite},
-		datadir.GuardWish:    guard.Wish{Service: s.Guard},
 		datadir.DecisionGaps: s.Base.Gaps,
 	}
 }

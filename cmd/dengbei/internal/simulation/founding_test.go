@@ -63,9 +63,6 @@ func (w *world) found() {
 			}
 		}
 		w.newUnit(owner)
-		if w.layout.guard {
-			owner.registrar.do("disposal guard on")
-		}
 	}
 	w.fetchPolicy()
 }
@@ -86,6 +83,7 @@ func (w *world) startNodes() {
 	}
 	w.net, err = network.Open(w.ctx, network.Programs{Dengbei: self}, specs, w.dir)
 	must(err)
+	w.liftGuards(w.net.Centres...)
 }
 
 func (w *world) fetchPolicy() {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/deploy/e2e/network"
 	"dengbei/node/alarm"
 )
 
@@ -31,6 +32,13 @@ func (c *centre) guards() guardsShown {
 	return decode[guardsShown](c.registrar.do("disposal guard show"))
 }
 
+// liftGuards turns the guards of new centres off, unless the layout keeps them.
+func (w *world) liftGuards(centres ...*network.Centre) {
+	if !w.layout.guard {
+		must(w.net.LiftGuards(w.ctx, centres...))
+	}
+}
+
 // guardianOf returns the centre whose officers must agree to another's deletions, or nil.
 func (w *world) guardianOf(c *centre) *centre {
 	if !w.layout.guard {
@@ -41,6 +49,11 @@ func (w *world) guardianOf(c *centre) *centre {
 	}
 
 	others := filter(w.voters(), func(v *centre) bool { return v != c })
+	for _, holders := range [][]*centre{c.partners, c.formerPartners} {
+		if len(others) == 0 {
+			others = holders
+		}
+	}
 	if len(others) == 0 {
 		return nil
 	}
@@ -93,12 +106,9 @@ func (w *world) awaitEarlierOrders() {
 	}
 }
 
-// resumeOrders ends the stop that the revocation of a guarded centre puts on its waiting orders. Without a guardian, a holder does.
+// resumeOrders ends the stop that the revocation of a guarded centre puts on its waiting orders.
 func (w *world) resumeOrders(c *centre) {
 	at := w.guardianOf(c)
-	if at == nil && w.layout.guard && len(c.partners) > 0 {
-		at = c.partners[0]
-	}
 	if at == nil {
 		return
 	}

@@ -55,6 +55,7 @@ func (w *world) addHolder() {
 	w.ca.registrar.signIn()
 	node, err := w.net.Join(w.ctx, w.spec(len(w.centres), wenzhou))
 	expect(err == nil, "a centre can join", "%v", err)
+	w.liftGuards(node)
 
 	holder := w.addCentre(node)
 	for _, owner := range w.owners() {

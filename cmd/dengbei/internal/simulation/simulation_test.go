@@ -138,7 +138,7 @@ func TestKnownHistories(t *testing.T) {
 		"drill of an emptied copy":       "@330282v,330000,330100 version end-agreement:1 version lose-file-everywhere:6 drill",
 		"import started again":           "@330282v import:1 import-again:1 answer-import",
 		"revert of a first backup":       "@330000v,330282,guard submit:2 revert:1 revert:1 give-up give-up",
-		"orders without a guardian":      "@330282v,330100,guard version days version days version days version days lose-ca purge:1",
+		"orders guarded by a holder":     "@330282v,330100,guard version days version days version days version days lose-ca purge:1",
 		"volume of the last voter":       "@330000v,330282v submit add-volume lose-voters:6",
 		"new credential after a kill":    "@330282v replace-credential replace-credential:1 full-disk",
 		"carrier of the successor":       "@330205v,330282 submit submit:1 carrier:1 lose-file-everywhere:23 lose-file-everywhere:17 submit-again purge merge-county close-county",

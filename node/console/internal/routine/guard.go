@@ -37,11 +37,11 @@ func showGuards(r *Request) error {
 	}
 	s := r.table("guard.centres", "", "column.centre", "column.state", "guard.guardian", "guard.actions")
 	for _, g := range all.GetCentres() {
-		guardian := r.Text("guard.alone")
+		guardian := Cell{Text: r.Text("guard.alone"), Mood: look}
 		if g.GetGuardian() != "" {
-			guardian = r.Centre(g.GetGuardian())
+			guardian = text(r.Centre(g.GetGuardian()))
 		}
-		s.row(text(r.Centre(g.GetCentre())), r.guardState(g), text(guardian), Cell{Links: r.links(g.GetCentre(), offered.ForGuard(g, r.Me.GetCode())...)})
+		s.row(text(r.Centre(g.GetCentre())), r.guardState(g), guardian, Cell{Links: r.links(g.GetCentre(), offered.ForGuard(g, r.Me.GetCode())...)})
 	}
 	r.waitingOrders(all)
 	return err

@@ -20,7 +20,6 @@ import (
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
-	"dengbei/node/internal/store/guard"
 )
 
 const (
@@ -112,9 +111,6 @@ func (p plan) carryOut(ctx context.Context, dir string) error {
 		return err
 	}
 	if err := removeInitialCredentials(c); err != nil {
-		return err
-	}
-	if err := guard.Want(c); err != nil {
 		return err
 	}
 	begun := progress{Archive: p.Form.Archive}

@@ -89,7 +89,7 @@ func (s Server) Checklist(ctx context.Context, _ *nodepb.ChecklistRequest) (*nod
 	if err != nil {
 		return nil, err
 	}
-	if !registry.Guarded(guard) || !Staffed(s.c.Accounts) { // the set-up pages turn it on
+	if !registry.Guarded(guard) || !Staffed(s.c.Accounts) { // it is on by default
 		add("guard", registry.Guarded(guard))
 	}
 	add("notifications", s.c.Notifies())

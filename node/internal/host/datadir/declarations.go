@@ -253,10 +253,6 @@ func decisionStores() []Declaration {
 		Damage:   Damage{Effect: "an alarm; the waits come from the profile, and without one the holder fetches", Unreported: Deletion},
 		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
 	}, {
-		Store: GuardWish, Name: "wish for the deletion guard, until all members can register it", Kind: Decision,
-		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
-		Recovery: FromProfile, Merger: Ends, Purge: NoContent,
-	}, {
 		Store: DecisionGaps, Name: "times whose [decisions may be lost](../design/recovery.md#decisions-without-a-quorum)", Kind: Decision,
 		Damage:   Damage{Effect: "an alarm; the centre gives out nothing until two officers confirm again", Unreported: Deletion},
 		Recovery: FromProfile, Merger: Ends, Purge: NoContent,

@@ -53,7 +53,6 @@ const (
 	ScanSettings  Store = "full-text/settings.json"
 	PausedLinks   Store = "paused-links.json"
 	DriveWaits    Store = "seeding/awaited.json"
-	GuardWish     Store = "orders/guard-wanted"
 	DecisionGaps  Store = "later-decisions.json"
 	Proposals     Store = "recovered/state.json"
 

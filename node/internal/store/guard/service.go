@@ -48,37 +48,31 @@ func New(c Config) *Service { return &Service{c: c} }
 
 // notes is the job's file. Without it officers are told again.
 type notes struct {
-	Wanted bool              `json:"wanted,omitempty"` // only release 0.4 kept the wish for the guard here
-	Told   map[string]int64  `json:"told,omitempty"`   // by repository: when the newest order that was looked at was registered
-	Read   map[string]uint64 `json:"read,omitempty"`   // by repository: the last manifest that was looked at
+	Told map[string]int64  `json:"told,omitempty"` // by repository: when the newest order that was looked at was registered
+	Read map[string]uint64 `json:"read,omitempty"` // by repository: the last manifest that was looked at
 }
 
-// Job turns a wanted guard on, and watches what guarded centres do to their copies here.
+// Job turns the guard on by default, and watches what guarded centres do to their copies here.
 func (s *Service) Job() job.Job {
 	const pause = 2 * time.Second
 	return job.Job{
 		Name: "deletion-guard", Changed: s.c.Ledger.Changed, Pause: pause, Retry: job.Backoff{First: pause, Max: time.Minute},
-		Failure: job.Warn("the deletion guard looks again later"), Run: job.Plain(s.watch),
+		Failure: job.Warn("the deletion guard looks again later"),
+		Run:     job.Plain(func(ctx context.Context) error { return errors.Join(s.watch(), s.takeDefaults(ctx)) }),
 	}
 }
 
-func (s *Service) watch(ctx context.Context) error {
+func (s *Service) watch() error {
 	var n notes
 	if err := datadir.LoadProgress(s.c.Node, s.c.Log, datadir.GuardProgress, "", &n); err != nil {
 		return err
 	}
-	if n.Wanted {
-		if err := Want(s.c.Node); err != nil {
-			return err
-		}
-	}
 
 	changed, err := s.tell(&n)
-	if changed || n.Wanted {
-		n.Wanted = false
+	if changed {
 		err = errors.Join(err, datadir.SaveProgress(s.c.Node, datadir.GuardProgress, "", n))
 	}
-	return errors.Join(err, s.grantWish(ctx))
+	return err
 }
 
 // tell raises an alarm once for each unusual order, and for each manifest that drops files.
@@ -138,11 +132,21 @@ func command(c *registrypb.GuardStep) *registrypb.Command {
 
 // take numbers, signs and registers a step of this centre.
 func (s *Service) take(ctx context.Context, c *registrypb.GuardStep) error {
+	return s.takeIf(ctx, func() (*registrypb.GuardStep, error) { return c, nil })
+}
+
+// takeIf takes the step, if any, that next returns once this replica is up to date.
+func (s *Service) takeIf(ctx context.Context, next func() (*registrypb.GuardStep, error)) error {
 	s.stepping.Lock()
 	defer s.stepping.Unlock()
 	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return err
 	}
+	c, err := next()
+	if err != nil || c == nil {
+		return err
+	}
+
 	state := s.c.Ledger.State()
 	g, err := state.Guard(c.GetCentre())
 	if err := errors.Join(err, state.AdmitLevel(command(c))); err != nil {
