@@ -110,6 +110,7 @@ func (x *CorrectItemRequest) GetCodeOf() string {
 type ItemCorrected struct {
 	state             protoimpl.MessageState `protogen:"open.v1"`
 	StoppedAppraisals []string               `protobuf:"bytes,1,rep,name=stopped_appraisals,json=stoppedAppraisals,proto3" json:"stopped_appraisals,omitempty"` // IDs of those that it has voided
+	Uses              *UsesOfClosed          `protobuf:"bytes,2,opt,name=uses,proto3" json:"uses,omitempty"`                                                    // if it has given the item a stricter label, or the opinion CONTROLLED
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -151,20 +152,28 @@ func (x *ItemCorrected) GetStoppedAppraisals() []string {
 	return nil
 }
 
+func (x *ItemCorrected) GetUses() *UsesOfClosed {
+	if x != nil {
+		return x.Uses
+	}
+	return nil
+}
+
 var File_node_nodepb_correction_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_correction_proto_rawDesc = "" +
 	"\n" +
-	"\x1cnode/nodepb/correction.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/rule.proto\"\xbf\x01\n" +
+	"\x1cnode/nodepb/correction.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/item.proto\x1a\x16node/nodepb/rule.proto\x1a\x15node/nodepb/use.proto\"\xbf\x01\n" +
 	"\x12CorrectItemRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x128\n" +
 	"\achanges\x18\x03 \x03(\v2\x1e.dengbei.node.v1.ElementChangeR\achanges\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x18\n" +
 	"\aeffects\x18\x05 \x03(\tR\aeffects\x12\x17\n" +
-	"\acode_of\x18\x06 \x01(\tR\x06codeOf\">\n" +
+	"\acode_of\x18\x06 \x01(\tR\x06codeOf\"q\n" +
 	"\rItemCorrected\x12-\n" +
-	"\x12stopped_appraisals\x18\x01 \x03(\tR\x11stoppedAppraisals2\xe8\x02\n" +
+	"\x12stopped_appraisals\x18\x01 \x03(\tR\x11stoppedAppraisals\x121\n" +
+	"\x04uses\x18\x02 \x01(\v2\x1d.dengbei.node.v1.UsesOfClosedR\x04uses2\xe8\x02\n" +
 	"\vCorrections\x12e\n" +
 	"\x05Check\x12#.dengbei.node.v1.CorrectItemRequest\x1a#.dengbei.node.v1.CorrectItemRequest\"\x12\u0083\x1c\x0e\n" +
 	"\x02\x06\a\x12\x02\x04\x05\x18\x02\"\x02id\x12\xf1\x01\n" +
@@ -189,18 +198,20 @@ var file_node_nodepb_correction_proto_goTypes = []any{
 	(*CorrectItemRequest)(nil), // 0: dengbei.node.v1.CorrectItemRequest
 	(*ItemCorrected)(nil),      // 1: dengbei.node.v1.ItemCorrected
 	(*ElementChange)(nil),      // 2: dengbei.node.v1.ElementChange
+	(*UsesOfClosed)(nil),       // 3: dengbei.node.v1.UsesOfClosed
 }
 var file_node_nodepb_correction_proto_depIdxs = []int32{
 	2, // 0: dengbei.node.v1.CorrectItemRequest.changes:type_name -> dengbei.node.v1.ElementChange
-	0, // 1: dengbei.node.v1.Corrections.Check:input_type -> dengbei.node.v1.CorrectItemRequest
-	0, // 2: dengbei.node.v1.Corrections.Correct:input_type -> dengbei.node.v1.CorrectItemRequest
-	0, // 3: dengbei.node.v1.Corrections.Check:output_type -> dengbei.node.v1.CorrectItemRequest
-	1, // 4: dengbei.node.v1.Corrections.Correct:output_type -> dengbei.node.v1.ItemCorrected
-	3, // [3:5] is the sub-list for method output_type
-	1, // [1:3] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	3, // 1: dengbei.node.v1.ItemCorrected.uses:type_name -> dengbei.node.v1.UsesOfClosed
+	0, // 2: dengbei.node.v1.Corrections.Check:input_type -> dengbei.node.v1.CorrectItemRequest
+	0, // 3: dengbei.node.v1.Corrections.Correct:input_type -> dengbei.node.v1.CorrectItemRequest
+	0, // 4: dengbei.node.v1.Corrections.Check:output_type -> dengbei.node.v1.CorrectItemRequest
+	1, // 5: dengbei.node.v1.Corrections.Correct:output_type -> dengbei.node.v1.ItemCorrected
+	4, // [4:6] is the sub-list for method output_type
+	2, // [2:4] is the sub-list for method input_type
+	2, // [2:2] is the sub-list for extension type_name
+	2, // [2:2] is the sub-list for extension extendee
+	0, // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_correction_proto_init() }
@@ -210,6 +221,7 @@ func file_node_nodepb_correction_proto_init() {
 	}
 	file_node_nodepb_item_proto_init()
 	file_node_nodepb_rule_proto_init()
+	file_node_nodepb_use_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

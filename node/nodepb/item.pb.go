@@ -808,7 +808,8 @@ func (x *ElementChange) GetTo() string {
 type ShowItemRequest struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Id             string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
-	WithCorrection bool                   `protobuf:"varint,60,opt,name=with_correction,json=withCorrection,proto3" json:"with_correction,omitempty"` // Proof only: the caller reads dengbei/item-proof/v2
+	WithCorrection bool                   `protobuf:"varint,60,opt,name=with_correction,json=withCorrection,proto3" json:"with_correction,omitempty"` // has no effect, except at a node of release 0.6, which otherwise leaves the corrections out
+	AsRegistered   bool                   `protobuf:"varint,61,opt,name=as_registered,json=asRegistered,proto3" json:"as_registered,omitempty"`       // Proof only: leave the item's corrections out, which gives dengbei/item-proof/v1
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -853,6 +854,13 @@ func (x *ShowItemRequest) GetId() string {
 func (x *ShowItemRequest) GetWithCorrection() bool {
 	if x != nil {
 		return x.WithCorrection
+	}
+	return false
+}
+
+func (x *ShowItemRequest) GetAsRegistered() bool {
+	if x != nil {
+		return x.AsRegistered
 	}
 	return false
 }
@@ -1063,10 +1071,11 @@ func (x *ItemOrderReply) GetFiles() uint64 {
 
 type GetItemsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Ids           []string               `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`                                // empty = all that the request names
-	Use           string                 `protobuf:"bytes,2,opt,name=use,proto3" json:"use,omitempty"`                                // ID of the request that was approved; without one a second officer has to approve
-	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`                          // why there is no request
-	WithScans     bool                   `protobuf:"varint,65,opt,name=with_scans,json=withScans,proto3" json:"with_scans,omitempty"` // also their new scans, as far as the request covers them, each as an item with scan_of
+	Ids           []string               `protobuf:"bytes,1,rep,name=ids,proto3" json:"ids,omitempty"`                                         // empty = all that the request names
+	Use           string                 `protobuf:"bytes,2,opt,name=use,proto3" json:"use,omitempty"`                                         // ID of the request that was approved; without one a second officer has to approve
+	Reason        string                 `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`                                   // why there is no request
+	WithScans     bool                   `protobuf:"varint,65,opt,name=with_scans,json=withScans,proto3" json:"with_scans,omitempty"`          // has no effect, except at a node of release 0.6, which otherwise gives the registered files
+	AsRegistered  bool                   `protobuf:"varint,66,opt,name=as_registered,json=asRegistered,proto3" json:"as_registered,omitempty"` // the files that were first registered, even if a scan has replaced them, and no new scans
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1125,6 +1134,13 @@ func (x *GetItemsRequest) GetReason() string {
 func (x *GetItemsRequest) GetWithScans() bool {
 	if x != nil {
 		return x.WithScans
+	}
+	return false
+}
+
+func (x *GetItemsRequest) GetAsRegistered() bool {
+	if x != nil {
+		return x.AsRegistered
 	}
 	return false
 }
@@ -1440,10 +1456,11 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\rElementChange\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
-	"\x02to\x18\x03 \x01(\tR\x02to\"J\n" +
+	"\x02to\x18\x03 \x01(\tR\x02to\"o\n" +
 	"\x0fShowItemRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
-	"\x0fwith_correction\x18< \x01(\bR\x0ewithCorrection\"\xda\x02\n" +
+	"\x0fwith_correction\x18< \x01(\bR\x0ewithCorrection\x12#\n" +
+	"\ras_registered\x18= \x01(\bR\fasRegistered\"\xda\x02\n" +
 	"\x0eItemProofReply\x12-\n" +
 	"\x12conversion_differs\x18C \x01(\bR\x11conversionDiffers\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x16\n" +
@@ -1458,13 +1475,14 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x06number\x18\x01 \x01(\tR\x06number\"<\n" +
 	"\x0eItemOrderReply\x12\x14\n" +
 	"\x05order\x18\x01 \x01(\fR\x05order\x12\x14\n" +
-	"\x05files\x18\x02 \x01(\x04R\x05files\"l\n" +
+	"\x05files\x18\x02 \x01(\x04R\x05files\"\x91\x01\n" +
 	"\x0fGetItemsRequest\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\x12\x10\n" +
 	"\x03use\x18\x02 \x01(\tR\x03use\x12\x16\n" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\x12\x1d\n" +
 	"\n" +
-	"with_scans\x18A \x01(\bR\twithScans\"\xc5\x01\n" +
+	"with_scans\x18A \x01(\bR\twithScans\x12#\n" +
+	"\ras_registered\x18B \x01(\bR\fasRegistered\"\xc5\x01\n" +
 	"\rGetItemsReply\x123\n" +
 	"\x05start\x18\x01 \x01(\v2\x1b.dengbei.node.v1.ItemsStartH\x00R\x05start\x120\n" +
 	"\x04item\x18\x02 \x01(\v2\x1a.dengbei.node.v1.ItemStartH\x00R\x04item\x12/\n" +

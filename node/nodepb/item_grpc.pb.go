@@ -34,9 +34,10 @@ const (
 type ItemsClient interface {
 	// Show returns an item as its record's registered item list has it.
 	Show(ctx context.Context, in *ShowItemRequest, opts ...grpc.CallOption) (*Item, error)
-	// Proof returns a file that proves one item offline and says nothing about the others.
+	// Proof returns a file that proves one item offline, with its corrections, and says nothing about the others.
 	Proof(ctx context.Context, in *ShowItemRequest, opts ...grpc.CallOption) (*ItemProofReply, error)
-	// Get streams the files of items. It is registered as a restore.
+	// Get streams the current files of items. It is registered as a restore. New scans come as far as the request covers them, each as an
+	// item with scan_of, and the files that they have replaced do not.
 	Get(ctx context.Context, in *GetItemsRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[GetItemsReply], error)
 }
 
@@ -95,9 +96,10 @@ type Items_GetClient = grpc.ServerStreamingClient[GetItemsReply]
 type ItemsServer interface {
 	// Show returns an item as its record's registered item list has it.
 	Show(context.Context, *ShowItemRequest) (*Item, error)
-	// Proof returns a file that proves one item offline and says nothing about the others.
+	// Proof returns a file that proves one item offline, with its corrections, and says nothing about the others.
 	Proof(context.Context, *ShowItemRequest) (*ItemProofReply, error)
-	// Get streams the files of items. It is registered as a restore.
+	// Get streams the current files of items. It is registered as a restore. New scans come as far as the request covers them, each as an
+	// item with scan_of, and the files that they have replaced do not.
 	Get(*GetItemsRequest, grpc.ServerStreamingServer[GetItemsReply]) error
 	mustEmbedUnimplementedItemsServer()
 }

@@ -444,6 +444,7 @@ type OpeningDecided struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Items         uint32                 `protobuf:"varint,1,opt,name=items,proto3" json:"items,omitempty"`
 	Pending       bool                   `protobuf:"varint,80,opt,name=pending,proto3" json:"pending,omitempty"` // Withdraw only: it holds at this node, and is registered when there is a quorum
+	Uses          *UsesOfClosed          `protobuf:"bytes,81,opt,name=uses,proto3" json:"uses,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -490,6 +491,13 @@ func (x *OpeningDecided) GetPending() bool {
 		return x.Pending
 	}
 	return false
+}
+
+func (x *OpeningDecided) GetUses() *UsesOfClosed {
+	if x != nil {
+		return x.Uses
+	}
+	return nil
 }
 
 type PublishCatalogueRequest struct {
@@ -548,7 +556,7 @@ var File_node_nodepb_opening_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_opening_proto_rawDesc = "" +
 	"\n" +
-	"\x19node/nodepb/opening.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\"S\n" +
+	"\x19node/nodepb/opening.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\x1a\x15node/nodepb/use.proto\"S\n" +
 	"\x13ListOpeningsRequest\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x10\n" +
@@ -584,10 +592,11 @@ const file_node_nodepb_opening_proto_rawDesc = "" +
 	"\x06reason\x18\x03 \x01(\tR\x06reason\"B\n" +
 	"\x16WithdrawOpeningRequest\x12\x10\n" +
 	"\x03ids\x18\x01 \x03(\tR\x03ids\x12\x16\n" +
-	"\x06reason\x18\x02 \x01(\tR\x06reason\"@\n" +
+	"\x06reason\x18\x02 \x01(\tR\x06reason\"s\n" +
 	"\x0eOpeningDecided\x12\x14\n" +
 	"\x05items\x18\x01 \x01(\rR\x05items\x12\x18\n" +
-	"\apending\x18P \x01(\bR\apending\"E\n" +
+	"\apending\x18P \x01(\bR\apending\x121\n" +
+	"\x04uses\x18Q \x01(\v2\x1d.dengbei.node.v1.UsesOfClosedR\x04uses\"E\n" +
 	"\x17PublishCatalogueRequest\x12\x16\n" +
 	"\x06fields\x18\x01 \x03(\tR\x06fields\x12\x12\n" +
 	"\x04lang\x18\x02 \x01(\tR\x04lang2\x9c\x03\n" +
@@ -625,25 +634,27 @@ var file_node_nodepb_opening_proto_goTypes = []any{
 	(*WithdrawOpeningRequest)(nil),  // 5: dengbei.node.v1.WithdrawOpeningRequest
 	(*OpeningDecided)(nil),          // 6: dengbei.node.v1.OpeningDecided
 	(*PublishCatalogueRequest)(nil), // 7: dengbei.node.v1.PublishCatalogueRequest
-	(*FilePiece)(nil),               // 8: dengbei.node.v1.FilePiece
+	(*UsesOfClosed)(nil),            // 8: dengbei.node.v1.UsesOfClosed
+	(*FilePiece)(nil),               // 9: dengbei.node.v1.FilePiece
 }
 var file_node_nodepb_opening_proto_depIdxs = []int32{
 	2, // 0: dengbei.node.v1.ListOpeningsReply.items:type_name -> dengbei.node.v1.OpeningItem
 	3, // 1: dengbei.node.v1.OpeningItem.item:type_name -> dengbei.node.v1.ReviewedItem
 	3, // 2: dengbei.node.v1.DecideOpeningRequest.items:type_name -> dengbei.node.v1.ReviewedItem
-	0, // 3: dengbei.node.v1.Openings.List:input_type -> dengbei.node.v1.ListOpeningsRequest
-	4, // 4: dengbei.node.v1.Openings.Decide:input_type -> dengbei.node.v1.DecideOpeningRequest
-	5, // 5: dengbei.node.v1.Openings.Withdraw:input_type -> dengbei.node.v1.WithdrawOpeningRequest
-	7, // 6: dengbei.node.v1.Openings.Publish:input_type -> dengbei.node.v1.PublishCatalogueRequest
-	1, // 7: dengbei.node.v1.Openings.List:output_type -> dengbei.node.v1.ListOpeningsReply
-	6, // 8: dengbei.node.v1.Openings.Decide:output_type -> dengbei.node.v1.OpeningDecided
-	6, // 9: dengbei.node.v1.Openings.Withdraw:output_type -> dengbei.node.v1.OpeningDecided
-	8, // 10: dengbei.node.v1.Openings.Publish:output_type -> dengbei.node.v1.FilePiece
-	7, // [7:11] is the sub-list for method output_type
-	3, // [3:7] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	8, // 3: dengbei.node.v1.OpeningDecided.uses:type_name -> dengbei.node.v1.UsesOfClosed
+	0, // 4: dengbei.node.v1.Openings.List:input_type -> dengbei.node.v1.ListOpeningsRequest
+	4, // 5: dengbei.node.v1.Openings.Decide:input_type -> dengbei.node.v1.DecideOpeningRequest
+	5, // 6: dengbei.node.v1.Openings.Withdraw:input_type -> dengbei.node.v1.WithdrawOpeningRequest
+	7, // 7: dengbei.node.v1.Openings.Publish:input_type -> dengbei.node.v1.PublishCatalogueRequest
+	1, // 8: dengbei.node.v1.Openings.List:output_type -> dengbei.node.v1.ListOpeningsReply
+	6, // 9: dengbei.node.v1.Openings.Decide:output_type -> dengbei.node.v1.OpeningDecided
+	6, // 10: dengbei.node.v1.Openings.Withdraw:output_type -> dengbei.node.v1.OpeningDecided
+	9, // 11: dengbei.node.v1.Openings.Publish:output_type -> dengbei.node.v1.FilePiece
+	8, // [8:12] is the sub-list for method output_type
+	4, // [4:8] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_opening_proto_init() }
@@ -653,6 +664,7 @@ func file_node_nodepb_opening_proto_init() {
 	}
 	file_node_nodepb_offline_proto_init()
 	file_node_nodepb_rule_proto_init()
+	file_node_nodepb_use_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

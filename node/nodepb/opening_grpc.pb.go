@@ -37,7 +37,7 @@ type OpeningsClient interface {
 	List(ctx context.Context, in *ListOpeningsRequest, opts ...grpc.CallOption) (*ListOpeningsReply, error)
 	// Decide opens items, or keeps them closed.
 	Decide(ctx context.Context, in *DecideOpeningRequest, opts ...grpc.CallOption) (*OpeningDecided, error)
-	// Withdraw closes opened items. One officer does it alone.
+	// Withdraw closes opened items, and ends the requests that are approved for them. One officer does it alone.
 	Withdraw(ctx context.Context, in *WithdrawOpeningRequest, opts ...grpc.CallOption) (*OpeningDecided, error)
 	// Publish streams the signed catalogue of the opened items as a ZIP file.
 	Publish(ctx context.Context, in *PublishCatalogueRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[FilePiece], error)
@@ -110,7 +110,7 @@ type OpeningsServer interface {
 	List(context.Context, *ListOpeningsRequest) (*ListOpeningsReply, error)
 	// Decide opens items, or keeps them closed.
 	Decide(context.Context, *DecideOpeningRequest) (*OpeningDecided, error)
-	// Withdraw closes opened items. One officer does it alone.
+	// Withdraw closes opened items, and ends the requests that are approved for them. One officer does it alone.
 	Withdraw(context.Context, *WithdrawOpeningRequest) (*OpeningDecided, error)
 	// Publish streams the signed catalogue of the opened items as a ZIP file.
 	Publish(*PublishCatalogueRequest, grpc.ServerStreamingServer[FilePiece]) error

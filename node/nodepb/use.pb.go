@@ -387,12 +387,13 @@ type Use struct {
 	MostRestores      uint32                 `protobuf:"varint,11,opt,name=most_restores,json=mostRestores,proto3" json:"most_restores,omitempty"`                                          // and after so many
 	Begun             uint32                 `protobuf:"varint,12,opt,name=begun,proto3" json:"begun,omitempty"`                                                                            // restores so far
 	Restores          []*Restored            `protobuf:"bytes,13,rep,name=restores,proto3" json:"restores,omitempty"`                                                                       // Show only
-	Items             []*Item                `protobuf:"bytes,14,rep,name=items,proto3" json:"items,omitempty"`                                                                             // Show and Readers.Serve only: those that the request names, without their files
+	Items             []*Item                `protobuf:"bytes,14,rep,name=items,proto3" json:"items,omitempty"`                                                                             // Show, Decide and Readers.Serve only: those that the request names, without their files
 	Approvers         []string               `protobuf:"bytes,15,rep,name=approvers,proto3" json:"approvers,omitempty"`                                                                     // while it is open or approved: the accounts that may decide on it, without the requester
 	Opened            bool                   `protobuf:"varint,16,opt,name=opened,proto3" json:"opened,omitempty"`                                                                          // nobody approved it: it is for opened items, and holds only while they are
 	Titles            map[string]string      `protobuf:"bytes,17,rep,name=titles,proto3" json:"titles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the records that the request names, by number; in lists only of the first
 	Pending           bool                   `protobuf:"varint,80,opt,name=pending,proto3" json:"pending,omitempty"`                                                                        // it was served without a quorum, and the registry does not have it yet
 	ItemCodes         []string               `protobuf:"bytes,81,rep,name=item_codes,json=itemCodes,proto3" json:"item_codes,omitempty"`                                                    // List with_codes only: the archival code of each item that it names, or else the item's ID
+	RestrictedNumbers []string               `protobuf:"bytes,82,rep,name=restricted_numbers,json=restrictedNumbers,proto3" json:"restricted_numbers,omitempty"`                            // like items, while open or approved: the records of which it names a restricted item, alone or with the record, or one that cannot be read
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -560,6 +561,66 @@ func (x *Use) GetItemCodes() []string {
 	return nil
 }
 
+func (x *Use) GetRestrictedNumbers() []string {
+	if x != nil {
+		return x.RestrictedNumbers
+	}
+	return nil
+}
+
+// UsesOfClosed are the approved requests that covered some items when these were closed.
+type UsesOfClosed struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Ended         []string               `protobuf:"bytes,1,rep,name=ended,proto3" json:"ended,omitempty"`         // IDs of those that name such an item or its record: their approvals are withdrawn
+	Remaining     []string               `protobuf:"bytes,2,rep,name=remaining,proto3" json:"remaining,omitempty"` // IDs of those that still count, such as one for a whole fonds
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *UsesOfClosed) Reset() {
+	*x = UsesOfClosed{}
+	mi := &file_node_nodepb_use_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *UsesOfClosed) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*UsesOfClosed) ProtoMessage() {}
+
+func (x *UsesOfClosed) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_use_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use UsesOfClosed.ProtoReflect.Descriptor instead.
+func (*UsesOfClosed) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{6}
+}
+
+func (x *UsesOfClosed) GetEnded() []string {
+	if x != nil {
+		return x.Ended
+	}
+	return nil
+}
+
+func (x *UsesOfClosed) GetRemaining() []string {
+	if x != nil {
+		return x.Remaining
+	}
+	return nil
+}
+
 // Restored is what is registered of one restore.
 type Restored struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -579,7 +640,7 @@ type Restored struct {
 
 func (x *Restored) Reset() {
 	*x = Restored{}
-	mi := &file_node_nodepb_use_proto_msgTypes[6]
+	mi := &file_node_nodepb_use_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -591,7 +652,7 @@ func (x *Restored) String() string {
 func (*Restored) ProtoMessage() {}
 
 func (x *Restored) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[6]
+	mi := &file_node_nodepb_use_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -604,7 +665,7 @@ func (x *Restored) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Restored.ProtoReflect.Descriptor instead.
 func (*Restored) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *Restored) GetId() string {
@@ -690,7 +751,7 @@ type DecideUseRequest struct {
 
 func (x *DecideUseRequest) Reset() {
 	*x = DecideUseRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[7]
+	mi := &file_node_nodepb_use_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -702,7 +763,7 @@ func (x *DecideUseRequest) String() string {
 func (*DecideUseRequest) ProtoMessage() {}
 
 func (x *DecideUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[7]
+	mi := &file_node_nodepb_use_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -715,7 +776,7 @@ func (x *DecideUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideUseRequest.ProtoReflect.Descriptor instead.
 func (*DecideUseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *DecideUseRequest) GetId() string {
@@ -768,7 +829,7 @@ type ListUsesRequest struct {
 
 func (x *ListUsesRequest) Reset() {
 	*x = ListUsesRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[8]
+	mi := &file_node_nodepb_use_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -780,7 +841,7 @@ func (x *ListUsesRequest) String() string {
 func (*ListUsesRequest) ProtoMessage() {}
 
 func (x *ListUsesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[8]
+	mi := &file_node_nodepb_use_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -793,7 +854,7 @@ func (x *ListUsesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsesRequest.ProtoReflect.Descriptor instead.
 func (*ListUsesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListUsesRequest) GetWaiting() bool {
@@ -858,7 +919,7 @@ type ListUsesReply struct {
 
 func (x *ListUsesReply) Reset() {
 	*x = ListUsesReply{}
-	mi := &file_node_nodepb_use_proto_msgTypes[9]
+	mi := &file_node_nodepb_use_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -870,7 +931,7 @@ func (x *ListUsesReply) String() string {
 func (*ListUsesReply) ProtoMessage() {}
 
 func (x *ListUsesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[9]
+	mi := &file_node_nodepb_use_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -883,7 +944,7 @@ func (x *ListUsesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListUsesReply.ProtoReflect.Descriptor instead.
 func (*ListUsesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListUsesReply) GetUses() []*Use {
@@ -933,7 +994,7 @@ type UseTotals struct {
 
 func (x *UseTotals) Reset() {
 	*x = UseTotals{}
-	mi := &file_node_nodepb_use_proto_msgTypes[10]
+	mi := &file_node_nodepb_use_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -945,7 +1006,7 @@ func (x *UseTotals) String() string {
 func (*UseTotals) ProtoMessage() {}
 
 func (x *UseTotals) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[10]
+	mi := &file_node_nodepb_use_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -958,7 +1019,7 @@ func (x *UseTotals) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UseTotals.ProtoReflect.Descriptor instead.
 func (*UseTotals) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *UseTotals) GetVisits() uint32 {
@@ -991,7 +1052,7 @@ type ShowUseRequest struct {
 
 func (x *ShowUseRequest) Reset() {
 	*x = ShowUseRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[11]
+	mi := &file_node_nodepb_use_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1003,7 +1064,7 @@ func (x *ShowUseRequest) String() string {
 func (*ShowUseRequest) ProtoMessage() {}
 
 func (x *ShowUseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[11]
+	mi := &file_node_nodepb_use_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1016,7 +1077,7 @@ func (x *ShowUseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowUseRequest.ProtoReflect.Descriptor instead.
 func (*ShowUseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ShowUseRequest) GetId() string {
@@ -1037,7 +1098,7 @@ type ListRestoresRequest struct {
 
 func (x *ListRestoresRequest) Reset() {
 	*x = ListRestoresRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[12]
+	mi := &file_node_nodepb_use_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1049,7 +1110,7 @@ func (x *ListRestoresRequest) String() string {
 func (*ListRestoresRequest) ProtoMessage() {}
 
 func (x *ListRestoresRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[12]
+	mi := &file_node_nodepb_use_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1062,7 +1123,7 @@ func (x *ListRestoresRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRestoresRequest.ProtoReflect.Descriptor instead.
 func (*ListRestoresRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{12}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *ListRestoresRequest) GetSinceMillis() int64 {
@@ -1096,7 +1157,7 @@ type ListRestoresReply struct {
 
 func (x *ListRestoresReply) Reset() {
 	*x = ListRestoresReply{}
-	mi := &file_node_nodepb_use_proto_msgTypes[13]
+	mi := &file_node_nodepb_use_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1108,7 +1169,7 @@ func (x *ListRestoresReply) String() string {
 func (*ListRestoresReply) ProtoMessage() {}
 
 func (x *ListRestoresReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[13]
+	mi := &file_node_nodepb_use_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1121,7 +1182,7 @@ func (x *ListRestoresReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListRestoresReply.ProtoReflect.Descriptor instead.
 func (*ListRestoresReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{13}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListRestoresReply) GetRestores() []*Restored {
@@ -1154,7 +1215,7 @@ type RestoreRequest struct {
 
 func (x *RestoreRequest) Reset() {
 	*x = RestoreRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[14]
+	mi := &file_node_nodepb_use_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1166,7 +1227,7 @@ func (x *RestoreRequest) String() string {
 func (*RestoreRequest) ProtoMessage() {}
 
 func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[14]
+	mi := &file_node_nodepb_use_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1179,7 +1240,7 @@ func (x *RestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreRequest.ProtoReflect.Descriptor instead.
 func (*RestoreRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{14}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *RestoreRequest) GetUse() string {
@@ -1250,7 +1311,7 @@ type RestorePlace struct {
 
 func (x *RestorePlace) Reset() {
 	*x = RestorePlace{}
-	mi := &file_node_nodepb_use_proto_msgTypes[15]
+	mi := &file_node_nodepb_use_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1262,7 +1323,7 @@ func (x *RestorePlace) String() string {
 func (*RestorePlace) ProtoMessage() {}
 
 func (x *RestorePlace) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[15]
+	mi := &file_node_nodepb_use_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1275,7 +1336,7 @@ func (x *RestorePlace) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestorePlace.ProtoReflect.Descriptor instead.
 func (*RestorePlace) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{15}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *RestorePlace) GetNumber() string {
@@ -1316,7 +1377,7 @@ type RestorePlan struct {
 
 func (x *RestorePlan) Reset() {
 	*x = RestorePlan{}
-	mi := &file_node_nodepb_use_proto_msgTypes[16]
+	mi := &file_node_nodepb_use_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1328,7 +1389,7 @@ func (x *RestorePlan) String() string {
 func (*RestorePlan) ProtoMessage() {}
 
 func (x *RestorePlan) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[16]
+	mi := &file_node_nodepb_use_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1341,7 +1402,7 @@ func (x *RestorePlan) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestorePlan.ProtoReflect.Descriptor instead.
 func (*RestorePlan) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{16}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *RestorePlan) GetRecords() uint64 {
@@ -1424,7 +1485,7 @@ type RestoreReply struct {
 
 func (x *RestoreReply) Reset() {
 	*x = RestoreReply{}
-	mi := &file_node_nodepb_use_proto_msgTypes[17]
+	mi := &file_node_nodepb_use_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1436,7 +1497,7 @@ func (x *RestoreReply) String() string {
 func (*RestoreReply) ProtoMessage() {}
 
 func (x *RestoreReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[17]
+	mi := &file_node_nodepb_use_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1449,7 +1510,7 @@ func (x *RestoreReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreReply.ProtoReflect.Descriptor instead.
 func (*RestoreReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{17}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *RestoreReply) GetPart() isRestoreReply_Part {
@@ -1569,7 +1630,7 @@ type RestoreStart struct {
 
 func (x *RestoreStart) Reset() {
 	*x = RestoreStart{}
-	mi := &file_node_nodepb_use_proto_msgTypes[18]
+	mi := &file_node_nodepb_use_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1581,7 +1642,7 @@ func (x *RestoreStart) String() string {
 func (*RestoreStart) ProtoMessage() {}
 
 func (x *RestoreStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[18]
+	mi := &file_node_nodepb_use_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1594,7 +1655,7 @@ func (x *RestoreStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreStart.ProtoReflect.Descriptor instead.
 func (*RestoreStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{18}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *RestoreStart) GetRestore() string {
@@ -1669,7 +1730,7 @@ type RestoredFile struct {
 
 func (x *RestoredFile) Reset() {
 	*x = RestoredFile{}
-	mi := &file_node_nodepb_use_proto_msgTypes[19]
+	mi := &file_node_nodepb_use_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1681,7 +1742,7 @@ func (x *RestoredFile) String() string {
 func (*RestoredFile) ProtoMessage() {}
 
 func (x *RestoredFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[19]
+	mi := &file_node_nodepb_use_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1694,7 +1755,7 @@ func (x *RestoredFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredFile.ProtoReflect.Descriptor instead.
 func (*RestoredFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{19}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *RestoredFile) GetNumber() string {
@@ -1765,7 +1826,7 @@ type RestoredRow struct {
 
 func (x *RestoredRow) Reset() {
 	*x = RestoredRow{}
-	mi := &file_node_nodepb_use_proto_msgTypes[20]
+	mi := &file_node_nodepb_use_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1777,7 +1838,7 @@ func (x *RestoredRow) String() string {
 func (*RestoredRow) ProtoMessage() {}
 
 func (x *RestoredRow) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[20]
+	mi := &file_node_nodepb_use_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1790,7 +1851,7 @@ func (x *RestoredRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredRow.ProtoReflect.Descriptor instead.
 func (*RestoredRow) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{20}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RestoredRow) GetItem() string {
@@ -1828,7 +1889,7 @@ type MissingFile struct {
 
 func (x *MissingFile) Reset() {
 	*x = MissingFile{}
-	mi := &file_node_nodepb_use_proto_msgTypes[21]
+	mi := &file_node_nodepb_use_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1840,7 +1901,7 @@ func (x *MissingFile) String() string {
 func (*MissingFile) ProtoMessage() {}
 
 func (x *MissingFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[21]
+	mi := &file_node_nodepb_use_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1853,7 +1914,7 @@ func (x *MissingFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingFile.ProtoReflect.Descriptor instead.
 func (*MissingFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *MissingFile) GetNumber() string {
@@ -1900,7 +1961,7 @@ type RestoreEnd struct {
 
 func (x *RestoreEnd) Reset() {
 	*x = RestoreEnd{}
-	mi := &file_node_nodepb_use_proto_msgTypes[22]
+	mi := &file_node_nodepb_use_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1912,7 +1973,7 @@ func (x *RestoreEnd) String() string {
 func (*RestoreEnd) ProtoMessage() {}
 
 func (x *RestoreEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[22]
+	mi := &file_node_nodepb_use_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1925,7 +1986,7 @@ func (x *RestoreEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreEnd.ProtoReflect.Descriptor instead.
 func (*RestoreEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RestoreEnd) GetHealed() []*Healed {
@@ -1949,7 +2010,7 @@ type ConfirmRestoreRequest struct {
 
 func (x *ConfirmRestoreRequest) Reset() {
 	*x = ConfirmRestoreRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[23]
+	mi := &file_node_nodepb_use_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1961,7 +2022,7 @@ func (x *ConfirmRestoreRequest) String() string {
 func (*ConfirmRestoreRequest) ProtoMessage() {}
 
 func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[23]
+	mi := &file_node_nodepb_use_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1974,7 +2035,7 @@ func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRestoreRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *ConfirmRestoreRequest) GetRestore() string {
@@ -2050,7 +2111,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\trecipient\x18\x03 \x01(\tR\trecipient\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x14\n" +
 	"\x05basis\x18\x05 \x01(\tR\x05basis\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xd7\x05\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"\x86\x06\n" +
 	"\x03Use\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x125\n" +
 	"\arequest\x18\x02 \x01(\v2\x1b.dengbei.node.v1.UseRequestR\arequest\x12\x0e\n" +
@@ -2073,10 +2134,14 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x06titles\x18\x11 \x03(\v2 .dengbei.node.v1.Use.TitlesEntryR\x06titles\x12\x18\n" +
 	"\apending\x18P \x01(\bR\apending\x12\x1d\n" +
 	"\n" +
-	"item_codes\x18Q \x03(\tR\titemCodes\x1a9\n" +
+	"item_codes\x18Q \x03(\tR\titemCodes\x12-\n" +
+	"\x12restricted_numbers\x18R \x03(\tR\x11restrictedNumbers\x1a9\n" +
 	"\vTitlesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xfe\x01\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"B\n" +
+	"\fUsesOfClosed\x12\x14\n" +
+	"\x05ended\x18\x01 \x03(\tR\x05ended\x12\x1c\n" +
+	"\tremaining\x18\x02 \x03(\tR\tremaining\"\xfe\x01\n" +
 	"\bRestored\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x10\n" +
 	"\x03use\x18\x02 \x01(\tR\x03use\x12\x14\n" +
@@ -2247,7 +2312,7 @@ func file_node_nodepb_use_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_use_proto_rawDescData
 }
 
-var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 26)
+var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
 var file_node_nodepb_use_proto_goTypes = []any{
 	(*CheckReaderRequest)(nil),    // 0: dengbei.node.v1.CheckReaderRequest
 	(*CheckReaderReply)(nil),      // 1: dengbei.node.v1.CheckReaderReply
@@ -2255,69 +2320,70 @@ var file_node_nodepb_use_proto_goTypes = []any{
 	(*Selection)(nil),             // 3: dengbei.node.v1.Selection
 	(*UseRequest)(nil),            // 4: dengbei.node.v1.UseRequest
 	(*Use)(nil),                   // 5: dengbei.node.v1.Use
-	(*Restored)(nil),              // 6: dengbei.node.v1.Restored
-	(*DecideUseRequest)(nil),      // 7: dengbei.node.v1.DecideUseRequest
-	(*ListUsesRequest)(nil),       // 8: dengbei.node.v1.ListUsesRequest
-	(*ListUsesReply)(nil),         // 9: dengbei.node.v1.ListUsesReply
-	(*UseTotals)(nil),             // 10: dengbei.node.v1.UseTotals
-	(*ShowUseRequest)(nil),        // 11: dengbei.node.v1.ShowUseRequest
-	(*ListRestoresRequest)(nil),   // 12: dengbei.node.v1.ListRestoresRequest
-	(*ListRestoresReply)(nil),     // 13: dengbei.node.v1.ListRestoresReply
-	(*RestoreRequest)(nil),        // 14: dengbei.node.v1.RestoreRequest
-	(*RestorePlace)(nil),          // 15: dengbei.node.v1.RestorePlace
-	(*RestorePlan)(nil),           // 16: dengbei.node.v1.RestorePlan
-	(*RestoreReply)(nil),          // 17: dengbei.node.v1.RestoreReply
-	(*RestoreStart)(nil),          // 18: dengbei.node.v1.RestoreStart
-	(*RestoredFile)(nil),          // 19: dengbei.node.v1.RestoredFile
-	(*RestoredRow)(nil),           // 20: dengbei.node.v1.RestoredRow
-	(*MissingFile)(nil),           // 21: dengbei.node.v1.MissingFile
-	(*RestoreEnd)(nil),            // 22: dengbei.node.v1.RestoreEnd
-	(*ConfirmRestoreRequest)(nil), // 23: dengbei.node.v1.ConfirmRestoreRequest
-	nil,                           // 24: dengbei.node.v1.Use.TitlesEntry
-	nil,                           // 25: dengbei.node.v1.RestorePlan.TitlesEntry
-	(*Item)(nil),                  // 26: dengbei.node.v1.Item
-	(*ItemElement)(nil),           // 27: dengbei.node.v1.ItemElement
-	(*Healed)(nil),                // 28: dengbei.node.v1.Healed
+	(*UsesOfClosed)(nil),          // 6: dengbei.node.v1.UsesOfClosed
+	(*Restored)(nil),              // 7: dengbei.node.v1.Restored
+	(*DecideUseRequest)(nil),      // 8: dengbei.node.v1.DecideUseRequest
+	(*ListUsesRequest)(nil),       // 9: dengbei.node.v1.ListUsesRequest
+	(*ListUsesReply)(nil),         // 10: dengbei.node.v1.ListUsesReply
+	(*UseTotals)(nil),             // 11: dengbei.node.v1.UseTotals
+	(*ShowUseRequest)(nil),        // 12: dengbei.node.v1.ShowUseRequest
+	(*ListRestoresRequest)(nil),   // 13: dengbei.node.v1.ListRestoresRequest
+	(*ListRestoresReply)(nil),     // 14: dengbei.node.v1.ListRestoresReply
+	(*RestoreRequest)(nil),        // 15: dengbei.node.v1.RestoreRequest
+	(*RestorePlace)(nil),          // 16: dengbei.node.v1.RestorePlace
+	(*RestorePlan)(nil),           // 17: dengbei.node.v1.RestorePlan
+	(*RestoreReply)(nil),          // 18: dengbei.node.v1.RestoreReply
+	(*RestoreStart)(nil),          // 19: dengbei.node.v1.RestoreStart
+	(*RestoredFile)(nil),          // 20: dengbei.node.v1.RestoredFile
+	(*RestoredRow)(nil),           // 21: dengbei.node.v1.RestoredRow
+	(*MissingFile)(nil),           // 22: dengbei.node.v1.MissingFile
+	(*RestoreEnd)(nil),            // 23: dengbei.node.v1.RestoreEnd
+	(*ConfirmRestoreRequest)(nil), // 24: dengbei.node.v1.ConfirmRestoreRequest
+	nil,                           // 25: dengbei.node.v1.Use.TitlesEntry
+	nil,                           // 26: dengbei.node.v1.RestorePlan.TitlesEntry
+	(*Item)(nil),                  // 27: dengbei.node.v1.Item
+	(*ItemElement)(nil),           // 28: dengbei.node.v1.ItemElement
+	(*Healed)(nil),                // 29: dengbei.node.v1.Healed
 }
 var file_node_nodepb_use_proto_depIdxs = []int32{
-	26, // 0: dengbei.node.v1.CheckReaderReply.items:type_name -> dengbei.node.v1.Item
+	27, // 0: dengbei.node.v1.CheckReaderReply.items:type_name -> dengbei.node.v1.Item
 	3,  // 1: dengbei.node.v1.UseRequest.selection:type_name -> dengbei.node.v1.Selection
 	4,  // 2: dengbei.node.v1.Use.request:type_name -> dengbei.node.v1.UseRequest
-	6,  // 3: dengbei.node.v1.Use.restores:type_name -> dengbei.node.v1.Restored
-	26, // 4: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
-	24, // 5: dengbei.node.v1.Use.titles:type_name -> dengbei.node.v1.Use.TitlesEntry
+	7,  // 3: dengbei.node.v1.Use.restores:type_name -> dengbei.node.v1.Restored
+	27, // 4: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
+	25, // 5: dengbei.node.v1.Use.titles:type_name -> dengbei.node.v1.Use.TitlesEntry
 	5,  // 6: dengbei.node.v1.ListUsesReply.uses:type_name -> dengbei.node.v1.Use
-	10, // 7: dengbei.node.v1.ListUsesReply.totals:type_name -> dengbei.node.v1.UseTotals
-	6,  // 8: dengbei.node.v1.ListRestoresReply.restores:type_name -> dengbei.node.v1.Restored
+	11, // 7: dengbei.node.v1.ListUsesReply.totals:type_name -> dengbei.node.v1.UseTotals
+	7,  // 8: dengbei.node.v1.ListRestoresReply.restores:type_name -> dengbei.node.v1.Restored
 	3,  // 9: dengbei.node.v1.RestoreRequest.selection:type_name -> dengbei.node.v1.Selection
-	15, // 10: dengbei.node.v1.RestoreRequest.behind:type_name -> dengbei.node.v1.RestorePlace
-	25, // 11: dengbei.node.v1.RestorePlan.titles:type_name -> dengbei.node.v1.RestorePlan.TitlesEntry
-	18, // 12: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
-	19, // 13: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
-	21, // 14: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
-	22, // 15: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
-	20, // 16: dengbei.node.v1.RestoreReply.row:type_name -> dengbei.node.v1.RestoredRow
-	27, // 17: dengbei.node.v1.RestoredRow.elements:type_name -> dengbei.node.v1.ItemElement
-	15, // 18: dengbei.node.v1.RestoredRow.files:type_name -> dengbei.node.v1.RestorePlace
-	28, // 19: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
+	16, // 10: dengbei.node.v1.RestoreRequest.behind:type_name -> dengbei.node.v1.RestorePlace
+	26, // 11: dengbei.node.v1.RestorePlan.titles:type_name -> dengbei.node.v1.RestorePlan.TitlesEntry
+	19, // 12: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
+	20, // 13: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
+	22, // 14: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
+	23, // 15: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
+	21, // 16: dengbei.node.v1.RestoreReply.row:type_name -> dengbei.node.v1.RestoredRow
+	28, // 17: dengbei.node.v1.RestoredRow.elements:type_name -> dengbei.node.v1.ItemElement
+	16, // 18: dengbei.node.v1.RestoredRow.files:type_name -> dengbei.node.v1.RestorePlace
+	29, // 19: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
 	4,  // 20: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
-	7,  // 21: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
-	8,  // 22: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
-	11, // 23: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
-	12, // 24: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
-	14, // 25: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
-	14, // 26: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
-	23, // 27: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
+	8,  // 21: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
+	9,  // 22: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
+	12, // 23: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
+	13, // 24: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
+	15, // 25: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
+	15, // 26: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
+	24, // 27: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
 	0,  // 28: dengbei.node.v1.Readers.Check:input_type -> dengbei.node.v1.CheckReaderRequest
 	2,  // 29: dengbei.node.v1.Readers.Serve:input_type -> dengbei.node.v1.ServeReaderRequest
 	5,  // 30: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
 	5,  // 31: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
-	9,  // 32: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
+	10, // 32: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
 	5,  // 33: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
-	13, // 34: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
-	16, // 35: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
-	17, // 36: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
-	6,  // 37: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
+	14, // 34: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
+	17, // 35: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
+	18, // 36: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
+	7,  // 37: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
 	1,  // 38: dengbei.node.v1.Readers.Check:output_type -> dengbei.node.v1.CheckReaderReply
 	5,  // 39: dengbei.node.v1.Readers.Serve:output_type -> dengbei.node.v1.Use
 	30, // [30:40] is the sub-list for method output_type
@@ -2335,7 +2401,7 @@ func file_node_nodepb_use_proto_init() {
 	file_node_nodepb_item_proto_init()
 	file_node_nodepb_node_proto_init()
 	file_node_nodepb_rule_proto_init()
-	file_node_nodepb_use_proto_msgTypes[17].OneofWrappers = []any{
+	file_node_nodepb_use_proto_msgTypes[18].OneofWrappers = []any{
 		(*RestoreReply_Start)(nil),
 		(*RestoreReply_File)(nil),
 		(*RestoreReply_Data)(nil),
@@ -2349,7 +2415,7 @@ func file_node_nodepb_use_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_use_proto_rawDesc), len(file_node_nodepb_use_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   26,
+			NumMessages:   27,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
