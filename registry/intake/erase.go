@@ -10,17 +10,20 @@ import (
 	"dengbei/chunkstore/digest"
 )
 
-// Erase removes all that the quarantine has of a submission, and of the returned or refused ones that it corrects. It may be repeated,
-// also after a crash. The error matches [ErrBusy] while files of it arrive.
+// Erase removes all that the quarantine has of a submission, and of its unit's returned or refused ones that it corrects. It may be
+// repeated, also after a crash. The error matches [ErrBusy] while files of it arrive.
 func (q *Quarantine) Erase(id digest.Digest) error {
 	chain := []digest.Digest{id}
 	for s, ok := q.Summary(id); ok; {
-		if s, ok = q.Summary(s.Corrects); ok && (s.Phase == Returned || s.Phase == Refused) && !slices.Contains(chain, s.ID) {
-			chain = append(chain, s.ID)
-		} else {
+		earlier, here := q.Summary(s.Corrects)
+		turnedDown := here && (earlier.Phase == Returned || earlier.Phase == Refused)
+		sameUnit := earlier.Registrant == s.Registrant // releases up to 0.6 let a submission name another unit's
+		if !turnedDown || !sameUnit || slices.Contains(chain, earlier.ID) {
 			break
 		}
+		chain, s = append(chain, earlier.ID), earlier
 	}
+
 	for _, id := range slices.Backward(chain) { // the one that names another goes after it
 		if err := q.erase(id); err != nil {
 			return fmt.Errorf("erase submission %s: %w", id.Hex(), err)

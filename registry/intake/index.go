@@ -13,13 +13,19 @@ type index struct {
 	settled   settled
 	byID      map[digest.Digest]*Summary // all others
 	unsettled map[digest.Digest]*Summary // all but those that are registered and freed
-	corrected map[digest.Digest]bool
+	corrected map[correction]bool
 	stuck     map[digest.Digest]bool // freed, but the payload could not be removed: they are listed as unfreed
 	order     []*Summary             // by place; nil until somebody needs it, so that filling the index sorts once
 }
 
+// correction is a unit's word that it has corrected a submission. It counts only if that one is the unit's own.
+type correction struct {
+	of digest.Digest
+	by string
+}
+
 func newIndex() index {
-	return index{byID: map[digest.Digest]*Summary{}, unsettled: map[digest.Digest]*Summary{}, corrected: map[digest.Digest]bool{},
+	return index{byID: map[digest.Digest]*Summary{}, unsettled: map[digest.Digest]*Summary{}, corrected: map[correction]bool{},
 		stuck: map[digest.Digest]bool{}, settled: settled{byID: map[shortID]*summaryRow{}, files: map[string][]summaryRow{}}}
 }
 
@@ -59,7 +65,7 @@ func (x *index) addSettled(file string, rows []summaryRow) {
 	x.settled.add(file, rows)
 	for i := range rows {
 		if corrects := rows[i].label.Corrects; !corrects.IsZero() {
-			x.corrected[corrects] = true
+			x.corrected[correction{corrects, rows[i].label.Registrant}] = true
 		}
 		if len(x.byID) > 0 {
 			id := rows[i].summary().ID
@@ -90,7 +96,7 @@ func (x *index) put(s Summary) {
 		i, _ := slices.BinarySearchFunc(x.order, &s, byPlace) // near the end
 		x.order = slices.Insert(x.order, i, &s)
 	}
-	x.byID[s.ID], x.unsettled[s.ID], x.corrected[s.Corrects] = &s, &s, true
+	x.byID[s.ID], x.unsettled[s.ID], x.corrected[correction{s.Corrects, s.Registrant}] = &s, &s, true
 	if s.Phase == Registered && s.Freed {
 		delete(x.unsettled, s.ID)
 	}
@@ -134,7 +140,7 @@ func (x *index) count(f Filter) map[string]int {
 }
 
 func (x *index) selects(f *Filter, s *Summary) bool {
-	return f.match(s) && !(f.Uncorrected && x.corrected[s.ID])
+	return f.match(s) && !(f.Uncorrected && x.corrected[correction{s.ID, s.Registrant}])
 }
 
 // listRecent is list without what is in summary files.

@@ -250,7 +250,7 @@ func (c *agentCentre) Pack(ctx context.Context, r agent.Request) (*agent.Parcel,
 	if d.Columns, err = ReadColumns(r.Job.Columns); err != nil {
 		return nil, err
 	}
-	if r.Corrects != "" {
+	if r.Corrects != "" && !c.isNoLongerReturned(ctx, r.Corrects) {
 		if d.Corrects, err = upload.ParseID(r.Corrects); err != nil {
 			return nil, err
 		}
@@ -279,6 +279,13 @@ func (c *agentCentre) Pack(ctx context.Context, r agent.Request) (*agent.Parcel,
 		return nil, err
 	}
 	return &agent.Parcel{ID: p.ID.Hex(), Folder: r.Folder, Description: p.Encoded, Content: content.Hex()}, nil
+}
+
+// isNoLongerReturned reports that the centre would refuse a correction of a submission: it has lost that one in a recovery, or taken it
+// after all. The folder then goes in as a new submission. A centre that is out of reach says neither.
+func (c *agentCentre) isNoLongerReturned(ctx context.Context, id string) bool {
+	word, err := c.Show(ctx, id)
+	return errors.Is(err, rpc.ErrNotFound) || err == nil && !strings.EqualFold(word.State, string(intake.Returned))
 }
 
 // series returns the series that a job's next delivery goes into, or none if the network knows no series.

@@ -309,6 +309,9 @@ func (s *Service) Admit(ctx context.Context, sub *intake.Submission, signature [
 	if err := mayAmend(s.ledger.State(), sub, id, registrant); err != nil {
 		return id, err
 	}
+	if err := s.mayCorrect(sub, id); err != nil {
+		return id, err
+	}
 	if sub.Series != "" {
 		if err := series.Admit(s.ledger.State(), sub.Registrant, sub.Series); err != nil {
 			return id, err
