@@ -13,6 +13,7 @@ import (
 	"net/netip"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"dengbei/registry/fournature"
@@ -31,18 +32,22 @@ const (
 const maxReplyBytes = 4 << 10
 
 // Daemon is a clamav-daemon. Its methods may be called concurrently; each scan has a connection of its own.
-type Daemon struct{ network, address string }
+type Daemon struct {
+	network, address string
+
+	reportedLimit atomic.Pointer[time.Time] // when it last did so for the probe
+}
 
 // New returns the daemon at an address: the absolute path of its socket, or a loopback address and port. Nothing is dialled.
 func New(address string) (*Daemon, error) {
 	if filepath.IsAbs(address) {
-		return &Daemon{"unix", address}, nil
+		return &Daemon{network: "unix", address: address}, nil
 	}
 	at, err := netip.ParseAddrPort(address)
 	if err != nil || !at.Addr().IsLoopback() || at.Port() == 0 {
 		return nil, fmt.Errorf("%q: %w", address, ErrAddress)
 	}
-	return &Daemon{"tcp", address}, nil
+	return &Daemon{network: "tcp", address: address}, nil
 }
 
 func (d *Daemon) dial(ctx context.Context, command string) (net.Conn, error) {
@@ -60,18 +65,34 @@ func (d *Daemon) dial(ctx context.Context, command string) (net.Conn, error) {
 	return conn, nil
 }
 
+// unavailable is the answer to a command that the daemon's configuration turns off.
+const unavailable = "COMMAND UNAVAILABLE"
+
+// ask returns the answer to a command that sends no file.
+func (d *Daemon) ask(ctx context.Context, command string) (string, error) {
+	conn, err := d.dial(ctx, command)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	return readReply(conn)
+}
+
 // Version implements [fournature.Scanner]. The daemon answers "ClamAV 1.4.6/27500/Thu Jan  2 09:33:14 2025", and without the last two parts if its
 // signatures are nobody's release.
 func (d *Daemon) Version(ctx context.Context) (fournature.Tool, time.Time, error) {
-	conn, err := d.dial(ctx, "zVERSION\x00")
+	reply, err := d.ask(ctx, "zVERSION\x00")
+	if reply == unavailable { // by EnableVersionCommand
+		reply, err = d.ask(ctx, "zVERSIONCOMMANDS\x00")
+		reply, _, _ = strings.Cut(reply, "| COMMANDS:")
+	}
 	if err != nil {
 		return fournature.Tool{}, time.Time{}, err
 	}
-	defer conn.Close()
-	reply, err := readReply(conn)
-	if err != nil {
-		return fournature.Tool{}, time.Time{}, err
+	if reply == unavailable {
+		return fournature.Tool{Name: "ClamAV"}, time.Time{}, nil
 	}
+
 	engine, signatures, _ := strings.Cut(reply, "/")
 	name, version, ok := strings.Cut(engine, " ")
 	if !ok {

@@ -203,6 +203,7 @@ type inspection struct {
 	engineTool   Tool
 	engineFrom   time.Time
 	engineErr    error
+	engineSilent bool // it does not say when it stops at a limit
 	scanFailures atomic.Int32
 }
 

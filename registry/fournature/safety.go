@@ -19,6 +19,11 @@ type Scanner interface {
 	Scan(ctx context.Context) (Scan, error)
 }
 
+// limitedScanner is a [Scanner] that may be set up to call a file clean which it has not looked through.
+type limitedScanner interface {
+	ReportsLimits(ctx context.Context) (bool, error)
+}
+
 // Scan takes the bytes of one file. It is used by one goroutine.
 type Scan interface {
 	io.Writer
@@ -57,6 +62,11 @@ func (in *inspection) startEngine(ctx context.Context) {
 		return
 	}
 	in.engineTool, in.engineFrom, in.engineErr = in.opt.Scanner.Version(ctx)
+	if limited, ok := in.opt.Scanner.(limitedScanner); ok && in.engineErr == nil {
+		var reports bool
+		reports, in.engineErr = limited.ReportsLimits(ctx)
+		in.engineSilent = in.engineErr == nil && !reports
+	}
 	if in.engineErr != nil {
 		in.scanFailures.Store(maxScanFailures)
 	}
@@ -84,6 +94,9 @@ func (in *inspection) viruses(i *ItemResult) {
 		return
 	}
 	in.contents(i)
+	if in.engineSilent {
+		i.find("scan_limits_unreported", Open, -1, "", nil)
+	}
 	i.Files = in.here // the engine unpacks containers itself
 }
 

@@ -42,9 +42,10 @@ func scanAll(t testing.TB, d *clamd.Daemon, b []byte) (string, error) {
 	return s.Verdict()
 }
 
-// TestRealDaemon starts Debian's clamd with a signature database of its own that knows one file: the official ones are large, and are fetched from
+// startDaemon starts Debian's clamd with a signature database of its own that knows one file: the official ones are large, and are fetched from
 // elsewhere.
-func TestRealDaemon(t *testing.T) {
+func startDaemon(t *testing.T, settings string) (*clamd.Daemon, fournature.Tool) {
+	t.Helper()
 	program, err := exec.LookPath("clamd")
 	if err != nil {
 		t.Skip("clamd is not installed (Debian: clamav-daemon)")
@@ -60,7 +61,7 @@ func TestRealDaemon(t *testing.T) {
 		t.Fatal(err)
 	}
 	write("db/own.ndb", fmt.Sprintf("Eicar-Test:0:*:%x\n", eicar()))
-	write("clamd.conf", "Foreground yes\nDatabaseDirectory "+filepath.Join(dir, "db")+"\nLocalSocket "+socket+"\nStreamMaxLength 1M\nTemporaryDirectory "+dir+"\nMaxThreads 2\n")
+	write("clamd.conf", "Foreground yes\nDatabaseDirectory "+filepath.Join(dir, "db")+"\nLocalSocket "+socket+"\nStreamMaxLength 1M\nTemporaryDirectory "+dir+"\nMaxThreads 2\n"+settings)
 	cmd := exec.Command(program, "--config-file="+filepath.Join(dir, "clamd.conf"))
 	var said bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &said, &said
@@ -94,6 +95,57 @@ func TestRealDaemon(t *testing.T) {
 			t.Fatalf("clamd does not answer: %v\n%s", err, said.String())
 		}
 	}
+	return d, tool
+}
+
+func inspectWith(t *testing.T, d *clamd.Daemon, content []byte) (*fournature.Report, error) {
+	record := intake.Record{Files: []intake.File{{Path: "a.txt", SizeBytes: int64(len(content))}}}
+	return fournature.Inspect(t.Context(), fournature.Package{
+		Submission: &intake.Submission{Records: []intake.Record{record}},
+		Open:       func(int, string) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(content)), nil },
+	}, fournature.Scheme{Link: fournature.Transfer, Version: "1", Others: []string{"4-2"}}, fournature.Options{Scanner: d})
+}
+
+func TestADaemonThatHidesItsLimitsProvesNothing(t *testing.T) {
+	for settings, want := range map[string]fournature.Result{"": fournature.Open, "AlertExceedsMax yes\n": fournature.Pass} {
+		d, _ := startDaemon(t, settings)
+		report, err := inspectWith(t, d, []byte("a harmless text\n"))
+		must(t, err)
+
+		viruses := report.Items[slices.IndexFunc(report.Items, func(i fournature.ItemResult) bool { return i.ID == "4-2" })]
+		if viruses.Result != want {
+			t.Errorf("with the settings %q, item 4-2 is %+v; want %s", settings, viruses, want)
+		}
+	}
+}
+
+func TestDaemonWithoutTheVersionCommand(t *testing.T) {
+	for second, want := range map[string]fournature.Tool{
+		"ClamAV 1.5.1/27500/Thu Jan  2 09:33:14 2025| COMMANDS: SCAN PING": {Name: "ClamAV", Version: "1.5.1", Data: "27500/Thu Jan  2 09:33:14 2025"},
+		"COMMAND UNAVAILABLE": {Name: "ClamAV"},
+	} {
+		l, err := net.Listen("tcp", "127.0.0.1:0")
+		must(t, err)
+		defer l.Close()
+		go func() {
+			replies := map[string]string{"zVERSION\x00": "COMMAND UNAVAILABLE", "zVERSIONCOMMANDS\x00": second}
+			for conn, err := l.Accept(); err == nil; conn, err = l.Accept() {
+				command, _ := bufio.NewReader(conn).ReadString(0) // an unknown one gets an empty answer
+				io.WriteString(conn, replies[command]+"\x00")
+				conn.Close()
+			}
+		}()
+
+		d, err := clamd.New(l.Addr().String())
+		must(t, err)
+		if tool, made, err := d.Version(t.Context()); err != nil || tool != want || made.IsZero() != (want.Data == "") {
+			t.Errorf("Version = %+v, %v, %v; want %+v", tool, made, err, want)
+		}
+	}
+}
+
+func TestRealDaemon(t *testing.T) {
+	d, tool := startDaemon(t, "")
 	if tool.Name != "ClamAV" || tool.Version == "" {
 		t.Errorf("version = %+v", tool)
 	}
@@ -113,11 +165,7 @@ func TestRealDaemon(t *testing.T) {
 		}
 	}
 
-	record := intake.Record{Files: []intake.File{{Path: "a.txt", SizeBytes: int64(len(eicar()))}}}
-	report, err := fournature.Inspect(t.Context(), fournature.Package{
-		Submission: &intake.Submission{Records: []intake.Record{record}},
-		Open:       func(int, string) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(eicar())), nil },
-	}, fournature.Scheme{Link: fournature.Transfer, Version: "1", Others: []string{"4-2"}}, fournature.Options{Scanner: d})
+	report, err := inspectWith(t, d, eicar())
 	if err != nil || report.Overall != fournature.Fail || !slices.Contains(report.Tools, tool) {
 		t.Errorf("an inspection of the test file: %+v, %v; want it failed, by this engine", report, err)
 	}

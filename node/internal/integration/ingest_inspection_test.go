@@ -103,7 +103,7 @@ func TestALoneInspectionReadsSeveralFilesAtOnce(t *testing.T) {
 		<-inspected
 	}()
 	fixture.Must(t, scanner.SetDeadline(time.Now().Add(30*time.Second)))
-	for i, want := range []string{"zVERSION\x00", "zINSTREAM\x00", "zINSTREAM\x00"} {
+	for i, want := range []string{"zVERSION\x00", "zINSTREAM\x00", "zINSTREAM\x00", "zINSTREAM\x00"} {
 		conn, err := scanner.Accept()
 		if err != nil {
 			t.Fatalf("connection %d: %v", i+1, err)
@@ -112,8 +112,8 @@ func TestALoneInspectionReadsSeveralFilesAtOnce(t *testing.T) {
 		if command, err := bufio.NewReader(conn).ReadString(0); command != want {
 			t.Fatalf("connection %d says %q, %v; want %q", i+1, command, err, want)
 		}
-		if i == 0 {
-			_, err = conn.Write([]byte("ClamAV 1.4.6\x00"))
+		if replies := []string{"ClamAV 1.4.6\x00", "stream: Heuristics.Limits.Exceeded.MaxRecursion FOUND\x00"}; i < len(replies) { // the probe comes second
+			_, err = conn.Write([]byte(replies[i]))
 			fixture.Must(t, err)
 		}
 	}
