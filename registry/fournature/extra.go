@@ -1,6 +1,7 @@
 package fournature
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"strconv"
@@ -118,7 +119,7 @@ func (in *inspection) inItem(o *Described) {
 		if r.Opening != intake.OpeningOpen {
 			continue
 		}
-		if kind := personal(e.Value); kind != "" {
+		if kind := cmp.Or(personal(e.Value), personal(e.Name+"："+e.Value)); kind != "" { // the name may say what a mistyped number is
 			in.contained.on("X-3").find("personal_open", Fail, o.Record, o.Path, map[string]string{"kind": kind})
 		}
 	}
@@ -166,7 +167,7 @@ func (in *inspection) persons(i *ItemResult) {
 		}
 		texts := []string{r.Title}
 		for _, e := range r.Metadata {
-			texts = append(texts, e.Value)
+			texts = append(texts, e.Value, e.Name+"："+e.Value)
 		}
 		for _, f := range r.Files {
 			texts = append(texts, f.Path)

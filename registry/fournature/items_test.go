@@ -142,7 +142,7 @@ func examples(t *testing.T) map[string][2]example {
 			{files: map[string][]byte{"a.txt": []byte("an evil text")}, options: Options{Scanner: fakeScanner{made: at(), verdict: findsEvil}}}},
 		"X-1": changed(func(p *Package) { p.Submission.Records[0].Secrecy = intake.SecrecySecret }),
 		"X-2": file("a.txt", []byte("本合同含商业秘密★\n注意保守秘密\n"), []byte("机密★10年\n关于某事的通知\n")),
-		"X-3": {{files: map[string][]byte{"a.txt": []byte("号码 110105194912310021 与他人无关\n")}, change: func(p *Package) { p.Submission.Records[0].Opening = intake.OpeningOpen }},
+		"X-3": {{files: map[string][]byte{"a.txt": []byte("号码 330102202305150002 与他人无关\n")}, change: func(p *Package) { p.Submission.Records[0].Opening = intake.OpeningOpen }},
 			{files: map[string][]byte{"a.txt": []byte("号码 " + id + " 的当事人\n")}, change: func(p *Package) { p.Submission.Records[0].Opening = intake.OpeningOpen }}},
 		"X-4": {{files: text, change: func(p *Package) { p.Submission.Records[0].Opening = intake.OpeningControlled }}, {files: text, change: func(p *Package) {
 			twice(p)
@@ -315,7 +315,7 @@ func TestPersonalNumbers(t *testing.T) {
 	for s, want := range map[string]string{
 		"11010519491231002X":            identityNumber,
 		"身份证11010519491231002x号":        identityNumber,
-		"110105194912310021":            "",
+		"110105194912310021":            identityNumber,
 		"11010519491331002X":            "",
 		"卡号6222021234567890128":         bankCard,
 		"6222021234567890127":           "",

@@ -44,13 +44,16 @@ const (
 	identityNumber = "identity number"
 	bankCard       = "bank card number"
 	mobileNumber   = "mobile number"
+
+	// possibleIdentity has the shape of an identity number, but so have some case numbers and measurements. No report names it.
+	possibleIdentity = "possible identity number"
 )
 
 // personal names the kind of the first number in s that forbids opening, or is empty. The number itself is nobody's business.
-// A mobile number does not: published notices name whom to call.
+// A mobile number does not: published notices name whom to call. Nor does a possible identity number, of which the opening review warns.
 func personal(s string) string {
 	for n := range personalNumbers(s) {
-		if n.kind != mobileNumber {
+		if n.kind != mobileNumber && n.kind != possibleIdentity {
 			return n.kind
 		}
 	}
@@ -94,6 +97,10 @@ func personalNumbers(text string) iter.Seq[personalNumber] {
 				}
 			}
 			if found.kind == "" {
+				kind, length := spreadsheetIdentity(text[found.from:])
+				found.kind, found.to = kind, found.from+length
+			}
+			if found.kind == "" {
 				continue
 			}
 			if !yield(found) {
@@ -106,6 +113,8 @@ func personalNumbers(text string) iter.Seq[personalNumber] {
 
 // Words before a number that say what it is. 编号 alone says nothing: the old identity cards print it.
 var (
+	identityLabels = []string{"身份证", "身份号"}
+	cardLabels     = []string{"银行卡", "卡号"}
 	personalLabels = []string{"身份证", "身份号", "证件", "卡号", "银行卡", "账号", "帐号", "电话", "手机", "联系", "tel", "mobile", "+86"}
 	otherLabels    = []string{"档号", "文号", "字号", "字第", "登记号", "注册号", "流水号", "单号", "票号", "代码", "档案编号", "文件编号", "合同编号", "项目编号"}
 )
@@ -140,9 +149,20 @@ func (n *writtenNumber) kind(namesLicences func() bool) string {
 		kind, checked = identityNumber, false
 	case isMobile(digits):
 		kind, checked = mobileNumber, false
+	case hasIdentityShape(digits):
+		kind, checked = identityNumber, false
+		if mayBeCaseNumber(digits) && !n.follows(personalLabels) {
+			kind = possibleIdentity
+		}
 	default:
-		return ""
+		return n.mistypedKind()
 	}
+	isID := kind == identityNumber || kind == possibleIdentity
+	groupings := usualGroups[kind]
+	if isID {
+		groupings = usualGroups[identityNumber]
+	}
+
 	switch {
 	case n.groups == 1 && n.length == 18 || n.follows(personalLabels) && !n.isDecimals():
 		return kind
@@ -152,20 +172,38 @@ func (n *writtenNumber) kind(namesLicences func() bool) string {
 		return kind
 	case n.follows(otherLabels), n.isInWord(), isLicence(digits) && namesLicences():
 		return ""
-	case n.groups == 1 && kind == identityNumber:
+	case n.groups == 1 && isID:
 		return kind
-	case n.broken, !slices.Contains(usualGroups[kind], n.shape()), n.dashed && n.isInCode(), !n.dashed && n.isInRow():
+	case n.broken, !slices.Contains(groupings, n.shape()), n.dashed && n.isInCode(), !n.dashed && n.isInRow():
 		return ""
-	case kind != identityNumber && n.dashed && n.secondGroupIsYear(): // an archival code: fonds, year and so on
+	case !isID && n.dashed && n.secondGroupIsYear(): // an archival code: fonds, year and so on
 		return ""
 	}
 	return kind
 }
 
+// mistypedKind returns what its label says of a number in one piece that has lost or gained a digit, or has an impossible one.
+func (n *writtenNumber) mistypedKind() string {
+	const shortest = 14
+	switch {
+	case n.groups > 1, n.length < shortest, n.isDecimals(), n.follows(otherLabels):
+		return ""
+	case n.follows(identityLabels):
+		return identityNumber
+	case n.follows(cardLabels) && string(n.digits[:2]) == "62":
+		return bankCard
+	}
+	return ""
+}
+
+// isProvince knows the first two digits of a place. Residents of Taiwan, Hong Kong and Macao have the last four.
+func isProvince(code string) bool {
+	return strings.Contains("11 12 13 14 15 21 22 23 31 32 33 34 35 36 37 41 42 43 44 45 46 50 51 52 53 54 61 62 63 64 65 71 81 82 83", code)
+}
+
 // isOldIdentity knows the numbers of GB 11643-1989: a place, a day of birth in the 1900s and a serial. They have no check character.
 func isOldIdentity(n string) bool {
-	const provinces = "11 12 13 14 15 21 22 23 31 32 33 34 35 36 37 41 42 43 44 45 46 50 51 52 53 54 61 62 63 64 65"
-	if len(n) != 15 || n[14] == 'X' || !strings.Contains(provinces, n[:2]) {
+	if len(n) != 15 || n[14] == 'X' || n[0] > '6' || !isProvince(n[:2]) {
 		return false
 	}
 	_, err := time.Parse("20060102", "19"+n[6:12])
@@ -188,11 +226,7 @@ func isMobile(n string) bool { return len(n) == 11 && n[0] == '1' && n[1] >= '3'
 
 // isIdentity knows the numbers of GB 11643-1999: a place, a day of birth, a serial and the check character.
 func isIdentity(n string) bool {
-	if len(n) != 18 || n[0] == '0' || n[0] > '8' || strings.IndexByte(n, 'X') >= 0 && strings.IndexByte(n, 'X') != 17 {
-		return false
-	}
-	born, err := time.Parse("20060102", n[6:14])
-	if err != nil || born.Year() < 1850 || born.Year() > 2100 {
+	if !hasDayOfBirth(n) || n[0] == '0' || n[0] > '8' {
 		return false
 	}
 	sum, weight := 0, 1
@@ -201,6 +235,23 @@ func isIdentity(n string) bool {
 		sum += int(n[i]-'0') * weight
 	}
 	return "10X98765432"[sum%11] == n[17]
+}
+
+// hasIdentityShape is [isIdentity] whatever the check character. A mistyped or rounded number still tells where and when somebody was born.
+func hasIdentityShape(n string) bool { return hasDayOfBirth(n) && isProvince(n[:2]) }
+
+func hasDayOfBirth(n string) bool {
+	if len(n) != 18 {
+		return false
+	}
+	born, err := time.Parse("20060102", n[6:14])
+	return err == nil && born.Year() >= 1850 && born.Year() <= 2100
+}
+
+// mayBeCaseNumber reports whether 18 digits with a wrong check digit may be the place, day and serial by which an office's system numbers
+// its cases. Those have no X, no day before 2000, and hardly ever the zeros at the end that a spreadsheet leaves.
+func mayBeCaseNumber(n string) bool {
+	return n[6] == '2' && n[17] != 'X' && !strings.HasSuffix(n, "000")
 }
 
 // isBankCard knows the cards of China UnionPay and their check digit (ISO/IEC 7812-1, annex B).

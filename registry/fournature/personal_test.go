@@ -40,6 +40,42 @@ func TestPersonalNumbersAsTheyAreWritten(t *testing.T) {
 	}
 }
 
+func TestIdentityNumbersAreMaskedByTheirShape(t *testing.T) {
+	for number, kind := range map[string]string{
+		"110105194912310021":   identityNumber, // a wrong check digit
+		"110105 19491231 0021": identityNumber,
+		"１１０１０５１９４９１２３１００２１": identityNumber,
+		"33010220050607001X":      identityNumber,
+		"110105194912310000":      identityNumber, // as a spreadsheet keeps it
+		"330102200506070000":      identityNumber,
+		"110,105,194,912,310,000": identityNumber,
+		"1.1010519491231E+17":     identityNumber,
+		"1.101051949123e+17":      identityNumber,
+		"1.10105194912310000E17":  identityNumber,
+		"1.10105E+17":             "", // masked, but the inspection does not fail for what may be a measurement
+		"3.30106550312041E+14":    "",
+		"330102202305150002":      "", // or the number of a case
+		"330102-20230515-0002":    "",
+	} {
+		text := "某甲（" + number + "）1995年退休"
+		if got, found := MaskPersonal(text); !found || got != "某甲（****）1995年退休" || personal(text) != kind {
+			t.Errorf("%q is masked as %q, and has the kind %q; want %q", text, got, personal(text), kind)
+		}
+	}
+
+	for _, text := range []string{"身份证号330102202305150002", "身份证号：1101051949123100", "身份证1101051949123100211", "身份证号110105194913310021"} {
+		if got, _ := MaskPersonal(text); strings.ContainsAny(got, "0123456789") || personal(text) != identityNumber {
+			t.Errorf("%q is masked as %q, and has the kind %q", text, got, personal(text))
+		}
+	}
+
+	for _, text := range []string{"91330100002489012X", "113301000024890123", "990105194912310021", "6.02214E+23", "9.46073E+17", "1,200,000", "身份证办理流水号2019010100000012"} {
+		if got, found := MaskPersonal(text); found {
+			t.Errorf("%q is masked as %q", text, got)
+		}
+	}
+}
+
 func TestLabelsSayWhatANumberIs(t *testing.T) {
 	for text, want := range map[string]string{
 		"身份证号：3 3 0 1 0 6 5 5 0 3 1 2 0 4 1。": "身份证号：****。",
@@ -51,6 +87,7 @@ func TestLabelsSayWhatANumberIs(t *testing.T) {
 		"ＴＥＬ 138-1995-0001":                   "ＴＥＬ ****",
 		"+86 13800138000":                     "+86 ****",
 		"执照持有人某甲330106550312041":              "执照持有人某甲****",
+		"卡号6222021234567890127":               "卡号****",
 		"注册号330106550312041":                  "",
 		"注册号\n甲商店,330106600123455":            "",
 		"档号：330106-550312-041":                "",
