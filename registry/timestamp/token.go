@@ -90,7 +90,14 @@ func Parse(raw []byte) (*Token, error) {
 	}
 	for !certificates.Empty() {
 		var der cryptobyte.String
-		if !certificates.ReadASN1Element(&der, cryptoasn1.SEQUENCE) || len(t.certificates) == maxCertificates {
+		var tag cryptoasn1.Tag
+		if !certificates.ReadAnyASN1Element(&der, &tag) {
+			return nil, malformed("certificates")
+		}
+		if isOtherCertificate(tag) {
+			continue
+		}
+		if tag != cryptoasn1.SEQUENCE || len(t.certificates) == maxCertificates {
 			return nil, malformed(fmt.Sprintf("want at most %d X.509 certificates", maxCertificates))
 		}
 		c, err := smx509.ParseCertificate(der)
@@ -103,6 +110,12 @@ func Parse(raw []byte) (*Token, error) {
 		return nil, err
 	}
 	return t, checkUsage(t.signer)
+}
+
+// isOtherCertificate reports one of the four choices beside an X.509 certificate (RFC 5652, 10.2.2), such as the attribute certificate that
+// some authorities send. None has a part in the signature or in the chain.
+func isOtherCertificate(tag cryptoasn1.Tag) bool {
+	return context(0).Constructed() <= tag && tag <= context(3).Constructed()
 }
 
 // readInfo reads a TSTInfo (RFC 3161, 2.4.2).

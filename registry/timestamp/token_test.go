@@ -213,6 +213,52 @@ func sm2Token(t *testing.T) (raw, root []byte) {
 	return raw, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})
 }
 
+// withCertificateChoice adds an element to the certificates of a token, which its signature does not cover.
+func withCertificateChoice(t *testing.T, token, element []byte) []byte {
+	t.Helper()
+	var info struct {
+		Kind asn1.ObjectIdentifier
+		Data struct {
+			Version          int
+			Digests, Content asn1.RawValue
+			Certificates     asn1.RawValue
+			Signers          asn1.RawValue
+		} `asn1:"explicit,tag:0"`
+	}
+	if _, err := asn1.Unmarshal(token, &info); err != nil {
+		t.Fatal(err)
+	}
+
+	certificates := &info.Data.Certificates
+	certificates.Bytes, certificates.FullBytes = slices.Concat(certificates.Bytes, element), nil
+	changed, err := asn1.Marshal(info)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return changed
+}
+
+func TestAttributeCertificatesArePassedOver(t *testing.T) {
+	a, r := authority(t, timestamptest.Options{}), request(t)
+	plain, err := r.Token(answer(t, a, r))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, tag := range []byte{0xa1, 0xa2} { // of versions 1 and 2
+		token, err := timestamp.Parse(withCertificateChoice(t, plain.Raw, []byte{tag, 2, 0x30, 0}))
+		if err != nil {
+			t.Fatalf("with the choice %#x: %v", tag, err)
+		}
+		if _, err := token.Verify(roots(t, a.Roots), token.At); err != nil || token.Covers(message) != nil {
+			t.Errorf("with the choice %#x: %v, %v", tag, err, token.Covers(message))
+		}
+	}
+	if _, err := timestamp.Parse(withCertificateChoice(t, plain.Raw, []byte{0x04, 0})); !errors.Is(err, timestamp.ErrMalformed) {
+		t.Errorf("with what is no certificate: %v; want ErrMalformed", err)
+	}
+}
+
 func TestTokensInNationalCryptography(t *testing.T) {
 	raw, root := sm2Token(t)
 	token, err := timestamp.Parse(raw)
