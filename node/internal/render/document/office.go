@@ -11,6 +11,8 @@ import (
 
 // officeSettings turns off macros and everything that a document links to, be it a local file or a URL. It exports PDF/A-2b with pictures
 // as they are. The locale decides what the built-in number formats of Excel mean.
+//
+// "Never update links" is 0 in Writer and 1 in Calc. The schema says 2 for Writer, but the program reads that as "always".
 var officeSettings = `<?xml version="1.0" encoding="UTF-8"?>
 <oor:items xmlns:oor="http://openoffice.org/2001/registry">
 <item oor:path="/org.openoffice.Office.Common/Security/Scripting">
@@ -20,7 +22,7 @@ var officeSettings = `<?xml version="1.0" encoding="UTF-8"?>
 </item>
 <item oor:path="/org.openoffice.Setup/L10N"><prop oor:name="ooSetupSystemLocale"><value>zh-CN</value></prop></item>
 <item oor:path="/org.openoffice.Office.Linguistic/General"><prop oor:name="DefaultLocale_CJK"><value>zh-CN</value></prop></item>
-<item oor:path="/org.openoffice.Office.Writer/Content/Update"><prop oor:name="Link"><value>2</value></prop></item>
+<item oor:path="/org.openoffice.Office.Writer/Content/Update"><prop oor:name="Link"><value>0</value></prop></item>
 <item oor:path="/org.openoffice.Office.Calc/Content/Update"><prop oor:name="Link"><value>1</value></prop></item>
 <item oor:path="/org.openoffice.Office.Common/Filter/PDF/Export">
 <prop oor:name="SelectPdfVersion"><value>2</value></prop>
