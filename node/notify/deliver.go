@@ -122,11 +122,11 @@ func mailClient(ctx context.Context, server config.SMTP) (*mail.Client, error) {
 		if err != nil {
 			return nil, err
 		}
-		way := mail.SMTPAuthAutoDiscover
-		if server.TLS == "implicit" { // the library does not see that this line is encrypted
-			way = mail.SMTPAuthPlain
+		way := mail.WithSMTPAuth(mail.SMTPAuthAutoDiscover)
+		if server.TLS == "implicit" { // the library does not see that this line is encrypted, and would pass these two over
+			way = mail.WithOpportunisticSMTPAuth(mail.SMTPAuthPlain, mail.SMTPAuthLogin)
 		}
-		options = append(options, mail.WithSMTPAuth(way), mail.WithUsername(server.User), mail.WithPassword(password))
+		options = append(options, way, mail.WithUsername(server.User), mail.WithPassword(password))
 	}
 	return mail.NewClient(host, options...)
 }

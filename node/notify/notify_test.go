@@ -142,6 +142,27 @@ func (b mailbox) Data(r io.Reader) error {
 	return err
 }
 
+// loginMailbox is a mailbox whose server knows only AUTH LOGIN.
+type loginMailbox struct{ mailbox }
+
+func (loginMailbox) AuthMechanisms() []string         { return []string{sasl.Login} }
+func (loginMailbox) Auth(string) (sasl.Server, error) { return &loginServer{}, nil }
+
+type loginServer struct{ answers []string }
+
+func (s *loginServer) Next(answer []byte) (challenge []byte, done bool, _ error) {
+	if answer != nil {
+		s.answers = append(s.answers, string(answer))
+	}
+	if len(s.answers) < 2 {
+		return []byte([]string{"Username:", "Password:"}[len(s.answers)]), false, nil
+	}
+	if s.answers[0] != "node" || s.answers[1] != "SECRET" {
+		return nil, true, smtp.ErrAuthFailed
+	}
+	return nil, true, nil
+}
+
 func TestMail(t *testing.T) {
 	lender := httptest.NewTLSServer(nil) // of a certificate
 	lender.Close()
@@ -157,18 +178,23 @@ func TestMail(t *testing.T) {
 	}{
 		{"starttls", "starttls", "node", roots, true}, {"implicit", "implicit", "node", roots, true}, {"none", "none", "", "", true},
 		{"none", "starttls", "", roots, false}, {"starttls", "starttls", "node", "", false}, {"starttls", "starttls", "other", roots, false},
-		{"silent", "none", "", "", false},
+		{"silent", "none", "", "", false}, {"login", "implicit", "node", roots, true}, {"login", "implicit", "other", roots, false},
 	} {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
 		}
 		box, patience := make(mailbox, 1), time.Minute
-		s := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) { return box, nil }))
+		s := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) {
+			if tt.server == "login" {
+				return loginMailbox{box}, nil
+			}
+			return box, nil
+		}))
 		switch s.ErrorLog = log.New(io.Discard, "", 0); tt.server {
 		case "silent":
 			patience = 50 * time.Millisecond
-		case "implicit":
+		case "implicit", "login":
 			go s.Serve(tls.NewListener(l, conf))
 		case "starttls":
 			s.TLSConfig = conf

@@ -134,10 +134,14 @@ func refusal(code int) error {
 		advice = "this machine's address is not allowed"
 	case 19024:
 		advice = "the message has none of its keywords"
-	case 300001, 93000, 19001:
+	case 300001, 300005, 400101, 93000, 19001:
 		advice = "the token in the webhook is not valid"
-	case 130101, 45009, 11232:
+	case 400013, 400102, 400106:
+		advice = "the robot is turned off, or it or its group no longer exists"
+	case 130101, 410100, 45009, 11232:
 		advice = "it gets too many messages"
+	case 90030:
+		advice = "the organisation has used up its allowance of webhook calls"
 	}
 	return fmt.Errorf("the robot refuses with code %d: %s", code, advice)
 }

@@ -76,6 +76,9 @@ func TestARefusalIsNotDelivered(t *testing.T) {
 	}{
 		{config.DingTalk, 200, `{"errcode":0}`, ""},
 		{config.DingTalk, 200, `{"errcode":310000,"errmsg":"sign not match: TOKEN"}`, "310000: its security settings"},
+		{config.DingTalk, 200, `{"errcode":300005,"errmsg":"token is not exist"}`, "300005: the token in the webhook"},
+		{config.DingTalk, 200, `{"errcode":410100,"errmsg":"发送速度太快而限流"}`, "410100: it gets too many"},
+		{config.DingTalk, 200, `{"errcode":90030,"errmsg":"webhook over limit"}`, "90030: the organisation has used up"},
 		{config.DingTalk, 200, `<html>sign in to the proxy</html>`, "not that of a dingtalk robot"},
 		{config.WeCom, 200, `{"errcode":45009,"errmsg":"api freq out of limit"}`, "45009: it gets too many"},
 		{config.WeCom, 200, `{"errcode":"40058"}`, "not that of a wecom robot"},
