@@ -76,7 +76,7 @@ func (m *machine) upgradeFromRelease() string {
 	// The level may be that of the release, so it does not show that the node runs the new program.
 	m.run("cmp " + runtime.GOARCH + "/dengbei /proc/$(systemctl show --property MainPID --value dengbei)/exe")
 	m.says(dengbei("network members --json"), fmt.Sprint(`"level": `, registry.BuildLevel))
-	m.run(`for unit in dengbei{,-agent,-render@1}.service dengbei-render.socket; do test -z "$(systemd-analyze verify $unit 2>&1 | tee /dev/stderr)"; done`)
+	m.run(`for unit in dengbei{,-agent,-clock,-render@1}.service dengbei-render.socket system-dengbei_render.slice; do test -z "$(systemd-analyze verify $unit 2>&1 | tee /dev/stderr)"; done`)
 	return number
 }
 
