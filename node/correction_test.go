@@ -165,7 +165,7 @@ func (c *liveCentre) awaitCorrection(id, title string, signer *liveCentre) {
 	var proof *nodepb.ItemProofReply
 	await(c.t, title, func() bool {
 		found, _ := search.Server{Service: services.Search}.List(officer, &nodepb.ListItemsRequest{Text: title})
-		proof, _ = retrieval.ItemsServer{Service: services.Retrieval}.Proof(officer, &nodepb.ShowItemRequest{Id: id, WithCorrection: true})
+		proof, _ = retrieval.ItemsServer{Service: services.Retrieval}.Proof(officer, &nodepb.ShowItemRequest{Id: id})
 		return len(found.GetHits()) == 1 && proof != nil
 	})
 

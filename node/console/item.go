@@ -58,7 +58,7 @@ func (c *console) item(v *visit) error {
 
 // itemProofFile gives the proof of an item as whoever has to check it needs it.
 func (c *console) itemProofFile(v *visit) error {
-	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id"), WithCorrection: v.value("as-registered") == ""})
+	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id"), AsRegistered: v.value("as-registered") != ""})
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (c *console) itemOrderFile(v *visit) error {
 
 // itemPolicyFile gives the keys for an item's proof, which can be newer than its record's certificate.
 func (c *console) itemPolicyFile(v *visit) error {
-	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id"), WithCorrection: true})
+	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (c *console) itemPolicyFile(v *visit) error {
 
 // itemProof shows the proof of an item as a page to print and seal.
 func (c *console) itemProof(v *visit) error {
-	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id"), WithCorrection: true})
+	r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: v.part("id")})
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,6 @@ func (c *console) getItems(v *visit) error {
 // sendItems answers with the file if there is only one, and else with a ZIP file. What fails once that has begun ends the connection, so that the
 // browser keeps no part for the whole.
 func (c *console) sendItems(v *visit, req *nodepb.GetItemsRequest) error {
-	req.WithScans = true
 	stream, err := c.Items.Get(v.ctx, req)
 	if err != nil {
 		return err

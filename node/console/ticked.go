@@ -70,7 +70,7 @@ func (c *console) proveItems(v *visit, ids []string) error {
 	var packed bytes.Buffer
 	d := download{zip: zip.NewWriter(&packed)}
 	for _, id := range ids {
-		r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: id, WithCorrection: true})
+		r, err := c.Items.Proof(v.ctx, &nodepb.ShowItemRequest{Id: id})
 		if err != nil {
 			return err
 		}

@@ -84,7 +84,7 @@ func TestProofOfACorrectedItemShowsBothDescriptions(t *testing.T) {
 	t.Parallel()
 	c, rec := newCorrectable(t, servicetest.CataloguedDelivery())
 	prove := func(ordinal int, withCorrection bool) *nodepb.ItemProofReply {
-		req := &nodepb.ShowItemRequest{Id: servicetest.ItemID(rec, ordinal), WithCorrection: withCorrection}
+		req := &nodepb.ShowItemRequest{Id: servicetest.ItemID(rec, ordinal), AsRegistered: !withCorrection}
 		r, err := c.Items().Proof(c.Caller(t, "registrar", identity.Registrar), req)
 		must(t, err)
 		return r
@@ -96,7 +96,7 @@ func TestProofOfACorrectedItemShowsBothDescriptions(t *testing.T) {
 	c.Corrected(t, servicetest.ItemID(rec, 2), "题名=林权登记申请")
 	c.ListItems(t)
 	if !bytes.Equal(prove(1, false).GetProof(), earlier) {
-		t.Error("a released client gets another proof than before")
+		t.Error("the proof as registered is another than before")
 	}
 
 	proof := prove(1, true)

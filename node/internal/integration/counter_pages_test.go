@@ -44,7 +44,7 @@ func (c *scanning) approvedRequest(ids ...string) string {
 // gets returns what comes of a copy of the first item's first page, and of the item's download.
 func (c *scanning) gets(request string) string {
 	page := outcomeOf(c.Viewer.RecordPage(c.staff, &nodepb.RecordPageRequest{Number: c.rec.GetNumber(), Item: c.id(1), Use: request, Copy: true}))
-	if c.Items().Get(&nodepb.GetItemsRequest{Use: request, Ids: []string{c.id(1)}, WithScans: true}, &itemStream{ctx: c.staff}) == nil {
+	if c.Items().Get(&nodepb.GetItemsRequest{Use: request, Ids: []string{c.id(1)}}, &itemStream{ctx: c.staff}) == nil {
 		return page + " and the file"
 	}
 	return page

@@ -191,7 +191,7 @@ func (m *modelledItem) checkDownload() {
 	served, err := retrieval.ReadersServer{Service: m.Retrieval}.Serve(m.staff, &nodepb.ServeReaderRequest{
 		Id: use.NewID(time.Now()), Items: []string{m.id(1)}, Recipient: "读者", Purpose: "查考",
 	})
-	if err == nil && m.Items().Get(&nodepb.GetItemsRequest{Use: served.GetId(), WithScans: true}, stream) == nil {
+	if err == nil && m.Items().Get(&nodepb.GetItemsRequest{Use: served.GetId()}, stream) == nil {
 		must(m.t, recipient.ReceiveItems(&itemReplies{left: stream.replies}, saved))
 	}
 

@@ -36,14 +36,14 @@ func TestReplacedFilesDoNotGoToAReader(t *testing.T) {
 	})
 	must(t, err)
 	get := func(withScans bool) error {
-		return c.Items().Get(&nodepb.GetItemsRequest{Use: served.GetId(), WithScans: withScans}, &itemStream{ctx: c.staff})
+		return c.Items().Get(&nodepb.GetItemsRequest{Use: served.GetId(), AsRegistered: !withScans}, &itemStream{ctx: c.staff})
 	}
 
 	c.open(servicetest.ItemID(c.scan("又错"), 1))
 	right := c.scan("正确")
 	wantErrors(t, []refusal{
 		{"before the last scan's review", get(true), rpc.ErrDenied},
-		{"a client that knows no scans", get(false), rpc.ErrDenied},
+		{"a client that asks for the registered files", get(false), rpc.ErrDenied},
 	})
 
 	c.open(servicetest.ItemID(right, 1))
@@ -71,7 +71,7 @@ func TestAnApprovalEndsWithTheFilesThatItWasFor(t *testing.T) {
 	c.scan("正确")
 
 	wantErrors(t, []refusal{
-		{"a download of the replaced scan", c.Items().Get(&nodepb.GetItemsRequest{Use: early, WithScans: true}, &itemStream{ctx: c.staff}), rpc.ErrDenied},
+		{"a download of the replaced scan", c.Items().Get(&nodepb.GetItemsRequest{Use: early}, &itemStream{ctx: c.staff}), rpc.ErrDenied},
 		{"its copy", errorOf(c.Viewer.RecordPage(c.staff, &nodepb.RecordPageRequest{Number: wrong.GetNumber(), Item: scan, Use: early, Copy: true})), rpc.ErrDenied},
 		{"a new reader of it", c.checkAtCounter(scan), rpc.ErrDenied},
 	})

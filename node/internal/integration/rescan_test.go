@@ -107,7 +107,7 @@ func (c *scanning) wantServed(want string) {
 func (c *scanning) wantGiven(use, want string) {
 	c.t.Helper()
 	stream, saved := &itemStream{ctx: c.staff}, &savedItems{}
-	must(c.t, c.Items().Get(&nodepb.GetItemsRequest{Use: use, WithScans: true}, stream))
+	must(c.t, c.Items().Get(&nodepb.GetItemsRequest{Use: use}, stream))
 	must(c.t, recipient.ReceiveItems(&itemReplies{left: stream.replies}, saved))
 	if got := strings.Join(*saved, " "); got != want {
 		c.t.Errorf("given out is %q; want %q", got, want)
@@ -186,7 +186,7 @@ func TestANewScanTakesTwoOfficersAndIsAsClosedAsItsItem(t *testing.T) {
 	if c.show(scan).GetOpened() {
 		t.Error("the scan of a withdrawn item is opened")
 	}
-	if err := c.Items().Get(&nodepb.GetItemsRequest{Use: early, WithScans: true}, &itemStream{ctx: c.staff}); !errors.Is(err, rpc.ErrDenied) {
+	if err := c.Items().Get(&nodepb.GetItemsRequest{Use: early}, &itemStream{ctx: c.staff}); !errors.Is(err, rpc.ErrDenied) {
 		t.Errorf("an approval from before the scan gives %v; want neither it nor the replaced file", err)
 	}
 	c.wantGiven(approved(), "清晰.txt=清晰")

@@ -60,7 +60,7 @@ func (c paperCentre) issue(title string) issuedPapers {
 }
 
 func (c paperCentre) itemProof(id string) []byte {
-	r, err := c.Items().Proof(c.Caller(c.t, "registrar", identity.Registrar), &nodepb.ShowItemRequest{Id: id, WithCorrection: true})
+	r, err := c.Items().Proof(c.Caller(c.t, "registrar", identity.Registrar), &nodepb.ShowItemRequest{Id: id})
 	fixture.Must(c.t, err)
 	return r.GetProof()
 }

@@ -103,7 +103,7 @@ func (w *folder) receive(c *rpc.Client, req *nodepb.GetItemsRequest, dir string)
 		return err
 	}
 	defer w.root.Close()
-	req.WithScans = true
+	req.WithScans = true // for a node of release 0.6
 	stream, err := c.Items.Get(w.ctx, req)
 	if err != nil {
 		return err

@@ -46,7 +46,7 @@ Whoever has the item's files in DIR checks it with
 
 		id := args[0]
 		reply, err := whenListed(ctx, func() (*nodepb.ItemProofReply, error) {
-			return c.Items.Proof(ctx, &nodepb.ShowItemRequest{Id: id, WithCorrection: !asRegistered})
+			return c.Items.Proof(ctx, &nodepb.ShowItemRequest{Id: id, AsRegistered: asRegistered, WithCorrection: !asRegistered})
 		})
 		if err != nil {
 			return err

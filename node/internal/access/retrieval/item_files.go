@@ -29,7 +29,7 @@ func (s ItemsServer) Get(req *nodepb.GetItemsRequest, stream nodepb.Items_GetSer
 	if err != nil {
 		return err
 	}
-	items, err := s.presentParts(ctx, g, named, req.GetWithScans())
+	items, err := s.presentParts(ctx, g, named, !req.GetAsRegistered())
 	if err != nil {
 		return err
 	}

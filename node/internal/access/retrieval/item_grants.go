@@ -52,7 +52,7 @@ func (s *Service) itemGrant(ctx context.Context, req *nodepb.GetItemsRequest) (*
 	if err != nil {
 		return nil, nil, err
 	}
-	return &g, found, s.covers(ctx, &g, found, req.GetWithScans())
+	return &g, found, s.covers(ctx, &g, found, !req.GetAsRegistered())
 }
 
 // covers returns nil if a grant permits giving out every one of some items, with their present files or else the registered ones.

@@ -192,7 +192,8 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 	if client, _, err := s.below(ctx, req); err != nil {
 		return nil, err
 	} else if client != nil {
-		return client.Proof(ctx, req)
+		// The lower centre may still run release 0.6.
+		return client.Proof(ctx, &nodepb.ShowItemRequest{Id: req.GetId(), AsRegistered: req.GetAsRegistered(), WithCorrection: !req.GetAsRegistered()})
 	}
 	found, err := s.entries(ctx, req.GetId())
 	if err != nil {
@@ -204,7 +205,7 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 		reply.State = "destroyed"
 	}
 	reply.Changes = recordinfo.ItemStanding(e.Record, e.ID.Ordinal).Events(e.ID.String())
-	if !req.GetWithCorrection() { // released clients verify what they get
+	if req.GetAsRegistered() {
 		e = e.WithoutCorrection()
 	}
 	var policy *tlog.Policy

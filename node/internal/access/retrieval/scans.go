@@ -100,7 +100,7 @@ func errReplaced(id item.ID) error {
 }
 
 // presentParts returns what goes out for some items under a grant. A replaced file never stands in for a scan that the grant does not
-// cover. A client that asks for no scans gets the registered files, where an officer has approved that.
+// cover. A client that asks for the registered files gets those, where an officer has approved that.
 func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.Current, withScans bool) ([]*itemlist.Entry, error) {
 	var own, scans []*itemlist.Entry
 	for _, c := range items {
