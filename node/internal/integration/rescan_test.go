@@ -180,14 +180,17 @@ func TestANewScanTakesTwoOfficersAndIsAsClosedAsItsItem(t *testing.T) {
 	if err != nil || checked.GetItems()[0].GetOpened() {
 		t.Errorf("before the scan's review the counter has %v, %v; want a second officer", checked, err)
 	}
+	if err := c.Items().Get(&nodepb.GetItemsRequest{Use: early}, &itemStream{ctx: c.staff}); !errors.Is(err, rpc.ErrDenied) {
+		t.Errorf("an approval from before the scan gives %v; want neither it nor the replaced file", err)
+	}
 	c.open(scan)
 	c.wantServed("清晰.txt=清晰")
 	must(t, errorOf(opening.Server{Service: c.Openings}.Withdraw(c.staff, &nodepb.WithdrawOpeningRequest{Ids: []string{c.id(1)}, Reason: "有误"})))
 	if c.show(scan).GetOpened() {
 		t.Error("the scan of a withdrawn item is opened")
 	}
-	if err := c.Items().Get(&nodepb.GetItemsRequest{Use: early}, &itemStream{ctx: c.staff}); !errors.Is(err, rpc.ErrDenied) {
-		t.Errorf("an approval from before the scan gives %v; want neither it nor the replaced file", err)
+	if err := c.Items().Get(&nodepb.GetItemsRequest{Use: early}, &itemStream{ctx: c.staff}); !errors.Is(err, registry.ErrUseNotApproved) {
+		t.Errorf("an approval from before the withdrawal gives %v; want it ended", err)
 	}
 	c.wantGiven(approved(), "清晰.txt=清晰")
 

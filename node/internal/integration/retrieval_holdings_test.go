@@ -258,12 +258,15 @@ func TestAReaderIsServed(t *testing.T) {
 		{"the requester's approval", approve(custodian, waiting), registry.ErrUseOwn},
 		{"a registrar's approval for a unit", approve(registrar, byUnit), rpc.ErrDenied},
 		{"a registrar's approval for a custodian", approve(registrar, waiting), nil},
-		{"the withdrawal", errorOf(openings.Withdraw(custodian, &nodepb.WithdrawOpeningRequest{Ids: []string{id(1)}, Reason: "隐私"})), nil},
-		{"the first request after it", errorOf(c.getItems(custodian, served.GetId())), rpc.ErrDenied},
 	})
 	if got, err := c.getItems(custodian, waiting.GetId()); err != nil || got != "a.txt=一 b.txt=二" {
 		t.Errorf("the copies after the approval: %s, %v", got, err)
 	}
+	wantErrors(t, []refusal{
+		{"the withdrawal", errorOf(openings.Withdraw(custodian, &nodepb.WithdrawOpeningRequest{Ids: []string{id(1)}, Reason: "隐私"})), nil},
+		{"the first request after it", errorOf(c.getItems(custodian, served.GetId())), rpc.ErrDenied},
+		{"the approved request after it", errorOf(c.getItems(custodian, waiting.GetId())), registry.ErrUseNotApproved},
+	})
 	if u, err := readers.Serve(custodian, form(id(1))); err != nil || u.GetState() != "open" {
 		t.Errorf("a withdrawn item = %v, %v; want a request", u, err)
 	}

@@ -393,7 +393,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Openings = opening.New(opening.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Outbox: l.Outbox, Repositories: l.Repos, Lists: s.Lists,
-		Info: s.Info, Transfers: s.Transfers, Index: s.ItemIndex, Search: s.Search,
+		Info: s.Info, Transfers: s.Transfers, Index: s.ItemIndex, Search: s.Search, Retrieval: s.Retrieval,
 	})
 	s.Offline = offline.New(offline.Config{
 		Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Lists: s.Lists,

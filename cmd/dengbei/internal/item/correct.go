@@ -21,6 +21,7 @@ type correctedView struct {
 	ID      string        `json:"id"`
 	Changes []item.Change `json:"changes"`
 	Stopped []string      `json:"stopped_appraisals,omitempty"`
+	closedUses
 }
 
 func correctCommand(a *cli.App) *cobra.Command {
@@ -54,7 +55,7 @@ A second officer approves a correction that brings a due date forward, widens ac
 			return err
 		}
 
-		v := correctedView{ID: req.GetId(), Changes: changesOf(checked.GetChanges()), Stopped: reply.GetStoppedAppraisals()}
+		v := correctedView{ID: req.GetId(), Changes: changesOf(checked.GetChanges()), Stopped: reply.GetStoppedAppraisals(), closedUses: closedUsesOf(reply.GetUses())}
 		return a.Print(v, v.text)
 	})
 }
@@ -68,6 +69,7 @@ func (v correctedView) text(w io.Writer) {
 	for _, id := range v.Stopped {
 		fmt.Fprintf(w, "appraisal %.12s is stopped\n", id)
 	}
+	v.closedUses.lines(w)
 }
 
 // revisionView is one correction in the history of an item.

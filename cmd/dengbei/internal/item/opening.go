@@ -69,10 +69,13 @@ func openingListCommand(a *cli.App) *cobra.Command {
 }
 
 func printDecided(a *cli.App, r *nodepb.OpeningDecided) error {
+	uses := closedUsesOf(r.GetUses())
 	return a.Print(struct {
 		Items   uint32 `json:"items"`
 		Pending bool   `json:"pending,omitempty"`
-	}{r.GetItems(), r.GetPending()}, func(w io.Writer) {
+		closedUses
+	}{r.GetItems(), r.GetPending(), uses}, func(w io.Writer) {
+		uses.lines(w)
 		if r.GetPending() {
 			fmt.Fprintf(w, "this node no longer serves %d items; that is registered when there is a quorum\n", r.GetItems())
 			return

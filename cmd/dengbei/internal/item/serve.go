@@ -60,6 +60,11 @@ written to a new directory DIR. Otherwise this makes an access request and says 
 			if !u.GetOpened() {
 				fmt.Fprintf(out, "request %s waits for %s\n", u.GetId(), term.Safe(strings.Join(u.GetApprovers(), " or ")))
 			}
+			for _, x := range u.GetItems() {
+				if x.GetRestricted() {
+					fmt.Fprintf(out, "%s is restricted (内部)\n", term.Safe(x.GetId()))
+				}
+			}
 			w.list(out, target)
 			for _, id := range pagesOnly {
 				fmt.Fprintf(out, "%s shares a file that is not given out: print its pages in the console, under request %s\n", term.Safe(id), u.GetId())

@@ -18,6 +18,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
+	"dengbei/registry/intake"
 )
 
 func useCommand(a *cli.App) *cobra.Command {
@@ -46,6 +47,29 @@ type useView struct {
 	Approvers []string          `json:"approvers,omitempty"`
 	Opened    bool              `json:"opened,omitempty"`  // its items are, so nobody approved it
 	Pending   bool              `json:"pending,omitempty"` // it was served without a quorum, and the registry does not have it yet
+
+	Items      []askedItemView `json:"items,omitempty"`
+	Restricted []string        `json:"restricted_numbers,omitempty"` // records in which it covers a restricted item, or one that cannot be read
+}
+
+// askedItemView is what the approver of a request has to know of an item.
+type askedItemView struct {
+	ID    string `json:"id"`
+	Title string `json:"title"`
+	Label string `json:"label,omitempty"` // 商业秘密, 内部 or 控制
+}
+
+func askedItemOf(x *nodepb.Item) askedItemView {
+	v := askedItemView{ID: x.GetId(), Title: x.GetTitle()}
+	switch {
+	case x.GetTradeSecret():
+		v.Label = "商业秘密"
+	case x.GetRestricted():
+		v.Label = "内部"
+	case x.GetOpening() == intake.OpeningControlled:
+		v.Label = "控制"
+	}
+	return v
 }
 
 // restoredUseView is what is registered of one restore.
@@ -83,7 +107,10 @@ func useOf(u *nodepb.Use) useView {
 		Requested: term.Instant(u.GetRequestedAtMillis()), Decided: term.Instant(u.GetDecidedAtMillis()), DecidedBy: u.GetDecidedBy(),
 		Reason: u.GetReason(),
 		Until:  term.Instant(u.GetUntilMillis()), Most: u.GetMostRestores(), Begun: u.GetBegun(), Approvers: u.GetApprovers(), Opened: u.GetOpened(),
-		Pending: u.GetPending(),
+		Pending: u.GetPending(), Restricted: u.GetRestrictedNumbers(),
+	}
+	for _, x := range u.GetItems() {
+		v.Items = append(v.Items, askedItemOf(x))
 	}
 	for _, r := range u.GetRestores() {
 		v.Restores = append(v.Restores, restoredUseOf(r))
@@ -97,6 +124,12 @@ func (v useView) text(w io.Writer) {
 		if x[1] != "" {
 			fmt.Fprintf(w, "%s\t%s\n", x[0], term.Safe(x[1]))
 		}
+	}
+	for _, x := range v.Items {
+		fmt.Fprintf(w, "item\t%s\n", strings.TrimSpace(x.ID+" "+x.Label)+" "+term.Safe(x.Title))
+	}
+	if len(v.Restricted) > 0 {
+		fmt.Fprintf(w, "restricted\titems that are 内部, or whose label cannot be read now, in %s\n", term.Safe(strings.Join(v.Restricted, " ")))
 	}
 	switch {
 	case v.State == "open":

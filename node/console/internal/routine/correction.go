@@ -62,7 +62,14 @@ func correctItem(r *Request) error {
 	if lost := len(revisions) > 0 && revisions[len(revisions)-1].GetLost(); len(req.GetChanges()) == 0 && !lost {
 		return r.refuse("correction.nothing")
 	}
-	return r.done(failure(r.Corrections.Correct(r.Ctx, req)))
+
+	reply, err := r.Corrections.Correct(r.Ctx, req)
+	if !hasClosedUses(reply.GetUses()) {
+		return r.done(err)
+	}
+	r.result(good, r.Text("correction.done"))
+	r.showClosedUses(reply.GetUses())
+	return nil
 }
 
 // elementFields adds a field for each element of an item, and returns those that were changed.

@@ -141,6 +141,7 @@ func withdrawOpenings(r *Request) error {
 	} else if err == nil {
 		r.result(look, r.Text("openings.withdrawn", reply.GetItems()), r.Text("lead.openings/withdraw")).Actions = r.links("", "openings/publish")
 	}
+	r.showClosedUses(reply.GetUses())
 	return err
 }
 

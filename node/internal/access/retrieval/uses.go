@@ -245,7 +245,13 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 	} else if u.GetDecision().GetApproved() {
 		fields[sealedWithdrawn] = "yes"
 	}
-	return s.decide(ctx, u, c, keyring.Hidden{Fields: fields})
+
+	v, err := s.decide(ctx, u, c, keyring.Hidden{Fields: fields})
+	if err == nil && v != nil {
+		s.describeItems(ctx, v)
+		s.describeLabels(ctx, v)
+	}
+	return v, err
 }
 
 // decide seals and registers a decision, or keeps it in the outbox.
@@ -384,6 +390,7 @@ func (s UsesServer) Show(ctx context.Context, req *nodepb.ShowUseRequest) (*node
 	v, _ := s.shownUse(rpc.CallerOf(ctx).Subject, u.knownUse)
 	s.describeItems(ctx, v)
 	s.describeRecords(ctx, v, use.MaxNumbers)
+	s.describeLabels(ctx, v)
 	refunds, err := s.ledger.State().Refunds(u.Use)
 	if err != nil {
 		return nil, err

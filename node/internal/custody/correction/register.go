@@ -207,7 +207,29 @@ func (s *Service) register(ctx context.Context, b Batch, records []recordChanges
 	}
 
 	defer s.c.Preservation.NoteEnds(ctx, changedTerms...)
+	if err := s.endApprovals(ctx, b, drafts); err != nil {
+		return nil, err
+	}
 	return stopped, s.store(ctx, drafts)
+}
+
+// endApprovals ends the requests for the items that drafts make stricter: their approvers have not seen that label.
+func (s *Service) endApprovals(ctx context.Context, b Batch, drafts []*draft) error {
+	var closed []item.ID
+	for _, d := range drafts {
+		for _, ordinal := range d.entry.GetClosed() {
+			closed = append(closed, item.ID{Record: d.record.GetNumber(), Ordinal: int(ordinal)})
+		}
+	}
+	if len(closed) == 0 {
+		return nil
+	}
+
+	uses, err := s.c.Retrieval.EndApprovals(ctx, b.Officers[0], closed)
+	if err == nil && b.uses != nil {
+		b.uses.Ended, b.uses.Remaining = append(b.uses.Ended, uses.GetEnded()...), append(b.uses.Remaining, uses.GetRemaining()...)
+	}
+	return err
 }
 
 func (s *Service) sign(d *draft) error {

@@ -61,11 +61,12 @@ func (s Server) Correct(ctx context.Context, req *nodepb.CorrectItemRequest) (*n
 		officers = append(officers, approver+"@"+s.c.Centre)
 	}
 
-	stopped, err := s.apply(ctx, Batch{Reason: req.GetReason(), Officers: officers, Changes: []Change{{r.id, r.now.Metadata}}, codeOf: r.codeOf})
+	b := Batch{Reason: req.GetReason(), Officers: officers, Changes: []Change{{r.id, r.now.Metadata}}, codeOf: r.codeOf, uses: &nodepb.UsesOfClosed{}}
+	stopped, err := s.apply(ctx, b)
 	if err != nil {
 		return nil, err
 	}
-	return &nodepb.ItemCorrected{StoppedAppraisals: stopped}, nil
+	return &nodepb.ItemCorrected{StoppedAppraisals: stopped, Uses: b.uses}, nil
 }
 
 // Preconditions returns the checks of the methods that need two officers.

@@ -53,6 +53,7 @@ type Batch struct {
 	carried map[item.ID][]Carried // see [Service.Carry]
 	codeOf  string                // as in the approved request
 	codes   *newCodes
+	uses    *nodepb.UsesOfClosed // gets the requests for the items that are closed; may be nil
 }
 
 // Change gives an item its whole new metadata.

@@ -141,17 +141,25 @@ func (s Server) Decide(ctx context.Context, req *nodepb.DecideOpeningRequest) (*
 	if err != nil {
 		return nil, err
 	}
+	var ids []item.ID
 	byRecord := map[reviewed][]int{}
 	for _, e := range found {
 		of := reviewed{e.GetSeq(), e.corrections}
-		byRecord[of] = append(byRecord[of], e.id.Ordinal)
+		ids, byRecord[of] = append(ids, e.id), append(byRecord[of], e.id.Ordinal)
 	}
 
 	commands, err := s.eventsOf(ctx, byRecord, req.GetDecision(), req.GetReason())
 	if err != nil {
 		return nil, err
 	}
-	return &nodepb.OpeningDecided{Items: uint32(len(found))}, s.register(ctx, commands)
+
+	reply := &nodepb.OpeningDecided{Items: uint32(len(found))}
+	if req.GetDecision() == stateClosed {
+		if reply.Uses, err = s.c.Retrieval.EndApprovals(ctx, call.AccountOf(rpc.CallerOf(ctx).Subject), ids); err != nil {
+			return nil, err
+		}
+	}
+	return reply, s.register(ctx, commands)
 }
 
 // Withdraw implements [nodepb.OpeningsServer].
@@ -165,6 +173,7 @@ func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest
 	if err := checkBatch(req.GetIds(), req.GetReason()); err != nil {
 		return nil, err
 	}
+	var ids []item.ID
 	byRecord := map[reviewed][]int{}
 	for _, text := range req.GetIds() { // without the item list: its record may be blocked or lost for now
 		id, _ := item.ParseID(text)
@@ -180,25 +189,29 @@ func (s Server) Withdraw(ctx context.Context, req *nodepb.WithdrawOpeningRequest
 			return nil, notListed(text)
 		}
 		of := reviewed{record: rec.GetSeq()}
-		byRecord[of] = append(byRecord[of], id.Ordinal)
+		ids, byRecord[of] = append(ids, id), append(byRecord[of], id.Ordinal)
 	}
 
 	commands, err := s.eventsOf(ctx, byRecord, stateClosed, req.GetReason())
 	if err != nil {
 		return nil, err
 	}
-	for _, c := range commands { // first, so that the counter stops whatever comes of the proposal
+	uses, errUses := s.c.Retrieval.EndApprovals(ctx, call.AccountOf(rpc.CallerOf(ctx).Subject), ids) // a failure does not keep the items open
+	for _, c := range commands {                                                                     // first, so that the counter stops whatever comes of the proposal
 		if err := s.events.Keep(c); err != nil {
 			return nil, err
 		}
 	}
 
-	reply := &nodepb.OpeningDecided{Items: uint32(len(req.GetIds())), Pending: !quorum}
+	reply := &nodepb.OpeningDecided{Items: uint32(len(req.GetIds())), Pending: !quorum, Uses: uses}
 	if quorum {
 		err = s.register(ctx, commands)
 	}
 	if ledger.Unavailable(err) {
 		reply.Pending, err = true, nil
+	}
+	if err == nil && errUses != nil {
+		err = message.New("opening.uses_unknown").Wrap(errUses)
 	}
 	return reply, err
 }

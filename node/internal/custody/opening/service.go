@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"dengbei/node/config"
+	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/itemlist"
@@ -35,6 +36,7 @@ type Config struct {
 	Transfers    *transfer.Service
 	Index        *itemindex.Index
 	Search       *search.Service
+	Retrieval    *retrieval.Service
 }
 
 // Service reviews and publishes. It is safe for concurrent use.

@@ -100,7 +100,11 @@ func (s *Service) prepareSecondStep(ctx context.Context, req *nodepb.ReferReques
 	r.Act = review.Act{By: rpc.CallerOf(ctx).Subject.Account, Method: access.Short(step.method), Request: review.Describe(step.request)}
 	say := func(lang string) string {
 		w := writer{texts: catalogue()[lang], centre: s.cfg.Centre, name: s.cfg.Name}
-		return w.fill(w.texts[r.Method], step.prepared.ProtoReflect(), map[string]bool{})
+		text := w.texts[r.Method]
+		if u, ok := step.prepared.(*nodepb.Use); ok && len(u.GetRestrictedNumbers()) > 0 { // a stand-in cannot open the request's page
+			text += w.texts["space"] + w.texts[r.Method+" restricted_numbers"]
+		}
+		return w.fill(text, step.prepared.ProtoReflect(), map[string]bool{})
 	}
 	r.Referral = review.Referral{SentenceZh: say("zh-CN"), SentenceEn: say("en")}
 	if r.Call, err = encode(step.request); err != nil {

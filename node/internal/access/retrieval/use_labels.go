@@ -1,0 +1,56 @@
+package retrieval
+
+import (
+	"context"
+	"slices"
+
+	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/nodepb"
+	"dengbei/node/use"
+	"dengbei/registry"
+	"dengbei/registry/item"
+)
+
+// describeLabels tells the approver of a request in which records it covers a restricted item. What cannot be read counts as restricted.
+// [Service.describeItems] has run.
+func (s *Service) describeLabels(ctx context.Context, v *nodepb.Use) {
+	if v.GetState() != "open" && v.GetState() != "approved" {
+		return
+	}
+
+	selection := v.GetRequest().GetSelection()
+	for _, number := range use.Numbers(selection) {
+		restricted := namesRestrictedItem(v, number)
+		if slices.Contains(selection.GetNumbers(), number) {
+			restricted = s.hasRestrictedItem(ctx, number)
+		}
+		if restricted {
+			v.RestrictedNumbers = append(v.RestrictedNumbers, number)
+		}
+	}
+}
+
+func namesRestrictedItem(v *nodepb.Use, number string) bool {
+	return slices.ContainsFunc(v.GetRequest().GetSelection().GetItems(), func(text string) bool {
+		if id, err := item.ParseID(text); err != nil || id.Record != number {
+			return false
+		}
+		described := slices.IndexFunc(v.GetItems(), func(x *nodepb.Item) bool { return x.GetId() == text })
+		return described < 0 || v.GetItems()[described].GetRestricted()
+	})
+}
+
+func (s *Service) hasRestrictedItem(ctx context.Context, number string) bool {
+	rec, err := s.recordWithItems(ctx, number)
+	if err != nil || registry.Blocked(rec) {
+		return false // nothing of it is given out
+	}
+
+	restricted := false
+	note := func(c *itemlist.Current) { restricted = restricted || c.Description.Restricted }
+	err = s.lists.EachCurrent(ctx, rec, func(c *itemlist.Current) error { note(c); return nil })
+	if itemlist.IsMissing(err) { // as just after its registration
+		err = s.lists.EachSubmitted(ctx, rec, note)
+	}
+	return restricted || err != nil
+}
