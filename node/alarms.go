@@ -78,6 +78,7 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	add(alarm.Diverged, s.Witnessing.Complaints)
 	add(alarm.PeerPutBack, s.Witnessing.OtherHistories)
 	addAt(alarm.CatchUp, s.CatchUp.Alarms)
+	add(alarm.Clock, s.Cluster.ClockAlarms)
 	try(alarm.Recovering, func() ([]error, error) {
 		recovering, err := n.base.Repos.Recovering()
 		if s.Recovery.UnderWay() {

@@ -292,6 +292,36 @@ func TestNewNetworkCountersignsADisposal(t *testing.T) {
 	}
 }
 
+func TestHolderCountsADisposalsWaitByItsOwnClock(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	records := w.Expired(t, "goes", "stays")
+	holder := w.addHolder(t, "330100", 0)
+	x, r := w.DestructionOf(t, records[0])
+	if _, err := x.Prepare(t.Context(), r); err != nil {
+		t.Fatal(err)
+	}
+	w.settle(t)
+	before, _ := holder.onDisk(t, r.GetId())
+	_, err := preservation.DisposalsServer{Service: w.services.Preservation}.Release(w.Caller(t, "deputy", identity.Registrar),
+		&nodepb.ReleaseDisposalRequest{Id: fmt.Sprintf("%x", x.ID), Witnesses: []string{"甲", "乙"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	w.ahead.Store(int64(-oneDay))
+	w.settle(t)
+	if held, _ := holder.onDisk(t, r.GetId()); !slices.Equal(held, before) {
+		t.Errorf("a day early by its clock the holder has %v; want still %v", held, before)
+	}
+	w.ahead.Store(0)
+	w.settle(t)
+	own, _ := w.onDisk(t, r.GetId())
+	if held, _ := holder.onDisk(t, r.GetId()); !slices.Equal(own, held) || slices.Equal(held, before) {
+		t.Errorf("the owner has %v, the holder %v; want the same, without the record", own, held)
+	}
+}
+
 func TestFilesOfAFailedBackupAreReleased(t *testing.T) {
 	t.Parallel()
 	w := newOrderNetwork(t)

@@ -190,7 +190,7 @@ func (t *tx) command(c *registrypb.Command) Result {
 	case *registrypb.Command_PutAppraisal:
 		return t.putAppraisal(k.PutAppraisal)
 	case *registrypb.Command_DecideAppraisal:
-		return t.decideAppraisal(k.DecideAppraisal)
+		return t.decideAppraisal(k.DecideAppraisal, c.GetAtMillis())
 	case *registrypb.Command_HoldRecord:
 		return t.holdRecord(k.HoldRecord)
 	case *registrypb.Command_LiftHold:

@@ -66,6 +66,9 @@ var (
 	ErrLevel = registrypb.ErrLevel
 	// ErrFuture is returned for a command whose time has not come.
 	ErrFuture = registrypb.ErrFuture
+
+	// ErrDateUnconfirmed is returned for a command that needs the date while that is in doubt.
+	ErrDateUnconfirmed = registrypb.ErrDateUnconfirmed
 	// ErrNotOrdered is returned for a removal that nobody has prepared, or that another one replaced.
 	ErrNotOrdered = registrypb.ErrNotOrdered
 	// ErrOrderExpired is returned for the decision on a removal that comes too late.

@@ -2,7 +2,6 @@ package registry
 
 import (
 	"cmp"
-	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -20,6 +19,9 @@ const maxSealedEvent = 16 << 10
 func (t *tx) putEvent(e *registrypb.Event) Result {
 	if len(e.GetId()) != eventIDBytes || !validID(e.GetKind()) || !validCode(e.GetCentre()) || !validMillis(e.GetAtMillis()) || e.GetAtMillis() == 0 {
 		return refuse(RejectMalformed, "event %x of %q", e.GetId(), e.GetCentre())
+	}
+	if after := e.GetAfterMillis(); after != 0 && (!validMillis(after) || after <= e.GetAtMillis()) {
+		return refuse(RejectMalformed, "event %x of %s, after %d", e.GetId(), e.GetCentre(), after)
 	}
 	if _, ok := t.member(e.GetCentre()); !ok {
 		return refuse(RejectNotMember, "event of %s", e.GetCentre())
@@ -45,7 +47,7 @@ func (t *tx) putEvent(e *registrypb.Event) Result {
 func (t *tx) addEvent(e *registrypb.Event) { t.set(eventKey(e), marshal(e)) }
 
 func eventKey(e *registrypb.Event) []byte {
-	return append(binary.BigEndian.AppendUint64(eventPrefix(e), uint64(e.GetAtMillis())), e.GetId()...)
+	return append(appendPlace(eventPrefix(e), e.GetAfterMillis(), e.GetAtMillis()), e.GetId()...)
 }
 
 func eventPrefix(e *registrypb.Event) []byte {
@@ -59,6 +61,9 @@ func (s *State) admitEvent(e *registrypb.Event) error {
 	if !slices.Contains(life.Observations(), life.Event(e.GetKind())) {
 		return fmt.Errorf("event %.40q: want one of %v: %w", e.GetKind(), life.Observations(), ErrMalformed)
 	}
+	if e.GetAfterMillis() != 0 && !isCheck(e) {
+		return fmt.Errorf("event %s: only a check is placed apart from its date: %w", e.GetKind(), ErrMalformed)
+	}
 	if len(e.GetSealed()) > maxSealedEvent {
 		return fmt.Errorf("event with %d sealed bytes, at most %d: %w", len(e.GetSealed()), maxSealedEvent, ErrTooLarge)
 	}
@@ -69,7 +74,7 @@ func (s *State) admitEvent(e *registrypb.Event) error {
 // limit of them, oldest first. [Reader.History] has all, and the passes that were only counted.
 func (r *Reader) Events(record *registrypb.Record, limit int) ([]*registrypb.Event, error) {
 	var out []*registrypb.Event
-	byTime := func(a, b *registrypb.Event) int { return cmp.Compare(a.GetAtMillis(), b.GetAtMillis()) }
+	byTime := func(a, b *registrypb.Event) int { return cmp.Compare(placeOf(a), placeOf(b)) }
 	add := func(_, v []byte) (bool, error) {
 		e, err := decode("event", v, &registrypb.Event{})
 		if err == nil && (e.GetRepository() == "" || e.GetManifestSequence() >= record.GetManifestSequence()) {

@@ -134,6 +134,9 @@ func (h *history) isRoutine(e *registrypb.Event) bool {
 
 func (h *history) add(e *registrypb.Event, passes Passes) {
 	cursor := fmt.Sprintf("%015d-%c-%x-%s", e.GetAtMillis(), eventPrefix(e)[0], e.GetId(), e.GetKind())
+	if e.GetAfterMillis() != 0 {
+		cursor = fmt.Sprintf("%015d-%s", e.GetAfterMillis(), cursor)
+	}
 	h.lines = append(h.lines, HistoryLine{e, passes, cursor})
 }
 

@@ -72,8 +72,8 @@ const (
 	keyDoubt           = 0x86 // repository, 0, holder → the newest Doubt
 	keyCopyReport      = 0xf8 // repository, 0, centre → the newest CopyReport
 
-	keyRecordEvent     = 'v'  // seq, time, ID → Event
-	keyRepositoryEvent = 'w'  // repository, 0, time, ID → Event
+	keyRecordEvent     = 'v'  // seq, after_millis if it has one, time, ID → Event
+	keyRepositoryEvent = 'w'  // repository, 0, after_millis if it has one, time, ID → Event
 	keyDisposal        = '4'  // authority, ID of an appraisal → Disposal
 	keyMoved           = '5'  // repository, 0, snapshot → number of the manifest that brought what took its place, and that
 	keyRelease         = '6'  // repository, 0, number of the manifest → Release

@@ -21,6 +21,9 @@ const holdersLevel = 5
 
 // levelOf returns the lowest level whose builds can read a command.
 func levelOf(c *registrypb.Command) uint32 {
+	if usesClockLevel(c) {
+		return clockLevel
+	}
 	if c.GetReleaseRecords().GetTerms().GetRepeats() != 0 {
 		return repeatLevel
 	}

@@ -125,12 +125,13 @@ func newTally() *registrypb.Tally { return &registrypb.Tally{} }
 // or if it is an event already, as after a lost reply.
 func (r *Reader) Countable(pass *registrypb.Event) (bool, error) {
 	prefix := eventPrefix(pass)
-	end := key(prefix[0], prefix[1:], uint64(pass.GetAtMillis()+1))
+	end := appendPlace(bytes.Clone(prefix), pass.GetAfterMillis(), pass.GetAtMillis()+1)
 	countable := true
 	err := r.reading(func() error {
 		return scanBack(r.db, prefix, end, func(v []byte) (bool, error) {
 			e, err := decode("event", v, &registrypb.Event{})
-			countable = life.Event(e.GetKind()) != failureOf(pass.GetKind()) && !bytes.Equal(e.GetId(), pass.GetId())
+			datedAhead := e.GetKind() == pass.GetKind() && e.GetAtMillis() > pass.GetAtMillis() // such a pass answers no failure
+			countable = life.Event(e.GetKind()) != failureOf(pass.GetKind()) && !bytes.Equal(e.GetId(), pass.GetId()) && !datedAhead
 			return countable && (e.GetKind() != pass.GetKind() || e.GetAtMillis() == pass.GetAtMillis()), err
 		})
 	})

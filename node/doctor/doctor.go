@@ -40,6 +40,8 @@ type Finding struct {
 type examination struct {
 	cfg      config.Config
 	findings []Finding
+
+	clockBehind bool // the node's credential is not valid yet, so it refuses every connection
 }
 
 func (e *examination) find(check string, v Verdict, advice, format string, args ...any) {
@@ -153,6 +155,7 @@ func (e *examination) credentials(now time.Time) {
 	case err != nil:
 		e.find("credentials", Bad, "run this as the node's user; if the file is damaged, have the centre enrolled again", "%v", err)
 	default:
+		e.validFrom(now, cred.Leaf.NotBefore)
 		ends("the node's credential", cred.NotAfter(), cred.RenewAt().AddDate(0, 0, 1), "check the clock, and see that the centre with the CA runs")
 		ends("the network's CA", cred.CA.NotAfter, cred.CA.NotAfter.AddDate(-1, 0, 0), "have its centre run `dengbei key rotate-ca`")
 	}
@@ -162,5 +165,12 @@ func (e *examination) credentials(now time.Time) {
 		e.find("credentials", Bad, "correct web_certificate and web_key: otherwise the node does not start", "%v", err)
 	} else {
 		ends("web_certificate", web.Leaf.NotAfter, web.Leaf.NotAfter.AddDate(0, -1, 0), "get the next one, and restart the node")
+	}
+}
+
+// validFrom finds a clock that is before the start of the node's credential.
+func (e *examination) validFrom(now, start time.Time) {
+	if e.clockBehind = now.Before(start); e.clockBehind {
+		e.find("clock", Bad, setClock, "it shows %s, and the node's credential is valid only from %s", now.Format(time.DateOnly), start.Format(time.DateOnly))
 	}
 }

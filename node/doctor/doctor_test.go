@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"dengbei/node/config"
+	"dengbei/node/nodepb"
 )
 
 func TestANodeThatCannotStart(t *testing.T) {
@@ -38,6 +39,25 @@ func TestANodeThatCannotStart(t *testing.T) {
 	}
 	if left, err := os.ReadDir(cfg.DataDir); len(left) > 1 || err != nil {
 		t.Errorf("it has left %v, %v", left, err)
+	}
+}
+
+func TestAClockBeforeTheCredentialIsNamedAndNoRestartAdvised(t *testing.T) {
+	e := &examination{cfg: config.Default()}
+	e.validFrom(time.Now().AddDate(-1, 0, 0), time.Now())
+	e.stopped(errors.New("certificate is not yet valid"))
+	bad := slices.DeleteFunc(e.findings, func(f Finding) bool { return f.Verdict == Unknown })
+	if len(bad) != 1 || bad[0].Check != "clock" || bad[0].Verdict != Bad {
+		t.Errorf("findings: %v; want the clock alone", bad)
+	}
+}
+
+func TestTheClockIsNotGoodWhileTheNodeDoubtsIt(t *testing.T) {
+	e := &examination{}
+	e.clock([]time.Duration{0})
+	e.date([]*nodepb.Alarm{{Kind: "clock", Text: "the registry is ahead"}})
+	if len(e.findings) != 1 || e.findings[0].Verdict != Look {
+		t.Errorf("findings: %v; want the alarm alone", e.findings)
 	}
 }
 

@@ -21,6 +21,8 @@ import (
 
 const patience = 5 * time.Second // with a node
 
+const setClock = "set it, and run `timedatectl set-ntp true`"
+
 // ask has do call the node at t with this node's credential.
 func ask(ctx context.Context, cfg config.Config, t rpc.Target, do func(context.Context, *rpc.Client) error) error {
 	return askWithin(ctx, patience, cfg, t, do)
@@ -74,6 +76,7 @@ func (e *examination) node(ctx context.Context) {
 	}
 	e.volumes(volumes.GetVolumes(), time.Now())
 	e.clock(e.peers(ctx, members.GetMembers()))
+	e.date(alarms.GetAlarms())
 	e.confinement(ctx)
 	if err != nil {
 		e.find("versions", Look, "restart the node: it may be older than this program", "it does not tell its alarms and settings: %v", err)
@@ -87,6 +90,13 @@ func (e *examination) node(ctx context.Context) {
 }
 
 func (e *examination) stopped(why error) {
+	if e.clockBehind { // the node may well run, and have its ports
+		for _, check := range []string{"ports", "volumes", "network", "confinement", "versions", "alarms", "jobs"} {
+			e.find(check, Unknown, "", "not checked until the clock is set")
+		}
+		return
+	}
+
 	e.find("ports", Bad, "systemctl restart dengbei; if it stops again, journalctl -u dengbei says why", "the node does not answer: %v", why)
 	for _, ep := range []config.Endpoint{e.cfg.Peer, e.cfg.Gossip, e.cfg.Web} {
 		if l, err := net.Listen("tcp", ep.Listen); err != nil {
@@ -129,6 +139,16 @@ func (e *examination) peers(ctx context.Context, members []*nodepb.MemberStatus)
 	return ahead
 }
 
+// date repeats what the node has found out about its clock and the registry's time.
+func (e *examination) date(alarms []*nodepb.Alarm) {
+	for _, a := range alarms {
+		if isCondition := a.GetTimes() == 0; isCondition && alarm.Kind(a.GetKind()) == alarm.Clock {
+			e.findings = slices.DeleteFunc(e.findings, func(f Finding) bool { return f.Check == "clock" && f.Verdict == Good })
+			e.find("clock", Look, "compare it with the standard time", "%s", a.GetText())
+		}
+	}
+}
+
 func (e *examination) clock(ahead []time.Duration) {
 	if len(ahead) == 0 {
 		e.find("clock", Unknown, "", "there is nobody to compare it with")
@@ -141,7 +161,7 @@ func (e *examination) clock(ahead []time.Duration) {
 		e.find("clock", Look, "compare both with a third before you set one", "%s off the only other centre that answers", off.Round(time.Second))
 		return
 	}
-	e.find("clock", verdict(off > 30*time.Second, off > patience), "set it, and run `timedatectl set-ntp true`", "%s off the median of the others",
+	e.find("clock", verdict(off > 30*time.Second, off > patience), setClock, "%s off the median of the others",
 		off.Round(time.Second))
 }
 

@@ -122,6 +122,7 @@ func statusTable() []row {
 		{registrypb.ErrCAHolder, codes.FailedPrecondition, "CA_HOLDER"},
 		{registrypb.ErrLevel, codes.FailedPrecondition, "LEVEL"},
 		{registrypb.ErrFuture, codes.FailedPrecondition, "FUTURE"},
+		{registrypb.ErrDateUnconfirmed, codes.FailedPrecondition, "DATE_UNCONFIRMED"},
 		{registrypb.ErrNotOrdered, codes.FailedPrecondition, "NOT_ORDERED"},
 		{registrypb.ErrOrderExpired, codes.FailedPrecondition, "ORDER_EXPIRED"},
 		{registrypb.ErrOneOfficer, codes.PermissionDenied, "ONE_OFFICER"},

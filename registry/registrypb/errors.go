@@ -40,6 +40,7 @@ var (
 	ErrCAHolder              = errors.New("this member has the network's CA: take that to another voter first (`dengbei network take-ca`), and do it from there")
 	ErrLevel                 = errors.New("a centre's build is too old for this: install the present release there, or remove the centre")
 	ErrFuture                = errors.New("it is ahead of this machine's clock: set the clock here, or that of the leader")
+	ErrDateUnconfirmed       = errors.New("the leader's clock has taken a large step: set it, or have an officer of that centre confirm the date")
 	ErrNotOrdered            = errors.New("a centre is removed by two officers, and this is not what the first one prepared: see `dengbei network members`, and prepare it with `dengbei network remove`")
 	ErrOrderExpired          = errors.New("the prepared removal has expired: prepare it again with `dengbei network remove`")
 	ErrOneOfficer            = errors.New("who prepared a removal does not decide on it: another registrar must; make one with `dengbei account add`")

@@ -25,7 +25,7 @@ func networkCommand(a *cli.App) *cobra.Command {
 	cmd.AddCommand(networkInitCommand(a), networkInviteCommand(a), networkMembersCommand(a), networkStatusCommand(a), networkConnectionsCommand(a),
 		networkTakeCACommand(a), networkPromoteCommand(a), networkDemoteCommand(a), networkRemoveCommand(a), networkApproveRemovalCommand(a),
 		networkDrainCommand(a), networkTransferLeadershipCommand(a), networkRecoverCommand(a), networkSnapshotCommand(a), divisionCommand(a),
-		networkCertifyAloneCommand(a))
+		networkCertifyAloneCommand(a), networkConfirmDateCommand(a))
 	return cmd
 }
 

@@ -43,7 +43,7 @@ type event struct {
 func events() []event {
 	return slices.Concat(recordEvents(), deletionEvents(), institutionEvents(), machineEvents(), timeEvents(),
 		carrierEvents(), publicEvents(), networkEvents(), lossEvents(), diskEvents(), fileEvents(), importEvents(), itemEvents(), guardEvents(),
-		witnessEvents(), agreementEvents(), volumeEvents())
+		witnessEvents(), agreementEvents(), volumeEvents(), dateEvents())
 }
 
 func eventNamed(name string) (event, bool) {
@@ -126,12 +126,14 @@ func (t *tally) report(took time.Duration) string {
 // TestKnownHistories replays histories that have found faults. Several are joined, to save starting a network for each.
 func TestKnownHistories(t *testing.T) {
 	replayAll(t, map[string]string{
-		"clock and keys": "version failed-export block unblock rotate-keys submit:2 wrong-year:4 wrong-year:2 months wrong-clock silence submit:3 purge resume",
-		"deletions":      "submit:5 submit:6 submit:7 appraise appraise:1 purge months destroy destroy lose-centre",
-		"amended":        "submit:6 amend withdraw-items appraise",
-		"left out":       "@330282v submit:2 sign-transfer accept-transfer amend:7 open withdraw-items",
-		"expired form":   "version version days",
-		"mergers":        "submit:3 purge submit:2 submit:3 offline-set:6 offline-set:1 sign-transfer accept-transfer merge-county merge-unit assign-records replace-credential lose-centre close-county carrier block purge",
+		"clock and keys":        "version failed-export block unblock rotate-keys submit:2 wrong-year:4 wrong-year:2 months wrong-clock silence submit:3 purge resume",
+		"date of a pair":        "@330282v,330000 submit appraise leader-ahead leader-ahead:2 holiday purge",
+		"date of a lone centre": "@330282v submit leader-ahead holiday",
+		"deletions":             "submit:5 submit:6 submit:7 appraise appraise:1 purge months destroy destroy lose-centre",
+		"amended":               "submit:6 amend withdraw-items appraise",
+		"left out":              "@330282v submit:2 sign-transfer accept-transfer amend:7 open withdraw-items",
+		"expired form":          "version version days",
+		"mergers":               "submit:3 purge submit:2 submit:3 offline-set:6 offline-set:1 sign-transfer accept-transfer merge-county merge-unit assign-records replace-credential lose-centre close-county carrier block purge",
 
 		"form of a lost record":          "@330282v submit lose-file-everywhere:17 submit-again",
 		"drill of an emptied repository": "@330282v,330000 submit version purge drill",

@@ -122,6 +122,9 @@ func (w *world) setClock(c *centre, by time.Duration) {
 	c.endSessions()
 	w.disconnect()
 	c.tolerated = append(c.tolerated, alarm.Clock, alarm.Diverged) // a voter rejects entries that are ahead of its clock
+	for _, other := range w.centres {                              // of two clocks that differ, either may be the wrong one
+		other.tolerated = append(other.tolerated, alarm.Clock)
+	}
 }
 
 // wrongClock gives one node the wrong time zone while a record is registered.

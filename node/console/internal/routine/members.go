@@ -20,6 +20,7 @@ func memberJobs() []Job {
 		form("members/demote", "Network/ChangeVote", "network demote CODE", func(r *Request) error { return changeVote(r, false) }),
 		form("members/remove", "Network/PrepareRemoval", "network remove CODE", prepareRemoval),
 		form("members/confirm-removal", "Network/Remove", "network approve-removal CODE", confirmRemoval),
+		form("members/date", "Network/ConfirmDate", "network confirm-date DAY", confirmDate),
 	}
 }
 

@@ -112,6 +112,7 @@ func Kinds() map[string]Kind {
 
 		"recoverability": {"Shares/Split", "copies", "", "", Explained | Merged},
 		"voters":         {"Network/ChangeVote", "members/promote?id={}", "", "", Explained},
+		"date":           {"Network/ConfirmDate", "members/date", "", alarm.Clock, Explained},
 
 		"password":    {"Accounts/Reset", "people/reset?id={}", "", "", 0},
 		"enrolment":   {"Accounts/Add", "people/replace?id={}", "", "", 0},

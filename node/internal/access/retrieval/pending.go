@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -169,12 +168,13 @@ func (s *Service) decideLocally(c *registrypb.DecideUse, hidden keyring.Hidden) 
 
 // keepDecided seals a decision and puts it into the outbox with its request. s.deferring is held.
 func (s *Service) keepDecided(u *registrypb.Use, c *registrypb.DecideUse, hidden keyring.Hidden) (err error) {
-	now := time.Now().UnixMilli()
-	if err := registry.MayDecideUse(u, c, max(now, s.ledger.State().NowMillis())); err != nil {
+	now := s.ledger.Date().UnixMilli()
+	if err := registry.MayDecideUse(u, c, now); err != nil {
 		return err
 	}
 
 	hidden.Fields[sealedServedAt], hidden.Fields[sealedUntil] = strconv.FormatInt(now, 10), strconv.FormatInt(c.GetUntilMillis(), 10)
+	s.noteOwnEnd(c, hidden)
 	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
 		return err
 	}

@@ -218,7 +218,7 @@ func (s ReadersServer) serve(ctx context.Context, req *nodepb.ServeReaderRequest
 	if closed >= 0 || a.GetDecision() != nil {
 		return s.view(ctx, a.GetId())
 	}
-	return s.decide(ctx, a, a.openedDecision(time.Now()), keyring.Hidden{Fields: map[string]string{sealedOpened: "yes"}})
+	return s.decide(ctx, a, a.openedDecision(s.ledger.Date()), keyring.Hidden{Fields: map[string]string{sealedOpened: "yes"}})
 }
 
 // serveLocally is the rest of [ReadersServer.Serve] without a quorum, for items that are all opened.
@@ -243,7 +243,7 @@ func (s *Service) serveLocally(ctx context.Context, r *nodepb.UseRequest) (*node
 	}
 
 	if a.GetDecision() == nil {
-		if err := s.keepDecided(a.Use, a.openedDecision(time.Now()), keyring.Hidden{Fields: map[string]string{sealedOpened: "yes"}}); err != nil {
+		if err := s.keepDecided(a.Use, a.openedDecision(s.ledger.Date()), keyring.Hidden{Fields: map[string]string{sealedOpened: "yes"}}); err != nil {
 			return nil, err
 		}
 	}

@@ -103,7 +103,7 @@ func (s *Service) anyGrant(ctx context.Context, req *nodepb.RestoreRequest) (g g
 	if g.use, err = s.find(ctx, req.GetUse()); err != nil {
 		return g, err
 	}
-	if err := registry.MayRestore(g.use.Use, max(time.Now().UnixMilli(), s.ledger.State().NowMillis())); err != nil {
+	if err := registry.MayRestore(g.use.Use, s.ledger.Date().UnixMilli()); err != nil {
 		return g, err
 	}
 	if err := s.notSuspended(g.use.Use); err != nil {

@@ -33,7 +33,11 @@ func (s *Service) Trail(records []*registrypb.Record) (*nodepb.RecordTrail, erro
 		t.Incomplete = looked > maxTrailed
 		return !t.GetIncomplete()
 	}
-	centre, since := state.CentreOf(first.GetAuthority()), registry.VerificationsSince(first.GetRegisteredAtMillis()-useClock.Milliseconds())
+	stored := first.GetRegisteredAtMillis()
+	if received := first.GetReceivedAtMillis(); received > 0 { // IDs go by the centre's clock, and the registry may have been ahead
+		stored = min(stored, received)
+	}
+	centre, since := state.CentreOf(first.GetAuthority()), registry.VerificationsSince(max(0, stored-useClock.Milliseconds()))
 	err := state.Transfers(centre, nil, false, func(x *registrypb.Transfer) bool {
 		return next(x.GetId(), slices.ContainsFunc(x.GetRecords(), func(r *registrypb.TransferredRecord) bool { return ours(r.GetSeq()) }))
 	})

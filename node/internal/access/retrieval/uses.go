@@ -90,6 +90,7 @@ func (s *Service) openUse(u *registrypb.Use) (*asked, error) {
 		a.decision = decision
 	}
 	a.backdate(hidden)
+	s.endByOwnClock(a)
 	if err == nil {
 		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal([]byte(hidden.Fields[sealedRequest]), a.request)
 	}
@@ -144,7 +145,9 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest) (*aske
 	if err != nil {
 		return nil, err
 	}
-	if off := time.Since(ledger.DateOfID(id)); off.Abs() > useClock {
+	made := ledger.DateOfID(id)
+	fitsRegistry := s.ledger.DateInDoubt() && s.ledger.Date().Sub(made).Abs() <= useClock // this centre's clock may be the wrong one
+	if off := time.Since(made); off.Abs() > useClock && !fitsRegistry {
 		return nil, fmt.Errorf("the ID of the request is %s off this centre's clock, set the one that is wrong: %w", off.Round(time.Minute),
 			rpc.ErrInvalid)
 	}
@@ -182,10 +185,10 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest) (*aske
 	if err != nil {
 		return nil, fmt.Errorf("request for use: %w", err)
 	}
-	u := &registrypb.Use{Id: id, Centre: s.cfg.Centre, RequestedBy: a.account(by), ExpiresAtMillis: time.Now().Add(useWaits).UnixMilli()}
+	u := &registrypb.Use{Id: id, Centre: s.cfg.Centre, RequestedBy: a.account(by), ExpiresAtMillis: s.ledger.Date().Add(useWaits).UnixMilli()}
 	hidden := keyring.Hidden{Seed: a.seed, Fields: map[string]string{ledger.EventBy: by, sealedRequest: string(text)}}
 	if stale != nil {
-		hidden.Fields[sealedServedAt] = strconv.FormatInt(time.Now().UnixMilli(), 10)
+		hidden.Fields[sealedServedAt] = strconv.FormatInt(s.ledger.Date().UnixMilli(), 10)
 	}
 	if u.Request, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
 		return nil, err
@@ -241,7 +244,7 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 			}
 		}
 		days := time.Duration(cmp.Or(req.GetDays(), useDays)) * 24 * time.Hour
-		c.UntilMillis, c.Restores = time.Now().Add(days).UnixMilli(), cmp.Or(req.GetRestores(), uint32(len(u.request.GetSelection().GetItems())), 1)
+		c.UntilMillis, c.Restores = s.ledger.Date().Add(days).UnixMilli(), cmp.Or(req.GetRestores(), uint32(len(u.request.GetSelection().GetItems())), 1)
 	} else if u.GetDecision().GetApproved() {
 		fields[sealedWithdrawn] = "yes"
 	}
@@ -263,6 +266,7 @@ func (s *Service) decide(ctx context.Context, a *asked, c *registrypb.DecideUse,
 		return s.view(ctx, c.GetId())
 	}
 
+	s.noteOwnEnd(c, hidden)
 	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
 		return nil, err
 	}
@@ -341,7 +345,7 @@ func (s *Service) shownUse(caller identity.Subject, u knownUse) (*nodepb.Use, bo
 		v.Request = proto.CloneOf(a.request)
 		v.Request.Id = ""
 	}
-	now := max(time.Now().UnixMilli(), s.ledger.State().NowMillis())
+	now := s.ledger.Date().UnixMilli()
 	switch {
 	case d == nil && now < u.GetExpiresAtMillis():
 		v.State = "open"

@@ -148,7 +148,7 @@ func (v *ViewCheck) whole(path string) (Permit, error) {
 
 // usable reports whether a new restore could begin under a request.
 func (s *Service) usable(u *registrypb.Use) bool {
-	return registry.MayRestore(u, max(time.Now().UnixMilli(), s.ledger.State().NowMillis())) == nil && u.GetRestores() < u.GetDecision().GetRestores() &&
+	return registry.MayRestore(u, s.ledger.Date().UnixMilli()) == nil && u.GetRestores() < u.GetDecision().GetRestores() &&
 		s.notSuspended(u) == nil
 }
 

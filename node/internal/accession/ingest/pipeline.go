@@ -112,6 +112,7 @@ type retryState struct {
 	alone   bool          // it goes into a snapshot of its own, which shows whether it is what failed
 	anew    bool          // the next snapshot stores all of it: what the repository has of it could not be read
 	renewed bool          // that was tried
+	undated bool          // it waits for an officer to confirm the date
 
 	lastTurn time.Time // when its last turn at OCR ended
 }
@@ -278,12 +279,28 @@ func (d *Pipeline) setBack(id digest.Digest, err error) {
 	d.mu.Lock()
 	s := d.retryOf(id)
 	s.note(err)
-	if s.wait = min(max(2*s.wait, standBack), longestStandBack); filestore.IsFull(err) || errors.Is(err, rpc.ErrVolume) || errors.Is(err, rpc.ErrSigner) {
+	s.undated = errors.Is(err, registry.ErrDateUnconfirmed)
+	passes := s.undated || filestore.IsFull(err) || errors.Is(err, rpc.ErrVolume) || errors.Is(err, rpc.ErrSigner)
+	if s.wait = min(max(2*s.wait, standBack), longestStandBack); passes {
 		s.wait = standBack
 	}
 	s.until = time.Now().Add(s.wait)
 	d.mu.Unlock()
-	d.log.Error("submission failed and will be retried", "submission", id.Hex(), "err", err)
+	if !errors.Is(err, registry.ErrDateUnconfirmed) { // that has its alarm, and may last for days
+		d.log.Error("submission failed and will be retried", "submission", id.Hex(), "err", err)
+	}
+}
+
+// awaitsDate reports whether a submission stands back for the date. The next batch would only drop its snapshot, and wait as well.
+func (d *Pipeline) awaitsDate() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, s := range d.retries {
+		if s.undated && time.Now().Before(s.until) {
+			return true
+		}
+	}
+	return false
 }
 
 // Due lists the submissions that a filter selects and that do not stand back, the most urgent first.

@@ -67,6 +67,9 @@ func (d *Pipeline) RegisterOnce(ctx context.Context) (bool, error) {
 		}
 		return true, d.propose(ctx, ids, nil)
 	}
+	if d.awaitsDate() {
+		return false, nil
+	}
 	class, ready := d.NextBatch(ctx)
 	if len(ready) == 0 {
 		return false, nil

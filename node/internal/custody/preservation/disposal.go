@@ -389,12 +389,16 @@ func (s DisposalsServer) Approve(ctx context.Context, req *nodepb.DecideDisposal
 	if c.Signature, err = s.keys.SignNow(s.ledger.State(), func(origin string) []byte { return registry.AppraisalStatement(origin, a) }); err != nil {
 		return nil, err
 	}
+	approval := &registrypb.Command{Kind: &registrypb.Command_DecideAppraisal{DecideAppraisal: c}}
+	if c.RegistryAhead = s.ledger.RegistryAhead(); s.ledger.State().AdmitLevel(approval) != nil {
+		c.RegistryAhead = false // it waits for the registry's date
+	}
 	extended := extendedBy(a)
 	if err := s.readTermsLater(ctx, extended...); err != nil {
 		return nil, err
 	}
 	defer s.NoteEnds(ctx, extended...)
-	return s.propose(ctx, a.GetId(), &registrypb.Command{Kind: &registrypb.Command_DecideAppraisal{DecideAppraisal: c}})
+	return s.propose(ctx, a.GetId(), approval)
 }
 
 // Stop ends an appraisal.
@@ -442,7 +446,7 @@ func (s DisposalsServer) Release(ctx context.Context, req *nodepb.ReleaseDisposa
 	if err != nil {
 		return nil, err
 	}
-	switch until := registry.ReleasableAt(d); {
+	switch until := registry.ReleasableBy(d, time.Now().UnixMilli()); {
 	case d.GetApproval() == nil || d.GetStopped() != nil:
 		return nil, fmt.Errorf("appraisal %.12s: %w", req.GetId(), registry.ErrNotAppraised)
 	case time.Now().UnixMilli() < until:
@@ -592,7 +596,7 @@ func (s *Service) disposalOf(d *registrypb.Disposal) (*nodepb.Disposal, error) {
 		v.Report, v.PreparedBy = hidden.Fields[hiddenReport], hidden.Fields[keyring.HiddenPreparedBy]
 	}
 	if d.GetApproval() != nil {
-		v.State, v.ReleasableAtMillis = DisposalApproved, registry.ReleasableAt(d)
+		v.State, v.ReleasableAtMillis = DisposalApproved, registry.ReleasableBy(d, time.Now().UnixMilli())
 		left := v.GetDestroyedItems() != v.GetDestroyItems()
 		if !left && v.GetDestroyed() != v.GetDestroy() {
 			var err error

@@ -58,11 +58,14 @@ func (s *Service) Reclaim(ctx context.Context) (waits bool, err error) {
 		return false, err
 	}
 	steps := []func(context.Context, *registrypb.Repository) error{s.repeatLostOrders, s.expire, s.releaseUnused, s.storage.ReleaseSurplusCopies}
+	if s.ledger.RegistryAhead() || s.ledger.DateInDoubt() { // versions would expire early, and holders could not count their wait
+		steps = steps[:1]
+	}
 	var failed []error
 	for _, r := range all {
 		for _, step := range steps {
 			switch err := step(ctx, r); {
-			case errors.Is(err, registry.ErrDisposalWaits), errors.Is(err, rpc.ErrState):
+			case errors.Is(err, registry.ErrDisposalWaits), errors.Is(err, registry.ErrDateUnconfirmed), errors.Is(err, rpc.ErrState):
 				waits = true
 			case err != nil:
 				failed = append(failed, message.New("about.repository", "repository", r.GetId()).Wrap(err))

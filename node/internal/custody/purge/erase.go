@@ -188,7 +188,11 @@ func (e *eraser) confirm(ctx context.Context, p *registrypb.Purge) (bool, error)
 		return false, err
 	}
 	c := &registrypb.ConfirmPurge{Code: code, Serial: serial, Seq: seq, ErasedAtMillis: e.c.Ledger.Now().UnixMilli()}
-	if c.ExportedAtMillis, err = e.exportsSince(ctx, time.UnixMilli(rec.GetRegisteredAtMillis())); err != nil {
+	since := rec.GetRegisteredAtMillis()
+	if since > c.GetErasedAtMillis() { // by a registry that is ahead, and the audit log goes by the clock
+		since = rec.GetReceivedAtMillis()
+	}
+	if c.ExportedAtMillis, err = e.exportsSince(ctx, time.UnixMilli(since)); err != nil {
 		return false, err
 	}
 	c.Signature = ed25519.Sign(keys.Receipt, registry.PurgeStatement(network.GetOrigin(), c))

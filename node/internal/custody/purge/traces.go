@@ -72,7 +72,7 @@ func (s *Service) sealSharing(ctx context.Context, p *registrypb.Purge, rec *reg
 	if err != nil {
 		return nil, err
 	}
-	if len(due) > 0 && s.c.Ledger.Now().Sub(time.UnixMilli(p.GetApprovedAtMillis())) < catalogueWait {
+	if len(due) > 0 && s.c.Ledger.Now().Sub(time.UnixMilli(p.GetApprovedAtMillis())).Abs() < catalogueWait {
 		return nil, fmt.Errorf("%w for the catalogue to list the files of other records", errWaits)
 	}
 	unread, err := s.c.Files.Uncompared(ctx, rec.GetSeq(), math.MaxInt32)

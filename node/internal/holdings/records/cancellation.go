@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"strings"
-	"time"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
@@ -56,7 +55,7 @@ func (s *Service) preparation(ctx context.Context, rec *registrypb.Record, reaso
 	}
 	c := &registrypb.PrepareCancellation{
 		Authority: s.c.Node.Centre, Number: rec.GetNumber(), Seq: rec.GetSeq(), Seed: make([]byte, tlog.SeedSize),
-		ExpiresAtMillis: time.Now().Add(s.c.Node.CancellationValid).UnixMilli(),
+		ExpiresAtMillis: s.c.Ledger.Date().Add(s.c.Node.CancellationValid).UnixMilli(),
 	}
 	rand.Read(c.Seed)
 	if c.Reason, err = hidden.NoticeDigest(tlog.NoticeReason, reason); err != nil {

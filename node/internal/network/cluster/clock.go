@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
 const (
@@ -23,9 +25,8 @@ const (
 	// MaxAhead is how far the time of an entry may be ahead of a voter's clock. It is larger, for both clocks may be wrong a little.
 	MaxAhead = time.Hour
 
-	clockEvery         = 30 * time.Second
-	followerClockEvery = 10 * time.Minute
-	clockAnswer        = 2 * time.Second // how long the others have to tell the time
+	clockEvery  = 30 * time.Second
+	clockAnswer = 2 * time.Second // how long the others have to tell the time
 )
 
 // clock keeps a leader whose clock is wrong from proposing. Registry time never runs back, so a single entry from the future
@@ -57,22 +58,6 @@ func (c *clock) job() job.Job {
 		}
 		return nil
 	})}
-}
-
-// followerJob compares the clock of a node that does not lead: it dates receipts, events and the audit log.
-func (c *clock) followerJob() job.Job {
-	return job.Job{
-		Name: "own-clock", Every: followerClockEvery, Version: clockSetting(), When: func() bool { return !c.leads() },
-		Run: job.Plain(func(ctx context.Context) error {
-			others := c.others(ctx)
-			if len(others) > 1 && JudgeClock(others) != nil { // one other alone may be the wrong one
-				slices.Sort(others)
-				by := others[len(others)/2].Abs().Round(time.Minute)
-				c.alarm(message.New("node.clock_differs"), message.New("node.clock_offset", "minutes", fmt.Sprint(int64(by.Minutes()))))
-			}
-			return nil
-		}),
-	}
 }
 
 // clockSetting returns a function whose result changes when the wall clock is set.
@@ -162,11 +147,16 @@ func (s *Service) otherClocks(ctx context.Context) []time.Duration {
 		s.log.Warn("clocks are not compared", "err", err)
 		return nil
 	}
+	return slices.Collect(maps.Values(s.askClocks(ctx, voters)))
+}
+
+// askClocks returns by server ID how far the clocks of some members are ahead of this one, of those that answer.
+func (s *Service) askClocks(ctx context.Context, members []*registrypb.Member) map[string]time.Duration {
 	ctx, cancel := context.WithTimeout(ctx, clockAnswer)
 	defer cancel()
-	answers := make([]*time.Duration, len(voters))
+	answers := make([]*time.Duration, len(members))
 	var wg sync.WaitGroup
-	for i, m := range voters {
+	for i, m := range members {
 		if registry.MemberID(m) == s.serverID {
 			continue
 		}
@@ -185,10 +175,10 @@ func (s *Service) otherClocks(ctx context.Context) []time.Duration {
 		})
 	}
 	wg.Wait()
-	var out []time.Duration
-	for _, d := range answers {
+	out := map[string]time.Duration{}
+	for i, d := range answers {
 		if d != nil {
-			out = append(out, *d)
+			out[registry.MemberID(members[i])] = *d
 		}
 	}
 	return out

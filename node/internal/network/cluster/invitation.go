@@ -194,8 +194,7 @@ func (s *Service) InviteWith(ctx context.Context, req *nodepb.InviteRequest, tok
 	if valid < time.Second || valid > longestInvitation {
 		return nil, fmt.Errorf("an invitation is valid for 1 second to %s: %w", longestInvitation, rpc.ErrInvalid)
 	}
-	// The registry judges the expiry by its own time, which stays ahead after a leader's clock was.
-	reply := &nodepb.InviteReply{ExpiresAtMillis: max(time.Now().UnixMilli(), s.ledger.State().NowMillis()) + valid.Milliseconds()}
+	reply := &nodepb.InviteReply{ExpiresAtMillis: s.ledger.Date().Add(valid).UnixMilli()}
 	active, err := s.ledger.State().Member(req.GetCode())
 	switch {
 	case err == nil && !req.GetReplace():

@@ -199,7 +199,7 @@ func (s NetworkServer) PrepareRemoval(ctx context.Context, req *nodepb.PrepareRe
 	}
 	c := &registrypb.PrepareRemoval{
 		Code: m.GetCode(), Serial: m.GetSerial(), Id: make([]byte, 16), Reason: strings.TrimSpace(req.GetReason()),
-		Officer: call.AccountOf(rpc.CallerOf(ctx).Subject), ExpiresAtMillis: time.Now().Add(s.cfg.CancellationValid).UnixMilli(), GivenUp: req.GetGiveUp(),
+		Officer: call.AccountOf(rpc.CallerOf(ctx).Subject), ExpiresAtMillis: s.ledger.Date().Add(s.cfg.CancellationValid).UnixMilli(), GivenUp: req.GetGiveUp(),
 	}
 	rand.Read(c.Id)
 	c.By = s.cfg.Centre

@@ -204,8 +204,13 @@ const otherHistory = "most voters of this network were lost, and it went on with
 	"not have, or is too old to tell: stop this node, keep raft, state and catalogue.db* of its data directory aside, and start it; it gets the " +
 	"registry from the others"
 
-// Fit returns nil if this node's clock lets it propose while it leads.
-func (s *Service) Fit(ctx context.Context) error { return s.clock.Fit(ctx) }
+// Fit returns nil if this node's clock lets it propose while it leads. The members are first asked about a step that is in doubt.
+func (s *Service) Fit(ctx context.Context) error {
+	if err := s.clock.Fit(ctx); err != nil || !s.ledger.DateInDoubt() {
+		return err
+	}
+	return s.CompareClocks(ctx, compareAgain)
+}
 
 const divergenceEvery = time.Minute
 

@@ -66,6 +66,7 @@ type Service struct {
 	lastUse   func(*keyring.SigningKeys) error
 
 	clock      *clock
+	dates      dates
 	divergence divergence
 
 	orders   sync.Mutex    // held while the centre with the CA decides about a member
@@ -91,7 +92,7 @@ func (s *Service) Jobs() []job.Job {
 	r := &reconciler{ledger: s.ledger, raft: s.raft, peers: s.peers, divergence: &s.divergence, log: s.log}
 	return []job.Job{
 		s.FoundingJob(s.raft.Bootstrap), s.TakeCAJob(), s.levelJob(),
-		r.job(), s.clock.job(), s.clock.followerJob(), s.divergenceJob(), s.revocationsJob(), s.voteJob(),
+		r.job(), s.clock.job(), s.dateJob(), s.divergenceJob(), s.revocationsJob(), s.voteJob(),
 		s.keysJob(), s.credentialsJob(), s.untrustedJob(), s.gossipKeyJob(),
 	}
 }

@@ -298,7 +298,7 @@ func (s PlacementServer) Prepare(ctx context.Context, req *nodepb.PrepareProtect
 		return nil, fmt.Errorf("other rules of protection without a reason: the officer who decides must know why: %w", rpc.ErrInvalid)
 	}
 	c := &registrypb.PrepareProtection{Id: make([]byte, 16), Reason: strings.TrimSpace(req.GetReason()), Officer: call.AccountOf(rpc.CallerOf(ctx).Subject),
-		ExpiresAtMillis: time.Now().Add(s.cfg.CancellationValid).UnixMilli(),
+		ExpiresAtMillis: s.ledger.Date().Add(s.cfg.CancellationValid).UnixMilli(),
 		Protection: &registrypb.Protection{Classes: req.GetProtection().GetClasses(), PatienceSeconds: req.GetProtection().GetPatienceSeconds(),
 			CountersignDisposal: req.GetProtection().CountersignDisposal}}
 	rand.Read(c.Id)

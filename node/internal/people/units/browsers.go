@@ -93,7 +93,7 @@ func (s BrowsersServer) Invite(ctx context.Context, req *nodepb.InviteBrowserReq
 	if err := s.noteIssuer(ctx, id); err != nil {
 		return nil, err
 	}
-	reply := &nodepb.BrowserInvitation{Unit: id, Secret: browserkey.NewCode(short), UntilMillis: time.Now().Add(browserkey.CodeLife).UnixMilli()}
+	reply := &nodepb.BrowserInvitation{Unit: id, Secret: browserkey.NewCode(short), UntilMillis: s.c.Ledger.Date().Add(browserkey.CodeLife).UnixMilli()}
 	_, sum, _ := browserkey.ParseCode(reply.GetSecret())
 	alone := caller.Officer() && !req.GetAdditional() && !s.hasRecordsWithoutKey(id)
 	code := &registrypb.BrowserCode{Sha256: sum, UntilMillis: reply.GetUntilMillis(), First: alone}

@@ -209,7 +209,7 @@ func (s Server) Lack(ctx context.Context, req *nodepb.LackRequest) (*nodepb.Lack
 	if err != nil {
 		return nil, err
 	}
-	reply.Lack = &registrypb.Lack{Holder: s.c.Node.Centre, HolderSerial: serial, AtMillis: s.c.Ledger.Now().UnixMilli()}
+	reply.Lack = &registrypb.Lack{Holder: s.c.Node.Centre, HolderSerial: serial, AtMillis: s.c.Ledger.Date().UnixMilli()}
 	about := &registrypb.DeclareLoss{Repository: req.GetRepository(), Head: req.GetHead(), LostFiles: req.GetFiles()}
 	reply.Lack.Signature = ed25519.Sign(keys.Receipt, registry.LackStatement(network.GetOrigin(), about, reply.GetLack()))
 	return reply, nil

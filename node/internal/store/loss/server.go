@@ -120,7 +120,7 @@ func (s *Service) GiveUpHolders(ctx context.Context, codes []string) error {
 
 func (s *Service) giveUp(ctx context.Context, holders []string, records []uint64) (err error) {
 	c := &registrypb.GiveUp{
-		Authority: s.c.Node.Centre, AtMillis: s.c.Ledger.Now().UnixMilli(),
+		Authority: s.c.Node.Centre, AtMillis: s.c.Ledger.Date().UnixMilli(),
 		Holders: slices.Compact(slices.Sorted(slices.Values(holders))), Records: slices.Compact(slices.Sorted(slices.Values(records))),
 	}
 	if c.Signature, err = s.c.Keys.SignNow(s.c.Ledger.State(), func(origin string) []byte { return registry.GiveUpStatement(origin, c) }); err != nil {

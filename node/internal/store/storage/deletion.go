@@ -297,7 +297,7 @@ func (s *Service) followOrders(ctx context.Context, r *registrypb.Repository, ro
 			} else {
 				done, err = s.followHeld(ctx, r, x, open[i+1:], role, lingers)
 			}
-			if !done && !lingers && (err != nil || !IsDestruction(x)) {
+			if !done && !lingers && (err != nil || !IsDestruction(x) || s.comesEarly(x)) {
 				var unknown error
 				lingers, unknown = s.ownerHasDeleted(x)
 				err = errors.Join(err, unknown)
@@ -334,14 +334,18 @@ func (s *Service) followOwn(ctx context.Context, x *registrypb.Release) (done bo
 	})
 }
 
-// mayDelete reports whether the time of an order has come at a holder. A disposal has waited before it was ordered, a purge does not
-// wait, and any other order waits here. Under a guard nothing ends that wait.
+// mayDelete reports whether the time of an order has come at a holder. A disposal has waited before it was ordered, which this
+// centre's clock must confirm. A purge does not wait, and any other order waits here. Under a guard nothing ends that wait.
 func (s *Service) mayDelete(g *registrypb.Guard, x *registrypb.Release, later []*registrypb.Release) (bool, error) {
 	// A recovery may have lost this centre's stop. Only a purge goes on, with the earlier orders whose files may have its content.
 	if u, err := s.ledger.Unconfirmed(s.cfg.Centre); err != nil || u.Restricts && !isPurge(x) && !slices.ContainsFunc(later, isPurge) {
 		return false, err
 	}
 
+	purgedSince := func(y *registrypb.Release) bool { return isPurge(y) && s.endsWait(y) }
+	if s.comesEarly(x) && !slices.ContainsFunc(later, purgedSince) {
+		return false, nil
+	}
 	if s.isStopped(g, x) || !IsDestruction(x) && !s.hasWaited(x) && (isGuarded(g, x) || !slices.ContainsFunc(later, s.endsWait)) {
 		return false, nil
 	}
@@ -350,7 +354,7 @@ func (s *Service) mayDelete(g *registrypb.Guard, x *registrypb.Release, later []
 
 // endsWait reports whether an order is a destruction that its owner has carried out. Its content may lie in the files of earlier orders too.
 func (s *Service) endsWait(x *registrypb.Release) bool {
-	if !IsDestruction(x) || s.ledger.State().VerifyOrder(x) != nil {
+	if !IsDestruction(x) || s.comesEarly(x) || s.ledger.State().VerifyOrder(x) != nil {
 		return false
 	}
 	confirmed, err := s.ownerHasDeleted(x)
@@ -386,7 +390,7 @@ func (s *Service) ownerHasDeleted(x *registrypb.Release) (bool, error) {
 
 // hasWaited reports whether this centre's disposal_wait has passed since an order, by the registry's time and by its own clock.
 func (s *Service) hasWaited(x *registrypb.Release) bool {
-	return min(s.ledger.State().NowMillis(), s.ledger.Now().UnixMilli()) >= s.waitEnds(x)
+	return min(s.ledger.State().NowMillis(), s.ledger.Now().UnixMilli()) >= s.waitEnds(x) || s.hasWaitedInThisRun(x)
 }
 
 func (s *Service) waitEnds(x *registrypb.Release) int64 {

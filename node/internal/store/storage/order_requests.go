@@ -50,7 +50,7 @@ func (s *Service) countersigners(c *registrypb.ReleaseRecords) (able []*registry
 			return nil, false, err
 		}
 	}
-	able, err = state.Guardians(c.GetAuthority(), p, s.ledger.Now().UnixMilli())
+	able, err = state.Guardians(c.GetAuthority(), p, s.ledger.Date().UnixMilli())
 	return able, true, err
 }
 

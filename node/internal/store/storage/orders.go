@@ -53,7 +53,7 @@ func (s *Service) Issue(ctx context.Context, c *registrypb.ReleaseRecords) (err 
 	if err := s.ledger.CheckHolds(ctx, c); err != nil {
 		return err
 	}
-	c.Authority, c.Terms.IssuedAtMillis = s.cfg.Centre, s.ledger.Now().UnixMilli()
+	c.Authority, c.Terms.IssuedAtMillis = s.cfg.Centre, s.ledger.Date().UnixMilli()
 	if err := s.CanIssue(); errors.Is(err, registry.ErrLevel) && reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL {
 		c.Terms = nil
 	} else if err != nil {
@@ -209,8 +209,11 @@ func (s OrdersServer) Countersign(ctx context.Context, req *nodepb.CountersignRe
 	if !slices.ContainsFunc(able, func(m *registrypb.Member) bool { return m.GetCode() == s.cfg.Centre }) {
 		return nil, fmt.Errorf("centre %s does not countersign this order of %s: %w", s.cfg.Centre, c.GetAuthority(), rpc.ErrDenied)
 	}
-	if err := state.CheckOrder(c, s.ledger.Now().UnixMilli()); err != nil {
+	if err := state.CheckOrder(c, s.ledger.Date().UnixMilli()); err != nil {
 		return nil, err
+	}
+	if s.comesEarly(&registrypb.Release{Id: c.GetId(), Authority: c.GetAuthority(), Terms: c.GetTerms()}) {
+		return nil, fmt.Errorf("by the clock of centre %s: %w", s.cfg.Centre, registry.ErrDisposalWaits)
 	}
 	c.Terms.AgreedBy = "" // that is not for the caller to say
 	if person {

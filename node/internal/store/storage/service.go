@@ -56,6 +56,7 @@ type Service struct {
 
 	unobeyed   registry.Memo[[]*registrypb.Release] // by held repository
 	unsigned   sync.Map                             // by deferralKey: destructions that were obeyed, and whose confirmation waits for earlier orders
+	datedAhead sync.Map                             // by ID: when this run first saw an order that is dated ahead of its clock
 	requesting sync.Mutex                           // held while the file of requests is changed
 
 	awaited sync.Map // by repository, an awaitedAnswer

@@ -51,10 +51,12 @@ type Ledger struct {
 	fit   func(context.Context) error // whether this node may propose while it leads
 	queue chan *pending
 
+	vouched *vouched // nil: the clock is believed
+
 	outbox atomic.Pointer[Outbox] // that has the restrictions, once they are loaded
 	gaps   atomic.Pointer[Gaps]   // likewise
 
-	// Now is this centre's clock, which dates commands while it leads.
+	// Now is this centre's clock, which dates commands while it leads, unless it is in doubt: see [Ledger.Date].
 	Now func() time.Time
 }
 
@@ -70,12 +72,14 @@ type pending struct {
 	err     error
 }
 
-// New returns the ledger of the node with the server ID self. fit says whether that may propose while it leads; nil: always.
+// New returns the ledger of the node with the server ID self. fit says whether that may propose while it leads, and has compared its
+// clock by then. With nil it always may, and its clock is believed.
 func New(raft *consensus.Raft, fsm *registry.FSM, peers *rpc.Peers, self string, fit func(context.Context) error, log *slog.Logger) *Ledger {
+	l := &Ledger{raft: raft, fsm: fsm, peers: peers, self: self, fit: fit, log: log, queue: make(chan *pending, 1024), vouched: &vouched{}, Now: time.Now}
 	if fit == nil {
-		fit = func(context.Context) error { return nil }
+		l.fit, l.vouched = func(context.Context) error { return nil }, nil
 	}
-	return &Ledger{raft: raft, fsm: fsm, peers: peers, self: self, fit: fit, log: log, queue: make(chan *pending, 1024), Now: time.Now}
+	return l
 }
 
 // State returns the replica of the registry.
@@ -226,12 +230,17 @@ func (l *Ledger) ProposeHere(ctx context.Context, commands []*registrypb.Command
 		return nil, 0, err
 	}
 	// Here and not where entries are made: signatures cost most, and callers check theirs beside each other.
-	state, now := l.State(), l.Now().UnixMilli()
+	state := l.State()
+	now, inDoubt := l.credible()
 	outcomes := make([]*nodepb.Outcome, len(commands))
 	p := &pending{ctx: ctx, done: make(chan struct{})}
 	for i, c := range commands {
-		c.AtMillis = now
-		if err := state.Admit(c); errors.Is(err, registry.ErrClosed) { // deposed meanwhile, and given a snapshot: no refusal of the command
+		c.AtMillis = now.UnixMilli()
+		err := state.Admit(c)
+		if err == nil {
+			err = state.AdmitDate(c, inDoubt)
+		}
+		if errors.Is(err, registry.ErrClosed) { // deposed meanwhile, and given a snapshot: no refusal of the command
 			return nil, 0, fmt.Errorf("%w: %v", rpc.ErrNoLeader, err)
 		} else if err != nil {
 			outcomes[i] = &nodepb.Outcome{Reason: rpc.ReasonOf(err), Detail: err.Error()}
@@ -468,7 +477,7 @@ func (l *Ledger) Await(ctx context.Context, level nodepb.ReadLevel) error {
 
 // Check returns why the leader would not admit a command, judged by this node's state. It proposes nothing.
 func (l *Ledger) Check(c *registrypb.Command) error {
-	c.AtMillis = time.Now().UnixMilli()
+	c.AtMillis = l.Date().UnixMilli()
 	return l.State().Admit(c)
 }
 

@@ -269,6 +269,9 @@ func (j *Outbox) Some(ctx context.Context) (int, error) {
 func (j *Outbox) register(ctx context.Context, files []outboxFile) (int, error) {
 	var commands []*registrypb.Command
 	for _, f := range files {
+		if err := j.ledger.placeCheck(f.command); err != nil {
+			return 0, err
+		}
 		commands = append(commands, f.command)
 	}
 	outcomes, err := j.ledger.Propose(ctx, commands...)

@@ -60,6 +60,9 @@ func (j *Outbox) registerPasses(ctx context.Context, passes []outboxFile) (int, 
 	counts := j.ledger.CountsPasses()
 	summary := &registrypb.PutPasses{Centre: j.centre}
 	for _, p := range passes {
+		if err := j.ledger.placeCheck(p.command); err != nil {
+			return 0, err
+		}
 		e := p.command.GetPutEvent()
 		countable, err := j.ledger.State().Countable(e)
 		if err != nil {

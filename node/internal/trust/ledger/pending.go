@@ -187,7 +187,7 @@ func (j *Outbox) registerUse(ctx context.Context, f outboxFile) error {
 		request.Id = slices.Concat(request.GetId()[:timeBytes], sum[timeBytes:registry.UseIDBytes])
 	}
 
-	until := max(time.Now().UnixMilli(), state.NowMillis()) + lateUseValid.Milliseconds()
+	until := j.ledger.Date().Add(lateUseValid).UnixMilli()
 	request.Decision, request.RequestedAtMillis, request.Restores = nil, 0, 0
 	request.ExpiresAtMillis = max(request.GetExpiresAtMillis(), until)
 	commands := []*registrypb.Command{f.command}

@@ -1,0 +1,122 @@
+package registry
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"slices"
+
+	"dengbei/registry/life"
+	"dengbei/registry/registrypb"
+)
+
+// clockLevel is the level from which on a waiting time or a check can be placed apart from the dates that a wrong clock has left.
+const clockLevel = 9
+
+func usesClockLevel(c *registrypb.Command) bool {
+	return c.GetDecideAppraisal().GetRegistryAhead() || c.GetPutEvent().GetAfterMillis() != 0
+}
+
+// AdmitDate is the part of the leader's admission that depends on its clock, which at_millis carries. With inDoubt, that clock has taken
+// a step which nobody has confirmed, and the command carries an earlier time.
+func (s *State) AdmitDate(c *registrypb.Command, inDoubt bool) error {
+	if inDoubt && s.needsDate(c) {
+		return ErrDateUnconfirmed
+	}
+
+	order := c.GetReleaseRecords()
+	if order == nil {
+		return nil
+	}
+	until, err := s.DisposalDue(order.GetAuthority(), order.GetId(), c.GetAtMillis())
+	if err == nil && c.GetAtMillis() < until {
+		return fmt.Errorf("disposal %x, until %s: %w", order.GetId(), FormatTime(until), ErrDisposalWaits)
+	}
+	return err
+}
+
+// needsDate reports whether a command puts its date on a paper, begins a waiting time, or destroys what is old enough.
+// Whatever restricts, copies, reads or purges does not.
+func (s *State) needsDate(c *registrypb.Command) bool {
+	switch k := c.GetKind().(type) {
+	case *registrypb.Command_RegisterSubmission:
+		return !s.registered(k.RegisterSubmission) // else a lost reply is asked for
+	case *registrypb.Command_PutAppraisal, *registrypb.Command_CancelRecord, *registrypb.Command_PutTransferStep:
+		return true
+	case *registrypb.Command_DecideAppraisal:
+		return !k.DecideAppraisal.GetStop()
+	case *registrypb.Command_RewriteBackup:
+		return k.RewriteBackup.GetReason() != purgeReason
+	case *registrypb.Command_ReleaseRecords:
+		return k.ReleaseRecords.GetTerms().GetReason() != purgeReason
+	}
+	return false
+}
+
+// ReleasableBy is [ReleasableAt] for somebody whose clock shows an instant.
+//
+// The time of a registry that is ahead stands still, so the wait counts from the leader's clock at the approval. That holds only for a
+// clock which has not reached the registry's date of the approval: for any other, it was the leader's clock that was behind.
+func ReleasableBy(d *registrypb.Disposal, clockMillis int64) int64 {
+	if d.GetWaitsFromMillis() != 0 && clockMillis < d.GetApprovedAtMillis() {
+		return d.GetWaitsFromMillis() + d.GetAppraisal().GetWaitMillis()
+	}
+	return ReleasableAt(d)
+}
+
+// DisposalDue returns [ReleasableBy] of the appraisal that an order's ID names, or 0 if it names none that is approved.
+func (r *Reader) DisposalDue(authority string, id []byte, clockMillis int64) (int64, error) {
+	d, err := r.Disposal(authority, id)
+	if errors.Is(err, ErrNotFound) {
+		return 0, nil
+	}
+	if err != nil || d.GetApproval() == nil {
+		return 0, err
+	}
+	return ReleasableBy(d, clockMillis), nil
+}
+
+// appendPlace appends to a key what orders an event among those of its subject.
+func appendPlace(k []byte, afterMillis, atMillis int64) []byte {
+	if afterMillis != 0 {
+		k = binary.BigEndian.AppendUint64(k, uint64(afterMillis))
+	}
+	return binary.BigEndian.AppendUint64(k, uint64(atMillis))
+}
+
+func placeOf(e *registrypb.Event) int64 { return max(e.GetAfterMillis(), e.GetAtMillis()) }
+
+func isCheck(e *registrypb.Event) bool {
+	return slices.Contains([]life.Event{life.FixityOK, life.FixityFailed, life.Audited, life.AuditFailed, life.Drilled}, life.Event(e.GetKind()))
+}
+
+// PlaceCheck returns the after_millis with which a new check follows the registered ones of its subject that are dated later than
+// the present, or 0 if it needs none. Asked again for the same event, it gives the same answer.
+func (r *Reader) PlaceCheck(check *registrypb.Event, presentMillis int64) (afterMillis int64, err error) {
+	if !isCheck(check) {
+		return 0, nil
+	}
+
+	prefix := eventPrefix(check)
+	from := appendPlace(slices.Clone(prefix), 0, min(presentMillis, check.GetAtMillis()))
+	err = r.reading(func() error {
+		return scan(r.db, prefix, from, func(_, v []byte) (bool, error) {
+			e, err := decode("event", v, &registrypb.Event{})
+			switch {
+			case err != nil || !isCheck(e):
+			case string(e.GetId()) == string(check.GetId()):
+				afterMillis = e.GetAfterMillis()
+				return false, nil
+			case e.GetAtMillis() > presentMillis:
+				afterMillis = max(afterMillis, placeOf(e)+1)
+			default: // checks that follow the same one are in the order of their dates
+				afterMillis = max(afterMillis, e.GetAfterMillis())
+			}
+			return true, err
+		})
+	})
+	if afterMillis <= check.GetAtMillis() {
+		return 0, err
+	}
+	return afterMillis, err
+}
