@@ -11083,6 +11083,94 @@ func (x *RemoveRequest) GetId() []byte {
 	return nil
 }
 
+type ConfirmDateRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Day           string                 `protobuf:"bytes,1,opt,name=day,proto3" json:"day,omitempty"` // today in UTC+8, as YYYY-MM-DD
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ConfirmDateRequest) Reset() {
+	*x = ConfirmDateRequest{}
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmDateRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmDateRequest) ProtoMessage() {}
+
+func (x *ConfirmDateRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmDateRequest.ProtoReflect.Descriptor instead.
+func (*ConfirmDateRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
+}
+
+func (x *ConfirmDateRequest) GetDay() string {
+	if x != nil {
+		return x.Day
+	}
+	return ""
+}
+
+type ConfirmDateReply struct {
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	RegistryMillis int64                  `protobuf:"varint,1,opt,name=registry_millis,json=registryMillis,proto3" json:"registry_millis,omitempty"` // the registry's time afterwards
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
+}
+
+func (x *ConfirmDateReply) Reset() {
+	*x = ConfirmDateReply{}
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ConfirmDateReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ConfirmDateReply) ProtoMessage() {}
+
+func (x *ConfirmDateReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ConfirmDateReply.ProtoReflect.Descriptor instead.
+func (*ConfirmDateReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
+}
+
+func (x *ConfirmDateReply) GetRegistryMillis() int64 {
+	if x != nil {
+		return x.RegistryMillis
+	}
+	return 0
+}
+
 type DrainRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"` // of this node's centre
@@ -11093,7 +11181,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11105,7 +11193,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11118,7 +11206,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *DrainRequest) GetCode() string {
@@ -11146,7 +11234,7 @@ type DrainReply struct {
 
 func (x *DrainReply) Reset() {
 	*x = DrainReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11158,7 +11246,7 @@ func (x *DrainReply) String() string {
 func (*DrainReply) ProtoMessage() {}
 
 func (x *DrainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11171,7 +11259,7 @@ func (x *DrainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainReply.ProtoReflect.Descriptor instead.
 func (*DrainReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *DrainReply) GetSinceMillis() int64 {
@@ -11203,7 +11291,7 @@ type PositionRequest struct {
 
 func (x *PositionRequest) Reset() {
 	*x = PositionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11215,7 +11303,7 @@ func (x *PositionRequest) String() string {
 func (*PositionRequest) ProtoMessage() {}
 
 func (x *PositionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11228,7 +11316,7 @@ func (x *PositionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionRequest.ProtoReflect.Descriptor instead.
 func (*PositionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{162}
 }
 
 type PositionReply struct {
@@ -11253,7 +11341,7 @@ type PositionReply struct {
 
 func (x *PositionReply) Reset() {
 	*x = PositionReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[161]
+	mi := &file_node_nodepb_node_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11265,7 +11353,7 @@ func (x *PositionReply) String() string {
 func (*PositionReply) ProtoMessage() {}
 
 func (x *PositionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[161]
+	mi := &file_node_nodepb_node_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11278,7 +11366,7 @@ func (x *PositionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionReply.ProtoReflect.Descriptor instead.
 func (*PositionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{161}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *PositionReply) GetNowMillis() int64 {
@@ -11389,7 +11477,7 @@ type EntriesRequest struct {
 
 func (x *EntriesRequest) Reset() {
 	*x = EntriesRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[162]
+	mi := &file_node_nodepb_node_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11401,7 +11489,7 @@ func (x *EntriesRequest) String() string {
 func (*EntriesRequest) ProtoMessage() {}
 
 func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[162]
+	mi := &file_node_nodepb_node_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11414,7 +11502,7 @@ func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesRequest.ProtoReflect.Descriptor instead.
 func (*EntriesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{162}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *EntriesRequest) GetAfterIndex() uint64 {
@@ -11440,7 +11528,7 @@ type EntriesReply struct {
 
 func (x *EntriesReply) Reset() {
 	*x = EntriesReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[163]
+	mi := &file_node_nodepb_node_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11452,7 +11540,7 @@ func (x *EntriesReply) String() string {
 func (*EntriesReply) ProtoMessage() {}
 
 func (x *EntriesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[163]
+	mi := &file_node_nodepb_node_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11465,7 +11553,7 @@ func (x *EntriesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesReply.ProtoReflect.Descriptor instead.
 func (*EntriesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{163}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *EntriesReply) GetEntries() []*LogEntry {
@@ -11487,7 +11575,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_node_nodepb_node_proto_msgTypes[164]
+	mi := &file_node_nodepb_node_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11499,7 +11587,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[164]
+	mi := &file_node_nodepb_node_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11512,7 +11600,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{164}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -11551,7 +11639,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[165]
+	mi := &file_node_nodepb_node_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11563,7 +11651,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[165]
+	mi := &file_node_nodepb_node_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11576,7 +11664,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{165}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{167}
 }
 
 type ExportReply struct {
@@ -11592,7 +11680,7 @@ type ExportReply struct {
 
 func (x *ExportReply) Reset() {
 	*x = ExportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[166]
+	mi := &file_node_nodepb_node_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11604,7 +11692,7 @@ func (x *ExportReply) String() string {
 func (*ExportReply) ProtoMessage() {}
 
 func (x *ExportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[166]
+	mi := &file_node_nodepb_node_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11617,7 +11705,7 @@ func (x *ExportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportReply.ProtoReflect.Descriptor instead.
 func (*ExportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{166}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *ExportReply) GetDescription() []byte {
@@ -12616,7 +12704,11 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\telsewhere\x18\x03 \x01(\rR\telsewhere\"3\n" +
 	"\rRemoveRequest\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x0e\n" +
-	"\x02id\x18\x02 \x01(\fR\x02id\"6\n" +
+	"\x02id\x18\x02 \x01(\fR\x02id\"&\n" +
+	"\x12ConfirmDateRequest\x12\x10\n" +
+	"\x03day\x18\x01 \x01(\tR\x03day\";\n" +
+	"\x10ConfirmDateReply\x12'\n" +
+	"\x0fregistry_millis\x18\x01 \x01(\x03R\x0eregistryMillis\"6\n" +
 	"\fDrainRequest\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x12\n" +
 	"\x04undo\x18\x02 \x01(\bR\x04undo\"[\n" +
@@ -12672,7 +12764,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\fLINEARIZABLE\x10\x022j\n" +
 	"\tEnrolment\x12]\n" +
 	"\x05Enrol\x12\x1d.dengbei.node.v1.EnrolRequest\x1a\x1b.dengbei.node.v1.EnrolReply\"\x18\u0083\x1c\x14\n" +
-	"\x01\x01\x18\x03\"\vmember.code(\x012\xc1\x15\n" +
+	"\x01\x01\x18\x03\"\vmember.code(\x012\xad\x16\n" +
 	"\aNetwork\x12g\n" +
 	"\x06Invite\x12\x1e.dengbei.node.v1.InviteRequest\x1a\x1c.dengbei.node.v1.InviteReply\"\x1f\u0083\x1c\x1b\n" +
 	"\x01\x03\x18\x03\"\x04code(\x012\f\n" +
@@ -12717,7 +12809,9 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06Remove\x12\x1e.dengbei.node.v1.RemoveRequest\x1a\x1d.dengbei.node.v1.MemberStatus\"\x11\u0083\x1c\r\n" +
 	"\x01\x06\x18\x03\"\x04code(\x01\x12V\n" +
 	"\x05Drain\x12\x1d.dengbei.node.v1.DrainRequest\x1a\x1b.dengbei.node.v1.DrainReply\"\x11\u0083\x1c\r\n" +
-	"\x01\x03\x18\x03\"\x04code(\x01\x12r\n" +
+	"\x01\x03\x18\x03\"\x04code(\x01\x12j\n" +
+	"\vConfirmDate\x12#.dengbei.node.v1.ConfirmDateRequest\x1a!.dengbei.node.v1.ConfirmDateReply\"\x13\u0083\x1c\x0f\n" +
+	"\x03\x03\x06\a\x12\x01\x04\x18\x03\"\x03day\x12r\n" +
 	"\rPolicyHistory\x12%.dengbei.node.v1.PolicyHistoryRequest\x1a#.dengbei.node.v1.PolicyHistoryReply\"\x13\u0083\x1c\f\n" +
 	"\x03\x02\n" +
 	"\v\x12\x03\x01\x02\x03\x18\x01\x90\x02\x010\x01\x12d\n" +
@@ -12866,7 +12960,7 @@ func file_node_nodepb_node_proto_rawDescGZIP() []byte {
 }
 
 var file_node_nodepb_node_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 171)
+var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 173)
 var file_node_nodepb_node_proto_goTypes = []any{
 	(ReadLevel)(0),                     // 0: dengbei.node.v1.ReadLevel
 	(*ShipRequest)(nil),                // 1: dengbei.node.v1.ShipRequest
@@ -13027,51 +13121,53 @@ var file_node_nodepb_node_proto_goTypes = []any{
 	(*PrepareRemovalReply)(nil),        // 156: dengbei.node.v1.PrepareRemovalReply
 	(*HeldCopy)(nil),                   // 157: dengbei.node.v1.HeldCopy
 	(*RemoveRequest)(nil),              // 158: dengbei.node.v1.RemoveRequest
-	(*DrainRequest)(nil),               // 159: dengbei.node.v1.DrainRequest
-	(*DrainReply)(nil),                 // 160: dengbei.node.v1.DrainReply
-	(*PositionRequest)(nil),            // 161: dengbei.node.v1.PositionRequest
-	(*PositionReply)(nil),              // 162: dengbei.node.v1.PositionReply
-	(*EntriesRequest)(nil),             // 163: dengbei.node.v1.EntriesRequest
-	(*EntriesReply)(nil),               // 164: dengbei.node.v1.EntriesReply
-	(*LogEntry)(nil),                   // 165: dengbei.node.v1.LogEntry
-	(*ExportRequest)(nil),              // 166: dengbei.node.v1.ExportRequest
-	(*ExportReply)(nil),                // 167: dengbei.node.v1.ExportReply
-	nil,                                // 168: dengbei.node.v1.ShipReply.ListsEntry
-	nil,                                // 169: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	nil,                                // 170: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	nil,                                // 171: dengbei.node.v1.RegisteredHandover.ChecksEntry
-	(*registrypb.Member)(nil),          // 172: dengbei.registry.v1.Member
-	(*MessagePart)(nil),                // 173: dengbei.node.v1.MessagePart
-	(*registrypb.Agreement)(nil),       // 174: dengbei.registry.v1.Agreement
-	(*Contents)(nil),                   // 175: dengbei.node.v1.Contents
-	(*LaterEvent)(nil),                 // 176: dengbei.node.v1.LaterEvent
-	(*registrypb.Record)(nil),          // 177: dengbei.registry.v1.Record
-	(*registrypb.FailureDomain)(nil),   // 178: dengbei.registry.v1.FailureDomain
-	(*CopyStanding)(nil),               // 179: dengbei.node.v1.CopyStanding
-	(*PaperCheck)(nil),                 // 180: dengbei.node.v1.PaperCheck
-	(*CarrierDestruction)(nil),         // 181: dengbei.node.v1.CarrierDestruction
-	(*registrypb.PutArrival)(nil),      // 182: dengbei.registry.v1.PutArrival
-	(*registrypb.Receipt)(nil),         // 183: dengbei.registry.v1.Receipt
+	(*ConfirmDateRequest)(nil),         // 159: dengbei.node.v1.ConfirmDateRequest
+	(*ConfirmDateReply)(nil),           // 160: dengbei.node.v1.ConfirmDateReply
+	(*DrainRequest)(nil),               // 161: dengbei.node.v1.DrainRequest
+	(*DrainReply)(nil),                 // 162: dengbei.node.v1.DrainReply
+	(*PositionRequest)(nil),            // 163: dengbei.node.v1.PositionRequest
+	(*PositionReply)(nil),              // 164: dengbei.node.v1.PositionReply
+	(*EntriesRequest)(nil),             // 165: dengbei.node.v1.EntriesRequest
+	(*EntriesReply)(nil),               // 166: dengbei.node.v1.EntriesReply
+	(*LogEntry)(nil),                   // 167: dengbei.node.v1.LogEntry
+	(*ExportRequest)(nil),              // 168: dengbei.node.v1.ExportRequest
+	(*ExportReply)(nil),                // 169: dengbei.node.v1.ExportReply
+	nil,                                // 170: dengbei.node.v1.ShipReply.ListsEntry
+	nil,                                // 171: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	nil,                                // 172: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	nil,                                // 173: dengbei.node.v1.RegisteredHandover.ChecksEntry
+	(*registrypb.Member)(nil),          // 174: dengbei.registry.v1.Member
+	(*MessagePart)(nil),                // 175: dengbei.node.v1.MessagePart
+	(*registrypb.Agreement)(nil),       // 176: dengbei.registry.v1.Agreement
+	(*Contents)(nil),                   // 177: dengbei.node.v1.Contents
+	(*LaterEvent)(nil),                 // 178: dengbei.node.v1.LaterEvent
+	(*registrypb.Record)(nil),          // 179: dengbei.registry.v1.Record
+	(*registrypb.FailureDomain)(nil),   // 180: dengbei.registry.v1.FailureDomain
+	(*CopyStanding)(nil),               // 181: dengbei.node.v1.CopyStanding
+	(*PaperCheck)(nil),                 // 182: dengbei.node.v1.PaperCheck
+	(*CarrierDestruction)(nil),         // 183: dengbei.node.v1.CarrierDestruction
+	(*registrypb.PutArrival)(nil),      // 184: dengbei.registry.v1.PutArrival
+	(*registrypb.Receipt)(nil),         // 185: dengbei.registry.v1.Receipt
 }
 var file_node_nodepb_node_proto_depIdxs = []int32{
-	168, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
-	172, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
-	169, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	172, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
-	170, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	172, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
+	170, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
+	174, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
+	171, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	174, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
+	172, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	174, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
 	0,   // 6: dengbei.node.v1.MembersRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	13,  // 7: dengbei.node.v1.MembersReply.members:type_name -> dengbei.node.v1.MemberStatus
-	172, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
+	174, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
 	21,  // 9: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
 	17,  // 10: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
 	16,  // 11: dengbei.node.v1.StatusReply.jobs:type_name -> dengbei.node.v1.JobStatus
 	20,  // 12: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
-	173, // 13: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
-	174, // 14: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
-	174, // 15: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
+	175, // 13: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
+	176, // 14: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
+	176, // 15: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
 	0,   // 16: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	174, // 17: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
+	176, // 17: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
 	50,  // 18: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
 	51,  // 19: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
 	48,  // 20: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
@@ -13084,24 +13180,24 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	53,  // 27: dengbei.node.v1.SubmitReply.chunking:type_name -> dengbei.node.v1.Chunking
 	55,  // 28: dengbei.node.v1.SubmitReply.chunks_wanted:type_name -> dengbei.node.v1.ChunksWanted
 	57,  // 29: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
-	173, // 30: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
+	175, // 30: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
 	61,  // 31: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
 	63,  // 32: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
 	62,  // 33: dengbei.node.v1.Submission.handover:type_name -> dengbei.node.v1.RegisteredHandover
-	175, // 34: dengbei.node.v1.Submission.contents:type_name -> dengbei.node.v1.Contents
+	177, // 34: dengbei.node.v1.Submission.contents:type_name -> dengbei.node.v1.Contents
 	70,  // 35: dengbei.node.v1.Submission.unsettled:type_name -> dengbei.node.v1.UnsettledCheck
 	57,  // 36: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
-	176, // 37: dengbei.node.v1.RegisteredHandover.later:type_name -> dengbei.node.v1.LaterEvent
+	178, // 37: dengbei.node.v1.RegisteredHandover.later:type_name -> dengbei.node.v1.LaterEvent
 	63,  // 38: dengbei.node.v1.RegisteredHandover.packages:type_name -> dengbei.node.v1.SubmittedPackage
-	171, // 39: dengbei.node.v1.RegisteredHandover.checks:type_name -> dengbei.node.v1.RegisteredHandover.ChecksEntry
+	173, // 39: dengbei.node.v1.RegisteredHandover.checks:type_name -> dengbei.node.v1.RegisteredHandover.ChecksEntry
 	64,  // 40: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
-	175, // 41: dengbei.node.v1.SubmittedPackage.contents:type_name -> dengbei.node.v1.Contents
+	177, // 41: dengbei.node.v1.SubmittedPackage.contents:type_name -> dengbei.node.v1.Contents
 	60,  // 42: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
 	0,   // 43: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	79,  // 44: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
 	77,  // 45: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
 	0,   // 46: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	177, // 47: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
+	179, // 47: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
 	91,  // 48: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
 	90,  // 49: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
 	81,  // 50: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
@@ -13110,12 +13206,12 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	86,  // 53: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
 	87,  // 54: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
 	88,  // 55: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
-	176, // 56: dengbei.node.v1.RecordStatus.changes:type_name -> dengbei.node.v1.LaterEvent
-	178, // 57: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
-	179, // 58: dengbei.node.v1.Copy.standing:type_name -> dengbei.node.v1.CopyStanding
+	178, // 56: dengbei.node.v1.RecordStatus.changes:type_name -> dengbei.node.v1.LaterEvent
+	180, // 57: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
+	181, // 58: dengbei.node.v1.Copy.standing:type_name -> dengbei.node.v1.CopyStanding
 	89,  // 59: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
-	175, // 60: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
-	180, // 61: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
+	177, // 60: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
+	182, // 61: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
 	95,  // 62: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
 	96,  // 63: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
 	79,  // 64: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
@@ -13138,7 +13234,7 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	132, // 81: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
 	133, // 82: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
 	131, // 83: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
-	181, // 84: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
+	183, // 84: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
 	136, // 85: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
 	137, // 86: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
 	138, // 87: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
@@ -13149,7 +13245,7 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	151, // 92: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
 	13,  // 93: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
 	157, // 94: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	165, // 95: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	167, // 95: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
 	7,   // 96: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
 	9,   // 97: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
 	11,  // 98: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
@@ -13167,127 +13263,129 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	154, // 110: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
 	155, // 111: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
 	158, // 112: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	159, // 113: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	41,  // 114: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	43,  // 115: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	45,  // 116: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	30,  // 117: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	31,  // 118: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	30,  // 119: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	33,  // 120: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	166, // 121: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	47,  // 122: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	47,  // 123: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	65,  // 124: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	67,  // 125: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	69,  // 126: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	71,  // 127: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	72,  // 128: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	67,  // 129: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	73,  // 130: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	78,  // 131: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	78,  // 132: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	93,  // 133: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	97,  // 134: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	78,  // 135: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	82,  // 136: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	83,  // 137: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	78,  // 138: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	75,  // 139: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	84,  // 140: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	104, // 141: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	106, // 142: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	108, // 143: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	109, // 144: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	110, // 145: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	112, // 146: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	117, // 147: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	119, // 148: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	121, // 149: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	123, // 150: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	127, // 151: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	129, // 152: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	134, // 153: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	140, // 154: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	1,   // 155: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
-	182, // 156: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	141, // 157: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	145, // 158: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	147, // 159: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	5,   // 160: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	3,   // 161: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	161, // 162: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	163, // 163: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	8,   // 164: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	10,  // 165: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	12,  // 166: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	15,  // 167: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	19,  // 168: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	23,  // 169: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	25,  // 170: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	27,  // 171: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	29,  // 172: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	36,  // 173: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	38,  // 174: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	40,  // 175: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	150, // 176: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	153, // 177: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	13,  // 178: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	156, // 179: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	13,  // 180: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	160, // 181: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	42,  // 182: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	44,  // 183: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	46,  // 184: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	32,  // 185: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	32,  // 186: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	32,  // 187: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	34,  // 188: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	167, // 189: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	52,  // 190: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	52,  // 191: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	66,  // 192: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	60,  // 193: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	60,  // 194: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	60,  // 195: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	60,  // 196: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	68,  // 197: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	74,  // 198: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	79,  // 199: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	92,  // 200: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	94,  // 201: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	99,  // 202: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	89,  // 203: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	79,  // 204: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	79,  // 205: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	68,  // 206: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	76,  // 207: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	85,  // 208: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	105, // 209: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	107, // 210: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	105, // 211: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	105, // 212: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	111, // 213: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	113, // 214: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	118, // 215: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	120, // 216: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	122, // 217: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	124, // 218: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	128, // 219: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	130, // 220: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	135, // 221: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	131, // 222: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	2,   // 223: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
-	183, // 224: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	142, // 225: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	146, // 226: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	148, // 227: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	6,   // 228: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	4,   // 229: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	162, // 230: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	164, // 231: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	164, // [164:232] is the sub-list for method output_type
-	96,  // [96:164] is the sub-list for method input_type
+	161, // 113: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	159, // 114: dengbei.node.v1.Network.ConfirmDate:input_type -> dengbei.node.v1.ConfirmDateRequest
+	41,  // 115: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	43,  // 116: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	45,  // 117: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	30,  // 118: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	31,  // 119: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	30,  // 120: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	33,  // 121: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	168, // 122: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	47,  // 123: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	47,  // 124: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	65,  // 125: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	67,  // 126: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	69,  // 127: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	71,  // 128: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	72,  // 129: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	67,  // 130: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	73,  // 131: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	78,  // 132: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	78,  // 133: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	93,  // 134: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	97,  // 135: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	78,  // 136: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	82,  // 137: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	83,  // 138: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	78,  // 139: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	75,  // 140: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	84,  // 141: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	104, // 142: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	106, // 143: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	108, // 144: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	109, // 145: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	110, // 146: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	112, // 147: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	117, // 148: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	119, // 149: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	121, // 150: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	123, // 151: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	127, // 152: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	129, // 153: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	134, // 154: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	140, // 155: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 156: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	184, // 157: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	141, // 158: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	145, // 159: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	147, // 160: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	5,   // 161: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 162: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	163, // 163: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	165, // 164: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	8,   // 165: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	10,  // 166: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	12,  // 167: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	15,  // 168: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	19,  // 169: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	23,  // 170: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	25,  // 171: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	27,  // 172: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	29,  // 173: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	36,  // 174: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	38,  // 175: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	40,  // 176: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	150, // 177: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	153, // 178: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	13,  // 179: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	156, // 180: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	13,  // 181: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	162, // 182: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	160, // 183: dengbei.node.v1.Network.ConfirmDate:output_type -> dengbei.node.v1.ConfirmDateReply
+	42,  // 184: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	44,  // 185: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	46,  // 186: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	32,  // 187: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	32,  // 188: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	32,  // 189: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	34,  // 190: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	169, // 191: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	52,  // 192: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	52,  // 193: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	66,  // 194: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	60,  // 195: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	60,  // 196: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	60,  // 197: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	60,  // 198: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	68,  // 199: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	74,  // 200: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	79,  // 201: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	92,  // 202: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	94,  // 203: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	99,  // 204: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	89,  // 205: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	79,  // 206: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	79,  // 207: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	68,  // 208: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	76,  // 209: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	85,  // 210: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	105, // 211: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	107, // 212: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	105, // 213: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	105, // 214: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	111, // 215: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	113, // 216: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	118, // 217: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	120, // 218: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	122, // 219: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	124, // 220: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	128, // 221: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	130, // 222: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	135, // 223: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	131, // 224: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 225: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	185, // 226: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	142, // 227: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	146, // 228: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	148, // 229: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	6,   // 230: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	4,   // 231: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	164, // 232: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	166, // 233: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	165, // [165:234] is the sub-list for method output_type
+	96,  // [96:165] is the sub-list for method input_type
 	96,  // [96:96] is the sub-list for extension type_name
 	96,  // [96:96] is the sub-list for extension extendee
 	0,   // [0:96] is the sub-list for field type_name
@@ -13323,7 +13421,7 @@ func file_node_nodepb_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_node_proto_rawDesc), len(file_node_nodepb_node_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   171,
+			NumMessages:   173,
 			NumExtensions: 0,
 			NumServices:   8,
 		},

@@ -146,6 +146,7 @@ const (
 	Network_PrepareRemoval_FullMethodName     = "/dengbei.node.v1.Network/PrepareRemoval"
 	Network_Remove_FullMethodName             = "/dengbei.node.v1.Network/Remove"
 	Network_Drain_FullMethodName              = "/dengbei.node.v1.Network/Drain"
+	Network_ConfirmDate_FullMethodName        = "/dengbei.node.v1.Network/ConfirmDate"
 	Network_PolicyHistory_FullMethodName      = "/dengbei.node.v1.Network/PolicyHistory"
 	Network_RotateKeys_FullMethodName         = "/dengbei.node.v1.Network/RotateKeys"
 	Network_RotateLogKey_FullMethodName       = "/dengbei.node.v1.Network/RotateLogKey"
@@ -187,6 +188,8 @@ type NetworkClient interface {
 	Remove(ctx context.Context, in *RemoveRequest, opts ...grpc.CallOption) (*MemberStatus, error)
 	// Drain prepares this centre's node for being switched off, and says what still depends on it.
 	Drain(ctx context.Context, in *DrainRequest, opts ...grpc.CallOption) (*DrainReply, error)
+	// ConfirmDate lets the registry's time take a large step of the leader's clock that no member confirms.
+	ConfirmDate(ctx context.Context, in *ConfirmDateRequest, opts ...grpc.CallOption) (*ConfirmDateReply, error)
 	// PolicyHistory streams the file by which a verifier gets from an earlier policy to the present one, piece by piece.
 	PolicyHistory(ctx context.Context, in *PolicyHistoryRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[PolicyHistoryReply], error)
 	// RotateKeys gives this centre new keys to sign with. Repeated after a lost reply it goes on where it was.
@@ -381,6 +384,16 @@ func (c *networkClient) Drain(ctx context.Context, in *DrainRequest, opts ...grp
 	return out, nil
 }
 
+func (c *networkClient) ConfirmDate(ctx context.Context, in *ConfirmDateRequest, opts ...grpc.CallOption) (*ConfirmDateReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ConfirmDateReply)
+	err := c.cc.Invoke(ctx, Network_ConfirmDate_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *networkClient) PolicyHistory(ctx context.Context, in *PolicyHistoryRequest, opts ...grpc.CallOption) (grpc.ServerStreamingClient[PolicyHistoryReply], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &Network_ServiceDesc.Streams[0], Network_PolicyHistory_FullMethodName, cOpts...)
@@ -510,6 +523,8 @@ type NetworkServer interface {
 	Remove(context.Context, *RemoveRequest) (*MemberStatus, error)
 	// Drain prepares this centre's node for being switched off, and says what still depends on it.
 	Drain(context.Context, *DrainRequest) (*DrainReply, error)
+	// ConfirmDate lets the registry's time take a large step of the leader's clock that no member confirms.
+	ConfirmDate(context.Context, *ConfirmDateRequest) (*ConfirmDateReply, error)
 	// PolicyHistory streams the file by which a verifier gets from an earlier policy to the present one, piece by piece.
 	PolicyHistory(*PolicyHistoryRequest, grpc.ServerStreamingServer[PolicyHistoryReply]) error
 	// RotateKeys gives this centre new keys to sign with. Repeated after a lost reply it goes on where it was.
@@ -584,6 +599,9 @@ func (UnimplementedNetworkServer) Remove(context.Context, *RemoveRequest) (*Memb
 }
 func (UnimplementedNetworkServer) Drain(context.Context, *DrainRequest) (*DrainReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Drain not implemented")
+}
+func (UnimplementedNetworkServer) ConfirmDate(context.Context, *ConfirmDateRequest) (*ConfirmDateReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method ConfirmDate not implemented")
 }
 func (UnimplementedNetworkServer) PolicyHistory(*PolicyHistoryRequest, grpc.ServerStreamingServer[PolicyHistoryReply]) error {
 	return status.Error(codes.Unimplemented, "method PolicyHistory not implemented")
@@ -936,6 +954,24 @@ func _Network_Drain_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Network_ConfirmDate_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ConfirmDateRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(NetworkServer).ConfirmDate(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Network_ConfirmDate_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(NetworkServer).ConfirmDate(ctx, req.(*ConfirmDateRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Network_PolicyHistory_Handler(srv interface{}, stream grpc.ServerStream) error {
 	m := new(PolicyHistoryRequest)
 	if err := stream.RecvMsg(m); err != nil {
@@ -1140,6 +1176,10 @@ var Network_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Drain",
 			Handler:    _Network_Drain_Handler,
+		},
+		{
+			MethodName: "ConfirmDate",
+			Handler:    _Network_ConfirmDate_Handler,
 		},
 		{
 			MethodName: "RotateKeys",

@@ -4532,6 +4532,7 @@ type Event struct {
 	Sealed             []byte                 `protobuf:"bytes,8,opt,name=sealed,proto3" json:"sealed,omitempty"`                                                       // age: who did it and details, to the authority and its superiors
 	Held               bool                   `protobuf:"varint,9,opt,name=held,proto3" json:"held,omitempty"`                                                          // a FIXITY_FAILED of the copy of the repository that the centre holds for the owner
 	RegisteredAtMillis int64                  `protobuf:"varint,10,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"` // assigned by Apply to an OPENING_DECIDED or MARK_REVIEWED of a guarded centre, from level 7 on
+	AfterMillis        int64                  `protobuf:"varint,310,opt,name=after_millis,json=afterMillis,proto3" json:"after_millis,omitempty"`                       // of a check: it is ordered there, behind checks that a wrong clock has dated ahead; 0 = by its date
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -4632,6 +4633,13 @@ func (x *Event) GetHeld() bool {
 func (x *Event) GetRegisteredAtMillis() int64 {
 	if x != nil {
 		return x.RegisteredAtMillis
+	}
+	return 0
+}
+
+func (x *Event) GetAfterMillis() int64 {
+	if x != nil {
+		return x.AfterMillis
 	}
 	return 0
 }
@@ -8092,7 +8100,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"decided_by\x18\x05 \x01(\fR\tdecidedBy\x12\x16\n" +
 	"\x06sealed\x18\x06 \x01(\fR\x06sealed\x12\x1c\n" +
-	"\tsignature\x18\a \x01(\tR\tsignature\"\x9d\x02\n" +
+	"\tsignature\x18\a \x01(\tR\tsignature\"\xc1\x02\n" +
 	"\x05Event\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -8106,7 +8114,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x06sealed\x18\b \x01(\fR\x06sealed\x12\x12\n" +
 	"\x04held\x18\t \x01(\bR\x04held\x120\n" +
 	"\x14registered_at_millis\x18\n" +
-	" \x01(\x03R\x12registeredAtMillis\"\xe0\x01\n" +
+	" \x01(\x03R\x12registeredAtMillis\x12\"\n" +
+	"\fafter_millis\x18\xb6\x02 \x01(\x03R\vafterMillis\"\xe0\x01\n" +
 	"\fVerification\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\tauthority\x18\x02 \x01(\tR\tauthority\x12\x1a\n" +
