@@ -23,6 +23,7 @@ import (
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/people/matters"
@@ -306,6 +307,13 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.RegisteredRecords(t, "一")
 			fixture.Must(t, o.Recovery.SplitAmong(t.Context(), []string{"auditor", "registrar", "custodian"}, 2))
 			o.waits("recoverability", "operator", "加密离线备份")
+		},
+		"date": func(t *testing.T, o *office) {
+			o.SettableClock()(9 * oneDay)
+			fixture.Must(t, o.Cluster.CompareClocks(t.Context(), 0))
+			o.waits("date", "operator registrar deputy custodian", "members/date")
+			o.open("registrar", "/members/date", "today="+o.Ledger.Now().In(beijing.Zone).Format(time.DateOnly), http.StatusOK)
+			o.waits("date", "")
 		},
 		"voters": func(t *testing.T, o *office) {
 			for _, code := range []string{"330102", "330200"} {

@@ -3,10 +3,8 @@ package integration
 import (
 	"errors"
 	"slices"
-	"sync/atomic"
 	"testing"
 	"time"
-	"unsafe"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
@@ -29,23 +27,6 @@ import (
 )
 
 const wholeDay = 24 * time.Hour
-
-// settableClock gives a centre's ledger a wall clock that can be set, while its monotonic clock goes on.
-func (c *testCentre) settableClock() (set func(off time.Duration)) {
-	type timeLayout struct { // time.Time has no method that moves only one of its readings
-		_         uint64
-		monotonic int64
-	}
-
-	var wrong atomic.Int64
-	c.Ledger.Now = func() time.Time {
-		off := wrong.Load()
-		t := time.Now().Add(time.Duration(off))
-		(*timeLayout)(unsafe.Pointer(&t)).monotonic -= off
-		return t
-	}
-	return func(off time.Duration) { wrong.Store(int64(off)) }
-}
 
 func (c *testCentre) wantClockAlarms(t *testing.T, want ...message.Code) {
 	t.Helper()
@@ -89,7 +70,7 @@ func TestARegistryThatIsAYearAheadGoesOnWorking(t *testing.T) {
 		&nodepb.CancelRequest{Number: records[1].GetNumber(), Seed: prepared.GetRecord().GetCancellation().GetSeed()})))
 
 	// An approval works, and ends after its 30 days although the registry's time stands still.
-	set := c.settableClock()
+	set := c.SettableClock()
 	c.Permit(t, "unit")
 	unit := c.Caller(t, "unit", identity.Registrant)
 	request := c.Asks("330000/unit", &nodepb.Selection{Numbers: []string{records[2].GetNumber()}})
@@ -106,7 +87,7 @@ func TestARegistryThatIsAYearAheadGoesOnWorking(t *testing.T) {
 func TestADisposalInARegistryThatIsAheadWaitsByTheClock(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t, servicetest.Waiting(time.Millisecond))
-	set, disposal := c.settableClock(), servicetest.NewItemDisposal(t, c.Centre)
+	set, disposal := c.SettableClock(), servicetest.NewItemDisposal(t, c.Centre)
 	records := c.Expired(t, "goes", "stays")
 	c.leadAhead(t, 366*wholeDay)
 	d, err := disposal.Decide(appraisal.Destroy, records[0].GetNumber())
@@ -146,7 +127,7 @@ func TestNoVersionExpiresByARegistryThatIsAhead(t *testing.T) {
 func TestALargeStepOfALoneClockWaitsForAnOfficer(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	set := c.settableClock()
+	set := c.SettableClock()
 	records := c.RegisteredRecords(t, "secret", "other")
 
 	set(366 * wholeDay)
@@ -179,7 +160,7 @@ func TestALargeStepOfALoneClockWaitsForAnOfficer(t *testing.T) {
 func TestWhoConfirmsAStepOfTheClock(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
-	set := c.settableClock()
+	set := c.SettableClock()
 	for _, tt := range []struct {
 		name     string
 		step     time.Duration
