@@ -45,8 +45,9 @@ func (w *world) leaderAhead() {
 	expect(err != nil, "the true date confirms no wrong clock", "at %s", c.Code)
 
 	for _, a := range filter(w.appraisals, func(a *appraisal) bool { return !a.done && a.place() == c && today().Sub(a.approved) < disposalWait }) {
-		_, err := c.registrar.try("disposal release", a.id, "--witness", "甲", "--witness", "乙")
-		expect(err != nil, "holds and the waiting period stop a destruction", "%s", a.id)
+		out, err := c.registrar.try("disposal release", a.id, "--witness", "甲", "--witness", "乙")
+		spared := func(r *record) bool { return !r.kept() || r.onHold() || r.blocked } // a release of these alone orders nothing
+		expect(err != nil || len(filter(a.records, spared)) == len(a.records), "holds and the waiting period stop a destruction", "%s: %s", a.id, out)
 	}
 	if usable := filter(w.recordsOf(c), w.stable); len(usable) > 0 && w.oneIn(2) {
 		oneOf(w, usable...).block()
