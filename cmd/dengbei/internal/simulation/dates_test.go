@@ -28,6 +28,15 @@ func (r *record) expectUnregistered() {
 	expect(len(s.Numbers) == 0, "nothing is registered under a date in doubt", "%s: %v", r.submission, s.Numbers)
 }
 
+// destructions counts the records and items of an appraisal that its centre shows as destroyed.
+func (a *appraisal) destructions() int {
+	type verdict struct {
+		DestroyedAt string `json:"destroyed_at"`
+	}
+	shown := decode[struct{ Records, Items []verdict }](a.place().registrar.do("disposal show", a.id))
+	return len(filter(append(shown.Records, shown.Items...), func(v verdict) bool { return v.DestroyedAt != "" }))
+}
+
 // leaderAhead sets the clock of the only voter forward. Until it is corrected, units get receipts and records are blocked, but nothing is
 // registered or destroyed.
 func (w *world) leaderAhead() {
@@ -45,9 +54,9 @@ func (w *world) leaderAhead() {
 	expect(err != nil, "the true date confirms no wrong clock", "at %s", c.Code)
 
 	for _, a := range filter(w.appraisals, func(a *appraisal) bool { return !a.done && a.place() == c && today().Sub(a.approved) < disposalWait }) {
-		out, err := c.registrar.try("disposal release", a.id, "--witness", "甲", "--witness", "乙")
-		spared := func(r *record) bool { return !r.kept() || r.onHold() || r.blocked } // a release of these alone orders nothing
-		expect(err != nil || len(filter(a.records, spared)) == len(a.records), "holds and the waiting period stop a destruction", "%s: %s", a.id, out)
+		before := a.destructions()
+		_, err := c.registrar.try("disposal release", a.id, "--witness", "甲", "--witness", "乙") // it may only say what it waits for
+		expect(a.destructions() == before, "holds and the waiting period stop a destruction", "%s: %v", a.id, err)
 	}
 	if usable := filter(w.recordsOf(c), w.stable); len(usable) > 0 && w.oneIn(2) {
 		oneOf(w, usable...).block()

@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/hex"
 	"slices"
-	"time"
 
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
@@ -83,7 +82,7 @@ func (s *Service) originalOf(id item.ID) (_ *registrypb.Record, ordinal int, _ e
 // approvedByOfficers returns the requests under which an officer's approval still gives something out. Those for opened items are not
 // among them: they hold only while their items are opened.
 func (s *Service) approvedByOfficers(ctx context.Context) (all []*asked, _ error) {
-	now := max(time.Now().UnixMilli(), s.ledger.State().NowMillis())
+	now := s.ledger.Date().UnixMilli()
 	var valid []*registrypb.Use
 	err := s.eachUse(nil, false, func(u *registrypb.Use) bool {
 		if registry.MayRestore(u, now) == nil {

@@ -135,8 +135,8 @@ func (s *Source) Rebuild(ctx context.Context, cfg config.Config, now time.Time) 
 	if err := s.loadRegistry(ctx, m, keys); err != nil {
 		return err
 	}
-	if last := time.UnixMilli(max(m.State().NowMillis(), s.Written.UnixMilli())); now.Before(last) {
-		return message.New("loss.set_clock", "text", last.In(beijing.Zone).Format(time.DateTime)).Wrap(rpc.ErrState)
+	if now.Before(s.Written) { // the registry's time is no measure, since it may be ahead
+		return message.New("loss.set_clock", "text", s.Written.In(beijing.Zone).Format(time.DateTime)).Wrap(rpc.ErrState)
 	}
 	if err := m.CheckAllSilent(ctx); err != nil {
 		return err

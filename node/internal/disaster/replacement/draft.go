@@ -184,7 +184,7 @@ func (d *draft) force(ca *identity.CA, c *registrypb.RecoverNetwork, t Terms, co
 		return nil, err
 	}
 
-	now := max(time.Now().UnixMilli(), d.state.NowMillis())
+	now := time.Now().UnixMilli() // not the time of a registry that is ahead: surviving voters would refuse the entry
 	if c.GetContinuation() != nil {
 		if err := d.completeContinuation(c, commitments); err != nil {
 			return nil, err
@@ -240,7 +240,7 @@ func try(state *registry.State, ca *identity.CA, c *registrypb.RecoverNetwork, n
 		return nil, err
 	}
 	entry, err := registry.EncodeEntry(&registrypb.Command{
-		AtMillis: max(nowMillis, state.NowMillis()), Kind: &registrypb.Command_RecoverNetwork{RecoverNetwork: c},
+		AtMillis: nowMillis, Kind: &registrypb.Command_RecoverNetwork{RecoverNetwork: c},
 	})
 	if err != nil {
 		return nil, err

@@ -215,7 +215,7 @@ func (s *Service) PurgeAlarms() (all []error, _ error) {
 			}
 			continue
 		}
-		guardians, err := state.Guardians(centre, p, s.c.Ledger.Now().UnixMilli())
+		guardians, err := state.Guardians(centre, p, s.c.Ledger.Date().UnixMilli())
 		if err != nil {
 			return nil, err
 		}
