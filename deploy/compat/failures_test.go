@@ -28,6 +28,9 @@ func TestReopenAfterFailure(t *testing.T) {
 		{kind{"0.5", "readers without a quorum", (*storedNetwork).pendingReaders}, cityAndDistrict},
 		{kind{"0.5", "recovered network", (*storedNetwork).recoveredNetwork}, loneCity},
 		{kind{"0.5", "break-ins", (*storedNetwork).breakIns}, cityAndDistrict},
+		{kind{"0.6", "restrictions without a quorum", (*storedNetwork).pendingRestrictions}, cityAndDistrict},
+		{kind{"0.6", "carried work", (*storedNetwork).carriedWork}, loneCity},
+		{kind{"0.6", "acknowledged shortfall", (*storedNetwork).acknowledgedShortfall}, cityAndDistrict},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			eachReleaseIf(t, func(b build) bool { return b.since(tt.since) }, func(t *testing.T, old build) {

@@ -1,0 +1,61 @@
+//go:build e2e
+
+package compat
+
+import (
+	"context"
+	"fmt"
+	"os/exec"
+	"slices"
+	"testing"
+	"time"
+
+	"dengbei/deploy/e2e/network"
+	"dengbei/node/alarm"
+)
+
+// pendingRestrictions holds one record and blocks another while the only voter is down. This tree registers both.
+func (c *storedNetwork) pendingRestrictions() func() {
+	held, blocked := c.register("held"), c.register("blocked")
+	c.city.Kill(c.t)
+	c.run(c.home, nil, "disposal", "hold", held, "--reason", "涉诉")
+	c.run(c.home, nil, "record", "purge", blocked, "--reason", "保密局通知")
+
+	return func() {
+		c.at(c.city).await(`{"held": true}`, "record", "show", held)
+		network.Until(c.t, 2*time.Minute, "the block is registered", func(ctx context.Context) error {
+			var shown struct {
+				BlockedAt string `json:"blocked_at"`
+			}
+			err := c.CLI(ctx, &shown, "record", "show", blocked, "--config", c.city.File)
+			if err == nil && shown.BlockedAt == "" {
+				err = fmt.Errorf("the voter shows %s without a block", blocked)
+			}
+			return err
+		})
+	}
+}
+
+// TestPutBackServerStaysStopped upgrades a voter that a release has stopped. Its only witness is off, so the stored proof must do.
+func TestPutBackServerStaysStopped(t *testing.T) {
+	eachReleaseIf(t, func(b build) bool { return b.since("0.6") }, func(t *testing.T, old build) {
+		n := startReleased(t, old, []network.Spec{{Code: "330100", Voter: true, Majority: true, Bare: true}, {Code: "330102", Name: "上城区"}})
+		voter, county := n.Centres[0], n.Centres[1]
+		voter.Stop(t)
+		snapshot := n.Path("snapshot")
+		check(t, exec.Command("cp", "-a", voter.Config.DataDir, snapshot).Run())
+
+		voter.Start(t)
+		n.submit(county, "lost", "--wait", "published")
+		n.putBack(voter, snapshot)
+		voter.Launch(t)
+		n.awaitPutBack(voter)
+
+		n.KillAll(t)
+		voter.Program = current.program("dengbei")
+		voter.Launch(t)
+		if kinds := n.stops(voter); !slices.Contains(kinds, alarm.PutBack) {
+			t.Errorf("after the upgrade the voter has the alarms %q; want it still stopped", kinds)
+		}
+	})
+}
