@@ -103,7 +103,9 @@ func TestApplyOrdersAboutMembers(t *testing.T) {
 		{"CA at another voter, as it says itself", nil, func(*log) proto.Message { return &registrypb.MoveCA{Code: wenzhou, Serial: 3} }, ErrSignature},
 
 		{"build below the log", nil, func(*log) proto.Message { return &registrypb.ReportLevel{Code: wenzhou, Serial: 3, Level: 1} }, ErrLevel},
-		{"newer build", nil, func(*log) proto.Message { return &registrypb.ReportLevel{Code: wenzhou, Serial: 3, Level: 9} }, nil},
+		{"newer build", nil, func(*log) proto.Message {
+			return &registrypb.ReportLevel{Code: wenzhou, Serial: 3, Level: BuildLevel + 1}
+		}, nil},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			l := orderly(t)

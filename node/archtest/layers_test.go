@@ -22,7 +22,7 @@ func nodeGroups() []group {
 		{"render", []string{"."}},
 		{"trust", []string{"signer", "keyring", "approval", "ledger", "chain", "replica"}},
 		{"store", []string{"volumes", "objectstore", "filestore", "fetch", "snapshotpath", "storedbag", "earlyread", "orderhandoff", "storage", "loss", "payload", "guard"}},
-		{"network", []string{"reach", "checkpoint", "cluster", "witnessing", "integrity", "offsite"}},
+		{"network", []string{"reach", "corroboration", "checkpoint", "cluster", "witnessing", "integrity", "offsite"}},
 		{"holdings", []string{"inspection", "suspect", "scheduling", "visibility", "recordinfo", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "successor", "settings"}},
 		{"accession", []string{"importfolder", "importplan", "importreport", "exclusion", "amendment", "series", "ingest", "conversion", "rescan", "importer"}},
