@@ -3930,10 +3930,11 @@ type Submission struct {
 	Corrects         string                 `protobuf:"bytes,14,opt,name=corrects,proto3" json:"corrects,omitempty"` // ID of the returned submission this one corrects
 	Repository       string                 `protobuf:"bytes,15,opt,name=repository,proto3" json:"repository,omitempty"`
 	Snapshot         string                 `protobuf:"bytes,16,opt,name=snapshot,proto3" json:"snapshot,omitempty"`
-	Paths            []string               `protobuf:"bytes,17,rep,name=paths,proto3" json:"paths,omitempty"`                                       // bag directories inside the snapshot, per record
-	Published        bool                   `protobuf:"varint,18,opt,name=published,proto3" json:"published,omitempty"`                              // every record is under a published checkpoint
-	Provisional      bool                   `protobuf:"varint,300,opt,name=provisional,proto3" json:"provisional,omitempty"`                         // no second centre has its numbers yet, so that they may still change
-	OffsiteCopies    uint32                 `protobuf:"varint,19,opt,name=offsite_copies,json=offsiteCopies,proto3" json:"offsite_copies,omitempty"` // fewest off-site copies of any of its records
+	Paths            []string               `protobuf:"bytes,17,rep,name=paths,proto3" json:"paths,omitempty"`                                             // bag directories inside the snapshot, per record
+	Published        bool                   `protobuf:"varint,18,opt,name=published,proto3" json:"published,omitempty"`                                    // every record is under a published checkpoint
+	Provisional      bool                   `protobuf:"varint,300,opt,name=provisional,proto3" json:"provisional,omitempty"`                               // no second centre has its numbers yet, so that they may still change
+	OffsiteCopies    uint32                 `protobuf:"varint,19,opt,name=offsite_copies,json=offsiteCopies,proto3" json:"offsite_copies,omitempty"`       // fewest off-site copies of any of its records
+	OriginalsMayGo   bool                   `protobuf:"varint,250,opt,name=originals_may_go,json=originalsMayGo,proto3" json:"originals_may_go,omitempty"` // every record is certified, stored and held by another centre, so the unit need not keep its files
 	LastError        string                 `protobuf:"bytes,20,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
 	LastErrorParts   []*MessagePart         `protobuf:"bytes,21,rep,name=last_error_parts,json=lastErrorParts,proto3" json:"last_error_parts,omitempty"`
 	Outstanding      *Outstanding           `protobuf:"bytes,60,opt,name=outstanding,proto3" json:"outstanding,omitempty"` // of an announced one
@@ -4125,6 +4126,13 @@ func (x *Submission) GetOffsiteCopies() uint32 {
 		return x.OffsiteCopies
 	}
 	return 0
+}
+
+func (x *Submission) GetOriginalsMayGo() bool {
+	if x != nil {
+		return x.OriginalsMayGo
+	}
+	return false
 }
 
 func (x *Submission) GetLastError() string {
@@ -5604,6 +5612,7 @@ type Record struct {
 	Converts          string                 `protobuf:"bytes,70,opt,name=converts,proto3" json:"converts,omitempty"`                                             // number of the record whose content this one has in other formats, if this node may know it; Show only
 	ConversionDiffers bool                   `protobuf:"varint,72,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"` // it is a conversion, and a later comparison found that it differs from its original
 	Suspect           string                 `protobuf:"bytes,190,opt,name=suspect,proto3" json:"suspect,omitempty"`                                              // why this version does not count for the retention rule: empty, collapsed or reload-failed; at its own centre
+	Caveats           []*Caveat              `protobuf:"bytes,192,rep,name=caveats,proto3" json:"caveats,omitempty"`                                              // what a dump in it may lack, if the caller may see its hidden fields
 	Conversions       []string               `protobuf:"bytes,71,rep,name=conversions,proto3" json:"conversions,omitempty"`                                       // numbers of those that have its content so, oldest first, at most 100; Show only, and at its own centre
 	Lost              bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                   // no centre is known to have all of its files, so it has no copies
 	CarrierSets       []string               `protobuf:"bytes,40,rep,name=carrier_sets,json=carrierSets,proto3" json:"carrier_sets,omitempty"`                    // sets of carriers that have it, all of them read back; Show only, and at its own centre
@@ -5753,6 +5762,13 @@ func (x *Record) GetSuspect() string {
 	return ""
 }
 
+func (x *Record) GetCaveats() []*Caveat {
+	if x != nil {
+		return x.Caveats
+	}
+	return nil
+}
+
 func (x *Record) GetConversions() []string {
 	if x != nil {
 		return x.Conversions
@@ -5774,6 +5790,67 @@ func (x *Record) GetCarrierSets() []string {
 	return nil
 }
 
+// Caveat is one way in which a database dump may be incomplete, as its inspection has found.
+type Caveat struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`    // of the finding of item 2-7, such as dump_cut
+	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`  // the first files, tables or columns concerned; the report has the others
+	Count         uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"` // of all of them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Caveat) Reset() {
+	*x = Caveat{}
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Caveat) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Caveat) ProtoMessage() {}
+
+func (x *Caveat) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Caveat.ProtoReflect.Descriptor instead.
+func (*Caveat) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
+}
+
+func (x *Caveat) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *Caveat) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *Caveat) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 // RecordEvent is something that happened to the record and changed no state.
 type RecordEvent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5791,7 +5868,7 @@ type RecordEvent struct {
 
 func (x *RecordEvent) Reset() {
 	*x = RecordEvent{}
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5803,7 +5880,7 @@ func (x *RecordEvent) String() string {
 func (*RecordEvent) ProtoMessage() {}
 
 func (x *RecordEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5816,7 +5893,7 @@ func (x *RecordEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordEvent.ProtoReflect.Descriptor instead.
 func (*RecordEvent) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *RecordEvent) GetKind() string {
@@ -5889,7 +5966,7 @@ type Cancellation struct {
 
 func (x *Cancellation) Reset() {
 	*x = Cancellation{}
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5901,7 +5978,7 @@ func (x *Cancellation) String() string {
 func (*Cancellation) ProtoMessage() {}
 
 func (x *Cancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5914,7 +5991,7 @@ func (x *Cancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancellation.ProtoReflect.Descriptor instead.
 func (*Cancellation) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *Cancellation) GetReason() string {
@@ -5962,7 +6039,7 @@ type PrepareCancellationRequest struct {
 
 func (x *PrepareCancellationRequest) Reset() {
 	*x = PrepareCancellationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5974,7 +6051,7 @@ func (x *PrepareCancellationRequest) String() string {
 func (*PrepareCancellationRequest) ProtoMessage() {}
 
 func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5987,7 +6064,7 @@ func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellationRequest.ProtoReflect.Descriptor instead.
 func (*PrepareCancellationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *PrepareCancellationRequest) GetNumber() string {
@@ -6014,7 +6091,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6026,7 +6103,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6039,7 +6116,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *CancelRequest) GetNumber() string {
@@ -6066,7 +6143,7 @@ type CaseRequest struct {
 
 func (x *CaseRequest) Reset() {
 	*x = CaseRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6078,7 +6155,7 @@ func (x *CaseRequest) String() string {
 func (*CaseRequest) ProtoMessage() {}
 
 func (x *CaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6091,7 +6168,7 @@ func (x *CaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseRequest.ProtoReflect.Descriptor instead.
 func (*CaseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *CaseRequest) GetId() string {
@@ -6117,7 +6194,7 @@ type CaseReply struct {
 
 func (x *CaseReply) Reset() {
 	*x = CaseReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6129,7 +6206,7 @@ func (x *CaseReply) String() string {
 func (*CaseReply) ProtoMessage() {}
 
 func (x *CaseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6142,7 +6219,7 @@ func (x *CaseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseReply.ProtoReflect.Descriptor instead.
 func (*CaseReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *CaseReply) GetCases() []*JointCase {
@@ -6161,7 +6238,7 @@ type JointCase struct {
 
 func (x *JointCase) Reset() {
 	*x = JointCase{}
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6173,7 +6250,7 @@ func (x *JointCase) String() string {
 func (*JointCase) ProtoMessage() {}
 
 func (x *JointCase) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6186,7 +6263,7 @@ func (x *JointCase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JointCase.ProtoReflect.Descriptor instead.
 func (*JointCase) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *JointCase) GetAgencies() []*Agency {
@@ -6208,7 +6285,7 @@ type Agency struct {
 
 func (x *Agency) Reset() {
 	*x = Agency{}
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6220,7 +6297,7 @@ func (x *Agency) String() string {
 func (*Agency) ProtoMessage() {}
 
 func (x *Agency) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6233,7 +6310,7 @@ func (x *Agency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agency.ProtoReflect.Descriptor instead.
 func (*Agency) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *Agency) GetRegistrant() string {
@@ -6275,7 +6352,7 @@ type CasePart struct {
 
 func (x *CasePart) Reset() {
 	*x = CasePart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6287,7 +6364,7 @@ func (x *CasePart) String() string {
 func (*CasePart) ProtoMessage() {}
 
 func (x *CasePart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6300,7 +6377,7 @@ func (x *CasePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CasePart.ProtoReflect.Descriptor instead.
 func (*CasePart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *CasePart) GetNumber() string {
@@ -6339,7 +6416,7 @@ type RecordStatus struct {
 
 func (x *RecordStatus) Reset() {
 	*x = RecordStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6351,7 +6428,7 @@ func (x *RecordStatus) String() string {
 func (*RecordStatus) ProtoMessage() {}
 
 func (x *RecordStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6364,7 +6441,7 @@ func (x *RecordStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordStatus.ProtoReflect.Descriptor instead.
 func (*RecordStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *RecordStatus) GetNumber() string {
@@ -6428,7 +6505,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6440,7 +6517,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6453,7 +6530,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Version) GetNumber() string {
@@ -6491,7 +6568,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6503,7 +6580,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6516,7 +6593,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *Copy) GetCentre() string {
@@ -6575,13 +6652,14 @@ type CertificateReply struct {
 	Chain             []byte                 `protobuf:"bytes,9,opt,name=chain,proto3" json:"chain,omitempty"`                                                 // PEM: an outside CA's certificates for the key that signed; may be empty
 	Brief             bool                   `protobuf:"varint,10,opt,name=brief,proto3" json:"brief,omitempty"`                                               // it prints on one page; false = as release 0.3 or an earlier one has printed it
 	Imported          bool                   `protobuf:"varint,11,opt,name=imported,proto3" json:"imported,omitempty"`                                         // it is of the archive's holdings, which the centre has signed for under an approved plan
+	Caveats           []*Caveat              `protobuf:"bytes,20,rep,name=caveats,proto3" json:"caveats,omitempty"`                                            // as in Record
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
 
 func (x *CertificateReply) Reset() {
 	*x = CertificateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6593,7 +6671,7 @@ func (x *CertificateReply) String() string {
 func (*CertificateReply) ProtoMessage() {}
 
 func (x *CertificateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6606,7 +6684,7 @@ func (x *CertificateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateReply.ProtoReflect.Descriptor instead.
 func (*CertificateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *CertificateReply) GetCertificate() []byte {
@@ -6693,6 +6771,13 @@ func (x *CertificateReply) GetImported() bool {
 	return false
 }
 
+func (x *CertificateReply) GetCaveats() []*Caveat {
+	if x != nil {
+		return x.Caveats
+	}
+	return nil
+}
+
 type FindRecordsRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Digest        string                 `protobuf:"bytes,1,opt,name=digest,proto3" json:"digest,omitempty"` // of the file: "sha256:" or "sm3:" and 64 hex digits
@@ -6703,7 +6788,7 @@ type FindRecordsRequest struct {
 
 func (x *FindRecordsRequest) Reset() {
 	*x = FindRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6715,7 +6800,7 @@ func (x *FindRecordsRequest) String() string {
 func (*FindRecordsRequest) ProtoMessage() {}
 
 func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6728,7 +6813,7 @@ func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsRequest.ProtoReflect.Descriptor instead.
 func (*FindRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *FindRecordsRequest) GetDigest() string {
@@ -6756,7 +6841,7 @@ type FindRecordsReply struct {
 
 func (x *FindRecordsReply) Reset() {
 	*x = FindRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6768,7 +6853,7 @@ func (x *FindRecordsReply) String() string {
 func (*FindRecordsReply) ProtoMessage() {}
 
 func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6781,7 +6866,7 @@ func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsReply.ProtoReflect.Descriptor instead.
 func (*FindRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *FindRecordsReply) GetFound() []*FoundRecord {
@@ -6820,7 +6905,7 @@ type FoundRecord struct {
 
 func (x *FoundRecord) Reset() {
 	*x = FoundRecord{}
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6832,7 +6917,7 @@ func (x *FoundRecord) String() string {
 func (*FoundRecord) ProtoMessage() {}
 
 func (x *FoundRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6845,7 +6930,7 @@ func (x *FoundRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundRecord.ProtoReflect.Descriptor instead.
 func (*FoundRecord) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *FoundRecord) GetRecord() *Record {
@@ -6908,7 +6993,7 @@ type SearchedCentre struct {
 
 func (x *SearchedCentre) Reset() {
 	*x = SearchedCentre{}
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6920,7 +7005,7 @@ func (x *SearchedCentre) String() string {
 func (*SearchedCentre) ProtoMessage() {}
 
 func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6933,7 +7018,7 @@ func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchedCentre.ProtoReflect.Descriptor instead.
 func (*SearchedCentre) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *SearchedCentre) GetCentre() string {
@@ -6970,7 +7055,7 @@ type StatisticsRequest struct {
 
 func (x *StatisticsRequest) Reset() {
 	*x = StatisticsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6982,7 +7067,7 @@ func (x *StatisticsRequest) String() string {
 func (*StatisticsRequest) ProtoMessage() {}
 
 func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6995,7 +7080,7 @@ func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsRequest.ProtoReflect.Descriptor instead.
 func (*StatisticsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *StatisticsRequest) GetArea() string {
@@ -7043,7 +7128,7 @@ type CoverageQuestion struct {
 
 func (x *CoverageQuestion) Reset() {
 	*x = CoverageQuestion{}
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7055,7 +7140,7 @@ func (x *CoverageQuestion) String() string {
 func (*CoverageQuestion) ProtoMessage() {}
 
 func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7068,7 +7153,7 @@ func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageQuestion.ProtoReflect.Descriptor instead.
 func (*CoverageQuestion) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *CoverageQuestion) GetArea() string {
@@ -7098,7 +7183,7 @@ type StatisticsReply struct {
 
 func (x *StatisticsReply) Reset() {
 	*x = StatisticsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7110,7 +7195,7 @@ func (x *StatisticsReply) String() string {
 func (*StatisticsReply) ProtoMessage() {}
 
 func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7123,7 +7208,7 @@ func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsReply.ProtoReflect.Descriptor instead.
 func (*StatisticsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *StatisticsReply) GetTallies() []*Tally {
@@ -7178,7 +7263,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7190,7 +7275,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7203,7 +7288,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Tally) GetCode() string {
@@ -7280,7 +7365,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7292,7 +7377,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7305,7 +7390,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Coverage) GetUnits() uint64 {
@@ -7345,7 +7430,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7357,7 +7442,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7370,7 +7455,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Target) GetName() string {
@@ -7438,7 +7523,7 @@ type Question struct {
 
 func (x *Question) Reset() {
 	*x = Question{}
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7450,7 +7535,7 @@ func (x *Question) String() string {
 func (*Question) ProtoMessage() {}
 
 func (x *Question) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7463,7 +7548,7 @@ func (x *Question) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Question.ProtoReflect.Descriptor instead.
 func (*Question) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *Question) GetAsker() string {
@@ -7525,7 +7610,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7537,7 +7622,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7550,7 +7635,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *AskRequest) GetQuestion() *Question {
@@ -7584,7 +7669,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7596,7 +7681,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7609,7 +7694,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *Verification) GetId() string {
@@ -7688,7 +7773,7 @@ type ListVerificationsRequest struct {
 
 func (x *ListVerificationsRequest) Reset() {
 	*x = ListVerificationsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7700,7 +7785,7 @@ func (x *ListVerificationsRequest) String() string {
 func (*ListVerificationsRequest) ProtoMessage() {}
 
 func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7713,7 +7798,7 @@ func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsRequest.ProtoReflect.Descriptor instead.
 func (*ListVerificationsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ListVerificationsRequest) GetWaiting() bool {
@@ -7761,7 +7846,7 @@ type ListVerificationsReply struct {
 
 func (x *ListVerificationsReply) Reset() {
 	*x = ListVerificationsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7773,7 +7858,7 @@ func (x *ListVerificationsReply) String() string {
 func (*ListVerificationsReply) ProtoMessage() {}
 
 func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7786,7 +7871,7 @@ func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsReply.ProtoReflect.Descriptor instead.
 func (*ListVerificationsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ListVerificationsReply) GetVerifications() []*Verification {
@@ -7812,7 +7897,7 @@ type ShowVerificationRequest struct {
 
 func (x *ShowVerificationRequest) Reset() {
 	*x = ShowVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7824,7 +7909,7 @@ func (x *ShowVerificationRequest) String() string {
 func (*ShowVerificationRequest) ProtoMessage() {}
 
 func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7837,7 +7922,7 @@ func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowVerificationRequest.ProtoReflect.Descriptor instead.
 func (*ShowVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *ShowVerificationRequest) GetId() string {
@@ -7857,7 +7942,7 @@ type DecideVerificationRequest struct {
 
 func (x *DecideVerificationRequest) Reset() {
 	*x = DecideVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7869,7 +7954,7 @@ func (x *DecideVerificationRequest) String() string {
 func (*DecideVerificationRequest) ProtoMessage() {}
 
 func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7882,7 +7967,7 @@ func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideVerificationRequest.ProtoReflect.Descriptor instead.
 func (*DecideVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *DecideVerificationRequest) GetId() string {
@@ -7908,7 +7993,7 @@ type ListBackupsRequest struct {
 
 func (x *ListBackupsRequest) Reset() {
 	*x = ListBackupsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7920,7 +8005,7 @@ func (x *ListBackupsRequest) String() string {
 func (*ListBackupsRequest) ProtoMessage() {}
 
 func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7933,7 +8018,7 @@ func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ListBackupsRequest) GetRegistered() bool {
@@ -7952,7 +8037,7 @@ type ListBackupsReply struct {
 
 func (x *ListBackupsReply) Reset() {
 	*x = ListBackupsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7964,7 +8049,7 @@ func (x *ListBackupsReply) String() string {
 func (*ListBackupsReply) ProtoMessage() {}
 
 func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7977,7 +8062,7 @@ func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsReply.ProtoReflect.Descriptor instead.
 func (*ListBackupsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
 }
 
 func (x *ListBackupsReply) GetRepositories() []*Repository {
@@ -7995,7 +8080,7 @@ type ListHoldersRequest struct {
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8007,7 +8092,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8020,7 +8105,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
 }
 
 type ListHoldersReply struct {
@@ -8032,7 +8117,7 @@ type ListHoldersReply struct {
 
 func (x *ListHoldersReply) Reset() {
 	*x = ListHoldersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8044,7 +8129,7 @@ func (x *ListHoldersReply) String() string {
 func (*ListHoldersReply) ProtoMessage() {}
 
 func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8057,7 +8142,7 @@ func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersReply.ProtoReflect.Descriptor instead.
 func (*ListHoldersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *ListHoldersReply) GetHolders() []*Holder {
@@ -8086,7 +8171,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8098,7 +8183,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8111,7 +8196,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Holder) GetRepository() string {
@@ -8206,7 +8291,7 @@ type Repository struct {
 
 func (x *Repository) Reset() {
 	*x = Repository{}
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8218,7 +8303,7 @@ func (x *Repository) String() string {
 func (*Repository) ProtoMessage() {}
 
 func (x *Repository) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8231,7 +8316,7 @@ func (x *Repository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repository.ProtoReflect.Descriptor instead.
 func (*Repository) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Repository) GetId() string {
@@ -8342,7 +8427,7 @@ type Healed struct {
 
 func (x *Healed) Reset() {
 	*x = Healed{}
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8354,7 +8439,7 @@ func (x *Healed) String() string {
 func (*Healed) ProtoMessage() {}
 
 func (x *Healed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8367,7 +8452,7 @@ func (x *Healed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Healed.ProtoReflect.Descriptor instead.
 func (*Healed) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *Healed) GetFile() string {
@@ -8394,7 +8479,7 @@ type SplitRequest struct {
 
 func (x *SplitRequest) Reset() {
 	*x = SplitRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8406,7 +8491,7 @@ func (x *SplitRequest) String() string {
 func (*SplitRequest) ProtoMessage() {}
 
 func (x *SplitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8419,7 +8504,7 @@ func (x *SplitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitRequest.ProtoReflect.Descriptor instead.
 func (*SplitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *SplitRequest) GetThreshold() uint32 {
@@ -8446,7 +8531,7 @@ type SplitReply struct {
 
 func (x *SplitReply) Reset() {
 	*x = SplitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8458,7 +8543,7 @@ func (x *SplitReply) String() string {
 func (*SplitReply) ProtoMessage() {}
 
 func (x *SplitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8471,7 +8556,7 @@ func (x *SplitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitReply.ProtoReflect.Descriptor instead.
 func (*SplitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *SplitReply) GetSplit() string {
@@ -8497,7 +8582,7 @@ type EscrowRequest struct {
 
 func (x *EscrowRequest) Reset() {
 	*x = EscrowRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8509,7 +8594,7 @@ func (x *EscrowRequest) String() string {
 func (*EscrowRequest) ProtoMessage() {}
 
 func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8522,7 +8607,7 @@ func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowRequest.ProtoReflect.Descriptor instead.
 func (*EscrowRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *EscrowRequest) GetSplit() string {
@@ -8542,7 +8627,7 @@ type EscrowReply struct {
 
 func (x *EscrowReply) Reset() {
 	*x = EscrowReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8554,7 +8639,7 @@ func (x *EscrowReply) String() string {
 func (*EscrowReply) ProtoMessage() {}
 
 func (x *EscrowReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8567,7 +8652,7 @@ func (x *EscrowReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowReply.ProtoReflect.Descriptor instead.
 func (*EscrowReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *EscrowReply) GetNetwork() string {
@@ -8593,7 +8678,7 @@ type PresentRequest struct {
 
 func (x *PresentRequest) Reset() {
 	*x = PresentRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8605,7 +8690,7 @@ func (x *PresentRequest) String() string {
 func (*PresentRequest) ProtoMessage() {}
 
 func (x *PresentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8618,7 +8703,7 @@ func (x *PresentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentRequest.ProtoReflect.Descriptor instead.
 func (*PresentRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *PresentRequest) GetShare() []byte {
@@ -8638,7 +8723,7 @@ type PresentReply struct {
 
 func (x *PresentReply) Reset() {
 	*x = PresentReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8650,7 +8735,7 @@ func (x *PresentReply) String() string {
 func (*PresentReply) ProtoMessage() {}
 
 func (x *PresentReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8663,7 +8748,7 @@ func (x *PresentReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentReply.ProtoReflect.Descriptor instead.
 func (*PresentReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *PresentReply) GetAccounts() []string {
@@ -8690,7 +8775,7 @@ type RecoverRequest struct {
 
 func (x *RecoverRequest) Reset() {
 	*x = RecoverRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8702,7 +8787,7 @@ func (x *RecoverRequest) String() string {
 func (*RecoverRequest) ProtoMessage() {}
 
 func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8715,7 +8800,7 @@ func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverRequest.ProtoReflect.Descriptor instead.
 func (*RecoverRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RecoverRequest) GetWithout() []string {
@@ -8744,7 +8829,7 @@ type RecoverReply struct {
 
 func (x *RecoverReply) Reset() {
 	*x = RecoverReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8756,7 +8841,7 @@ func (x *RecoverReply) String() string {
 func (*RecoverReply) ProtoMessage() {}
 
 func (x *RecoverReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8769,7 +8854,7 @@ func (x *RecoverReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverReply.ProtoReflect.Descriptor instead.
 func (*RecoverReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RecoverReply) GetPhase() string {
@@ -8824,7 +8909,7 @@ type RecoveryReport struct {
 
 func (x *RecoveryReport) Reset() {
 	*x = RecoveryReport{}
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8836,7 +8921,7 @@ func (x *RecoveryReport) String() string {
 func (*RecoveryReport) ProtoMessage() {}
 
 func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8849,7 +8934,7 @@ func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryReport.ProtoReflect.Descriptor instead.
 func (*RecoveryReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RecoveryReport) GetFiles() uint64 {
@@ -8975,7 +9060,7 @@ type RecoverySource struct {
 
 func (x *RecoverySource) Reset() {
 	*x = RecoverySource{}
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8987,7 +9072,7 @@ func (x *RecoverySource) String() string {
 func (*RecoverySource) ProtoMessage() {}
 
 func (x *RecoverySource) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9000,7 +9085,7 @@ func (x *RecoverySource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverySource.ProtoReflect.Descriptor instead.
 func (*RecoverySource) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *RecoverySource) GetServerId() string {
@@ -9033,7 +9118,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9045,7 +9130,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9058,7 +9143,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *CheckRequest) GetReadData() bool {
@@ -9080,7 +9165,7 @@ type CheckReply struct {
 
 func (x *CheckReply) Reset() {
 	*x = CheckReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9092,7 +9177,7 @@ func (x *CheckReply) String() string {
 func (*CheckReply) ProtoMessage() {}
 
 func (x *CheckReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9105,7 +9190,7 @@ func (x *CheckReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckReply.ProtoReflect.Descriptor instead.
 func (*CheckReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
 }
 
 func (x *CheckReply) GetRepository() string {
@@ -9144,7 +9229,7 @@ type ListCarriersRequest struct {
 
 func (x *ListCarriersRequest) Reset() {
 	*x = ListCarriersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9156,7 +9241,7 @@ func (x *ListCarriersRequest) String() string {
 func (*ListCarriersRequest) ProtoMessage() {}
 
 func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9169,7 +9254,7 @@ func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersRequest.ProtoReflect.Descriptor instead.
 func (*ListCarriersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
 }
 
 type ListCarriersReply struct {
@@ -9184,7 +9269,7 @@ type ListCarriersReply struct {
 
 func (x *ListCarriersReply) Reset() {
 	*x = ListCarriersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9196,7 +9281,7 @@ func (x *ListCarriersReply) String() string {
 func (*ListCarriersReply) ProtoMessage() {}
 
 func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9209,7 +9294,7 @@ func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersReply.ProtoReflect.Descriptor instead.
 func (*ListCarriersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *ListCarriersReply) GetCarriers() []*Carrier {
@@ -9263,7 +9348,7 @@ type Carrier struct {
 
 func (x *Carrier) Reset() {
 	*x = Carrier{}
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9275,7 +9360,7 @@ func (x *Carrier) String() string {
 func (*Carrier) ProtoMessage() {}
 
 func (x *Carrier) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9288,7 +9373,7 @@ func (x *Carrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carrier.ProtoReflect.Descriptor instead.
 func (*Carrier) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Carrier) GetDescription() []byte {
@@ -9401,7 +9486,7 @@ type Unwritten struct {
 
 func (x *Unwritten) Reset() {
 	*x = Unwritten{}
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9413,7 +9498,7 @@ func (x *Unwritten) String() string {
 func (*Unwritten) ProtoMessage() {}
 
 func (x *Unwritten) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9426,7 +9511,7 @@ func (x *Unwritten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unwritten.ProtoReflect.Descriptor instead.
 func (*Unwritten) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Unwritten) GetRepository() string {
@@ -9465,7 +9550,7 @@ type Sampling struct {
 
 func (x *Sampling) Reset() {
 	*x = Sampling{}
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9477,7 +9562,7 @@ func (x *Sampling) String() string {
 func (*Sampling) ProtoMessage() {}
 
 func (x *Sampling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9490,7 +9575,7 @@ func (x *Sampling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sampling.ProtoReflect.Descriptor instead.
 func (*Sampling) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *Sampling) GetMedium() string {
@@ -9548,7 +9633,7 @@ type LoadRequest struct {
 
 func (x *LoadRequest) Reset() {
 	*x = LoadRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9560,7 +9645,7 @@ func (x *LoadRequest) String() string {
 func (*LoadRequest) ProtoMessage() {}
 
 func (x *LoadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9573,7 +9658,7 @@ func (x *LoadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadRequest.ProtoReflect.Descriptor instead.
 func (*LoadRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *LoadRequest) GetSet() string {
@@ -9626,7 +9711,7 @@ type LoadReply struct {
 
 func (x *LoadReply) Reset() {
 	*x = LoadReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9638,7 +9723,7 @@ func (x *LoadReply) String() string {
 func (*LoadReply) ProtoMessage() {}
 
 func (x *LoadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9651,7 +9736,7 @@ func (x *LoadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadReply.ProtoReflect.Descriptor instead.
 func (*LoadReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *LoadReply) GetPart() isLoadReply_Part {
@@ -9736,7 +9821,7 @@ type LoadStart struct {
 
 func (x *LoadStart) Reset() {
 	*x = LoadStart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9748,7 +9833,7 @@ func (x *LoadStart) String() string {
 func (*LoadStart) ProtoMessage() {}
 
 func (x *LoadStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9761,7 +9846,7 @@ func (x *LoadStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadStart.ProtoReflect.Descriptor instead.
 func (*LoadStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *LoadStart) GetRepository() string {
@@ -9797,7 +9882,7 @@ type LoadedFile struct {
 
 func (x *LoadedFile) Reset() {
 	*x = LoadedFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9809,7 +9894,7 @@ func (x *LoadedFile) String() string {
 func (*LoadedFile) ProtoMessage() {}
 
 func (x *LoadedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9822,7 +9907,7 @@ func (x *LoadedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadedFile.ProtoReflect.Descriptor instead.
 func (*LoadedFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *LoadedFile) GetName() string {
@@ -9864,7 +9949,7 @@ type LoadEnd struct {
 
 func (x *LoadEnd) Reset() {
 	*x = LoadEnd{}
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9876,7 +9961,7 @@ func (x *LoadEnd) String() string {
 func (*LoadEnd) ProtoMessage() {}
 
 func (x *LoadEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9889,7 +9974,7 @@ func (x *LoadEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadEnd.ProtoReflect.Descriptor instead.
 func (*LoadEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *LoadEnd) GetFrom() *Mark {
@@ -9924,7 +10009,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9936,7 +10021,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9949,7 +10034,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *Mark) GetManifest() uint64 {
@@ -9980,7 +10065,7 @@ type ReportCarrierRequest struct {
 
 func (x *ReportCarrierRequest) Reset() {
 	*x = ReportCarrierRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9992,7 +10077,7 @@ func (x *ReportCarrierRequest) String() string {
 func (*ReportCarrierRequest) ProtoMessage() {}
 
 func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10005,7 +10090,7 @@ func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportCarrierRequest.ProtoReflect.Descriptor instead.
 func (*ReportCarrierRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ReportCarrierRequest) GetDescription() []byte {
@@ -10059,7 +10144,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10071,7 +10156,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10084,7 +10169,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ProposeRequest) GetCommands() [][]byte {
@@ -10105,7 +10190,7 @@ type ProposeReply struct {
 
 func (x *ProposeReply) Reset() {
 	*x = ProposeReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10117,7 +10202,7 @@ func (x *ProposeReply) String() string {
 func (*ProposeReply) ProtoMessage() {}
 
 func (x *ProposeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10130,7 +10215,7 @@ func (x *ProposeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeReply.ProtoReflect.Descriptor instead.
 func (*ProposeReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *ProposeReply) GetOutcomes() []*Outcome {
@@ -10169,7 +10254,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10181,7 +10266,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10194,7 +10279,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Outcome) GetReason() string {
@@ -10249,7 +10334,7 @@ type Registered struct {
 
 func (x *Registered) Reset() {
 	*x = Registered{}
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10261,7 +10346,7 @@ func (x *Registered) String() string {
 func (*Registered) ProtoMessage() {}
 
 func (x *Registered) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10274,7 +10359,7 @@ func (x *Registered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Registered.ProtoReflect.Descriptor instead.
 func (*Registered) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
 }
 
 func (x *Registered) GetSeq() uint64 {
@@ -10299,7 +10384,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10311,7 +10396,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10324,7 +10409,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
 }
 
 type ReadIndexReply struct {
@@ -10337,7 +10422,7 @@ type ReadIndexReply struct {
 
 func (x *ReadIndexReply) Reset() {
 	*x = ReadIndexReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10349,7 +10434,7 @@ func (x *ReadIndexReply) String() string {
 func (*ReadIndexReply) ProtoMessage() {}
 
 func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10362,7 +10447,7 @@ func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexReply.ProtoReflect.Descriptor instead.
 func (*ReadIndexReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *ReadIndexReply) GetIndex() uint64 {
@@ -10392,7 +10477,7 @@ type CosignRequest struct {
 
 func (x *CosignRequest) Reset() {
 	*x = CosignRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10404,7 +10489,7 @@ func (x *CosignRequest) String() string {
 func (*CosignRequest) ProtoMessage() {}
 
 func (x *CosignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10417,7 +10502,7 @@ func (x *CosignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignRequest.ProtoReflect.Descriptor instead.
 func (*CosignRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *CosignRequest) GetSize() uint64 {
@@ -10464,7 +10549,7 @@ type CosignReply struct {
 
 func (x *CosignReply) Reset() {
 	*x = CosignReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10476,7 +10561,7 @@ func (x *CosignReply) String() string {
 func (*CosignReply) ProtoMessage() {}
 
 func (x *CosignReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10489,7 +10574,7 @@ func (x *CosignReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignReply.ProtoReflect.Descriptor instead.
 func (*CosignReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
 }
 
 func (x *CosignReply) GetLine() string {
@@ -10507,7 +10592,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10519,7 +10604,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10532,7 +10617,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
 }
 
 type HealthReply struct {
@@ -10547,7 +10632,7 @@ type HealthReply struct {
 
 func (x *HealthReply) Reset() {
 	*x = HealthReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10559,7 +10644,7 @@ func (x *HealthReply) String() string {
 func (*HealthReply) ProtoMessage() {}
 
 func (x *HealthReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10572,7 +10657,7 @@ func (x *HealthReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthReply.ProtoReflect.Descriptor instead.
 func (*HealthReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *HealthReply) GetLeader() string {
@@ -10620,7 +10705,7 @@ type MemberHealth struct {
 
 func (x *MemberHealth) Reset() {
 	*x = MemberHealth{}
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10632,7 +10717,7 @@ func (x *MemberHealth) String() string {
 func (*MemberHealth) ProtoMessage() {}
 
 func (x *MemberHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10645,7 +10730,7 @@ func (x *MemberHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberHealth.ProtoReflect.Descriptor instead.
 func (*MemberHealth) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *MemberHealth) GetServerId() string {
@@ -10720,7 +10805,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10732,7 +10817,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10745,7 +10830,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *TransferLeadershipRequest) GetCode() string {
@@ -10764,7 +10849,7 @@ type TransferLeadershipReply struct {
 
 func (x *TransferLeadershipReply) Reset() {
 	*x = TransferLeadershipReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10776,7 +10861,7 @@ func (x *TransferLeadershipReply) String() string {
 func (*TransferLeadershipReply) ProtoMessage() {}
 
 func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10789,7 +10874,7 @@ func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipReply.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *TransferLeadershipReply) GetLeader() string {
@@ -10809,7 +10894,7 @@ type ChangeVoteRequest struct {
 
 func (x *ChangeVoteRequest) Reset() {
 	*x = ChangeVoteRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10821,7 +10906,7 @@ func (x *ChangeVoteRequest) String() string {
 func (*ChangeVoteRequest) ProtoMessage() {}
 
 func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10834,7 +10919,7 @@ func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeVoteRequest.ProtoReflect.Descriptor instead.
 func (*ChangeVoteRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *ChangeVoteRequest) GetCode() string {
@@ -10862,7 +10947,7 @@ type PrepareRemovalRequest struct {
 
 func (x *PrepareRemovalRequest) Reset() {
 	*x = PrepareRemovalRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10874,7 +10959,7 @@ func (x *PrepareRemovalRequest) String() string {
 func (*PrepareRemovalRequest) ProtoMessage() {}
 
 func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10887,7 +10972,7 @@ func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *PrepareRemovalRequest) GetCode() string {
@@ -10922,7 +11007,7 @@ type PrepareRemovalReply struct {
 
 func (x *PrepareRemovalReply) Reset() {
 	*x = PrepareRemovalReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10934,7 +11019,7 @@ func (x *PrepareRemovalReply) String() string {
 func (*PrepareRemovalReply) ProtoMessage() {}
 
 func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10947,7 +11032,7 @@ func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalReply.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *PrepareRemovalReply) GetMember() *MemberStatus {
@@ -10982,7 +11067,7 @@ type HeldCopy struct {
 
 func (x *HeldCopy) Reset() {
 	*x = HeldCopy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10994,7 +11079,7 @@ func (x *HeldCopy) String() string {
 func (*HeldCopy) ProtoMessage() {}
 
 func (x *HeldCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11007,7 +11092,7 @@ func (x *HeldCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldCopy.ProtoReflect.Descriptor instead.
 func (*HeldCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *HeldCopy) GetRepository() string {
@@ -11041,7 +11126,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11053,7 +11138,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11066,7 +11151,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *RemoveRequest) GetCode() string {
@@ -11092,7 +11177,7 @@ type ConfirmDateRequest struct {
 
 func (x *ConfirmDateRequest) Reset() {
 	*x = ConfirmDateRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11104,7 +11189,7 @@ func (x *ConfirmDateRequest) String() string {
 func (*ConfirmDateRequest) ProtoMessage() {}
 
 func (x *ConfirmDateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11117,7 +11202,7 @@ func (x *ConfirmDateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmDateRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmDateRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *ConfirmDateRequest) GetDay() string {
@@ -11136,7 +11221,7 @@ type ConfirmDateReply struct {
 
 func (x *ConfirmDateReply) Reset() {
 	*x = ConfirmDateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11148,7 +11233,7 @@ func (x *ConfirmDateReply) String() string {
 func (*ConfirmDateReply) ProtoMessage() {}
 
 func (x *ConfirmDateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11161,7 +11246,7 @@ func (x *ConfirmDateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmDateReply.ProtoReflect.Descriptor instead.
 func (*ConfirmDateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *ConfirmDateReply) GetRegistryMillis() int64 {
@@ -11181,7 +11266,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11193,7 +11278,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11206,7 +11291,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *DrainRequest) GetCode() string {
@@ -11234,7 +11319,7 @@ type DrainReply struct {
 
 func (x *DrainReply) Reset() {
 	*x = DrainReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[161]
+	mi := &file_node_nodepb_node_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11246,7 +11331,7 @@ func (x *DrainReply) String() string {
 func (*DrainReply) ProtoMessage() {}
 
 func (x *DrainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[161]
+	mi := &file_node_nodepb_node_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11259,7 +11344,7 @@ func (x *DrainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainReply.ProtoReflect.Descriptor instead.
 func (*DrainReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{161}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{162}
 }
 
 func (x *DrainReply) GetSinceMillis() int64 {
@@ -11291,7 +11376,7 @@ type PositionRequest struct {
 
 func (x *PositionRequest) Reset() {
 	*x = PositionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[162]
+	mi := &file_node_nodepb_node_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11303,7 +11388,7 @@ func (x *PositionRequest) String() string {
 func (*PositionRequest) ProtoMessage() {}
 
 func (x *PositionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[162]
+	mi := &file_node_nodepb_node_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11316,7 +11401,7 @@ func (x *PositionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionRequest.ProtoReflect.Descriptor instead.
 func (*PositionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{162}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{163}
 }
 
 type PositionReply struct {
@@ -11341,7 +11426,7 @@ type PositionReply struct {
 
 func (x *PositionReply) Reset() {
 	*x = PositionReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[163]
+	mi := &file_node_nodepb_node_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11353,7 +11438,7 @@ func (x *PositionReply) String() string {
 func (*PositionReply) ProtoMessage() {}
 
 func (x *PositionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[163]
+	mi := &file_node_nodepb_node_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11366,7 +11451,7 @@ func (x *PositionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionReply.ProtoReflect.Descriptor instead.
 func (*PositionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{163}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *PositionReply) GetNowMillis() int64 {
@@ -11477,7 +11562,7 @@ type EntriesRequest struct {
 
 func (x *EntriesRequest) Reset() {
 	*x = EntriesRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[164]
+	mi := &file_node_nodepb_node_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11489,7 +11574,7 @@ func (x *EntriesRequest) String() string {
 func (*EntriesRequest) ProtoMessage() {}
 
 func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[164]
+	mi := &file_node_nodepb_node_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11502,7 +11587,7 @@ func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesRequest.ProtoReflect.Descriptor instead.
 func (*EntriesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{164}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *EntriesRequest) GetAfterIndex() uint64 {
@@ -11528,7 +11613,7 @@ type EntriesReply struct {
 
 func (x *EntriesReply) Reset() {
 	*x = EntriesReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[165]
+	mi := &file_node_nodepb_node_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11540,7 +11625,7 @@ func (x *EntriesReply) String() string {
 func (*EntriesReply) ProtoMessage() {}
 
 func (x *EntriesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[165]
+	mi := &file_node_nodepb_node_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11553,7 +11638,7 @@ func (x *EntriesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesReply.ProtoReflect.Descriptor instead.
 func (*EntriesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{165}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *EntriesReply) GetEntries() []*LogEntry {
@@ -11575,7 +11660,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_node_nodepb_node_proto_msgTypes[166]
+	mi := &file_node_nodepb_node_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11587,7 +11672,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[166]
+	mi := &file_node_nodepb_node_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11600,7 +11685,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{166}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{167}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -11639,7 +11724,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[167]
+	mi := &file_node_nodepb_node_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11651,7 +11736,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[167]
+	mi := &file_node_nodepb_node_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11664,7 +11749,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{167}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{168}
 }
 
 type ExportReply struct {
@@ -11680,7 +11765,7 @@ type ExportReply struct {
 
 func (x *ExportReply) Reset() {
 	*x = ExportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[168]
+	mi := &file_node_nodepb_node_proto_msgTypes[169]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11692,7 +11777,7 @@ func (x *ExportReply) String() string {
 func (*ExportReply) ProtoMessage() {}
 
 func (x *ExportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[168]
+	mi := &file_node_nodepb_node_proto_msgTypes[169]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11705,7 +11790,7 @@ func (x *ExportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportReply.ProtoReflect.Descriptor instead.
 func (*ExportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{168}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{169}
 }
 
 func (x *ExportReply) GetDescription() []byte {
@@ -12078,8 +12163,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x06 \x01(\x04R\tsizeBytes\x12,\n" +
 	"\x12received_at_millis\x18\a \x01(\x03R\x10receivedAtMillis\x12\x1c\n" +
-	"\tsignature\x18\b \x01(\fR\tsignature\"\xd7\n" +
-	"\n" +
+	"\tsignature\x18\b \x01(\fR\tsignature\"\x82\v\n" +
 	"\n" +
 	"Submission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
@@ -12110,7 +12194,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05paths\x18\x11 \x03(\tR\x05paths\x12\x1c\n" +
 	"\tpublished\x18\x12 \x01(\bR\tpublished\x12!\n" +
 	"\vprovisional\x18\xac\x02 \x01(\bR\vprovisional\x12%\n" +
-	"\x0eoffsite_copies\x18\x13 \x01(\rR\roffsiteCopies\x12\x1d\n" +
+	"\x0eoffsite_copies\x18\x13 \x01(\rR\roffsiteCopies\x12)\n" +
+	"\x10originals_may_go\x18\xfa\x01 \x01(\bR\x0eoriginalsMayGo\x12\x1d\n" +
 	"\n" +
 	"last_error\x18\x14 \x01(\tR\tlastError\x12F\n" +
 	"\x10last_error_parts\x18\x15 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\x0elastErrorParts\x12>\n" +
@@ -12250,7 +12335,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06events\x18\x18 \x01(\rR\x06events\x12\x16\n" +
 	"\x06settle\x18\x19 \x01(\tR\x06settle\x12#\n" +
 	"\revents_before\x18\x1b \x01(\tR\feventsBefore\x12!\n" +
-	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\xe0\x05\n" +
+	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\x94\x06\n" +
 	"\x06Record\x123\n" +
 	"\x06record\x18\x01 \x01(\v2\x1b.dengbei.registry.v1.RecordR\x06record\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x14\n" +
@@ -12268,11 +12353,16 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\vundisclosed\x18\x1c \x01(\bR\vundisclosed\x12\x1a\n" +
 	"\bconverts\x18F \x01(\tR\bconverts\x12-\n" +
 	"\x12conversion_differs\x18H \x01(\bR\x11conversionDiffers\x12\x19\n" +
-	"\asuspect\x18\xbe\x01 \x01(\tR\asuspect\x12 \n" +
+	"\asuspect\x18\xbe\x01 \x01(\tR\asuspect\x122\n" +
+	"\acaveats\x18\xc0\x01 \x03(\v2\x17.dengbei.node.v1.CaveatR\acaveats\x12 \n" +
 	"\vconversions\x18G \x03(\tR\vconversions\x12\x13\n" +
 	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12!\n" +
 	"\fcarrier_sets\x18( \x03(\tR\vcarrierSetsB\x11\n" +
-	"\x0f_earlier_events\"\xd6\x01\n" +
+	"\x0f_earlier_events\"H\n" +
+	"\x06Caveat\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
+	"\x05names\x18\x02 \x03(\tR\x05names\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\rR\x05count\"\xd6\x01\n" +
 	"\vRecordEvent\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1b\n" +
 	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x12\x16\n" +
@@ -12334,7 +12424,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05owner\x18\x03 \x01(\bR\x05owner\x12,\n" +
 	"\x12verified_at_millis\x18\x04 \x01(\x03R\x10verifiedAtMillis\x12:\n" +
 	"\x06domain\x18\x05 \x01(\v2\".dengbei.registry.v1.FailureDomainR\x06domain\x129\n" +
-	"\bstanding\x18\x06 \x01(\v2\x1d.dengbei.node.v1.CopyStandingR\bstanding\"\xcf\x03\n" +
+	"\bstanding\x18\x06 \x01(\v2\x1d.dengbei.node.v1.CopyStandingR\bstanding\"\x82\x04\n" +
 	"\x10CertificateReply\x12 \n" +
 	"\vcertificate\x18\x01 \x01(\fR\vcertificate\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x125\n" +
@@ -12348,7 +12438,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05chain\x18\t \x01(\fR\x05chain\x12\x14\n" +
 	"\x05brief\x18\n" +
 	" \x01(\bR\x05brief\x12\x1a\n" +
-	"\bimported\x18\v \x01(\bR\bimported\"@\n" +
+	"\bimported\x18\v \x01(\bR\bimported\x121\n" +
+	"\acaveats\x18\x14 \x03(\v2\x17.dengbei.node.v1.CaveatR\acaveats\"@\n" +
 	"\x12FindRecordsRequest\x12\x16\n" +
 	"\x06digest\x18\x01 \x01(\tR\x06digest\x12\x12\n" +
 	"\x04here\x18\x02 \x01(\bR\x04here\"\x97\x01\n" +
@@ -12960,7 +13051,7 @@ func file_node_nodepb_node_proto_rawDescGZIP() []byte {
 }
 
 var file_node_nodepb_node_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 173)
+var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 174)
 var file_node_nodepb_node_proto_goTypes = []any{
 	(ReadLevel)(0),                     // 0: dengbei.node.v1.ReadLevel
 	(*ShipRequest)(nil),                // 1: dengbei.node.v1.ShipRequest
@@ -13042,132 +13133,133 @@ var file_node_nodepb_node_proto_goTypes = []any{
 	(*StoredFormat)(nil),               // 77: dengbei.node.v1.StoredFormat
 	(*ShowRecordRequest)(nil),          // 78: dengbei.node.v1.ShowRecordRequest
 	(*Record)(nil),                     // 79: dengbei.node.v1.Record
-	(*RecordEvent)(nil),                // 80: dengbei.node.v1.RecordEvent
-	(*Cancellation)(nil),               // 81: dengbei.node.v1.Cancellation
-	(*PrepareCancellationRequest)(nil), // 82: dengbei.node.v1.PrepareCancellationRequest
-	(*CancelRequest)(nil),              // 83: dengbei.node.v1.CancelRequest
-	(*CaseRequest)(nil),                // 84: dengbei.node.v1.CaseRequest
-	(*CaseReply)(nil),                  // 85: dengbei.node.v1.CaseReply
-	(*JointCase)(nil),                  // 86: dengbei.node.v1.JointCase
-	(*Agency)(nil),                     // 87: dengbei.node.v1.Agency
-	(*CasePart)(nil),                   // 88: dengbei.node.v1.CasePart
-	(*RecordStatus)(nil),               // 89: dengbei.node.v1.RecordStatus
-	(*Version)(nil),                    // 90: dengbei.node.v1.Version
-	(*Copy)(nil),                       // 91: dengbei.node.v1.Copy
-	(*CertificateReply)(nil),           // 92: dengbei.node.v1.CertificateReply
-	(*FindRecordsRequest)(nil),         // 93: dengbei.node.v1.FindRecordsRequest
-	(*FindRecordsReply)(nil),           // 94: dengbei.node.v1.FindRecordsReply
-	(*FoundRecord)(nil),                // 95: dengbei.node.v1.FoundRecord
-	(*SearchedCentre)(nil),             // 96: dengbei.node.v1.SearchedCentre
-	(*StatisticsRequest)(nil),          // 97: dengbei.node.v1.StatisticsRequest
-	(*CoverageQuestion)(nil),           // 98: dengbei.node.v1.CoverageQuestion
-	(*StatisticsReply)(nil),            // 99: dengbei.node.v1.StatisticsReply
-	(*Tally)(nil),                      // 100: dengbei.node.v1.Tally
-	(*Coverage)(nil),                   // 101: dengbei.node.v1.Coverage
-	(*Target)(nil),                     // 102: dengbei.node.v1.Target
-	(*Question)(nil),                   // 103: dengbei.node.v1.Question
-	(*AskRequest)(nil),                 // 104: dengbei.node.v1.AskRequest
-	(*Verification)(nil),               // 105: dengbei.node.v1.Verification
-	(*ListVerificationsRequest)(nil),   // 106: dengbei.node.v1.ListVerificationsRequest
-	(*ListVerificationsReply)(nil),     // 107: dengbei.node.v1.ListVerificationsReply
-	(*ShowVerificationRequest)(nil),    // 108: dengbei.node.v1.ShowVerificationRequest
-	(*DecideVerificationRequest)(nil),  // 109: dengbei.node.v1.DecideVerificationRequest
-	(*ListBackupsRequest)(nil),         // 110: dengbei.node.v1.ListBackupsRequest
-	(*ListBackupsReply)(nil),           // 111: dengbei.node.v1.ListBackupsReply
-	(*ListHoldersRequest)(nil),         // 112: dengbei.node.v1.ListHoldersRequest
-	(*ListHoldersReply)(nil),           // 113: dengbei.node.v1.ListHoldersReply
-	(*Holder)(nil),                     // 114: dengbei.node.v1.Holder
-	(*Repository)(nil),                 // 115: dengbei.node.v1.Repository
-	(*Healed)(nil),                     // 116: dengbei.node.v1.Healed
-	(*SplitRequest)(nil),               // 117: dengbei.node.v1.SplitRequest
-	(*SplitReply)(nil),                 // 118: dengbei.node.v1.SplitReply
-	(*EscrowRequest)(nil),              // 119: dengbei.node.v1.EscrowRequest
-	(*EscrowReply)(nil),                // 120: dengbei.node.v1.EscrowReply
-	(*PresentRequest)(nil),             // 121: dengbei.node.v1.PresentRequest
-	(*PresentReply)(nil),               // 122: dengbei.node.v1.PresentReply
-	(*RecoverRequest)(nil),             // 123: dengbei.node.v1.RecoverRequest
-	(*RecoverReply)(nil),               // 124: dengbei.node.v1.RecoverReply
-	(*RecoveryReport)(nil),             // 125: dengbei.node.v1.RecoveryReport
-	(*RecoverySource)(nil),             // 126: dengbei.node.v1.RecoverySource
-	(*CheckRequest)(nil),               // 127: dengbei.node.v1.CheckRequest
-	(*CheckReply)(nil),                 // 128: dengbei.node.v1.CheckReply
-	(*ListCarriersRequest)(nil),        // 129: dengbei.node.v1.ListCarriersRequest
-	(*ListCarriersReply)(nil),          // 130: dengbei.node.v1.ListCarriersReply
-	(*Carrier)(nil),                    // 131: dengbei.node.v1.Carrier
-	(*Unwritten)(nil),                  // 132: dengbei.node.v1.Unwritten
-	(*Sampling)(nil),                   // 133: dengbei.node.v1.Sampling
-	(*LoadRequest)(nil),                // 134: dengbei.node.v1.LoadRequest
-	(*LoadReply)(nil),                  // 135: dengbei.node.v1.LoadReply
-	(*LoadStart)(nil),                  // 136: dengbei.node.v1.LoadStart
-	(*LoadedFile)(nil),                 // 137: dengbei.node.v1.LoadedFile
-	(*LoadEnd)(nil),                    // 138: dengbei.node.v1.LoadEnd
-	(*Mark)(nil),                       // 139: dengbei.node.v1.Mark
-	(*ReportCarrierRequest)(nil),       // 140: dengbei.node.v1.ReportCarrierRequest
-	(*ProposeRequest)(nil),             // 141: dengbei.node.v1.ProposeRequest
-	(*ProposeReply)(nil),               // 142: dengbei.node.v1.ProposeReply
-	(*Outcome)(nil),                    // 143: dengbei.node.v1.Outcome
-	(*Registered)(nil),                 // 144: dengbei.node.v1.Registered
-	(*ReadIndexRequest)(nil),           // 145: dengbei.node.v1.ReadIndexRequest
-	(*ReadIndexReply)(nil),             // 146: dengbei.node.v1.ReadIndexReply
-	(*CosignRequest)(nil),              // 147: dengbei.node.v1.CosignRequest
-	(*CosignReply)(nil),                // 148: dengbei.node.v1.CosignReply
-	(*HealthRequest)(nil),              // 149: dengbei.node.v1.HealthRequest
-	(*HealthReply)(nil),                // 150: dengbei.node.v1.HealthReply
-	(*MemberHealth)(nil),               // 151: dengbei.node.v1.MemberHealth
-	(*TransferLeadershipRequest)(nil),  // 152: dengbei.node.v1.TransferLeadershipRequest
-	(*TransferLeadershipReply)(nil),    // 153: dengbei.node.v1.TransferLeadershipReply
-	(*ChangeVoteRequest)(nil),          // 154: dengbei.node.v1.ChangeVoteRequest
-	(*PrepareRemovalRequest)(nil),      // 155: dengbei.node.v1.PrepareRemovalRequest
-	(*PrepareRemovalReply)(nil),        // 156: dengbei.node.v1.PrepareRemovalReply
-	(*HeldCopy)(nil),                   // 157: dengbei.node.v1.HeldCopy
-	(*RemoveRequest)(nil),              // 158: dengbei.node.v1.RemoveRequest
-	(*ConfirmDateRequest)(nil),         // 159: dengbei.node.v1.ConfirmDateRequest
-	(*ConfirmDateReply)(nil),           // 160: dengbei.node.v1.ConfirmDateReply
-	(*DrainRequest)(nil),               // 161: dengbei.node.v1.DrainRequest
-	(*DrainReply)(nil),                 // 162: dengbei.node.v1.DrainReply
-	(*PositionRequest)(nil),            // 163: dengbei.node.v1.PositionRequest
-	(*PositionReply)(nil),              // 164: dengbei.node.v1.PositionReply
-	(*EntriesRequest)(nil),             // 165: dengbei.node.v1.EntriesRequest
-	(*EntriesReply)(nil),               // 166: dengbei.node.v1.EntriesReply
-	(*LogEntry)(nil),                   // 167: dengbei.node.v1.LogEntry
-	(*ExportRequest)(nil),              // 168: dengbei.node.v1.ExportRequest
-	(*ExportReply)(nil),                // 169: dengbei.node.v1.ExportReply
-	nil,                                // 170: dengbei.node.v1.ShipReply.ListsEntry
-	nil,                                // 171: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	nil,                                // 172: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	nil,                                // 173: dengbei.node.v1.RegisteredHandover.ChecksEntry
-	(*registrypb.Member)(nil),          // 174: dengbei.registry.v1.Member
-	(*MessagePart)(nil),                // 175: dengbei.node.v1.MessagePart
-	(*registrypb.Agreement)(nil),       // 176: dengbei.registry.v1.Agreement
-	(*Contents)(nil),                   // 177: dengbei.node.v1.Contents
-	(*LaterEvent)(nil),                 // 178: dengbei.node.v1.LaterEvent
-	(*registrypb.Record)(nil),          // 179: dengbei.registry.v1.Record
-	(*registrypb.FailureDomain)(nil),   // 180: dengbei.registry.v1.FailureDomain
-	(*CopyStanding)(nil),               // 181: dengbei.node.v1.CopyStanding
-	(*PaperCheck)(nil),                 // 182: dengbei.node.v1.PaperCheck
-	(*CarrierDestruction)(nil),         // 183: dengbei.node.v1.CarrierDestruction
-	(*registrypb.PutArrival)(nil),      // 184: dengbei.registry.v1.PutArrival
-	(*registrypb.Receipt)(nil),         // 185: dengbei.registry.v1.Receipt
+	(*Caveat)(nil),                     // 80: dengbei.node.v1.Caveat
+	(*RecordEvent)(nil),                // 81: dengbei.node.v1.RecordEvent
+	(*Cancellation)(nil),               // 82: dengbei.node.v1.Cancellation
+	(*PrepareCancellationRequest)(nil), // 83: dengbei.node.v1.PrepareCancellationRequest
+	(*CancelRequest)(nil),              // 84: dengbei.node.v1.CancelRequest
+	(*CaseRequest)(nil),                // 85: dengbei.node.v1.CaseRequest
+	(*CaseReply)(nil),                  // 86: dengbei.node.v1.CaseReply
+	(*JointCase)(nil),                  // 87: dengbei.node.v1.JointCase
+	(*Agency)(nil),                     // 88: dengbei.node.v1.Agency
+	(*CasePart)(nil),                   // 89: dengbei.node.v1.CasePart
+	(*RecordStatus)(nil),               // 90: dengbei.node.v1.RecordStatus
+	(*Version)(nil),                    // 91: dengbei.node.v1.Version
+	(*Copy)(nil),                       // 92: dengbei.node.v1.Copy
+	(*CertificateReply)(nil),           // 93: dengbei.node.v1.CertificateReply
+	(*FindRecordsRequest)(nil),         // 94: dengbei.node.v1.FindRecordsRequest
+	(*FindRecordsReply)(nil),           // 95: dengbei.node.v1.FindRecordsReply
+	(*FoundRecord)(nil),                // 96: dengbei.node.v1.FoundRecord
+	(*SearchedCentre)(nil),             // 97: dengbei.node.v1.SearchedCentre
+	(*StatisticsRequest)(nil),          // 98: dengbei.node.v1.StatisticsRequest
+	(*CoverageQuestion)(nil),           // 99: dengbei.node.v1.CoverageQuestion
+	(*StatisticsReply)(nil),            // 100: dengbei.node.v1.StatisticsReply
+	(*Tally)(nil),                      // 101: dengbei.node.v1.Tally
+	(*Coverage)(nil),                   // 102: dengbei.node.v1.Coverage
+	(*Target)(nil),                     // 103: dengbei.node.v1.Target
+	(*Question)(nil),                   // 104: dengbei.node.v1.Question
+	(*AskRequest)(nil),                 // 105: dengbei.node.v1.AskRequest
+	(*Verification)(nil),               // 106: dengbei.node.v1.Verification
+	(*ListVerificationsRequest)(nil),   // 107: dengbei.node.v1.ListVerificationsRequest
+	(*ListVerificationsReply)(nil),     // 108: dengbei.node.v1.ListVerificationsReply
+	(*ShowVerificationRequest)(nil),    // 109: dengbei.node.v1.ShowVerificationRequest
+	(*DecideVerificationRequest)(nil),  // 110: dengbei.node.v1.DecideVerificationRequest
+	(*ListBackupsRequest)(nil),         // 111: dengbei.node.v1.ListBackupsRequest
+	(*ListBackupsReply)(nil),           // 112: dengbei.node.v1.ListBackupsReply
+	(*ListHoldersRequest)(nil),         // 113: dengbei.node.v1.ListHoldersRequest
+	(*ListHoldersReply)(nil),           // 114: dengbei.node.v1.ListHoldersReply
+	(*Holder)(nil),                     // 115: dengbei.node.v1.Holder
+	(*Repository)(nil),                 // 116: dengbei.node.v1.Repository
+	(*Healed)(nil),                     // 117: dengbei.node.v1.Healed
+	(*SplitRequest)(nil),               // 118: dengbei.node.v1.SplitRequest
+	(*SplitReply)(nil),                 // 119: dengbei.node.v1.SplitReply
+	(*EscrowRequest)(nil),              // 120: dengbei.node.v1.EscrowRequest
+	(*EscrowReply)(nil),                // 121: dengbei.node.v1.EscrowReply
+	(*PresentRequest)(nil),             // 122: dengbei.node.v1.PresentRequest
+	(*PresentReply)(nil),               // 123: dengbei.node.v1.PresentReply
+	(*RecoverRequest)(nil),             // 124: dengbei.node.v1.RecoverRequest
+	(*RecoverReply)(nil),               // 125: dengbei.node.v1.RecoverReply
+	(*RecoveryReport)(nil),             // 126: dengbei.node.v1.RecoveryReport
+	(*RecoverySource)(nil),             // 127: dengbei.node.v1.RecoverySource
+	(*CheckRequest)(nil),               // 128: dengbei.node.v1.CheckRequest
+	(*CheckReply)(nil),                 // 129: dengbei.node.v1.CheckReply
+	(*ListCarriersRequest)(nil),        // 130: dengbei.node.v1.ListCarriersRequest
+	(*ListCarriersReply)(nil),          // 131: dengbei.node.v1.ListCarriersReply
+	(*Carrier)(nil),                    // 132: dengbei.node.v1.Carrier
+	(*Unwritten)(nil),                  // 133: dengbei.node.v1.Unwritten
+	(*Sampling)(nil),                   // 134: dengbei.node.v1.Sampling
+	(*LoadRequest)(nil),                // 135: dengbei.node.v1.LoadRequest
+	(*LoadReply)(nil),                  // 136: dengbei.node.v1.LoadReply
+	(*LoadStart)(nil),                  // 137: dengbei.node.v1.LoadStart
+	(*LoadedFile)(nil),                 // 138: dengbei.node.v1.LoadedFile
+	(*LoadEnd)(nil),                    // 139: dengbei.node.v1.LoadEnd
+	(*Mark)(nil),                       // 140: dengbei.node.v1.Mark
+	(*ReportCarrierRequest)(nil),       // 141: dengbei.node.v1.ReportCarrierRequest
+	(*ProposeRequest)(nil),             // 142: dengbei.node.v1.ProposeRequest
+	(*ProposeReply)(nil),               // 143: dengbei.node.v1.ProposeReply
+	(*Outcome)(nil),                    // 144: dengbei.node.v1.Outcome
+	(*Registered)(nil),                 // 145: dengbei.node.v1.Registered
+	(*ReadIndexRequest)(nil),           // 146: dengbei.node.v1.ReadIndexRequest
+	(*ReadIndexReply)(nil),             // 147: dengbei.node.v1.ReadIndexReply
+	(*CosignRequest)(nil),              // 148: dengbei.node.v1.CosignRequest
+	(*CosignReply)(nil),                // 149: dengbei.node.v1.CosignReply
+	(*HealthRequest)(nil),              // 150: dengbei.node.v1.HealthRequest
+	(*HealthReply)(nil),                // 151: dengbei.node.v1.HealthReply
+	(*MemberHealth)(nil),               // 152: dengbei.node.v1.MemberHealth
+	(*TransferLeadershipRequest)(nil),  // 153: dengbei.node.v1.TransferLeadershipRequest
+	(*TransferLeadershipReply)(nil),    // 154: dengbei.node.v1.TransferLeadershipReply
+	(*ChangeVoteRequest)(nil),          // 155: dengbei.node.v1.ChangeVoteRequest
+	(*PrepareRemovalRequest)(nil),      // 156: dengbei.node.v1.PrepareRemovalRequest
+	(*PrepareRemovalReply)(nil),        // 157: dengbei.node.v1.PrepareRemovalReply
+	(*HeldCopy)(nil),                   // 158: dengbei.node.v1.HeldCopy
+	(*RemoveRequest)(nil),              // 159: dengbei.node.v1.RemoveRequest
+	(*ConfirmDateRequest)(nil),         // 160: dengbei.node.v1.ConfirmDateRequest
+	(*ConfirmDateReply)(nil),           // 161: dengbei.node.v1.ConfirmDateReply
+	(*DrainRequest)(nil),               // 162: dengbei.node.v1.DrainRequest
+	(*DrainReply)(nil),                 // 163: dengbei.node.v1.DrainReply
+	(*PositionRequest)(nil),            // 164: dengbei.node.v1.PositionRequest
+	(*PositionReply)(nil),              // 165: dengbei.node.v1.PositionReply
+	(*EntriesRequest)(nil),             // 166: dengbei.node.v1.EntriesRequest
+	(*EntriesReply)(nil),               // 167: dengbei.node.v1.EntriesReply
+	(*LogEntry)(nil),                   // 168: dengbei.node.v1.LogEntry
+	(*ExportRequest)(nil),              // 169: dengbei.node.v1.ExportRequest
+	(*ExportReply)(nil),                // 170: dengbei.node.v1.ExportReply
+	nil,                                // 171: dengbei.node.v1.ShipReply.ListsEntry
+	nil,                                // 172: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	nil,                                // 173: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	nil,                                // 174: dengbei.node.v1.RegisteredHandover.ChecksEntry
+	(*registrypb.Member)(nil),          // 175: dengbei.registry.v1.Member
+	(*MessagePart)(nil),                // 176: dengbei.node.v1.MessagePart
+	(*registrypb.Agreement)(nil),       // 177: dengbei.registry.v1.Agreement
+	(*Contents)(nil),                   // 178: dengbei.node.v1.Contents
+	(*LaterEvent)(nil),                 // 179: dengbei.node.v1.LaterEvent
+	(*registrypb.Record)(nil),          // 180: dengbei.registry.v1.Record
+	(*registrypb.FailureDomain)(nil),   // 181: dengbei.registry.v1.FailureDomain
+	(*CopyStanding)(nil),               // 182: dengbei.node.v1.CopyStanding
+	(*PaperCheck)(nil),                 // 183: dengbei.node.v1.PaperCheck
+	(*CarrierDestruction)(nil),         // 184: dengbei.node.v1.CarrierDestruction
+	(*registrypb.PutArrival)(nil),      // 185: dengbei.registry.v1.PutArrival
+	(*registrypb.Receipt)(nil),         // 186: dengbei.registry.v1.Receipt
 }
 var file_node_nodepb_node_proto_depIdxs = []int32{
-	170, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
-	174, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
-	171, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	174, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
-	172, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	174, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
+	171, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
+	175, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
+	172, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	175, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
+	173, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	175, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
 	0,   // 6: dengbei.node.v1.MembersRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	13,  // 7: dengbei.node.v1.MembersReply.members:type_name -> dengbei.node.v1.MemberStatus
-	174, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
+	175, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
 	21,  // 9: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
 	17,  // 10: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
 	16,  // 11: dengbei.node.v1.StatusReply.jobs:type_name -> dengbei.node.v1.JobStatus
 	20,  // 12: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
-	175, // 13: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
-	176, // 14: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
-	176, // 15: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
+	176, // 13: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
+	177, // 14: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
+	177, // 15: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
 	0,   // 16: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	176, // 17: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
+	177, // 17: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
 	50,  // 18: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
 	51,  // 19: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
 	48,  // 20: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
@@ -13180,215 +13272,217 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	53,  // 27: dengbei.node.v1.SubmitReply.chunking:type_name -> dengbei.node.v1.Chunking
 	55,  // 28: dengbei.node.v1.SubmitReply.chunks_wanted:type_name -> dengbei.node.v1.ChunksWanted
 	57,  // 29: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
-	175, // 30: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
+	176, // 30: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
 	61,  // 31: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
 	63,  // 32: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
 	62,  // 33: dengbei.node.v1.Submission.handover:type_name -> dengbei.node.v1.RegisteredHandover
-	177, // 34: dengbei.node.v1.Submission.contents:type_name -> dengbei.node.v1.Contents
+	178, // 34: dengbei.node.v1.Submission.contents:type_name -> dengbei.node.v1.Contents
 	70,  // 35: dengbei.node.v1.Submission.unsettled:type_name -> dengbei.node.v1.UnsettledCheck
 	57,  // 36: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
-	178, // 37: dengbei.node.v1.RegisteredHandover.later:type_name -> dengbei.node.v1.LaterEvent
+	179, // 37: dengbei.node.v1.RegisteredHandover.later:type_name -> dengbei.node.v1.LaterEvent
 	63,  // 38: dengbei.node.v1.RegisteredHandover.packages:type_name -> dengbei.node.v1.SubmittedPackage
-	173, // 39: dengbei.node.v1.RegisteredHandover.checks:type_name -> dengbei.node.v1.RegisteredHandover.ChecksEntry
+	174, // 39: dengbei.node.v1.RegisteredHandover.checks:type_name -> dengbei.node.v1.RegisteredHandover.ChecksEntry
 	64,  // 40: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
-	177, // 41: dengbei.node.v1.SubmittedPackage.contents:type_name -> dengbei.node.v1.Contents
+	178, // 41: dengbei.node.v1.SubmittedPackage.contents:type_name -> dengbei.node.v1.Contents
 	60,  // 42: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
 	0,   // 43: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	79,  // 44: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
 	77,  // 45: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
 	0,   // 46: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	179, // 47: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
-	91,  // 48: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
-	90,  // 49: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
-	81,  // 50: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
-	80,  // 51: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
-	0,   // 52: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	86,  // 53: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
-	87,  // 54: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
-	88,  // 55: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
-	178, // 56: dengbei.node.v1.RecordStatus.changes:type_name -> dengbei.node.v1.LaterEvent
-	180, // 57: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
-	181, // 58: dengbei.node.v1.Copy.standing:type_name -> dengbei.node.v1.CopyStanding
-	89,  // 59: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
-	177, // 60: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
-	182, // 61: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
-	95,  // 62: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
-	96,  // 63: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
-	79,  // 64: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
-	98,  // 65: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
-	0,   // 66: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	100, // 67: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
-	101, // 68: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
-	102, // 69: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
-	101, // 70: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
-	103, // 71: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
-	103, // 72: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
-	105, // 73: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
-	115, // 74: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
-	114, // 75: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	80,  // 76: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
-	125, // 77: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	126, // 78: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	116, // 79: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	131, // 80: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	132, // 81: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	133, // 82: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	131, // 83: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
-	183, // 84: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
-	136, // 85: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	137, // 86: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	138, // 87: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	139, // 88: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	139, // 89: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	143, // 90: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	144, // 91: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	151, // 92: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
-	13,  // 93: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	157, // 94: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	167, // 95: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
-	7,   // 96: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
-	9,   // 97: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
-	11,  // 98: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
-	14,  // 99: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
-	18,  // 100: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
-	22,  // 101: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
-	24,  // 102: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
-	26,  // 103: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
-	28,  // 104: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
-	35,  // 105: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
-	37,  // 106: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
-	39,  // 107: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	149, // 108: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	152, // 109: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	154, // 110: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	155, // 111: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	158, // 112: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	161, // 113: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	159, // 114: dengbei.node.v1.Network.ConfirmDate:input_type -> dengbei.node.v1.ConfirmDateRequest
-	41,  // 115: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	43,  // 116: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	45,  // 117: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	30,  // 118: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	31,  // 119: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	30,  // 120: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	33,  // 121: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	168, // 122: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	47,  // 123: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	47,  // 124: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	65,  // 125: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	67,  // 126: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	69,  // 127: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	71,  // 128: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	72,  // 129: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	67,  // 130: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	73,  // 131: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	78,  // 132: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	78,  // 133: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	93,  // 134: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	97,  // 135: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	78,  // 136: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	82,  // 137: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	83,  // 138: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	78,  // 139: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	75,  // 140: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	84,  // 141: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	104, // 142: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	106, // 143: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	108, // 144: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	109, // 145: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	110, // 146: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	112, // 147: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	117, // 148: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	119, // 149: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	121, // 150: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	123, // 151: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	127, // 152: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	129, // 153: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	134, // 154: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	140, // 155: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	1,   // 156: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
-	184, // 157: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	141, // 158: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	145, // 159: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	147, // 160: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	5,   // 161: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	3,   // 162: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	163, // 163: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	165, // 164: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	8,   // 165: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	10,  // 166: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	12,  // 167: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	15,  // 168: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	19,  // 169: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	23,  // 170: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	25,  // 171: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	27,  // 172: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	29,  // 173: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	36,  // 174: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	38,  // 175: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	40,  // 176: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	150, // 177: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	153, // 178: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	13,  // 179: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	156, // 180: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	13,  // 181: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	162, // 182: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	160, // 183: dengbei.node.v1.Network.ConfirmDate:output_type -> dengbei.node.v1.ConfirmDateReply
-	42,  // 184: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	44,  // 185: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	46,  // 186: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	32,  // 187: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	32,  // 188: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	32,  // 189: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	34,  // 190: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	169, // 191: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	52,  // 192: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	52,  // 193: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	66,  // 194: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	60,  // 195: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	60,  // 196: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	60,  // 197: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	60,  // 198: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	68,  // 199: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	74,  // 200: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	79,  // 201: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	92,  // 202: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	94,  // 203: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	99,  // 204: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	89,  // 205: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	79,  // 206: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	79,  // 207: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	68,  // 208: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	76,  // 209: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	85,  // 210: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	105, // 211: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	107, // 212: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	105, // 213: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	105, // 214: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	111, // 215: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	113, // 216: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	118, // 217: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	120, // 218: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	122, // 219: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	124, // 220: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	128, // 221: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	130, // 222: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	135, // 223: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	131, // 224: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	2,   // 225: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
-	185, // 226: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	142, // 227: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	146, // 228: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	148, // 229: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	6,   // 230: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	4,   // 231: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	164, // 232: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	166, // 233: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	165, // [165:234] is the sub-list for method output_type
-	96,  // [96:165] is the sub-list for method input_type
-	96,  // [96:96] is the sub-list for extension type_name
-	96,  // [96:96] is the sub-list for extension extendee
-	0,   // [0:96] is the sub-list for field type_name
+	180, // 47: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
+	92,  // 48: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
+	91,  // 49: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
+	82,  // 50: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
+	81,  // 51: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
+	80,  // 52: dengbei.node.v1.Record.caveats:type_name -> dengbei.node.v1.Caveat
+	0,   // 53: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	87,  // 54: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
+	88,  // 55: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
+	89,  // 56: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
+	179, // 57: dengbei.node.v1.RecordStatus.changes:type_name -> dengbei.node.v1.LaterEvent
+	181, // 58: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
+	182, // 59: dengbei.node.v1.Copy.standing:type_name -> dengbei.node.v1.CopyStanding
+	90,  // 60: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
+	178, // 61: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
+	183, // 62: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
+	80,  // 63: dengbei.node.v1.CertificateReply.caveats:type_name -> dengbei.node.v1.Caveat
+	96,  // 64: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
+	97,  // 65: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
+	79,  // 66: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
+	99,  // 67: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
+	0,   // 68: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	101, // 69: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
+	102, // 70: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
+	103, // 71: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
+	102, // 72: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
+	104, // 73: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
+	104, // 74: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
+	106, // 75: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
+	116, // 76: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
+	115, // 77: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
+	81,  // 78: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
+	126, // 79: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	127, // 80: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	117, // 81: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	132, // 82: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	133, // 83: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	134, // 84: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	132, // 85: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
+	184, // 86: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
+	137, // 87: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	138, // 88: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	139, // 89: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	140, // 90: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	140, // 91: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	144, // 92: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	145, // 93: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	152, // 94: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	13,  // 95: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
+	158, // 96: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	168, // 97: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	7,   // 98: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
+	9,   // 99: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
+	11,  // 100: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
+	14,  // 101: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
+	18,  // 102: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
+	22,  // 103: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
+	24,  // 104: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
+	26,  // 105: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
+	28,  // 106: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
+	35,  // 107: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
+	37,  // 108: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
+	39,  // 109: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
+	150, // 110: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	153, // 111: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	155, // 112: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	156, // 113: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	159, // 114: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	162, // 115: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	160, // 116: dengbei.node.v1.Network.ConfirmDate:input_type -> dengbei.node.v1.ConfirmDateRequest
+	41,  // 117: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	43,  // 118: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	45,  // 119: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	30,  // 120: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	31,  // 121: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	30,  // 122: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	33,  // 123: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	169, // 124: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	47,  // 125: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	47,  // 126: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	65,  // 127: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	67,  // 128: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	69,  // 129: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	71,  // 130: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	72,  // 131: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	67,  // 132: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	73,  // 133: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	78,  // 134: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	78,  // 135: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	94,  // 136: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	98,  // 137: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	78,  // 138: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	83,  // 139: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	84,  // 140: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	78,  // 141: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	75,  // 142: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	85,  // 143: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	105, // 144: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	107, // 145: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	109, // 146: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	110, // 147: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	111, // 148: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	113, // 149: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	118, // 150: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	120, // 151: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	122, // 152: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	124, // 153: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	128, // 154: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	130, // 155: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	135, // 156: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	141, // 157: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 158: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	185, // 159: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	142, // 160: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	146, // 161: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	148, // 162: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	5,   // 163: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 164: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	164, // 165: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	166, // 166: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	8,   // 167: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	10,  // 168: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	12,  // 169: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	15,  // 170: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	19,  // 171: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	23,  // 172: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	25,  // 173: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	27,  // 174: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	29,  // 175: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	36,  // 176: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	38,  // 177: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	40,  // 178: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	151, // 179: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	154, // 180: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	13,  // 181: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	157, // 182: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	13,  // 183: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	163, // 184: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	161, // 185: dengbei.node.v1.Network.ConfirmDate:output_type -> dengbei.node.v1.ConfirmDateReply
+	42,  // 186: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	44,  // 187: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	46,  // 188: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	32,  // 189: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	32,  // 190: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	32,  // 191: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	34,  // 192: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	170, // 193: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	52,  // 194: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	52,  // 195: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	66,  // 196: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	60,  // 197: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	60,  // 198: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	60,  // 199: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	60,  // 200: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	68,  // 201: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	74,  // 202: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	79,  // 203: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	93,  // 204: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	95,  // 205: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	100, // 206: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	90,  // 207: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	79,  // 208: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	79,  // 209: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	68,  // 210: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	76,  // 211: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	86,  // 212: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	106, // 213: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	108, // 214: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	106, // 215: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	106, // 216: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	112, // 217: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	114, // 218: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	119, // 219: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	121, // 220: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	123, // 221: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	125, // 222: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	129, // 223: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	131, // 224: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	136, // 225: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	132, // 226: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 227: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	186, // 228: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	143, // 229: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	147, // 230: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	149, // 231: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	6,   // 232: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	4,   // 233: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	165, // 234: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	167, // 235: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	167, // [167:236] is the sub-list for method output_type
+	98,  // [98:167] is the sub-list for method input_type
+	98,  // [98:98] is the sub-list for extension type_name
+	98,  // [98:98] is the sub-list for extension extendee
+	0,   // [0:98] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_node_proto_init() }
@@ -13409,7 +13503,7 @@ func file_node_nodepb_node_proto_init() {
 		(*SubmitRequest_Chunk)(nil),
 	}
 	file_node_nodepb_node_proto_msgTypes[78].OneofWrappers = []any{}
-	file_node_nodepb_node_proto_msgTypes[134].OneofWrappers = []any{
+	file_node_nodepb_node_proto_msgTypes[135].OneofWrappers = []any{
 		(*LoadReply_Start)(nil),
 		(*LoadReply_File)(nil),
 		(*LoadReply_Data)(nil),
@@ -13421,7 +13515,7 @@ func file_node_nodepb_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_node_proto_rawDesc), len(file_node_nodepb_node_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   173,
+			NumMessages:   174,
 			NumExtensions: 0,
 			NumServices:   8,
 		},
