@@ -125,6 +125,16 @@ func TestADeliveryCountsOnlyRemoteCopiesAsSuch(t *testing.T) {
 	n.wantPage(t, "submissions/"+id, []string{`<li class="done">异地副本<small>1 份；其他中心另有 1 份`}, nil)
 }
 
+func TestAUnitIsToldWhenItsOriginalsMayGo(t *testing.T) {
+	n, id := newFakeNode(identity.Registrant), strings.Repeat("a", 64)
+	s := &nodepb.Submission{Id: id, State: "registered", Published: true, Numbers: []string{formRecord}}
+	n.replies["Submissions/Show"] = s
+	n.wantPage(t, "submissions/"+id, []string{"请勿删除原件"}, []string{"处置原件"})
+
+	s.OffsiteCopies, s.OriginalsMayGo = 1, true
+	n.wantPage(t, "submissions/"+id, []string{"处置原件"}, []string{"请勿删除原件"})
+}
+
 func TestAnEmptyCentreShowsNoFiguresOfCopies(t *testing.T) {
 	n := nodeWithANearCopy(identity.Custodian)
 	n.replies["Operation/Safety"] = &nodepb.SafetyReply{Escrow: "none", Outlook: &nodepb.RepositorySafety{

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 
@@ -55,6 +56,9 @@ type Word struct {
 	Numbers []string
 	Reasons []string
 	Suspect string // why a registered version does not count for the retention rule
+
+	Incomplete bool // its certificate names something that a dump in it may lack
+	Copied     bool // another centre has it, so that the unit's files may go
 }
 
 // States after which the centre does no more.
@@ -173,7 +177,7 @@ func (a *Agent) turn(ctx context.Context, i int, anyway bool) error {
 			state.Tried = a.now().UTC()
 		}
 	}
-	if news := a.follow(ctx, log, j); err == nil {
+	if news := a.follow(ctx, log, j, anyway); err == nil {
 		err = news
 	}
 	if ctx.Err() != nil {
@@ -211,7 +215,7 @@ func (a *Agent) handIn(ctx context.Context, log *slog.Logger, job *Job, j *journ
 	var err error
 	watched := job.Folder
 	if watched == "" {
-		watched = filepath.Join(j.dir, spoolName)
+		watched = j.spool()
 		err = a.spool(ctx, log, job, watched, due, last)
 	}
 	failed = errors.Join(failed, err)
@@ -336,17 +340,28 @@ func (a *Agent) send(ctx context.Context, log *slog.Logger, j *journal, d *Deliv
 	return j.set(d)
 }
 
-// follow asks what became of everything that was handed in, and fetches certificates.
-func (a *Agent) follow(ctx context.Context, log *slog.Logger, j *journal) error {
-	var failed error
+// copyCheckInterval is how often a running agent asks whether another centre has a dump. At a lone centre it asks for ever.
+const copyCheckInterval = 5 * time.Minute
+
+// follow asks what became of everything that was handed in, fetches certificates, and removes the dumps that are not needed any more.
+func (a *Agent) follow(ctx context.Context, log *slog.Logger, j *journal, anyway bool) error {
+	spooled, failed := j.spooled()
 	for i, d := range j.all {
-		if d.Received && !d.settled() || d.Suspect != "" && i == len(j.all)-1 { // an officer may confirm it
-			if err := a.ask(ctx, log, j, d); err != nil {
-				failed = errors.Join(failed, fmt.Errorf("submission %.16s…: %w", d.ID, err))
-			}
+		undecided := d.Received && !d.settled()
+		confirmable := d.Suspect != "" && i == len(j.all)-1 // an officer may confirm it
+		awaitsCopy := d.State == registered && !d.Copied && slices.Contains(spooled, d)
+		checkDue := anyway || a.now().Sub(d.asked).Abs() >= copyCheckInterval
+		if !undecided && !confirmable && !(awaitsCopy && checkDue) {
+			continue
+		}
+
+		if err := a.ask(ctx, log, j, d); err != nil {
+			failed = errors.Join(failed, fmt.Errorf("submission %.16s…: %w", d.ID, err))
+		} else {
+			d.asked = a.now()
 		}
 	}
-	return failed
+	return errors.Join(failed, j.clear())
 }
 
 func (a *Agent) ask(ctx context.Context, log *slog.Logger, j *journal, d *Delivery) error {
@@ -354,7 +369,8 @@ func (a *Agent) ask(ctx context.Context, log *slog.Logger, j *journal, d *Delive
 	if err != nil {
 		return err
 	}
-	if w.State == d.State && (w.State != registered || d.Certified && w.Suspect == d.Suspect) {
+	sameVerdict := w.Suspect == d.Suspect && w.Incomplete == d.Incomplete && w.Copied == d.Copied
+	if w.State == d.State && (w.State != registered || d.Certified && sameVerdict) {
 		return nil
 	}
 	if w.Suspect != "" && d.Suspect == "" {
@@ -364,11 +380,15 @@ func (a *Agent) ask(ctx context.Context, log *slog.Logger, j *journal, d *Delive
 		return errors.New("the centre calls it registered and names no number")
 	}
 	d.State, d.Numbers, d.Reasons, d.Suspect = w.State, w.Numbers, w.Reasons, w.Suspect
+	d.Incomplete, d.Copied = w.Incomplete, w.Copied
 	switch w.State {
 	case returned, refused:
 		d.Certified = true // there will be none
 		log.Error("the centre turned a delivery down", "submission", d.ID, "folder", d.Folder, "state", w.State)
 	case registered:
+		if d.Certified {
+			break
+		}
 		for _, number := range d.Numbers {
 			b, err := a.centre.Certificate(ctx, number)
 			if err != nil {
@@ -380,9 +400,6 @@ func (a *Agent) ask(ctx context.Context, log *slog.Logger, j *journal, d *Delive
 			if err := writeFile(j.path(d.ID, number+".cert"), b); err != nil {
 				return err
 			}
-		}
-		if err := j.clear(d); err != nil {
-			return err
 		}
 		d.Certified = true
 		log.Info("registered", "submission", d.ID, "numbers", d.Numbers)

@@ -150,7 +150,7 @@ func (c *centre) Show(_ context.Context, id string) (Word, error) {
 	if c.nameless {
 		return Word{State: c.decision}, nil
 	}
-	return Word{State: c.decision, Numbers: []string{"N" + id[:8]}, Suspect: c.suspect}, c.lose()
+	return Word{State: c.decision, Numbers: []string{"N" + id[:8]}, Suspect: c.suspect, Copied: c.decision == registered}, c.lose()
 }
 
 func (c *centre) Certificate(_ context.Context, number string) ([]byte, error) {
@@ -374,7 +374,7 @@ func TestRefusedDumpStays(t *testing.T) {
 	}
 }
 
-// A dump is removed once it is registered, and the agent may be killed while it does that.
+// A dump is removed once another centre has it, and the agent may be killed while it does that.
 func TestHalfRemovedDumpIsNotHandedIn(t *testing.T) {
 	c := &centre{have: map[string]string{}, decision: registered, slow: true}
 	a := newAgent(t, c, Job{Name: "j", MySQL: &MySQL{Database: "x"}, Every: time.Hour})

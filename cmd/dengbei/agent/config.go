@@ -77,7 +77,8 @@ type Job struct {
 	Batch    string            `yaml:"batch"`
 	Metadata map[string]string `yaml:"metadata"`
 
-	// Statement tells the officer why files that seem classified are not. StopOnSecrecy keeps a folder with any such file back.
+	// Statement tells the officer why files that seem classified are not. Without one, a folder or dump with such a file is kept
+	// back. StopOnSecrecy keeps it back even then.
 	Statement     string `yaml:"statement"`
 	StopOnSecrecy bool   `yaml:"stop_on_secrecy"`
 }

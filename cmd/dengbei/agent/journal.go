@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -18,7 +19,7 @@ import (
 //	deliveries/<ID>/              one delivery: delivery.json, which makes it count, and beside it
 //	    submission.json             the description, before anything was sent
 //	    receipt.json <number>.cert  what the centre gave for it
-//	spool/<run>/                  a dump until it, or a later one, is registered
+//	spool/<run>/                  a dump until another centre has it, or a later one takes its place
 type journal struct {
 	dir string
 	all []*Delivery // oldest first
@@ -49,6 +50,8 @@ type Delivery struct {
 	Content string    `json:"content"`          // as in [Parcel]
 	Amends  string    `json:"amends,omitempty"` // as in [Request]
 	At      time.Time `json:"at"`               // when it was described
+	// Serial orders a job's deliveries, which a clock that was wrong would not. Releases up to 0.6 wrote none.
+	Serial int `json:"serial,omitempty"`
 
 	// Received says that the centre has it. The receipt lies beside this file, unless the centre was recovered since and has none.
 	Received bool `json:"received"`
@@ -59,6 +62,11 @@ type Delivery struct {
 	Suspect string   `json:"suspect,omitempty"` // as in [Word]
 	// Certified says that the certificates of all numbers lie beside this file, or that there will be none.
 	Certified bool `json:"certified"`
+	// Incomplete and Copied are as in [Word].
+	Incomplete bool `json:"incomplete,omitempty"`
+	Copied     bool `json:"copied,omitempty"`
+
+	asked time.Time // when this process last asked the centre about it
 }
 
 // settled reports whether nothing more is to come of d.
@@ -66,7 +74,7 @@ func (d *Delivery) settled() bool { return d.Received && d.Certified }
 
 func openJournal(state, job string) (*journal, error) {
 	j := &journal{dir: filepath.Join(state, job)}
-	for _, dir := range []string{j.dir, filepath.Join(j.dir, deliveriesName), filepath.Join(j.dir, spoolName)} {
+	for _, dir := range []string{j.dir, filepath.Join(j.dir, deliveriesName), j.spool()} {
 		if err := os.Mkdir(dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 			return nil, fmt.Errorf("journal: %w", err)
 		}
@@ -76,6 +84,9 @@ func openJournal(state, job string) (*journal, error) {
 	}
 	return j, j.read()
 }
+
+// spool returns the folder of the dumps.
+func (j *journal) spool() string { return filepath.Join(j.dir, spoolName) }
 
 // path returns a path below a delivery.
 func (j *journal) path(id string, name ...string) string {
@@ -123,6 +134,9 @@ func (j *journal) begin(d *Delivery, p *Parcel) error {
 	if err := writeFile(j.path(d.ID, descriptionFile), p.Description); err != nil {
 		return err
 	}
+	if n := len(j.all); n > 0 {
+		d.Serial = j.all[n-1].Serial + 1
+	}
 	if err := j.set(d); err != nil {
 		return err
 	}
@@ -147,22 +161,6 @@ func (j *journal) forget(d *Delivery) error {
 	return durable.RemoveAll(j.path(d.ID))
 }
 
-// clear removes the dump of a registered delivery, and those before it that the centre has turned down: it takes their place.
-func (j *journal) clear(d *Delivery) error {
-	isDump := func(x *Delivery) bool { return filepath.Dir(x.Folder) == filepath.Join(j.dir, spoolName) } // not a folder of the unit
-	if !isDump(d) {
-		return nil
-	}
-	for _, x := range j.all {
-		if isDump(x) && (x == d || x.settled() && x.At.Before(d.At)) {
-			if err := durable.RemoveAll(x.Folder); err != nil {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
 // read fills in all deliveries.
 func (j *journal) read() error {
 	entries, err := os.ReadDir(filepath.Join(j.dir, deliveriesName))
@@ -180,6 +178,6 @@ func (j *journal) read() error {
 			j.all = append(j.all, d)
 		}
 	}
-	slices.SortFunc(j.all, func(a, b *Delivery) int { return a.At.Compare(b.At) })
+	slices.SortFunc(j.all, func(a, b *Delivery) int { return cmp.Or(cmp.Compare(a.Serial, b.Serial), a.At.Compare(b.At)) })
 	return nil
 }

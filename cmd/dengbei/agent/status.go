@@ -17,6 +17,7 @@ type Status struct {
 	Received  int       `json:"received"`          // deliveries that the centre has
 	Certified int       `json:"certified"`         // those whose certificates are here
 	Unsent    int       `json:"unsent"`            // deliveries without a receipt
+	Kept      int       `json:"kept"`              // dumps that are still on this machine
 	Suspect   string    `json:"suspect,omitempty"` // as in [Word], of the newest delivery
 	// Returned lists what the centre has returned or refused and that was not replaced since, with its reasons.
 	Returned []Delivery `json:"returned"`
@@ -42,6 +43,12 @@ func (c *Config) Statuses(now time.Time) ([]Status, error) {
 		if err := j.read(); err != nil {
 			return nil, fmt.Errorf("job %s: %w", job.Name, err)
 		}
+		spooled, err := j.spooled()
+		if err != nil && !gone(err) {
+			return nil, fmt.Errorf("job %s: %w", job.Name, err)
+		}
+		s.Kept = len(spooled)
+
 		subject := func(d *Delivery) string { // every dump takes the place of the one before
 			if job.Folder == "" {
 				return ""

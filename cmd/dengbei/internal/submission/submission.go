@@ -45,6 +45,7 @@ type View struct {
 	Paths      []string `json:"paths,omitempty"` // not in lists
 	Published  bool     `json:"published"`
 	Copies     uint32   `json:"offsite_copies"`
+	MayGo      bool     `json:"originals_may_go"`
 	LastError  string   `json:"last_error,omitempty"`
 	Batch      string   `json:"batch,omitempty"`
 	Scope      string   `json:"scope,omitempty"` // of the unit; in lists only
@@ -108,7 +109,7 @@ func ViewOf(s *nodepb.Submission) View {
 		Corrects: s.GetCorrects(), Repository: s.GetRepository(), Snapshot: s.GetSnapshot(), Paths: s.GetPaths(),
 		Published: s.GetPublished(), Copies: s.GetOffsiteCopies(), LastError: s.GetLastError(), Scope: s.GetScope(), Batch: s.GetBatch(),
 		Lacking: lackingOf(s.GetOutstanding()), ReceiptNumber: s.GetReceiptNumber(), OpenChecks: s.GetOpenChecks(),
-		OpenQuestions: s.GetOpenQuestions(), Provisional: s.GetProvisional(),
+		OpenQuestions: s.GetOpenQuestions(), Provisional: s.GetProvisional(), MayGo: s.GetOriginalsMayGo(),
 	}
 }
 
@@ -140,7 +141,19 @@ func (v View) text(w io.Writer) {
 	if v.Snapshot != "" {
 		fmt.Fprintf(w, "backup\trepository %s, snapshot %s, %d off-site copies\n", v.Repository, v.Snapshot, v.Copies)
 	}
+	line("originals (原件)", v.originals())
 	line("last error", v.LastError)
+}
+
+// originals says whether the unit still needs its own files.
+func (v View) originals() string {
+	switch {
+	case v.MayGo:
+		return "may go (可以删除): another centre has a verified copy"
+	case v.State == "returned", v.State == "refused":
+		return "keep them (请勿删除): this is not registered"
+	}
+	return "keep them (请勿删除) until another centre has a copy: `dengbei submission show` tells, and submit --wait offsite waits for it"
 }
 
 func submissionListCommand(a *cli.App) *cobra.Command {

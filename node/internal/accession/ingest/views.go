@@ -140,6 +140,7 @@ func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 	}
 
 	v.Published = true
+	stored := true
 	for i, rec := range records {
 		if registry.Blocked(rec) && i == 0 {
 			v.Title = ""
@@ -162,7 +163,11 @@ func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 		if rec.GetStatementSignature() == "" && rec.GetSeq() >= covered {
 			v.Provisional = true
 		}
+		if standing := recordinfo.StandingOf(rec); standing.Withheld() || standing.Gone() { // the copy of its backup lacks it, or will
+			stored = false
+		}
 	}
+	v.OriginalsMayGo = stored && v.GetPublished() && v.GetOffsiteCopies() > 0
 	return nil
 }
 
