@@ -15,9 +15,11 @@ import (
 type ZipNames struct {
 	// KeepAwkward changes only the names that could lead out of the folder into which the file is unpacked.
 	KeepAwkward bool
+	// Distinct, with KeepAwkward, also changes a name that would overwrite an earlier one when the file is unpacked on Windows.
+	Distinct bool
 
 	folders map[string]string // where each lies, by the path that was asked for
-	taken   map[string]bool   // in upper case, as Windows compares them, unless KeepAwkward is set
+	taken   map[string]bool   // see key
 	renamed []restored.Rename
 }
 
@@ -82,10 +84,27 @@ func (n *ZipNames) keeps(folder, name string) bool {
 }
 
 func (n *ZipNames) take(name string) (free bool) {
-	key := name
-	if !n.KeepAwkward {
-		key = strings.ToUpper(name)
-	}
+	key := n.key(name)
 	free, n.taken[key] = !n.taken[key], true
 	return free
+}
+
+// key is the same for paths that must not both be given out.
+func (n *ZipNames) key(name string) string {
+	switch {
+	case !n.KeepAwkward:
+		return strings.ToUpper(name)
+	case !n.Distinct:
+		return name
+	}
+
+	// Programs that unpack put _ in place of a sign that Windows refuses. Some do so with the dots and blanks at the end of a name too, and
+	// others drop those, so neither counts there.
+	replaced := strings.Map(func(c rune) rune {
+		if c < ' ' || strings.ContainsRune(`<>:"|?*`, c) {
+			return '_'
+		}
+		return unicode.ToUpper(c)
+	}, name)
+	return strings.TrimRight(replaced, ". _")
 }

@@ -31,7 +31,7 @@ type backing struct {
 	host, at, parent, group                        string
 	tags                                           []string
 	force, ignoreInode, ignoreCtime, atime, dryRun bool
-	noScan, skipUnchanged                          bool
+	noScan, skipUnchanged, allowEmpty              bool
 	readers                                        uint
 	checkpoint                                     time.Duration
 }
@@ -51,7 +51,7 @@ and there is no snapshot if it fails, where a pipe would leave one of half a dum
 Files that cannot be read, or that change meanwhile, are named, the rest is stored, and the exit status is 3. Sockets are left out.
 
 Empty input leaves no snapshot, and the exit status is 1. A directory that holds no file, and held some in the last snapshot, is named
-and stored, and the exit status is 3: its disk may not be mounted.
+and left out, and the exit status is 3: its disk may not be mounted. That goes on until it has files again, or --allow-empty confirms it.
 
 A backup that is cut off loses nothing it has stored. It leaves a snapshot with the tag "` + repository.PartialTag + `" of what was done, which the
 next backup of the same host and paths goes on from and removes once it is complete.`,
@@ -67,6 +67,7 @@ next backup of the same host and paths goes on from and removes once it is compl
 	f.StringVar(&b.parent, "parent", "", "go on from this `snapshot` (default: the newest of the same host and paths)")
 	f.StringVarP(&b.group, "group-by", "g", defaultGroup, "go on from the newest snapshot with the same `host,paths,tags` or some of them")
 	f.BoolVar(&b.skipUnchanged, "skip-if-unchanged", false, "save no snapshot if it would equal the one it goes on from")
+	f.BoolVar(&b.allowEmpty, "allow-empty", false, "confirm that a directory was emptied on purpose, and store it so")
 	f.BoolVarP(&b.force, "force", "f", false, "read all files, whatever snapshots there are")
 	f.BoolVar(&b.ignoreInode, "ignore-inode", false, "files count as unchanged though inode or ctime differ")
 	f.BoolVar(&b.ignoreCtime, "ignore-ctime", false, "files count as unchanged though ctime differs")
@@ -169,11 +170,15 @@ func (r *commands) backup(ctx context.Context, b *backing, args []string) (err e
 		o.Paths = without(o.Paths, m.Source)
 	}
 	o.Roots = there
-	if err := r.parents(ctx, repo.Repository, b, &o); err != nil {
-		return err
-	}
 	emptied, err := findEmptied(ctx, repo.Repository, o)
 	if err != nil {
+		return err
+	}
+	leftOut := r.leaveOutEmptied(&o, emptied, b.allowEmpty)
+	if leftOut != nil && len(o.Roots) == 0 {
+		return leftOut
+	}
+	if err := r.parents(ctx, repo.Repository, b, &o); err != nil {
 		return err
 	}
 	o.Report, o.Progress = watch.problem, watch.progress
@@ -193,11 +198,10 @@ func (r *commands) backup(ctx context.Context, b *backing, args []string) (err e
 	if err := r.printBackup(result, o.DryRun, time.Since(started)); err != nil {
 		return err
 	}
-	err = r.reportEmptied(emptied)
 	if n := watch.problems.Load(); n > 0 {
 		return incomplete{fmt.Errorf("%d files or directories could not be read as they are; the snapshot lacks them or holds a state they never had", n)}
 	}
-	return err
+	return leftOut
 }
 
 // tune trades memory that lies idle for fewer collections; the limit holds them back where chunks are large.

@@ -33,11 +33,24 @@ func TestSourceThatIsSuddenlyEmpty(t *testing.T) {
 	o.must(os.Mkdir(o.path("unused"), 0o755))
 	o.run(0, "backup src other unused")
 	o.must(os.Remove(o.path("src/disk/a")))
-	o.run(3, "backup -q src other unused", "src holds no file")
+	for range 2 {
+		o.run(3, "backup -q src", "src holds no file")
+	}
+	o.wantSnapshots(1)
+
+	// The other sources are stored, in a group of their own for the retention rules.
+	for range 2 {
+		o.run(3, "backup -q src other unused", "src holds no file")
+	}
+	o.run(0, "forget --keep-last 1", "")
+	o.wantSnapshots(2)
+	o.run(0, "find a", "disk")
+
+	o.run(0, "backup -q --allow-empty src other unused", "src holds no file")
 	if out := o.run(0, "backup -q src other unused", "src holds no file"); strings.Contains(out, "unused") {
 		t.Errorf("a directory that was always empty is named:\n%s", out)
 	}
-	o.wantSnapshots(3)
+	o.wantSnapshots(4)
 }
 
 func TestFilesSavedOnWindows(t *testing.T) {

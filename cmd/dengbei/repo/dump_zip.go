@@ -12,7 +12,7 @@ import (
 
 // zipWriter returns a writer that says which files have other names in the archive, and which names are awkward on Windows.
 func (r *commands) zipWriter(safeNames bool) archiveWriter {
-	names := intake.ZipNames{KeepAwkward: !safeNames}
+	names := intake.ZipNames{KeepAwkward: !safeNames, Distinct: true}
 	var onWindows intake.ZipNames
 	rename := func(name string, isDir bool) string {
 		choose := (*intake.ZipNames).File

@@ -86,9 +86,9 @@ func treeHoldsFile(ctx context.Context, repo *repository.Repository, tree reposi
 	}), fs.ErrExist)
 }
 
-// reportEmptied warns for as long as a snapshot with the files is kept. Only the first backup that finds them gone ends with an error,
-// because a directory may be emptied on purpose.
-func (r *commands) reportEmptied(all []emptied) (result error) {
+// leaveOutEmptied takes the directories that are suddenly empty out of a backup. If they were stored so, each night's snapshot would count for
+// the retention rules, and push out one that has the files. It warns of the others for as long as such a snapshot is kept.
+func (r *commands) leaveOutEmptied(o *archive.Options, all []emptied, allowed bool) (result error) {
 	for _, e := range all {
 		err := fmt.Errorf("holds no file, and held some in snapshot %s of %s: is its disk mounted?", browse.Short(e.last.ID), shownTime(e.last.Time))
 		if r.JSON {
@@ -96,9 +96,13 @@ func (r *commands) reportEmptied(all []emptied) (result error) {
 		} else {
 			r.Note("warning: %s %v", term.Safe(e.source), err)
 		}
-		if e.sudden {
-			result = incomplete{fmt.Errorf("%s is suddenly empty", e.source)}
+		if !e.sudden || allowed {
+			continue
 		}
+
+		o.Roots = slices.DeleteFunc(o.Roots, func(root archive.Root) bool { return root.Source == e.source })
+		o.Paths = without(o.Paths, e.source)
+		result = incomplete{fmt.Errorf("%s is suddenly empty, and was not backed up; if it was emptied on purpose, give --allow-empty once", e.source)}
 	}
 	return result
 }

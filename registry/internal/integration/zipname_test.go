@@ -50,3 +50,18 @@ func TestAwkwardZipNamesCanBeKept(t *testing.T) {
 		}
 	}
 }
+
+func TestKeptZipNamesDoNotCollideOnWindows(t *testing.T) {
+	names := intake.ZipNames{KeepAwkward: true, Distinct: true}
+	for _, name := range []string{"A.txt", "con.txt", "10:30", "end", "D/1"} {
+		if got := names.File(name); got != name {
+			t.Errorf("File(%q) = %q; want it kept", name, got)
+		}
+	}
+
+	for _, name := range []string{"a.txt", "10_30", "10?30", "end.", "end ", "d/1"} {
+		if got := names.File(name); !strings.Contains(got, "~") {
+			t.Errorf("File(%q) = %q; want a safe name", name, got)
+		}
+	}
+}
