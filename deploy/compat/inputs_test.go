@@ -47,6 +47,7 @@ func packageForms(t *testing.T) []input {
 		{name: "empty file", files: files{{"空白.txt", nil}}},
 		input{name: "wrong date", files: textFiles("简报.txt")}.with("--metadata", "日期=某日"),
 		{name: "secrecy mark", files: files{{"通知.txt", []byte("机密★十年\n某县人民政府文件\n")}}},
+		input{name: "stated secrecy mark", files: files{{"纪要.txt", []byte("秘密★五年\n某县人民政府文件\n")}}}.with("--statement", "已解密"),
 		input{name: "open personal data", files: files{{"名单.txt", []byte("身份证号 11010519491231002X\n")}}}.with("--opening", "OPEN"),
 		input{name: "stated term", files: textFiles("台账.txt")}.with("--metadata", "保管期限=10年", "--metadata", "年度=1980"),
 		input{name: "stated years", files: textFiles("报表.txt")}.with("--title", "报表", "--metadata", "保管期限=3", "--metadata", "年度=1980"),

@@ -108,6 +108,7 @@ unit has reported is open. A unit has one report for a year: a better one takes 
 	yearFlag(cmd, &year)
 	f := cmd.Flags()
 	f.StringVar(&o.Delivery.Note, "note", "", "a note to the officer")
+	f.StringVar(&o.Delivery.Statement, "statement", "", "`TEXT` on why files that seem classified are not (保密审查说明); without it they are not sent")
 	f.StringVar(&o.Corrects, "corrects", "", "`ID` of the returned report (补正) that this one replaces")
 	f.StringVar(&o.Delivery.Amends, "amends", "", "`NUMBER` of the registered report that this one takes the place of")
 	f.StringVar(&o.Wait, "wait", "received", "stage to wait for: received, registered, published or offsite[=COPIES]")

@@ -51,6 +51,9 @@ func (r *record) submitArgs(dir string, flags ...string) []string {
 	for _, f := range r.files {
 		writeFile(filepath.Join(dir, f.name), f.content)
 	}
+	if slices.ContainsFunc(r.files, (*file).hasSecrecyMark) {
+		flags = append(flags, "--statement", "已解密")
+	}
 	if r.tradeSecret {
 		flags = append(flags, "--metadata", "密级=商业秘密")
 	}

@@ -115,6 +115,9 @@ func jobText(w io.Writer, s agent.Status) {
 		fmt.Fprintf(w, "\tlast run %s, next due %s\n", term.Instant(s.Done.UnixMilli()), term.Instant(s.Next.UnixMilli()))
 	}
 	fmt.Fprintf(w, "\t%d received, %d with certificates, %d without a receipt yet\n", s.Received, s.Certified, s.Unsent)
+	if s.Kept > 0 {
+		fmt.Fprintf(w, "\t%d dumps stay on this machine until another centre has them, or a later one\n", s.Kept)
+	}
 	if s.Trouble != "" {
 		fmt.Fprintf(w, "\t%s\n", term.Safe(s.Trouble))
 	}
@@ -270,7 +273,7 @@ func (c *agentCentre) Pack(ctx context.Context, r agent.Request) (*agent.Parcel,
 		return nil, err
 	}
 	warn := func(line string) { c.log.Warn("secrecy question", "folder", r.Folder, "why", line) }
-	if err := p.WarnOfSecrecy(ctx, r.Job.StopOnSecrecy, warn); err != nil {
+	if err := p.CheckSecrecy(ctx, r.Job.StopOnSecrecy, warn); err != nil {
 		return nil, err
 	}
 	s := p.Submission
@@ -330,7 +333,10 @@ func (c *agentCentre) Show(ctx context.Context, id string) (agent.Word, error) {
 	if s.GetSeries() != "" && len(s.GetNumbers()) > 0 {
 		version, err = c.client.Records.Show(ctx, &nodepb.ShowRecordRequest{Number: s.GetNumbers()[0]})
 	}
-	return agent.Word{State: strings.ToLower(s.GetState()), Numbers: s.GetNumbers(), Reasons: s.GetReasons(), Suspect: version.GetSuspect()}, err
+	return agent.Word{
+		State: strings.ToLower(s.GetState()), Numbers: s.GetNumbers(), Reasons: s.GetReasons(),
+		Suspect: version.GetSuspect(), Incomplete: len(version.GetCaveats()) > 0, Copied: s.GetOriginalsMayGo(),
+	}, err
 }
 
 // Certificate implements [agent.Centre].

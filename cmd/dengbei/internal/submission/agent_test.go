@@ -66,7 +66,8 @@ func TestAJobWarnsOfSecrecyOrStops(t *testing.T) {
 	dir := t.TempDir()
 	file, folder := filepath.Join(dir, "agent.yaml"), filepath.Join(dir, "out", "收文")
 	clitest.WriteFile(t, file, []byte(`{node: 'centre:7400', credential: ., state: state, jobs: [
-  {name: warns, folder: out, statement: 已于2020年解密}, {name: stops, folder: other, statement: 已于2020年解密, stop_on_secrecy: true}]}`))
+  {name: warns, folder: out, statement: 已于2020年解密}, {name: stops, folder: other, statement: 已于2020年解密, stop_on_secrecy: true},
+  {name: plain, folder: third}]}`))
 	clitest.WriteFile(t, filepath.Join(folder, "通知.txt"), []byte("机密★10年\n通知\n"))
 	cfg, err := agent.Load(file)
 	if err == nil {
@@ -85,5 +86,8 @@ func TestAJobWarnsOfSecrecyOrStops(t *testing.T) {
 	}
 	if _, err := c.Pack(t.Context(), agent.Request{Job: &cfg.Jobs[1], Folder: folder}); !errors.Is(err, intake.ErrRule) {
 		t.Errorf("Pack with stop_on_secrecy = %v; want a refusal", err)
+	}
+	if _, err := c.Pack(t.Context(), agent.Request{Job: &cfg.Jobs[2], Folder: folder}); !errors.Is(err, intake.ErrRule) {
+		t.Errorf("Pack without a statement = %v; want a refusal", err)
 	}
 }

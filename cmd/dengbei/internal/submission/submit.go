@@ -63,8 +63,11 @@ with --wait that the stage asked for is reached. If the line breaks, the deliver
 later if the command is run again. The same content handed in twice is one submission: the first answer
 comes back, with its numbers. If the centre has lost the record since, it takes the bytes again and the number stays.
 
-Files that seem classified, by a printed mark or a level in a table, get a warning and are sent: an officer of the centre clears or
-confirms each finding. --statement tells the officer why they are no secret, and --stop-on-secrecy sends nothing if there are any.
+Keep the originals until the output, or "dengbei submission show", says that they may go: another centre then has a copy. --wait offsite
+waits for that.
+
+If a file seems classified, by a printed mark or a level in a table, nothing is sent, unless --statement or the package says why it is no
+secret. An officer of the centre then clears or confirms each finding.
 
 What is large can come in parts, over days or on discs (目录先行、分次移交). With --announce only the signed catalogue is handed in, which names
 every file with its digests. The files follow with --continue ID, in any order, from any machine: each time those are handed in that are still
@@ -123,8 +126,8 @@ record. Submitting the latest version again adds none. "dengbei record series" l
 	f.StringArrayVar(&o.Delivery.Agencies, "agency", nil, "`ID` of another registrant that takes part in the case (联办), such as 330102/minzheng, and hands in its own part; may be repeated")
 	f.StringVar(&o.Delivery.Note, "note", "", "a note to the officer")
 	f.StringVar(&o.Delivery.Statement, "statement", "",
-		"`TEXT` for the officer on why files that seem classified are not (保密审查说明); it clears nothing")
-	f.BoolVar(&o.stopOnSecrecy, "stop-on-secrecy", false, "send nothing if a file seems classified, in place of a warning")
+		"`TEXT` for the officer on why files that seem classified are not (保密审查说明); without it they are not sent")
+	f.BoolVar(&o.stopOnSecrecy, "stop-on-secrecy", false, "send nothing if a file seems classified, even with a statement")
 	f.StringArrayVar(&o.metadata, "metadata", nil, "metadata element `NAME=VALUE` of every record; may be repeated")
 	f.StringVar(&o.Corrects, "corrects", "", "`ID` of the returned submission (补正) that this one replaces")
 	f.StringVar(&o.Delivery.Amends, "amends", "", "`NUMBER` of the registered record that this one takes the place of (更正, 变更登记); with one PATH")
@@ -365,7 +368,7 @@ func (o Options) submitOne(ctx context.Context, a *cli.App, c *rpc.Client, d upl
 	if err != nil {
 		return nil, err
 	}
-	if err := p.WarnOfSecrecy(ctx, o.stopOnSecrecy, func(line string) { a.Note("warning: %s", line) }); err != nil {
+	if err := p.CheckSecrecy(ctx, o.stopOnSecrecy, func(line string) { a.Note("warning: %s", line) }); err != nil {
 		return nil, err
 	}
 	sending := a.NewProgress("sending", p.LocalBytes(), true)

@@ -57,6 +57,8 @@ type Prepared struct {
 	SizeBytes  int64
 
 	ChangesBytes int64 // compressed chunks of a version that were sent
+
+	centre nodepb.SubmissionsClient // as in [Sender]
 }
 
 // Sender says who hands in and how the reading is shown.
@@ -68,7 +70,7 @@ type Sender struct {
 	Warn       func(item string, w intake.PathWarning)
 	Note       func(format string, args ...any) // told what the packages are and what is odd about them; nil if nobody listens
 
-	Centre nodepb.SubmissionsClient // is asked what an earlier release has registered; may be nil
+	Centre nodepb.SubmissionsClient // is asked what is registered already; may be nil
 }
 
 // Prepare reads every folder of d, describes it and signs the description. Nothing is sent.
@@ -87,7 +89,7 @@ func Prepare(ctx context.Context, d Request, k Sender) (*Prepared, error) {
 		return nil, err
 	}
 	d.Metadata = slices.Concat(d.Metadata, statement)
-	p := &Prepared{Submission: s, later: d.Later}
+	p := &Prepared{Submission: s, later: d.Later, centre: k.Centre}
 	for i, path := range d.Folders {
 		from, err := readSource(ctx, path, d.Columns, k)
 		if err != nil {

@@ -7,6 +7,8 @@ import (
 	"io"
 	"io/fs"
 	"path"
+	"slices"
+	"strings"
 
 	"dengbei/cmd/dengbei/term"
 	"dengbei/registry/fournature"
@@ -41,9 +43,9 @@ func (p *Prepared) questions(ctx context.Context) ([]fournature.Question, error)
 	return fournature.Foresee(ctx, all)
 }
 
-// WarnOfSecrecy gives warn a line for each of the first files that seem classified, and a last one that counts them. With stop, any such
-// file is an error that matches [intake.ErrRule].
-func (p *Prepared) WarnOfSecrecy(ctx context.Context, stop bool, warn func(line string)) error {
+// CheckSecrecy gives warn a line for each of the first files that seem classified. Such a file is an error that matches [intake.ErrRule],
+// unless its record has a statement or was registered before. With stop it always is.
+func (p *Prepared) CheckSecrecy(ctx context.Context, stop bool, warn func(line string)) error {
 	all, err := p.questions(ctx)
 	if err != nil {
 		return fmt.Errorf("search for secrecy marks: %w", err)
@@ -55,11 +57,28 @@ func (p *Prepared) WarnOfSecrecy(ctx context.Context, stop bool, warn func(line 
 		place := path.Join(p.sources[max(q.Record, 0)].Root, q.Place(fournature.LangEn))
 		warn(term.Safe(place + ": " + q.Message.En))
 	}
+
 	what := fmt.Sprintf("may be classified (secrecy findings: %d)", len(all))
-	if stop {
+	keepBack := func(way string) error {
 		return &intake.RuleError{Rule: intake.RuleSecrecy, Item: "the delivery", What: what + ", and was not sent",
-			Way: "remove what is classified; if nothing is, send it without the option that stops here"}
+			Way: "remove what is classified; if nothing is, " + way}
 	}
-	warn("the delivery " + what + "; it is sent, and waits at the centre until an officer has answered each")
+	switch {
+	case stop:
+		return keepBack("send it with a statement, and without the option that stops here")
+	case !slices.ContainsFunc(all, p.lacksStatement):
+		warn("the delivery " + what + "; it is sent with its statement, and waits at the centre until an officer has answered each")
+	case len(registeredNumbers(ctx, p.centre, p.ID)) > 0:
+		// An officer has cleared these findings. A statement would change the ID, and a lost record would not get its number back.
+		warn("the delivery " + what + "; it is sent, because the same is registered already")
+	default:
+		return keepBack("say why (保密审查说明) with --statement, or under statement in the agent's job")
+	}
 	return nil
+}
+
+func (p *Prepared) lacksStatement(q fournature.Question) bool {
+	return !slices.ContainsFunc(p.Submission.Records[max(q.Record, 0)].Metadata, func(e intake.Element) bool {
+		return e.Name == intake.StatementElement && strings.TrimSpace(e.Value) != ""
+	})
 }

@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"context"
 	"errors"
 	"io"
 	"path/filepath"
@@ -10,8 +11,11 @@ import (
 	"testing"
 	"time"
 
+	"google.golang.org/grpc"
+
 	"dengbei/cmd/dengbei/internal/clitest"
 	"dengbei/cmd/dengbei/packing"
+	"dengbei/node/nodepb"
 	reader "dengbei/registry/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/reading"
@@ -35,11 +39,34 @@ func TestAPackageBringsItsStatementAndIsStillWarnedOf(t *testing.T) {
 		}
 		for _, stop := range []bool{false, true} {
 			said := ""
-			err := p.WarnOfSecrecy(t.Context(), stop, func(line string) { said += line })
+			err := p.CheckSecrecy(t.Context(), stop, func(line string) { said += line })
 			if !strings.Contains(said, "通知.txt") || errors.Is(err, intake.ErrRule) != stop || !stop && err != nil {
 				t.Errorf("%s, stop %t: %v after %q", o.Layout, stop, err, said)
 			}
 		}
+	}
+}
+
+// registeringCentre has registered every submission.
+type registeringCentre struct{ nodepb.SubmissionsClient }
+
+func (registeringCentre) Show(context.Context, *nodepb.ShowSubmissionRequest, ...grpc.CallOption) (*nodepb.Submission, error) {
+	return &nodepb.Submission{Numbers: []string{"330102-2026-000217-4"}}, nil
+}
+
+func TestAMarkWithoutAStatementIsNotSent(t *testing.T) {
+	plain, marked := t.TempDir(), t.TempDir()
+	clitest.WriteFile(t, filepath.Join(plain, "通知.txt"), []byte("通知\n"))
+	clitest.WriteFile(t, filepath.Join(marked, "通知.txt"), []byte("机密★10年\n通知\n"))
+	p := packFolders(t, plain, marked)
+	p.Submission.Records[0].Metadata = []intake.Element{{Name: intake.StatementElement, Value: "已解密"}}
+	if err := p.CheckSecrecy(t.Context(), false, func(string) {}); !errors.Is(err, intake.ErrRule) {
+		t.Errorf("with a statement for another record: %v; want a refusal", err)
+	}
+
+	p.centre = registeringCentre{}
+	if err := p.CheckSecrecy(t.Context(), false, func(string) {}); err != nil {
+		t.Errorf("a registered record cannot be brought back: %v", err)
 	}
 }
 

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/nodepb"
 	reader "dengbei/registry/delivery"
 	"dengbei/registry/intake"
@@ -29,18 +30,28 @@ func (p *Prepared) keepRegisteredID(ctx context.Context, d Request, k Sender) er
 		return err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
-	defer cancel()
-	known, _ := k.Centre.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id.Hex()}) // sending reports a centre that is out of reach
-	if len(known.GetNumbers()) == 0 {
+	numbers := registeredNumbers(ctx, k.Centre, id)
+	if len(numbers) == 0 {
 		return nil
 	}
 
 	p.Submission, p.ID = former, id
 	if k.Note != nil && len(d.Columns) > 0 {
-		k.Note("warning: this is registered already without the mapping of --columns; to apply that, submit it with --amends %q", known.GetNumbers()[0])
+		k.Note("warning: this is registered already without the mapping of --columns; to apply that, submit it with --amends %q", numbers[0])
 	}
 	return nil
+}
+
+// registeredNumbers returns those of a submission, or none if the centre is nil or does not say. Sending reports one that is out of reach.
+func registeredNumbers(ctx context.Context, centre nodepb.SubmissionsClient, id digest.Digest) []string {
+	if centre == nil {
+		return nil
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	known, _ := centre.Show(ctx, &nodepb.ShowSubmissionRequest{Id: id.Hex()})
+	return known.GetNumbers()
 }
 
 // isDescribedByRows reports a record whose description has what the rows of its catalogue share.
