@@ -2,8 +2,11 @@ package render
 
 import (
 	"bytes"
+	"compress/zlib"
 	"encoding/gob"
 	"flag"
+	"image"
+	"image/draw"
 	"io"
 	"os"
 	"os/exec"
@@ -156,6 +159,40 @@ func TestWhichHeadsAreRead(t *testing.T) {
 		}
 		if got.Pages-got.TextPages != tt.pages || got.Next != tt.next || !slices.Equal(read, tt.read) {
 			t.Errorf("%s: %+v; want %+v", tt.name, got, []any{tt.pages, tt.next, tt.read})
+		}
+	}
+}
+
+func TestAPictureThatCannotBeDecodedIsNotRead(t *testing.T) {
+	r := openWithOCR(t)
+	paper := image.NewRGBA(image.Rect(0, 0, 64, 64))
+	draw.Draw(paper, paper.Rect, image.White, image.Point{}, draw.Src)
+	scan := asJPEG(t, paper)
+	blank, stamped := squarePDF(scan, "", "/S Do"), squarePDF(scan, "", "/S Do "+pdfLines(20, 500, "通知"))
+	var packed strings.Builder
+	z := zlib.NewWriter(&packed)
+	_, _ = z.Write(bytes.Repeat([]byte{255}, 3*64*64)) // into memory
+	_ = z.Close()
+	spoil := func(pdf string) string { return strings.Replace(pdf, scan, strings.Repeat("x", len(scan)), 1) }
+
+	for name, tt := range map[string]struct {
+		pdf  string
+		read bool
+	}{
+		"a blank page": {blank, true},
+		"a blank page in Flate": {strings.Replace(squarePDF(packed.String(), "", "/S Do"), "Width 0/Height 0/ColorSpace/DeviceRGB/BitsPerComponent 8/Filter/DCT",
+			"Width 64/Height 64/ColorSpace/DeviceRGB/BitsPerComponent 8/Filter/Flate", 1), true},
+		"a page with a stamp":   {stamped, true},
+		"no JPEG":               {spoil(blank), false},
+		"no JPEG under a stamp": {spoil(stamped), false},
+		"no JPEG 2000":          {strings.Replace(blank, "DCTDecode", "JPXDecode", 1), false},
+		"no JBIG2":              {strings.Replace(blank, "DCTDecode", "JBIG2Decode", 1), false},
+		"no Flate stream":       {strings.Replace(blank, "DCTDecode", "FlateDecode", 1), false},
+		"an unknown filter":     {strings.Replace(blank, "DCTDecode", "XYZDecode", 1), false},
+	} {
+		got, err := r.ReadHeads(t.Context(), "a.pdf", strings.NewReader(tt.pdf), int64(len(tt.pdf)), HeadQuery{})
+		if err != nil || len(got.Heads) != 1 || (got.Heads[0].Failure == "") != tt.read {
+			t.Errorf("%s: %+v, %v; want read: %t", name, got, err, tt.read)
 		}
 	}
 }

@@ -46,6 +46,7 @@ func (x *extractor) scan(doc document, page int) (s Scan, err error) {
 		if err != nil {
 			return s, err
 		}
+		notes.Incomplete = notes.Incomplete || lacksPicture(doc, page, img.Pix)
 		read, err := x.recognise(img)
 		if err != nil {
 			return s, err

@@ -77,6 +77,9 @@ func (e *Engine) readHead(doc document, page int) (_ string, scanned bool, err e
 	}
 	var notes Notes
 	inks, err := drawInks(doc, page, &notes)
+	if err == nil && lacksPicture(doc, page, inks[0].Pix) {
+		err = errUndecoded
+	}
 	if err == nil {
 		text, err = e.markLines(inks)
 	}

@@ -16,6 +16,8 @@ type pageGraphics struct {
 	pictures   float64 // the share of the page that they cover
 	segments   int     // of paths that are long enough to be outlines of characters
 	hiddenText bool    // as OCR software writes it
+
+	objects []references.FPDF_PAGEOBJECT // the first pictures of a PDF page, valid until another page is loaded
 }
 
 // graphicsOf inspects a page without drawing it.
@@ -99,6 +101,9 @@ func (d *pdfDocument) addGraphics(g *pageGraphics, object references.FPDF_PAGEOB
 		}
 		if scale *= math.Abs(float64(m.Matrix.A*m.Matrix.D - m.Matrix.B*m.Matrix.C)); kind.Type == enums.FPDF_PAGEOBJ_IMAGE {
 			g.pictures += scale
+			if len(g.objects) < maxCheckedPictures {
+				g.objects = append(g.objects, object)
+			}
 			return nil
 		}
 		parts, err := pdf.FPDFFormObj_CountObjects(&requests.FPDFFormObj_CountObjects{PageObject: object})

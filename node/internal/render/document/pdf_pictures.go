@@ -1,0 +1,68 @@
+package document
+
+import (
+	"errors"
+	"slices"
+
+	"github.com/klippa-app/go-pdfium/references"
+	"github.com/klippa-app/go-pdfium/requests"
+	"github.com/klippa-app/go-pdfium/structs"
+)
+
+var errUndecoded = errors.New("a picture on the page cannot be decoded")
+
+// maxCheckedPictures bounds the time for a page that is made of very many.
+const maxCheckedPictures = 64
+
+// lacksPicture reports a PDF page with a picture that cannot be decoded. PDFium leaves such a picture out without a word, so that a scan
+// would pass for a blank page. pixels are those of the drawn page.
+func lacksPicture(doc document, page int, pixels []uint8) bool {
+	d, isPDF := doc.(*pdfDocument)
+	if !isPDF {
+		return false
+	}
+	g, err := d.graphics(page)
+	if err != nil {
+		return true
+	}
+
+	isBlank := !slices.ContainsFunc(pixels, func(shade uint8) bool { return shade != white })
+	return slices.ContainsFunc(g.objects, func(picture references.FPDF_PAGEOBJECT) bool { return !d.decodes(page, picture, isBlank) })
+}
+
+// decodes reads the header of a picture, or with whole all of it, which takes as long as drawing it.
+func (d *pdfDocument) decodes(page int, picture references.FPDF_PAGEOBJECT, whole bool) bool {
+	pdf := d.engine.pdf
+	found, err := pdf.FPDFImageObj_GetImageMetadata(&requests.FPDFImageObj_GetImageMetadata{ImageObject: picture, Page: d.page(page)})
+	if err != nil || found.ImageMetadata.BitsPerPixel == 0 {
+		return false
+	}
+	if !whole {
+		return true
+	}
+
+	decoded, err := pdf.FPDFImageObj_GetBitmap(&requests.FPDFImageObj_GetBitmap{ImageObject: picture})
+	if err != nil {
+		return false
+	}
+	_, err = pdf.FPDFBitmap_Destroy(&requests.FPDFBitmap_Destroy{Bitmap: decoded.Bitmap})
+	return err == nil && !d.inflatesShort(picture, found.ImageMetadata)
+}
+
+// inflatesShort reports a picture in Flate with too few bytes for its pixels. PDFium fills the rest with white.
+func (d *pdfDocument) inflatesShort(picture references.FPDF_PAGEOBJECT, m structs.FPDF_IMAGEOBJ_METADATA) bool {
+	pdf := d.engine.pdf
+	filters, err := pdf.FPDFImageObj_GetImageFilterCount(&requests.FPDFImageObj_GetImageFilterCount{ImageObject: picture})
+	if err != nil || filters.Count != 1 {
+		return false
+	}
+	filter, err := pdf.FPDFImageObj_GetImageFilter(&requests.FPDFImageObj_GetImageFilter{ImageObject: picture})
+	if err != nil || filter.ImageFilter != "FlateDecode" {
+		return false
+	}
+
+	// BitsPerPixel is what PDFium draws with. The file may have as few as a quarter of them.
+	leastBytes := uint64(m.Width) * uint64(m.Height) * uint64(max(m.BitsPerPixel/4, 1)) / 8
+	data, err := pdf.FPDFImageObj_GetImageDataDecoded(&requests.FPDFImageObj_GetImageDataDecoded{ImageObject: picture})
+	return err != nil || uint64(len(data.Data)) < leastBytes
+}
