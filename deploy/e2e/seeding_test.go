@@ -44,6 +44,8 @@ func TestSeedingByDrive(t *testing.T) {
 		return n.CLI(t.Context(), into, append(strings.Fields(line), "--config", c.File)...)
 	}
 	var all []*delivery
+	stopAccepting := owner.AcceptScans(t.Context())
+	defer stopAccepting()
 	for i := range records {
 		scan, encoded := image.NewGray(image.Rect(0, 0, 4096, recordBytes/4096)), &bytes.Buffer{}
 		_, _ = rand.NewChaCha8([32]byte{byte(i)}).Read(scan.Pix) // never fails
@@ -60,6 +62,7 @@ func TestSeedingByDrive(t *testing.T) {
 			return err
 		})
 	}
+	stopAccepting()
 
 	b, sites := openBrowser(t), map[*network.Centre]string{}
 	b.lang, b.foreign = "zh-CN", map[string]string{}

@@ -316,7 +316,8 @@ type Inspection struct {
 	// officer. 0: 26214400 (25 MB).
 	ClamdMaxBytes int64 `yaml:"clamd_max_bytes"`
 
-	// OCREveryPage has OCR look for a secrecy mark at the head of every scanned page before the decision. false: of each item's first two.
+	// OCREveryPage has OCR look for a secrecy mark at the head of every scanned page before the decision. false: of each item's first two,
+	// unless an auto-approval policy may decide.
 	OCREveryPage bool `yaml:"ocr_every_page"`
 
 	// SignatureRoots is a PEM file with the root certificates that vouch for signatures and seals in files. Empty: officers have to.

@@ -44,7 +44,7 @@ func (c *Client) PrintableCertificate(ctx context.Context, number, lang string) 
 	}
 	page.Brief, page.Changes = r.GetBrief(), new(LaterOf(r.GetStatus().GetChanges()))
 	page.ConversionDiffers, page.Chain = r.GetConversionDiffers(), string(r.GetChain())
-	page.Imported = r.GetImported()
+	page.Imported, page.Caveats = r.GetImported(), new(CaveatsOf(r.GetCaveats()))
 	page.AuthorityNow, page.Contents, page.Check = r.GetAuthorityNameNow(), ContentsOf(r.GetContents()), checkOf(r.GetCheck())
 	return held, page, nil
 }
@@ -67,6 +67,14 @@ func LaterOf(events []*nodepb.LaterEvent) (later paper.Later) {
 		later = append(later, x)
 	}
 	return later
+}
+
+// CaveatsOf returns a record's caveats for printing.
+func CaveatsOf(caveats []*nodepb.Caveat) (all []certificate.Caveat) {
+	for _, c := range caveats {
+		all = append(all, certificate.Caveat{Code: c.GetCode(), Names: c.GetNames(), Count: int(c.GetCount())})
+	}
+	return all
 }
 
 func checkOf(c *nodepb.PaperCheck) certificate.Check {

@@ -49,6 +49,9 @@ func TestCataloguesAreComplete(t *testing.T) {
 	for reason := range strings.FieldsSeq("amended cancelled destroyed expired items_destroyed blocked purged") {
 		used["change."+reason] = true
 	}
+	for _, code := range certificate.CaveatCodes() {
+		used["caveat."+code] = true
+	}
 	for _, s := range life.States() {
 		used["state."+strings.ToLower(string(s))] = true
 	}

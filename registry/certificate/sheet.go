@@ -93,6 +93,9 @@ func SheetOf(v *Verified, page Page) (*Sheet, error) {
 	if page.ConversionDiffers {
 		s.Warnings = append(s.Warnings, t.Text("certificate.conversion_differs"))
 	}
+	if page.Caveats != nil && len(*page.Caveats) > 0 {
+		s.Warnings = append(s.Warnings, t.Caveats(*page.Caveats))
+	}
 	if page.Successor != "" {
 		s.Warnings = append(s.Warnings, t.Text("certificate.succession", "code", v.Authority, "year", strconv.Itoa(page.Since), "successor", clip.Fit(page.Successor, faceName)))
 	}

@@ -86,6 +86,8 @@ type Delivery struct {
 	Omitted  map[string]int   // faults beyond that, by item of the inspection
 	// Signed counts the encapsulated packages with signatures of their own, which nobody here checks.
 	Signed int
+	// WholeDump says that a stream is a database dump with all its closing marks.
+	WholeDump bool
 	// Notes say how catalogues were read: headings, columns, first entries and skipped rows. They are no faults.
 	Notes []Fault
 }

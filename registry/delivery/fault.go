@@ -175,6 +175,15 @@ var rules = map[string]rule{
 	"stream_cut":      {"2-7", ""},
 	"stream_unmarked": {"2-7", ""},
 
+	"dump_failed":           {"2-7", ""},
+	"dump_unproven":         {"2-7", ""},
+	"dump_no_table":         {"2-7", ""},
+	"dump_rows":             {"2-7", ""},
+	"dump_outside_snapshot": {"2-7", ""},
+	"dump_history":          {"2-7", ""},
+	"dump_rounded":          {"2-7", ""},
+	"dump_warning":          {"2-7", ""},
+
 	"secrecy_archive_unread": {"X-1", ""},
 
 	"container_damaged":   {"3-7", ""},

@@ -58,6 +58,12 @@ func (r *reading) stream() error {
 		r.fail("stream_cut", f.Path)
 	case end == dump.Unknown:
 		r.warn("stream_unmarked", f.Path)
+	case end == dump.Failed:
+		r.warn("dump_failed", f.Path)
+	case end == dump.Tableless:
+		r.warn("dump_unproven", f.Path)
+	case end == dump.Whole:
+		r.out.WholeDump = true
 	case end == dump.Unchecked: // a file in an archive
 		r.warn("dump_unchecked", f.Path)
 	}

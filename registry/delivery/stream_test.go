@@ -17,7 +17,7 @@ func TestStream(t *testing.T) {
 		restored = "/*!40111 SET SQL_NOTES=@OLD_SQL_NOTES */;\n\n"
 		complete = "--\n-- PostgreSQL database dump complete\n--\n"
 		roles    = "--\n-- PostgreSQL database cluster dump\n--\n\nCREATE ROLE a;\n-- PostgreSQL database cluster dump complete\n"
-		xml      = "<?xml version=\"1.0\"?>\n<mysqldump>\n<database name=\"a\">\n</database>\n"
+		xml      = "<?xml version=\"1.0\"?>\n<mysqldump>\n<database name=\"a\">\n\t<table_data name=\"b\">\n\t</table_data>\n</database>\n"
 		sqlite   = "PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;\n"
 	)
 	rows := strings.Repeat("INSERT INTO a VALUES (1);\n", 1000)
@@ -27,6 +27,7 @@ func TestStream(t *testing.T) {
 		want  string
 	}{
 		"a whole dump":                  {map[string]string{"a.sql": dump + strings.Repeat("x", 5000) + "\n--\n-- PostgreSQL database dump complete\n--\n"}, ""},
+		"both marks and no table":       {map[string]string{"a.sql": title + "-- Dump completed\n"}, "dump_unproven"},
 		"a dump cut off":                {map[string]string{"a.sql": dump + strings.Repeat("x", 5000)}, "stream_cut!"},
 		"a MySQL dump cut off":          {map[string]string{"a.sql": "-- MySQL dump 10.13  Distrib 8.0\nx"}, "stream_cut!"},
 		"whole without comments":        {map[string]string{"a.sql": saved + rows + restored}, ""},

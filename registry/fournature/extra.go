@@ -82,7 +82,7 @@ func (in *inspection) marks(i *ItemResult) {
 	in.noteKeptOut(i)
 	in.noteScans(i, "secrecy_scan_unread", false)
 	i.Files = len(in.formats)
-	unread(i, len(in.textless) > 0 || in.p.ScanPages.Total > 0) // of a page that OCR has read, only the head was
+	unread(i, len(in.textless) > 0 || in.unsearchedScans > 0 || in.p.ScanPages.Total > 0) // of a page that OCR has read, only the head was
 	if in.noteScanPages(i); i.Code != textUnread || !in.opt.NameUnread {
 		return
 	}

@@ -24,8 +24,8 @@ import (
 	"dengbei/registry/structure"
 )
 
-// The inspection names itself among the tools of a report. Version 1 is that of releases up to 0.3.
-const toolName, toolVersion = "dengbei-fournature", "2"
+// The inspection names itself among the tools of a report. Version 1 is that of releases up to 0.3, and 2 of those up to 0.6.
+const toolName, toolVersion = "dengbei-fournature", "3"
 
 // errNoStream keeps the recogniser from reading a window as a stream.
 var errNoStream = errors.New("fournature: the recogniser must slice")
@@ -71,6 +71,8 @@ type Package struct {
 	OCR       bool
 	Scans     []HeldScan
 	ScanPages ScanPages
+	// ScanSearched reports whether OCR was given every scanned page of a file, which may be an [Inner] one. Nil: of none.
+	ScanSearched func(record int, path string) bool
 	// KeptOut are the files that an officer is asked about because of an earlier decision.
 	KeptOut []KeptOutFile
 	// Registered returns the number of the record in force, but for one that the given record amends, that has an archival code (档号) without
@@ -142,7 +144,7 @@ func Inspect(ctx context.Context, p Package, scheme Scheme, opt Options) (*Repor
 		opt.Metadata = m
 	}
 	p.Submission = opt.Custody.applied(p.Submission)
-	in := &inspection{p: p, opt: opt, scheme: scheme, room: maxWithinBytes}
+	in := &inspection{p: p, opt: opt, scheme: scheme, room: maxWithinBytes, dataFiles: dataFiles(p.Readings)}
 	in.startEngine(ctx)
 	if err := in.read(ctx); err != nil {
 		return nil, fmt.Errorf("inspect submission %s: %w", p.ID.Hex(), err)
@@ -200,6 +202,10 @@ type inspection struct {
 	textless      []fileOf       // files whose text only a person can read
 	textlessOpen  bool           // one of them is open to everybody
 
+	unsearchedScans int // see noteUnsearched
+	firstUnsearched fileOf
+	dataFiles       map[fileOf]bool // see [Reading.DataFiles]
+
 	engineTool   Tool
 	engineFrom   time.Time
 	engineErr    error
@@ -229,7 +235,7 @@ func (in *inspection) run(item Item, blocking bool) ItemResult {
 		}
 		looked = true
 		for _, f := range reading.Faults {
-			if f.Item == item.ID && in.lists(item.ID, f.Finding.Code) {
+			if f.Item == item.ID && (res.lacksCaveat(f.Finding) || in.lists(item.ID, f.Finding.Code)) {
 				res.add(f.Finding)
 			}
 		}
@@ -272,6 +278,7 @@ type examined struct {
 	format      *FileFormat
 	problems    []problem // until they are noted
 	textless    bool      // some of its text was not read
+	pictures    bool      // see [structure.Result.MayHaveScans]
 	read        bool
 }
 
@@ -551,6 +558,7 @@ func (in *inspection) look(e *examined, r *reader, again io.ReaderAt, isPackage 
 	}
 	e.problems = append(e.problems, inText...)
 	e.textless = !seen.AllText || star && word || isPackage || strings.HasPrefix(e.format.MIME, "image/")
+	e.pictures = seen.MayHaveScans
 	return seen.LargestMember
 }
 
@@ -701,7 +709,11 @@ func (in *inspection) endSums(e *examined, unchanged bool) error {
 
 // note keeps what was found in a file, as far as reports list it.
 func (in *inspection) note(e *examined) {
+	in.noteUnsearched(e)
 	for _, p := range e.problems {
+		if p.doubtsFormat() && in.dataFiles[fileOf{e.record, e.file.Path}] {
+			continue
+		}
 		in.hiddenContent = in.hiddenContent || p.item == "3-8" && p.result == Open && p.code != unsearched.code
 		if in.lists(p.item, p.code) {
 			in.contained.on(p.item).find(p.code, p.result, e.record, e.file.Path, p.params)

@@ -123,20 +123,6 @@ func (in *inspection) noteScans(i *ItemResult, code string, marked bool) {
 	}
 }
 
-// noteScanPages says how much of the scans was read. It is no question, so it holds nothing up.
-func (in *inspection) noteScanPages(i *ItemResult) {
-	isImage := func(f FileFormat) bool { return strings.HasPrefix(f.MIME, "image/") }
-	mayBeScan := func(f fileOf) bool {
-		return slices.Contains([]string{".pdf", ".ofd"}, strings.ToLower(path.Ext(f.path)))
-	}
-	switch pages := in.p.ScanPages; {
-	case pages.Total > 0:
-		i.note("pages_read", -1, "", map[string]string{"read": strconv.Itoa(pages.Read), "pages": strconv.Itoa(pages.Total)})
-	case !in.p.OCR && in.opt.NameUnread && (slices.ContainsFunc(in.formats, isImage) || slices.ContainsFunc(in.textless, mayBeScan)):
-		i.note("pages_not_read", -1, "", nil)
-	}
-}
-
 func (in *inspection) doubts(record int) []Finding {
 	if in.p.SecrecyDoubts == nil {
 		return nil

@@ -29,6 +29,26 @@ type Reading struct {
 	Omitted map[string]int
 	// Digests are what the delivery itself says of its files. They are held against the bytes in the one pass that reads them (1-1a).
 	Digests DeclaredDigests
+	// DataFiles are, by record, the paths of database dumps and of what comes with them. Their formats have no signatures, so item 3-3
+	// does not warn that it cannot tell them.
+	DataFiles map[int][]string
+}
+
+func dataFiles(readings []Reading) map[fileOf]bool {
+	all := map[fileOf]bool{}
+	for n := range readings {
+		for record, paths := range readings[n].DataFiles {
+			for _, path := range paths {
+				all[fileOf{record, path}] = true
+			}
+		}
+	}
+	return all
+}
+
+// doubtsFormat reports a warning that the signatures do not confirm what a file's name says.
+func (p problem) doubtsFormat() bool {
+	return slices.Contains([]string{"format_unknown", "format_name_only", "format_ambiguous", "format_extension"}, p.code)
 }
 
 // Extent is how much was looked at for an item.

@@ -45,7 +45,7 @@ func (in *inspection) results() []ItemResult {
 		if in.p.Received && res.Result == Open && (item.ID == "1-8" || item.ID == "X-1") {
 			res.Blocking = true
 		}
-		if listed || res.Blocking || res.doubted() {
+		if listed || res.Blocking || res.doubted() || res.leavesScans() {
 			all = append(all, res)
 		}
 	}
@@ -68,7 +68,8 @@ func (i *ItemResult) askAboutFailures() {
 
 // needsOfficer reports a warning that no policy accepts, other than one about a signature.
 func (f Finding) needsOfficer() bool {
-	return slices.Contains([]string{"retention_code", codeRefused, "stream_unmarked", "dump_cut"}, f.Code) || strings.HasPrefix(f.Code, "mapping_missing")
+	codes := []string{"retention_code", codeRefused, "stream_unmarked", "dump_cut", "dump_failed", "dump_unproven"}
+	return slices.Contains(codes, f.Code) || strings.HasPrefix(f.Code, "mapping_missing")
 }
 
 // outranksWarnings reports a finding that takes the place of a warning in a full list.

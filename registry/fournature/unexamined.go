@@ -32,3 +32,8 @@ func (in *inspection) countUnlisted(i *ItemResult) {
 		i.find("more_unexamined", Open, -1, "", map[string]string{"count": strconv.Itoa(more)})
 	}
 }
+
+// lacksCaveat reports the first unchecked dump of a record. It is named however many others are, since the record's certificate states it.
+func (i *ItemResult) lacksCaveat(f Finding) bool {
+	return f.Code == "dump_unchecked" && !slices.ContainsFunc(i.Findings, func(o Finding) bool { return o.Code == f.Code && o.Record == f.Record })
+}

@@ -3,6 +3,8 @@ package reading
 import (
 	"context"
 	"io"
+	"path"
+	"slices"
 	"strings"
 
 	"dengbei/registry/delivery"
@@ -18,41 +20,95 @@ func mayBeDump(r *intake.Record, f intake.File) bool {
 	return dump.MayBe(f.Path, f.SizeBytes, len(r.Files) <= dump.FewFiles && !strings.Contains(f.Path, "/"))
 }
 
-// addDumps leaves a submission to an officer if one of its files is a dump that has broken off. Unlike a stream it is not refused,
-// since it may be all that is left of a database.
+// addDumps says under item 2-7 what the dumps among the files may lack. One that has broken off, or whose marks prove nothing, leaves
+// the submission to an officer. Unlike a stream it is not refused, since it may be all that is left of a database.
 func addDumps(ctx context.Context, p *fournature.Package) error {
-	var faults []fournature.Fault
-	warnings := 0
+	found := dumpFindings{Reading: fournature.Reading{
+		Tool: fournature.Tool{Name: "dengbei-delivery", Version: version}, Items: []string{"2-7"}, DataFiles: map[int][]string{},
+	}}
 	for n := range p.Submission.Records {
 		r := &p.Submission.Records[n]
-		note := func(end dump.End, path string) {
-			code, result := dumpFinding(end)
-			if result == fournature.Warn {
-				warnings++
-			}
-			if code != "" {
-				faults = append(faults, fournature.Fault{Item: "2-7", Finding: finding(&delivery.Fault{Code: code, Path: path}, n, result)})
-			}
+		if r.Form == delivery.FormStream {
+			continue
 		}
-
-		d := dumps{record: r, open: func(path string) (io.ReadCloser, error) { return p.Open(n, path) }}
-		for _, f := range r.Files {
-			if r.Form == delivery.FormStream || !mayBeDump(r, f) || d.joined[f.Path] || warnings == fournature.MaxFindings {
-				continue
-			}
-			note(d.check(ctx, f), f.Path)
-			if err := ctx.Err(); err != nil {
-				return err
-			}
-		}
-		if path := d.directories.Missing(); path != "" && warnings < fournature.MaxFindings {
-			note(dump.Cut, path)
+		d := dumps{record: r, isVersion: p.Submission.Series != "", open: func(path string) (io.ReadCloser, error) { return p.Open(n, path) }}
+		if err := found.addRecord(ctx, n, &d); err != nil {
+			return err
 		}
 	}
 
-	if len(faults) > 0 {
-		tool := fournature.Tool{Name: "dengbei-delivery", Version: version}
-		p.Readings = append(p.Readings, fournature.Reading{Tool: tool, Items: []string{"2-7"}, Faults: faults})
+	if len(found.Faults) > 0 || len(found.DataFiles) > 0 {
+		p.Readings = append(p.Readings, found.Reading)
+	}
+	return nil
+}
+
+// dumpFindings is what was found in the dumps of a submission.
+type dumpFindings struct {
+	fournature.Reading
+	warnings int
+}
+
+func (all *dumpFindings) add(record int, f delivery.Fault, result fournature.Result) {
+	if result == fournature.Warn {
+		all.warnings++
+	}
+	all.Faults = append(all.Faults, fournature.Fault{Item: "2-7", Finding: finding(&f, record, result)})
+}
+
+func (all *dumpFindings) addRecord(ctx context.Context, n int, d *dumps) error {
+	var data, logs, tableless []string
+	hasTables := false
+	for _, f := range d.record.Files {
+		if path.Ext(f.Path) == ".log" {
+			logs = append(logs, f.Path)
+		}
+		if !mayBeDump(d.record, f) || d.joined[f.Path] || all.warnings >= fournature.MaxFindings {
+			continue
+		}
+
+		end := d.check(ctx, f)
+		if err := ctx.Err(); err != nil {
+			return err
+		}
+		if end == dump.None && d.isOpaque(f) {
+			end = dump.Unchecked
+		}
+
+		if code, result := dumpFinding(end); code != "" {
+			all.add(n, delivery.Fault{Code: code, Path: f.Path}, result)
+		}
+		if end == dump.Tableless {
+			tableless = append(tableless, f.Path)
+		}
+		if d.isData(f, end) {
+			data = append(data, f.Path)
+		}
+		hasTables = hasTables || end == dump.Whole
+	}
+
+	if missing := d.directories.Missing(); missing != "" && all.warnings < fournature.MaxFindings {
+		all.add(n, delivery.Fault{Code: "dump_cut", Path: missing}, fournature.Warn)
+	}
+	for _, name := range tableless {
+		if hasTables { // as a server's empty databases, or a file of routines
+			all.add(n, delivery.Fault{Code: "dump_no_table", Path: name}, fournature.Open)
+		} else {
+			all.add(n, delivery.Fault{Code: "dump_unproven", Path: name}, fournature.Warn)
+		}
+	}
+
+	if slices.ContainsFunc(d.record.Files, func(f intake.File) bool { return f.Path == descriptorName }) {
+		faults, isDescriptor := d.readDescriptor()
+		for _, f := range faults[:min(len(faults), fournature.MaxFindings)] {
+			all.add(n, f, fournature.Open)
+		}
+		if isDescriptor {
+			data = append(data, descriptorName)
+		}
+	}
+	if len(data) > 0 {
+		all.DataFiles[n] = append(data, logs...)
 	}
 	return nil
 }
@@ -63,6 +119,8 @@ func dumpFinding(end dump.End) (code string, result fournature.Result) {
 		return "dump_cut", fournature.Warn
 	case dump.Unknown:
 		return "stream_unmarked", fournature.Warn
+	case dump.Failed:
+		return "dump_failed", fournature.Warn
 	case dump.Unchecked:
 		return dumpUnchecked, fournature.Open
 	}
@@ -72,11 +130,34 @@ func dumpFinding(end dump.End) (code string, result fournature.Result) {
 // dumps checks the files of one record.
 type dumps struct {
 	record      *intake.Record
+	isVersion   bool // of a series
 	open        func(path string) (io.ReadCloser, error)
 	directories dump.Directories
 
 	sizes  map[string]int64 // of all files, once a first part was found
 	joined map[string]bool  // the parts that were checked with their first one
+}
+
+// isOpaque reports a version's file that is named as 达梦, Oracle and SQL Server name their exports, which nothing here can read.
+func (d *dumps) isOpaque(f intake.File) bool {
+	return d.isVersion && slices.Contains([]string{".dmp", ".bak"}, strings.ToLower(path.Ext(f.Path)))
+}
+
+// isData reports whether a file is what its name says, as far as a dump can show that. A dump that was encrypted is not.
+func (d *dumps) isData(f intake.File, end dump.End) bool {
+	if end != dump.Unchecked {
+		return end == dump.Whole || end == dump.Tableless
+	}
+	if d.isOpaque(f) {
+		return true
+	}
+
+	content, err := d.open(f.Path)
+	if err != nil {
+		return false
+	}
+	defer content.Close()
+	return dump.IsText(content)
 }
 
 func (d *dumps) check(ctx context.Context, f intake.File) dump.End {

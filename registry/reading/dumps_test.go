@@ -108,7 +108,7 @@ func TestDumpThatCannotBeCheckedNeitherPassesNorWaits(t *testing.T) {
 	if many["z.sql"] = compact + "INSERT IN"; !hasDumpFault(t, "", many) {
 		t.Error("dumps that cannot be checked hide a truncated one")
 	}
-	_, report := findingsOf(t, packageOf("", files{"a.sql": "-- MySQL dump 10.13\n-- Dump completed\n", "a.sql.md5": "0 a.sql\n"}))
+	_, report := findingsOf(t, packageOf("", files{"a.sql": "-- MySQL dump 10.13\n" + compact + "-- Dump completed\n", "a.sql.md5": "0 a.sql\n"}))
 	if i := contentItem(report); i.Result != fournature.Pass {
 		t.Errorf("a whole dump with its digest: item 2-7 is %s", i.Result)
 	}
@@ -138,6 +138,49 @@ func TestSplitDump(t *testing.T) {
 	} {
 		if hasDumpFault(t, "", tt.give) != tt.waits {
 			t.Errorf("%s: want it to wait: %t", name, tt.waits)
+		}
+	}
+}
+
+func TestWhichDumpsPassTheDefaultPolicy(t *testing.T) {
+	const title, table, end = "-- MySQL dump 10.13\n", "CREATE TABLE `a` (`i` int);\n", "-- Dump completed\n"
+	custom, err := os.ReadFile("../delivery/testdata/custom.dump")
+	must(t, err)
+	noise := strings.Repeat("\x00\x93\xc1\x07\xfe", 200)
+	descriptor := func(warnings string) string {
+		return `{"format": "dengbei-database/2", "warnings": [` + warnings + "]}\n"
+	}
+
+	for name, tt := range map[string]struct {
+		form   string
+		give   files
+		passes bool
+		codes  string // of item 2-7
+	}{
+		"PostgreSQL": {"", files{"database.dump": string(custom), "schema.sql": title + table + end, "database.json": descriptor("")}, true, ""},
+		"MySQL with warnings": {"", files{"database.sql": title + table + end, "database.json": descriptor(
+			`"column a.f is a FLOAT: mysqldump may round it to six digits", "table a changed during the dump: a reload is compared", "something new"`,
+		)}, true, "dump_rounded dump_warning"},
+		"a stream":                {"stream", files{"a.sql": title + table + end}, true, ""},
+		"no closing mark":         {"", files{"a.sql": table}, true, "dump_unchecked"},
+		"a format of its own":     {"", files{"a.dmp": noise, "export.log": "ok\n"}, true, "dump_unchecked"},
+		"an empty database too":   {"", files{"a.sql": title + table + end, "b.sql": title + end}, true, "dump_no_table"},
+		"no table at all":         {"", files{"a.sql": title + end}, false, "dump_unproven"},
+		"an error":                {"", files{"a.sql": title + table + "mysqldump: Got error: 1044\n" + end}, false, "dump_failed"},
+		"encrypted":               {"", files{"a.sql": noise}, false, "dump_unchecked"},
+		"something else with one": {"", files{"a.sql": title + table + end, "b.xyz": noise}, false, ""},
+	} {
+		p := packageOf(tt.form, tt.give)
+		p.Submission.Series = "社保库"
+		_, report := findingsOf(t, p)
+
+		var codes []string
+		for _, f := range contentItem(report).Findings {
+			codes = append(codes, f.Code)
+		}
+		warns := slices.ContainsFunc(report.Items, func(i fournature.ItemResult) bool { return i.ID == "3-3" && i.Result == fournature.Warn })
+		if passes := !warns && !report.Doubted(); passes != tt.passes || strings.Join(codes, " ") != tt.codes {
+			t.Errorf("%s: passes: %t, with %q; want %t, with %q", name, passes, codes, tt.passes, tt.codes)
 		}
 	}
 }

@@ -18,7 +18,7 @@ import (
 )
 
 // version changes when readers find other things in the same package.
-const version = "13"
+const version = "14"
 
 // Add reads every record of p that has a form of its own, and adds what was found to p's readings; p.Items then visits what such records
 // describe. Secrecy levels and embedded documents are looked for in every record. p needs its Submission and Open.
@@ -148,6 +148,9 @@ func of(ctx context.Context, ordinal int, r *intake.Record, open func(int, strin
 	for _, c := range found.Checked {
 		out.Items = append(out.Items, c.Rule)
 		out.Extents = append(out.Extents, fournature.Extent{Item: c.Rule, Files: c.Files, Bytes: c.Bytes})
+	}
+	if found.WholeDump {
+		out.DataFiles = map[int][]string{ordinal: {r.Files[0].Path}}
 	}
 	if found.Signed > 0 {
 		out.Unverified(ordinal, found.Signed)

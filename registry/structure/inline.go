@@ -140,8 +140,10 @@ func (s *inlineSearch) examineRun() {
 		isProse := len(s.run)/s.words < minInlineFile
 		isHexPicture := hasPrefix(bytes.TrimPrefix(bytes.ToLower(s.run[:minInlineFile]), []byte("0x")), "89504e47", "ffd8ffe", "49492a00", "4d4d002a")
 		s.textLeft = s.textLeft || isHexPicture || !isProse && (s.announced || len(s.run) >= minInlineData)
+		s.pictures = s.pictures || isHexPicture && len(s.run) >= minInlineScan
 	case s.scan == nil && isImage(head), s.scan != nil && len(s.run) < minInlineScan:
 		s.found, s.textLeft = s.found+1, true
+		s.pictures = s.pictures || len(s.run) >= minInlineScan
 	default:
 		content, err := base64.RawStdEncoding.AppendDecode(nil, s.run)
 		s.found, s.textLeft = s.found+1, s.textLeft || err != nil

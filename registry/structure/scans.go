@@ -36,7 +36,7 @@ func Scans(ctx context.Context, f File, visit func(Location, *io.SectionReader) 
 // findScans takes the place of [examiner.byFormat] in [Scans].
 func (x *examiner) findScans(f File, head []byte) []Remark {
 	switch kind := unpack.KindOf(f.Content, f.Size); {
-	case isImage(head), hasPrefix(head, `{\rtf`), hasPrefix(head, "RIFF") && hasPrefix(head[min(len(head), 8):], "WEBP"):
+	case isImage(head), hasPrefix(head, `{\rtf`), isWebP(head), isForeignPicture(f.Name):
 		x.scan(f)
 	case hasPrefix(head, oleMagic):
 		streams, _ := unpack.Streams(f.Content, f.Size) // the inspection reports damage

@@ -110,6 +110,8 @@ type Result struct {
 	Remarks []Remark // in an order that the same file always gives
 	// AllText says that all the text a person would see was read. It is false for pictures, and for documents that contain some.
 	AllText bool
+	// MayHaveScans says that it is or holds a picture, or a PDF or OFD page whose text was not all read. Only OCR can search those.
+	MayHaveScans bool
 	// Searched says that all of the file was searched for encryption and active content.
 	Searched bool
 	// LargestMember is the unpacked size of the largest member of an archive or document, at any depth.
@@ -127,7 +129,7 @@ func Examine(ctx context.Context, f File, text func(string)) Result {
 	remarks := x.file(f)
 	x.text.close()
 	x.keepMark()
-	return Result{Remarks: remarks, AllText: !x.textLeft, Searched: !x.unsearched, LargestMember: x.largest, Marks: x.marks}
+	return Result{Remarks: remarks, AllText: !x.textLeft, MayHaveScans: x.pictures, Searched: !x.unsearched, LargestMember: x.largest, Marks: x.marks}
 }
 
 // Look returns the remarks of [Examine], and the beginning of the text.
@@ -141,6 +143,7 @@ type examiner struct {
 	ctx                  context.Context
 	text                 *textSink
 	textLeft, unsearched bool
+	pictures             bool  // see [Result.MayHaveScans]
 	depth                int   // archives and documents around the current file
 	room                 int64 // bytes that may still be unpacked, so that ratios do not multiply
 	largest              int64
@@ -164,6 +167,8 @@ func (x *examiner) file(f File) (remarks []Remark) {
 	defer heads.Put(room)
 	clear(room[:]) // a file may be shorter than it is said to be
 	head := room[:min(f.Size, headBytes)]
+	leftBefore := x.textLeft
+	x.textLeft = false // until it ends, it is about this file
 	defer func() {
 		if recover() != nil { // a reader that trips over hostile bytes has not opened the file
 			remarks, x.unsearched = []Remark{damaged("a reader of this format fails on it")}, true
@@ -176,6 +181,8 @@ func (x *examiner) file(f File) (remarks []Remark) {
 		}
 		x.unsearched = x.unsearched || has(remarks, Unopened, Unexamined, ArchiveUnread)
 		x.textLeft = x.textLeft || x.unsearched || has(remarks, Damaged, Encrypted, Packing, Entities, Undecoded)
+		x.pictures = x.pictures || x.scan == nil && x.mayShowScan(f, head)
+		x.textLeft = x.textLeft || leftBefore
 	}()
 	if _, err := f.Content.ReadAt(head, 0); err != nil && !errors.Is(err, io.EOF) {
 		return []Remark{unopened("its content cannot be read again")}

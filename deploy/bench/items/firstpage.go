@@ -120,6 +120,7 @@ func writeDelivery(folder string, megabytes int) error {
 // registerAndRequest submits a folder, waits until its text is indexed, and has a request for the viewed items approved.
 func registerAndRequest(ctx context.Context, n *network.Network, folder string) (number string, err error) {
 	centre := n.Centres[0]
+	defer centre.AcceptScans(ctx)()
 	asUnit := func(args ...string) []string {
 		return append(args, "--node", centre.Config.Peer.Listen, "--credential", n.Path("registrants", centre.Code))
 	}

@@ -68,6 +68,7 @@ func (r *result) holder(m metric) *usage {
 
 // submit submits one folder after the other, and waits until each has its certificate and two off-site copies.
 func (c *centres) submit(ctx context.Context, folders, flags []string) (numbers []string, r result, err error) {
+	defer c.owner.AcceptScans(ctx)()
 	r, err = c.observe(ctx, func(unit *usage) error {
 		for _, folder := range folders {
 			var out bytes.Buffer

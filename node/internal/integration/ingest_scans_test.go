@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/trust/approval"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/structure/structuretest"
 )
 
 // scanFindings gives a submission turns until it has a report, and returns what X-2 says of its scans.
@@ -61,17 +62,89 @@ func TestTheFirstTwoPagesOfEachItemAreRead(t *testing.T) {
 	}
 }
 
-func TestUnreadPagesNeitherPassNorBlock(t *testing.T) {
+func (c *testCentre) acceptWarnings(t *testing.T) {
+	t.Helper()
+	fixture.Must(t, c.Cluster.SignApproval(approval.Policy{Name: "all", Registrant: "*", Results: []string{"WARN"}, ValidUntil: time.Now().Add(time.Hour)}))
+}
+
+func TestUnreadPagesHoldUpAPolicyButNoOfficer(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	c := newTestCentre(t)
-	fixture.Must(t, c.Cluster.SignApproval(approval.Policy{Name: "all", Registrant: "*", Results: []string{"WARN"}, ValidUntil: time.Now().Add(time.Hour)}))
-	for _, want := range []string{"MANUAL, pages_not_read", "MANUAL, pages_read 2 3"} {
-		id := c.Received(t, scanOf(want+"\f通知\f机密"))
-		if got := c.scanFindings(t, id); got != want || c.State(t, id).Phase != intake.Accepted {
-			t.Errorf("%s, %s; want %s, accepted", got, c.State(t, id).Phase, want)
+	withoutOCR := c.Received(t, scanOf("通知\f通知\f机密"))
+	if got := c.scanFindings(t, withoutOCR); got != "MANUAL, pages_not_read" {
+		t.Errorf("without OCR: %s", got)
+	}
+	c.Pipeline.OCR = readScanOf
+	inPart := c.Received(t, scanOf("报告\f通知\f机密"))
+	if got := c.scanFindings(t, inPart); got != "MANUAL, pages_read 2 3" {
+		t.Errorf("without a policy: %s", got)
+	}
+
+	c.acceptWarnings(t)
+	for _, id := range []digest.Digest{withoutOCR, inPart} {
+		if phase := c.inspectOnce(t, id).Phase; phase != intake.Inspected {
+			t.Errorf("a scan with pages that nothing has searched is %s", phase)
 		}
-		c.restartWithOCR(t, new(int))
+	}
+	fixture.Must(t, c.Pipeline.Decide(inPart, "accept", c.Officer("registrar"), nil))
+	fixture.Must(t, c.Pipeline.Confirm(withoutOCR, "X-2", "pass", c.Officer("registrar"), "已逐页查看"))
+	if phase := c.inspectOnce(t, withoutOCR).Phase; phase != intake.Accepted {
+		t.Errorf("a scan that an officer has searched is %s", phase)
+	}
+}
+
+func TestEveryPageIsReadForAPolicy(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newTestCentre(t)
+	c.acceptWarnings(t)
+	c.restartWithOCR(t, new(int))
+	for text, want := range map[string]intake.Phase{"通知\f通知\f机密": intake.Inspected, "通知\f通知\f通知": intake.Accepted} {
+		id := c.Received(t, scanOf(text))
+		if got := c.scanFindings(t, id); !strings.HasSuffix(got, "pages_read 3 3") || c.State(t, id).Phase != want {
+			t.Errorf("%q: %s, %s; want all pages read, %s", text, got, c.State(t, id).Phase, want)
+		}
+	}
+
+	pages := zipOf(t, "目录.csv", "档号,题名\nJ001-WS-0002,通知\n", "J001-WS-0002/1.tif", scanOf("一"), "J001-WS-0002/2.tif", scanOf("二"), "J001-WS-0002/3.tif", scanOf("三"))
+	id := c.Hand(t, "330000/unit", intake.Record{Title: "扫描件", Form: "table+zip"}, "a.zip", pages, time.Now())
+	if got := c.scanFindings(t, id); got != "MANUAL, pages_read 3 3" {
+		t.Errorf("a package: %s", got)
+	}
+
+	c.Pipeline.OCR = func(context.Context, string, io.ReaderAt, int64, render.HeadQuery) (render.Heads, error) {
+		return render.Heads{}, nil // as for a format that it does not take
+	}
+	id = c.Received(t, scanOf("报告"))
+	if got := c.scanFindings(t, id); got != "MANUAL, scans_unsearched" || c.State(t, id).Phase != intake.Inspected {
+		t.Errorf("a picture that OCR has passed over: %s, %s", got, c.State(t, id).Phase)
+	}
+}
+
+func TestWhatAPolicyAcceptsWithoutOCR(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newTestCentre(t)
+	c.acceptWarnings(t)
+	const types, body = "<Types/>", "<document><body><p><t>通知</t></p></body></document>"
+	for name, tt := range map[string]struct {
+		content string
+		want    intake.Phase
+	}{
+		"text.pdf":    {string(structuretest.TextPDF("通知")), intake.Accepted},
+		"text.ofd":    {string(structuretest.TextOFD("通知")), intake.Accepted},
+		"text.docx":   {zipOf(t, "[Content_Types].xml", types, "word/document.xml", body, "docProps/thumbnail.tif", scanOf("")), intake.Accepted},
+		"text.rtf":    {`{\rtf1 notice}`, intake.Accepted},
+		"pasted.docx": {zipOf(t, "[Content_Types].xml", types, "word/document.xml", body, "word/media/1.tif", scanOf("")), intake.Inspected},
+		"pasted.rtf":  {`{\rtf1 {\pict\jpegblip ffd8}}`, intake.Inspected},
+		"scans.zip":   {zipOf(t, "a.txt", "通知", "1.tif", scanOf("")), intake.Inspected},
+		"photo.heic":  {"\x00\x00\x00\x10ftypheic\x00\x00\x00\x00", intake.Inspected},
+	} {
+		id := c.Hand(t, "330000/unit", intake.Record{Title: name}, name, tt.content, time.Now())
+		if got := c.inspectOnce(t, id); got.Phase != tt.want || got.Inspection == "PENDING" {
+			t.Errorf("%s is %s with the result %s; want %s", name, got.Phase, got.Inspection, tt.want)
+		}
 	}
 }
 

@@ -21,8 +21,10 @@ type End int
 // The results of [Check].
 const (
 	None      End = iota // not recognised as a dump
+	Tableless            // it has its closing marks and no table, as an empty database gives, or mysqldump --force after an error
 	Whole                // each dump in it has the end that its beginning announces
 	Unchecked            // it has no closing mark or cannot be read here, and nothing suggests that it has broken off
+	Failed               // it has its closing marks, and an error message of its program
 	Unknown              // it may have broken off
 	Cut                  // a dump in it has broken off
 )
@@ -56,6 +58,12 @@ func Check(ctx context.Context, f File) (End, error) {
 		return Unknown, errors.Join(c.failed, ctx.Err())
 	}
 	return c.result(end, err), nil
+}
+
+// IsText reports whether a file begins like a dump in SQL.
+func IsText(content io.Reader) bool {
+	head, _ := io.ReadAll(io.LimitReader(content, headBytes)) // what cannot be read is none
+	return statement.Match(head) || generated.Match(head)
 }
 
 // result takes in the error with which the reading has ended.

@@ -11,7 +11,22 @@ import (
 	"github.com/pierrec/lz4/v4"
 )
 
-const opening = "-- MySQL dump 10.13\n"
+const opening, table, closing = "-- MySQL dump 10.13\n", "CREATE TABLE `a` (`i` int);\n", "-- Dump completed\n"
+
+func TestClosingMarksThatProveNothing(t *testing.T) {
+	for body, want := range map[string]End{
+		"":                       Tableless,
+		"CREATE DATABASE `a`;\n": Tableless,
+		table + "mysqldump: Couldn't execute 'SELECT * FROM `b`': Table is marked as crashed (145)\n":    Failed,
+		table + "-- failed on view `v`: CREATE VIEW `v` AS select 1\n":                                   Failed,
+		table + "mysqldump: [Warning] Using a password on the command line interface can be insecure.\n": Whole,
+	} {
+		text := opening + body + closing
+		if end, err := Check(t.Context(), File{SizeBytes: int64(len(text)), Content: strings.NewReader(text)}); end != want || err != nil {
+			t.Errorf("%q: %v, %v; want %v", body, end, err, want)
+		}
+	}
+}
 
 func TestAFailingDiskIsNoTruncatedDump(t *testing.T) {
 	content := io.MultiReader(strings.NewReader(opening), iotest.ErrReader(io.ErrUnexpectedEOF))
@@ -21,7 +36,7 @@ func TestAFailingDiskIsNoTruncatedDump(t *testing.T) {
 }
 
 func TestWithinLZ4(t *testing.T) {
-	for text, want := range map[string]End{opening: Cut, opening + "-- Dump completed\n": Whole, "a letter": None} {
+	for text, want := range map[string]End{opening: Cut, opening + table + closing: Whole, "a letter": None} {
 		var b bytes.Buffer
 		z := lz4.NewWriter(&b)
 		if _, err := z.Write([]byte(text)); err != nil || z.Close() != nil {

@@ -49,7 +49,13 @@ var (
 
 	statement = regexp.MustCompile(`(?m)^(?:CREATE (?:TABLE|DATABASE) |INSERT INTO |DROP TABLE |SET \w+ = )`)
 	generated = regexp.MustCompile(`(?m)^(?:COPY \S+ .*FROM stdin;|/\*M?!\d{5})`) // nobody types these
-	finished  = regexp.MustCompile(`(?i)(?:;|\*/|\n|\nGO|\n/)\s*\z`)
+	// hasContent matches a line that defines or fills a table, or the roles of a PostgreSQL cluster.
+	hasContent = regexp.MustCompile(`\A\s*(?:CREATE (?:\w+ ){0,2}TABLE |CREATE ROLE |INSERT |REPLACE |COPY |<table_(?:structure|data) )`)
+
+	// mysqlError matches what mysqldump --force writes before it goes on to its closing lines.
+	mysqlError = regexp.MustCompile(`\A(?:(?:mysqldump|mariadb-dump)(?:\.exe)?: (?:Got error|Couldn't|Error)|-- failed on view )`)
+
+	finished = regexp.MustCompile(`(?i)(?:;|\*/|\n|\nGO|\n/)\s*\z`)
 )
 
 // text judges dumps as text. Each opening mark needs a closing one of its own, so that a whole dump does not hide an earlier one.
@@ -88,7 +94,7 @@ func (c *check) text(in *bufio.Reader) (End, error) {
 	case !c.isDump || s.read == 0:
 		return None, nil
 	case s.closedAt > 0 && s.read-s.closedAt <= trailerBytes:
-		return Whole, nil
+		return s.closedEnd(), nil
 	case (c.Piped || isGenerated) && s.stopsInStatement():
 		return Cut, nil
 	}
@@ -102,6 +108,8 @@ type scanner struct {
 	closedAt  int64  // where the last of those stands
 	tail      []byte // the last bytes that were read
 	inComment bool   // the last line is one
+	filled    bool   // see hasContent
+	failed    bool   // see mysqlError
 
 	titleAt       int64 // where the last title of mysqldump stands
 	titleReplaced bool  // its settings have followed, so their end is enough: scripts remove the closing comment for its date
@@ -115,6 +123,9 @@ func (s *scanner) line(in *bufio.Reader) error {
 		if strings.IndexByte(markInitials, ahead[0]) >= 0 {
 			s.count(ahead)
 		}
+		s.filled = s.filled || hasContent.Match(ahead)
+		inMySQL := s.open[mysqlTitle] > 0 || s.open[mysqlSettings] > 0 // whose values have no line ends
+		s.failed = s.failed || inMySQL && (s.inComment || ahead[0] == 'm') && mysqlError.Match(ahead)
 	}
 
 	const tailBytes = 32
@@ -153,6 +164,17 @@ func (s *scanner) opened(pair int) {
 		s.open[mysqlTitle]--
 		s.titleReplaced = true
 	}
+}
+
+// closedEnd judges a text that has all its closing marks. They prove only that nothing was cut off.
+func (s *scanner) closedEnd() End {
+	switch {
+	case s.failed:
+		return Failed
+	case !s.filled:
+		return Tableless
+	}
+	return Whole
 }
 
 func (s *scanner) isOpen() bool { return s.open != [len(pairs)]int{} }

@@ -119,6 +119,7 @@ type bundle struct {
 	held        *certificate.Verified
 	brief       bool // its layout on paper
 	imported    bool
+	caveats     []certificate.Caveat
 	record      recordView
 	restored    restoreView
 	holds       certificate.Evidence
@@ -139,7 +140,7 @@ func (b *bundle) proofs(ctx context.Context, c *rpc.Client) error {
 	if b.held, err = verifyUnderAny(cert.GetCertificate(), b.policies); err != nil {
 		return err
 	}
-	b.brief, b.imported = cert.GetBrief(), cert.GetImported()
+	b.brief, b.imported, b.caveats = cert.GetBrief(), cert.GetImported(), rpc.CaveatsOf(cert.GetCaveats())
 	if b.holds.Chain = len(cert.GetChain()) > 0; b.holds.Chain {
 		err = b.write(certificate.ChainFileName, cert.GetChain())
 	}
@@ -288,6 +289,7 @@ func (b *bundle) report(ctx context.Context, c *rpc.Client) error {
 
 func (b *bundle) explain() error {
 	page := certificate.Page{Authority: cli.AreaOf(b.held.Authority), Changes: new(rpc.LaterOf(b.changes)), Brief: b.brief, Imported: b.imported}
+	page.Caveats = &b.caveats
 	for _, page.Lang = range certificate.Languages() {
 		var out bytes.Buffer
 		if err := certificate.RenderHTML(&out, b.held, page); err != nil {

@@ -17,6 +17,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/certificate"
 	"dengbei/registry/life"
 )
 
@@ -72,7 +73,10 @@ type recordView struct {
 
 	DestroyedItems int `json:"destroyed_items,omitempty"` // without the rest of it
 
-	Suspect   string `json:"suspect,omitempty"`    // why this version does not count for the retention rule
+	Suspect string `json:"suspect,omitempty"` // why this version does not count for the retention rule
+
+	Caveats []certificate.Caveat `json:"caveats,omitempty"` // what a dump in it may lack
+
 	Expired   bool   `json:"expired,omitempty"`    // that went by the retention rule of its series
 	KeepUntil string `json:"keep_until,omitempty"` // end of the term that an appraisal gave it, or permanent
 	Held      bool   `json:"held,omitempty"`       // nothing of it is destroyed
@@ -133,6 +137,7 @@ func recordOf(r *nodepb.Record) recordView {
 	v.Destroyed, v.Held, v.KeepUntil = term.Instant(x.GetDestroyedAtMillis()), registry.Held(x), keptUntil(x.GetKeepUntilMillis())
 	v.DestroyedItems = len(registry.DestroyedItems(x))
 	v.Expired, v.Suspect, v.Lost = x.GetExpired(), r.GetSuspect(), r.GetLost()
+	v.Caveats = rpc.CaveatsOf(r.GetCaveats())
 	v.AssignedTo = registry.LastAssignment(x).GetTo()
 	v.Blocked, v.Purged = term.Instant(x.GetBlockedAtMillis()), term.Instant(x.GetPurgedAtMillis())
 	v.Transfer, v.Transferred = hex.EncodeToString(x.GetTransfer()), term.Instant(x.GetTransferredAtMillis())
@@ -219,6 +224,9 @@ func (v recordView) text(w io.Writer) {
 	}
 	if v.AssignedTo != "" {
 		fmt.Fprintf(w, "assigned to (划转给)\t%s\n", term.Safe(v.AssignedTo))
+	}
+	if texts, err := certificate.LoadTexts("en"); err == nil && len(v.Caveats) > 0 {
+		fmt.Fprintf(w, "caveat\t%s\n", term.Safe(texts.Caveats(v.Caveats)))
 	}
 	if v.Suspect != "" {
 		fmt.Fprintf(w, "suspect\t%s\n", term.Safe(v.Suspect))

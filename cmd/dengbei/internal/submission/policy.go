@@ -107,8 +107,9 @@ func policyAutoApproveCommand(a *cli.App) *cobra.Command {
 		Use:   "auto-approve --name NAME",
 		Short: "sign what this authority accepts without an officer's look",
 		Long: `Have the authority sign an auto-approval policy and put it in force, once a second officer has approved. Submissions inside its scope whose
-inspection ended with an accepted result are decided by it, under its name; everything else waits for an officer. The running
-node takes it up with the next submission. A new policy replaces the one before; --valid 0s ends it.`,
+inspection ended with an accepted result are decided by it, under its name; everything else waits for an officer. So do
+scans and pictures that OCR has not searched for a secrecy mark. The running node takes it up with the next submission.
+A new policy replaces the one before; --valid 0s ends it.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if p.Name == "" {
 				return term.Usagef("give --name NAME: it stands in every decision that the policy makes")

@@ -599,7 +599,7 @@ func (d *Pipeline) report(ctx context.Context, id digest.Digest, sub *intake.Sub
 	if recordinfo.IsImport(sub.Batch) {
 		dropArtefacts(p.Readings)
 	}
-	p.OCR, p.Scans, p.ScanPages = d.usesOCR(sub), scans.held, scans.pages
+	p.OCR, p.Scans, p.ScanPages, p.ScanSearched = d.usesOCR(sub), scans.held, scans.pages, scans.coverage.searched
 	if p.KeptOut, err = d.keptOut(ctx, id, sub); err != nil {
 		return nil, err
 	}
@@ -655,6 +655,12 @@ func (d *Pipeline) DecideByPolicy(id digest.Digest, sub *intake.Submission, stat
 	policy, err := approval.Load(d.cfg, keys...)
 	if err != nil || policy == nil {
 		return err
+	}
+
+	// This is no term of the policy, so it also holds for one that an earlier release has signed. A report that cannot be read is made
+	// anew before the registration.
+	if report := d.storedReport(id); report != nil && report.UnsearchedScans() {
+		return nil
 	}
 
 	if err = d.acceptUnder(policy, id, sub, state); err == nil {

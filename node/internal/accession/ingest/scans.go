@@ -69,6 +69,7 @@ type scanReader struct {
 	id       digest.Digest
 	journal  *os.File // not synced: what a power failure loses is read again
 	began    time.Time
+	every    bool // page is read
 	searched search
 	scans    []scan
 	calls    errgroup.Group
@@ -86,8 +87,9 @@ type scan struct {
 
 // scanFindings is what OCR has found in a submission.
 type scanFindings struct {
-	held  []fournature.HeldScan
-	pages fournature.ScanPages
+	held     []fournature.HeldScan
+	pages    fournature.ScanPages
+	coverage scanCoverage
 }
 
 func (d *Pipeline) usesOCR(sub *intake.Submission) bool { return d.OCR != nil && !isOwnConversion(sub) }
@@ -103,7 +105,7 @@ func (d *Pipeline) readScans(ctx context.Context, id digest.Digest, sub *intake.
 		return found, err
 	}
 	defer journal.Close()
-	r := scanReader{Pipeline: d, id: id, journal: journal, began: time.Now(), searched: d.searches.take(id, sub)}
+	r := scanReader{Pipeline: d, id: id, journal: journal, began: time.Now(), every: d.readsEveryPage(sub), searched: d.searches.take(id, sub)}
 	defer d.searches.keep(id, r.searched)
 	r.calls.SetLimit(render.HeadReaders())
 	lines, err := io.ReadAll(journal)
@@ -114,6 +116,7 @@ func (d *Pipeline) readScans(ctx context.Context, id digest.Digest, sub *intake.
 	if errCall := r.calls.Wait(); errCall != nil || err != nil {
 		return found, cmp.Or(errCall, err)
 	}
+	found.coverage = scanCoverage{}
 	for _, s := range r.scans {
 		found.add(s, r.known)
 	}
@@ -141,7 +144,8 @@ func (f *scanFindings) add(s scan, known map[scanKey]scanResult) {
 	if before != "" {
 		hold(1, before)
 	}
-	f.pages.Total += known[s.first].Pages
+	pages, seen := known[s.first].Pages, 0
+	f.pages.Total += pages
 	for key, more := s.first, true; more; {
 		result, ok := known[key]
 		if !ok {
@@ -156,8 +160,10 @@ func (f *scanFindings) add(s scan, known map[scanKey]scanResult) {
 			}
 		}
 		f.pages.Total -= result.TextPages
+		seen += len(result.Scanned) + result.TextPages
 		key.From, more = result.Next, result.Next > key.From
 	}
+	f.coverage.add(s.first.Record, s.first.Path, s.at, pages > 0 && seen >= pages) // OCR counts no pages in a format that it does not take
 }
 
 func (r *scanReader) files(ctx context.Context, record int) *payload.Files {
@@ -193,7 +199,7 @@ func (r *scanReader) record(ctx context.Context, n int, record *intake.Record) e
 }
 
 func (r *scanReader) file(ctx context.Context, files *payload.Files, key scanKey, isLater func(string, structure.Location) bool) error {
-	key.Heads, key.Every = true, r.cfg.Inspection.OCREveryPage
+	key.Heads, key.Every = true, r.every
 	unread := scan{first: key}
 	f, err := files.Open(key.Path)
 	if err != nil { // the inspection says what is wrong with it

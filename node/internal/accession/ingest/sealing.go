@@ -29,6 +29,7 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/message"
 	"dengbei/registry"
+	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/reading"
@@ -77,6 +78,10 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 			return nil, err
 		}
 	}
+	caveats, err := caveatsIn(report, len(a.Sub.Records))
+	if err != nil {
+		return nil, err
+	}
 	if a.keys, err = d.keys.Signing(); err != nil {
 		return nil, err
 	}
@@ -103,7 +108,7 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 		return nil, err
 	}
 	for i := range a.Sub.Records {
-		n, bag, err := d.prepareRecord(ctx, a, i, own.Class, name, recipients, damaged)
+		n, bag, err := d.prepareRecord(ctx, a, i, own.Class, name, recipients, damaged, caveats[i])
 		if err != nil {
 			return nil, message.New("about.record", "record", fmt.Sprint(i)).Wrap(err)
 		}
@@ -139,7 +144,7 @@ func (d *Pipeline) writeBag(a *Accepted, ordinal int, receivedAt time.Time, repo
 }
 
 func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, class, registrantName string, recipients []age.Recipient,
-	damaged damagedFiles) (*registrypb.NewRecord, intake.BagDigests, error) {
+	damaged damagedFiles, caveats []certificate.Caveat) (*registrypb.NewRecord, intake.BagDigests, error) {
 	rec := &a.Sub.Records[ordinal]
 	openSeed, hiddenSeed := make([]byte, tlog.SeedSize), make([]byte, tlog.SeedSize)
 	rand.Read(openSeed)
@@ -201,6 +206,9 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 		hidden.Fields[exclusion.SealedField] = base64.StdEncoding.EncodeToString(tags)
 	}
 	if err := a.sealPackage(rec, contents, hidden); err != nil {
+		return nil, bag, err
+	}
+	if err := recordinfo.SealCaveats(hidden, caveats); err != nil {
 		return nil, bag, err
 	}
 	if ordinal == 0 {

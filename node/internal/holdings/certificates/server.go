@@ -48,6 +48,11 @@ func (s *Server) Certificate(ctx context.Context, req *nodepb.ShowRecordRequest)
 		contents, _ := s.Info.Contents(ctx, rec) // its list is an annex, which counts the items that it lacks
 		reply.Contents, reply.Check = rpc.ContentsMessage(contents), s.PaperCheck(rec, rec.GetNumber())
 	}
+	if hidden, err := keys.OpenHidden(rec.GetContent().GetSealed()); err == nil && !registry.Blocked(rec) {
+		if reply.Caveats, err = recordinfo.CaveatsOf(hidden); err != nil {
+			return nil, err
+		}
+	}
 	if reply.Chain, err = s.Ledger.State().ChainFile(rec.GetAuthority(), rec.GetStatementVkey()); err != nil {
 		return nil, err
 	}

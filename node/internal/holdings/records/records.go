@@ -111,6 +111,12 @@ func (s *Service) recordViewWith(ctx context.Context, rec *registrypb.Record, hi
 	if hidden != nil {
 		v.Title, v.Files, v.SizeBytes = hidden.Title()
 	}
+	if hidden != nil && !registry.Blocked(rec) {
+		var err error
+		if v.Caveats, err = recordinfo.CaveatsOf(*hidden); err != nil {
+			return nil, err
+		}
+	}
 	v.Undisclosed = v.GetFiles() == 0 // a record has a file
 	v.Lost = s.c.Losses.Of(rec)
 	if owner, err := state.Member(state.CentreOf(rec.GetAuthority())); err == nil && !v.GetLost() {
