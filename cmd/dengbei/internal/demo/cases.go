@@ -96,8 +96,10 @@ func (d *demo) generateCase(s caseSpec, folder string) (*demoDelivery, []digest.
 		"审批结果/审批决定书〔2026〕.txt": text("审批决定书"),
 		"审批结果/办理过程.xml":        fmt.Appendf(nil, "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<办件 编号=%q>\n%s</办件>\n", s.number, text("办理过程")),
 	}
-	if s.complete {
+	if s.complete && s.manual { // these centres have no OCR, so no policy accepts a picture
 		files["电子证照/电子证照·副本.png"] = licence
+	} else if s.complete {
+		files["电子证照/电子证照·副本.txt"] = text("电子证照")
 	}
 	var sums []digest.Digest
 	for name, content := range files {

@@ -304,7 +304,7 @@ func (d *demo) addRegistrant(ctx context.Context, r *demoRegistrant, terms ...st
 
 // signPolicy has a centre's authority sign what it accepts without an officer.
 func (d *demo) signPolicy(ctx context.Context, c *demoCentre) error {
-	return d.byTwo(ctx, c, nil, "policy", "auto-approve", "--name", "demo-"+c.code, "--except-batch", manualBatch, "--accept", "PASS,WARN", "--valid", "24h")
+	return d.byTwo(ctx, c, nil, "policy", "auto-approve", "--name", "demo-"+c.code, "--except-batch", manualBatch, "--valid", "24h")
 }
 
 // stop ends every process, gracefully if there is time, and waits until all are gone.

@@ -30,6 +30,8 @@ type demoDelivery struct {
 	delivery   upload.Request
 	manual     bool
 
+	leftToOfficer bool // by its inspection
+
 	parcel *upload.Prepared
 	last   *nodepb.Submission // newest state known
 }
@@ -80,16 +82,18 @@ func (d *demo) submitAll(ctx context.Context) error {
 	d.deliveries = append(d.deliveries, d.cases.held, d.cases.corrected)
 	byPolicy := 0
 	for _, s := range d.deliveries {
-		if strings.HasPrefix(s.last.GetDecidedBy(), "policy ") {
+		isPolicy := strings.HasPrefix(s.last.GetDecidedBy(), "policy ")
+		if isPolicy == (s.manual || s.leftToOfficer) {
+			return fmt.Errorf("%q was decided by %q, against the auto-approval policy", s.delivery.Titles[0], s.last.GetDecidedBy())
+		}
+		if isPolicy {
 			byPolicy++
-		} else if !s.manual {
-			return fmt.Errorf("%q was decided by %q, want the auto-approval policy", s.delivery.Titles[0], s.last.GetDecidedBy())
 		}
 	}
-	if want := len(d.deliveries) - 2; byPolicy != want {
-		return fmt.Errorf("%d submissions were decided by policy, want %d: the others were an officer's", byPolicy, want)
+	if byPolicy == 0 {
+		return errors.New("the auto-approval policies have accepted nothing, not even the plain cases")
 	}
-	d.say("%d submissions were accepted (受理) under the signed auto-approval policies, 2 by an officer", byPolicy)
+	d.say("%d submissions were accepted (受理) under the signed auto-approval policies, %d by an officer", byPolicy, len(d.deliveries)-byPolicy)
 	first := d.deliveries[0].last
 	d.say("registered: %d submissions; the first number (登记号) is %s", len(d.deliveries), strings.Join(first.GetNumbers(), " "))
 	return d.again(ctx)
@@ -116,10 +120,8 @@ func (d *demo) follow(ctx context.Context, s *demoDelivery, p *term.Progress) er
 	var err error
 	switch {
 	case !s.manual:
-		if err = s.registered(ctx); errors.Is(err, errPending) && d.input.sources { // tests and pages quote secrecy marks
-			if err = d.clearQuestions(ctx, s); err == nil {
-				err = s.registered(ctx)
-			}
+		if err = d.acceptIfLeft(ctx, s); err == nil {
+			err = s.registered(ctx)
 		}
 	case s == d.cases.held:
 		err = d.decide(ctx, s, "accept", "")
@@ -140,16 +142,44 @@ func (d *demo) follow(ctx context.Context, s *demoDelivery, p *term.Progress) er
 	return err
 }
 
-// clearQuestions has an officer clear the items of a delivery's inspection that have secrecy questions.
-func (d *demo) clearQuestions(ctx context.Context, s *demoDelivery) error {
+// acceptIfLeft has an officer accept a delivery that the default policy leaves to her: for a warning, or for pictures that nothing has searched.
+func (d *demo) acceptIfLeft(ctx context.Context, s *demoDelivery) error {
+	id, client := s.parcel.ID.Hex(), s.registrant.client
+	if _, err := submission.Watch(ctx, client, id, submission.Stage{Name: "inspected"}, func(*nodepb.Submission) {}); err != nil {
+		return err
+	}
+	report, err := s.report(ctx)
+	if err != nil {
+		return err
+	}
+
+	if report.Overall == fournature.Pending && d.input.sources { // tests and pages quote secrecy marks
+		if err := d.clearQuestions(ctx, s, report); err != nil {
+			return err
+		}
+		if report, err = s.report(ctx); err != nil {
+			return err
+		}
+	}
+
+	acceptable := report.Overall != fournature.Fail && report.Overall != fournature.Pending
+	s.leftToOfficer = acceptable && (report.Overall == fournature.Warn || report.UnsearchedScans())
+	if !s.leftToOfficer {
+		return nil
+	}
+	return d.decide(ctx, s, "accept", "")
+}
+
+func (s *demoDelivery) report(ctx context.Context) (*fournature.Report, error) {
 	text, err := submission.ReadReport(ctx, s.registrant.client.Submissions, s.parcel.ID.Hex())
 	if err != nil {
-		return err
+		return nil, err
 	}
-	report, err := fournature.ParseReport(text)
-	if err != nil {
-		return err
-	}
+	return fournature.ParseReport(text)
+}
+
+// clearQuestions has an officer clear the items of a delivery's inspection that have secrecy questions.
+func (d *demo) clearQuestions(ctx context.Context, s *demoDelivery, report *fournature.Report) error {
 	for _, q := range slices.CompactFunc(report.Questions(), func(a, b fournature.Question) bool { return a.Item == b.Item }) {
 		err := d.cli(ctx, nil, "submission", "confirm", s.parcel.ID.Hex(), q.Item, "--result", "pass", "--reason", "测试和文档中的示例，不涉密",
 			"--config", s.registrant.centre.file)
