@@ -1,6 +1,7 @@
 package document
 
 import (
+	"bytes"
 	"errors"
 	"slices"
 
@@ -26,8 +27,9 @@ func lacksPicture(doc document, page int, pixels []uint8) bool {
 		return true
 	}
 
-	isBlank := !slices.ContainsFunc(pixels, func(shade uint8) bool { return shade != white })
-	return slices.ContainsFunc(g.objects, func(picture references.FPDF_PAGEOBJECT) bool { return !d.decodes(page, picture, isBlank) })
+	// What is left out is drawn white or black, and a scan that was drawn has shades between.
+	isFlat := !slices.ContainsFunc(pixels, func(shade uint8) bool { return shade != white && shade != 0 })
+	return slices.ContainsFunc(g.objects, func(picture references.FPDF_PAGEOBJECT) bool { return !d.decodes(page, picture, isFlat) })
 }
 
 // decodes reads the header of a picture, or with whole all of it, which takes as long as drawing it.
@@ -49,7 +51,7 @@ func (d *pdfDocument) decodes(page int, picture references.FPDF_PAGEOBJECT, whol
 	return err == nil && !d.inflatesShort(picture, found.ImageMetadata)
 }
 
-// inflatesShort reports a picture in Flate with too few bytes for its pixels. PDFium fills the rest with white.
+// inflatesShort reports a picture in Flate with too few bytes for its pixels. PDFium fills the rest with zeros.
 func (d *pdfDocument) inflatesShort(picture references.FPDF_PAGEOBJECT, m structs.FPDF_IMAGEOBJ_METADATA) bool {
 	pdf := d.engine.pdf
 	filters, err := pdf.FPDFImageObj_GetImageFilterCount(&requests.FPDFImageObj_GetImageFilterCount{ImageObject: picture})
@@ -63,6 +65,12 @@ func (d *pdfDocument) inflatesShort(picture references.FPDF_PAGEOBJECT, m struct
 
 	// BitsPerPixel is what PDFium draws with. The file may have as few as a quarter of them.
 	leastBytes := uint64(m.Width) * uint64(m.Height) * uint64(max(m.BitsPerPixel/4, 1)) / 8
-	data, err := pdf.FPDFImageObj_GetImageDataDecoded(&requests.FPDFImageObj_GetImageDataDecoded{ImageObject: picture})
-	return err != nil || uint64(len(data.Data)) < leastBytes
+	inflated, err := pdf.FPDFImageObj_GetImageDataDecoded(&requests.FPDFImageObj_GetImageDataDecoded{ImageObject: picture})
+	if err != nil || uint64(len(inflated.Data)) < leastBytes {
+		return true
+	}
+
+	// PDFium returns a stream as it is if nothing of it can be inflated.
+	raw, err := pdf.FPDFImageObj_GetImageDataRaw(&requests.FPDFImageObj_GetImageDataRaw{ImageObject: picture})
+	return err != nil || bytes.Equal(raw.Data, inflated.Data)
 }
