@@ -113,10 +113,8 @@ var corrections = []correction{{
 	differences: []difference{
 		{"all names: repo dump", "file 02:00.txt", "", "8cf2a0fc"},
 		{"all names: repo dump", "file 02_00~953d8f46.txt", "8cf2a0fc", ""},
-		{"all names: repo dump", "file a.txt", "", "52e7759d"},
 		{"all names: repo dump", "file aux.txt", "", "b876d7ee"},
 		{"all names: repo dump", "file aux~0857d0cb.txt", "b876d7ee", ""},
-		{"all names: repo dump", "file a~18b7cb09.txt", "52e7759d", ""},
 		{"all names: repo dump", "file etc./1.txt", "", "13df6933"},
 		{"all names: repo dump", "file etc_~41b387a9/1.txt", "13df6933", ""},
 		{"all names: repo dump", "file 何时?.txt", "", "9ebce279"},
@@ -132,6 +130,17 @@ var corrections = []correction{{
 		{"zero-width space: pack --zip", "exit code", "1", "0"},
 		{"zero-width space: package", exists, "", "yes"},
 	},
+}, {
+	releases: []string{"0.4", "0.6"},
+	reason:   "A dump in ZIP renames a file that would overwrite another on Windows.",
+	differences: []difference{
+		{"all names: repo dump", "file a.txt", "52e7759d", ""},
+		{"all names: repo dump", "file a~18b7cb09.txt", "", "52e7759d"},
+	},
+}, {
+	releases: []string{"0.4", "0.5", "0.6"},
+	reason:   "A file with a secrecy mark is not sent without a statement. The releases only warned.",
+	refused:  []oneRow{{"secrecy mark", "1703828982"}}, // its item is named after its folder
 }, {
 	releases: []string{"0.4"},
 	reason:   "An import sets a row aside until the code of its term is mapped. Release 0.4 took it for years, or did not read it.",
