@@ -460,7 +460,7 @@ const file_node_nodepb_browser_proto_rawDesc = "" +
 	"\vUnitBrowser\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12,\n" +
-	"\x12enrolled_at_millis\x18\x03 \x01(\x03R\x10enrolledAtMillis2\xef\x03\n" +
+	"\x12enrolled_at_millis\x18\x03 \x01(\x03R\x10enrolledAtMillis2\xf2\x03\n" +
 	"\bBrowsers\x12\xc4\x01\n" +
 	"\x06Invite\x12%.dengbei.node.v1.InviteBrowserRequest\x1a\".dengbei.node.v1.BrowserInvitation\"o\u0083\x1ck\n" +
 	"\x02\x06\n" +
@@ -471,10 +471,10 @@ const file_node_nodepb_browser_proto_rawDesc = "" +
 	"\x01\x01\x12\x01\x04\x18\x02\x12`\n" +
 	"\x04List\x12$.dengbei.node.v1.ListBrowsersRequest\x1a\x1d.dengbei.node.v1.UnitBrowsers\"\x13\u0083\x1c\f\n" +
 	"\x02\x06\n" +
-	"\x18\x02\"\x04unit\x90\x02\x01\x12^\n" +
-	"\x06Revoke\x12%.dengbei.node.v1.RevokeBrowserRequest\x1a\x1d.dengbei.node.v1.UnitBrowsers\"\x0e\u0083\x1c\n" +
-	"\n" +
+	"\x18\x02\"\x04unit\x90\x02\x01\x12a\n" +
+	"\x06Revoke\x12%.dengbei.node.v1.RevokeBrowserRequest\x1a\x1d.dengbei.node.v1.UnitBrowsers\"\x11\u0083\x1c\r\n" +
 	"\x02\x06\n" +
+	"\x12\x01\n" +
 	"\x18\x03\"\x02idB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (

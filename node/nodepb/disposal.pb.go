@@ -1782,7 +1782,7 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\vlifting_why\x18\x06 \x01(\tR\n" +
 	"liftingWhy\x12(\n" +
 	"\x10lifted_at_millis\x18\a \x01(\x03R\x0eliftedAtMillis\x12\x19\n" +
-	"\apending\x18\x9a\x03 \x01(\bR\apending2\xe9\x06\n" +
+	"\apending\x18\x9a\x03 \x01(\bR\apending2\xec\x06\n" +
 	"\tDisposals\x12i\n" +
 	"\x03Due\x12\".dengbei.node.v1.DueRecordsRequest\x1a .dengbei.node.v1.DueRecordsReply\"\x1c\u0083\x1c\x15\n" +
 	"\x02\x06\a\x12\x01\x02\x18\x02\"\n" +
@@ -1800,9 +1800,10 @@ const file_node_nodepb_disposal_proto_rawDesc = "" +
 	"\n" +
 	"\x02\x06\a\x18\x03\"\x02id\x12_\n" +
 	"\aRelease\x12'.dengbei.node.v1.ReleaseDisposalRequest\x1a\x19.dengbei.node.v1.Disposal\"\x10\u0083\x1c\f\n" +
-	"\x01\x06\x12\x01\b\x18\x03\"\x02id\x12^\n" +
-	"\x04Hold\x12\".dengbei.node.v1.HoldRecordRequest\x1a\x1c.dengbei.node.v1.RecordHolds\"\x14\u0083\x1c\x10\n" +
-	"\x02\x06\a\x18\x03\"\x06number(\x05\x12]\n" +
+	"\x01\x06\x12\x01\b\x18\x03\"\x02id\x12a\n" +
+	"\x04Hold\x12\".dengbei.node.v1.HoldRecordRequest\x1a\x1c.dengbei.node.v1.RecordHolds\"\x17\u0083\x1c\x13\n" +
+	"\x02\x06\a\x12\x01\n" +
+	"\x18\x03\"\x06number(\x05\x12]\n" +
 	"\x04Lift\x12\".dengbei.node.v1.HoldRecordRequest\x1a\x1c.dengbei.node.v1.RecordHolds\"\x13\u0083\x1c\x0f\n" +
 	"\x01\x06\x18\x03\"\x06number(\x05B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 

@@ -761,7 +761,7 @@ const file_node_nodepb_guard_proto_rawDesc = "" +
 	"BackupHour\x12\x1f\n" +
 	"\vfrom_millis\x18\x01 \x01(\x03R\n" +
 	"fromMillis\x12\x18\n" +
-	"\abackups\x18\x02 \x01(\rR\abackups2\xa8\x05\n" +
+	"\abackups\x18\x02 \x01(\rR\abackups2\xab\x05\n" +
 	"\x06Guards\x12Q\n" +
 	"\x04Show\x12\x1d.dengbei.node.v1.GuardRequest\x1a\x1c.dengbei.node.v1.GuardsReply\"\f\u0083\x1c\x05\n" +
 	"\x01\x02\x18\x02\x90\x02\x01\x12Y\n" +
@@ -771,9 +771,10 @@ const file_node_nodepb_guard_proto_rawDesc = "" +
 	"\x02\x06\a\x18\x03\"\x06centre\x12^\n" +
 	"\x06Decide\x12&.dengbei.node.v1.DecideDeletionRequest\x1a\x1c.dengbei.node.v1.GuardsReply\"\x0e\u0083\x1c\n" +
 	"\n" +
-	"\x02\x06\a\x18\x03\"\x02id\x12Y\n" +
-	"\x04Stop\x12\x1d.dengbei.node.v1.GuardRequest\x1a\x1c.dengbei.node.v1.GuardsReply\"\x14\u0083\x1c\x10\n" +
-	"\x04\x03\x04\x06\a\x18\x03\"\x06centre\x12h\n" +
+	"\x02\x06\a\x18\x03\"\x02id\x12\\\n" +
+	"\x04Stop\x12\x1d.dengbei.node.v1.GuardRequest\x1a\x1c.dengbei.node.v1.GuardsReply\"\x17\u0083\x1c\x13\n" +
+	"\x04\x03\x04\x06\a\x12\x01\n" +
+	"\x18\x03\"\x06centre\x12h\n" +
 	"\x06Resume\x12\x1d.dengbei.node.v1.GuardRequest\x1a\x1c.dengbei.node.v1.GuardsReply\"!\u0083\x1c\x1d\n" +
 	"\x01\x06\x18\x03\"\x06centre2\x0e\n" +
 	"\x02\x06\a\x10\x00\x1a\x06centre\x12o\n" +

@@ -599,15 +599,17 @@ const file_node_nodepb_opening_proto_rawDesc = "" +
 	"\x04uses\x18Q \x01(\v2\x1d.dengbei.node.v1.UsesOfClosedR\x04uses\"E\n" +
 	"\x17PublishCatalogueRequest\x12\x16\n" +
 	"\x06fields\x18\x01 \x03(\tR\x06fields\x12\x12\n" +
-	"\x04lang\x18\x02 \x01(\tR\x04lang2\x9c\x03\n" +
+	"\x04lang\x18\x02 \x01(\tR\x04lang2\x9d\x03\n" +
 	"\bOpenings\x12_\n" +
 	"\x04List\x12$.dengbei.node.v1.ListOpeningsRequest\x1a\".dengbei.node.v1.ListOpeningsReply\"\r\u0083\x1c\x06\n" +
 	"\x02\x06\a\x18\x02\x90\x02\x01\x12g\n" +
 	"\x06Decide\x12%.dengbei.node.v1.DecideOpeningRequest\x1a\x1f.dengbei.node.v1.OpeningDecided\"\x15\u0083\x1c\x11\n" +
 	"\x02\x06\a\x12\x01\x04\x18\x032\x06\n" +
-	"\x02\x06\a\x10\x00\x12c\n" +
-	"\bWithdraw\x12'.dengbei.node.v1.WithdrawOpeningRequest\x1a\x1f.dengbei.node.v1.OpeningDecided\"\r\u0083\x1c\t\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x03\x12a\n" +
+	"\x02\x06\a\x10\x00\x12d\n" +
+	"\bWithdraw\x12'.dengbei.node.v1.WithdrawOpeningRequest\x1a\x1f.dengbei.node.v1.OpeningDecided\"\x0e\u0083\x1c\n" +
+	"\n" +
+	"\x02\x06\a\x12\x02\x04\n" +
+	"\x18\x03\x12a\n" +
 	"\aPublish\x12(.dengbei.node.v1.PublishCatalogueRequest\x1a\x1a.dengbei.node.v1.FilePiece\"\x0e\u0083\x1c\n" +
 	"\n" +
 	"\x02\x06\a\x12\x02\x04\b\x18\x030\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"

@@ -859,10 +859,11 @@ const file_node_nodepb_purge_proto_rawDesc = "" +
 	"\brelation\x18\x02 \x01(\tR\brelation\"U\n" +
 	"\vPurgeReport\x12\x12\n" +
 	"\x04file\x18\x01 \x01(\fR\x04file\x122\n" +
-	"\x05purge\x18\x02 \x01(\v2\x1c.dengbei.node.v1.RecordPurgeR\x05purge2\x80\x04\n" +
-	"\x06Purges\x12`\n" +
-	"\x05Block\x12#.dengbei.node.v1.BlockRecordRequest\x1a\x1c.dengbei.node.v1.RecordPurge\"\x14\u0083\x1c\x10\n" +
-	"\x02\x06\a\x18\x03\"\x06number(\x05\x12b\n" +
+	"\x05purge\x18\x02 \x01(\v2\x1c.dengbei.node.v1.RecordPurgeR\x05purge2\x83\x04\n" +
+	"\x06Purges\x12c\n" +
+	"\x05Block\x12#.dengbei.node.v1.BlockRecordRequest\x1a\x1c.dengbei.node.v1.RecordPurge\"\x17\u0083\x1c\x13\n" +
+	"\x02\x06\a\x12\x01\n" +
+	"\x18\x03\"\x06number(\x05\x12b\n" +
 	"\aApprove\x12$.dengbei.node.v1.ApprovePurgeRequest\x1a\x1c.dengbei.node.v1.RecordPurge\"\x13\u0083\x1c\x0f\n" +
 	"\x01\x06\x18\x03\"\x06number(\x05\x12i\n" +
 	"\aUnblock\x12#.dengbei.node.v1.BlockRecordRequest\x1a\x1c.dengbei.node.v1.RecordPurge\"\x1b\u0083\x1c\x17\n" +

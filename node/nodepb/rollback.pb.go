@@ -59,6 +59,42 @@ func (*RollbackRequest) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{0}
 }
 
+type RuleOutRollbackRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RuleOutRollbackRequest) Reset() {
+	*x = RuleOutRollbackRequest{}
+	mi := &file_node_nodepb_rollback_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RuleOutRollbackRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RuleOutRollbackRequest) ProtoMessage() {}
+
+func (x *RuleOutRollbackRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_rollback_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RuleOutRollbackRequest.ProtoReflect.Descriptor instead.
+func (*RuleOutRollbackRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{1}
+}
+
 type ReleaseNodeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Rollback      string                 `protobuf:"bytes,1,opt,name=rollback,proto3" json:"rollback,omitempty"` // its ID
@@ -68,7 +104,7 @@ type ReleaseNodeRequest struct {
 
 func (x *ReleaseNodeRequest) Reset() {
 	*x = ReleaseNodeRequest{}
-	mi := &file_node_nodepb_rollback_proto_msgTypes[1]
+	mi := &file_node_nodepb_rollback_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -80,7 +116,7 @@ func (x *ReleaseNodeRequest) String() string {
 func (*ReleaseNodeRequest) ProtoMessage() {}
 
 func (x *ReleaseNodeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_rollback_proto_msgTypes[1]
+	mi := &file_node_nodepb_rollback_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -93,7 +129,7 @@ func (x *ReleaseNodeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReleaseNodeRequest.ProtoReflect.Descriptor instead.
 func (*ReleaseNodeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{1}
+	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *ReleaseNodeRequest) GetRollback() string {
@@ -111,13 +147,15 @@ type RollbackReply struct {
 	Receipts         []*LostEntry           `protobuf:"bytes,4,rep,name=receipts,proto3" json:"receipts,omitempty"`              // for submissions that are neither here nor registered
 	Changes          []*LostEntry           `protobuf:"bytes,5,rep,name=changes,proto3" json:"changes,omitempty"`                // that officers and registrants made after the copy was taken
 	PutBack          *PutBackServer         `protobuf:"bytes,6,opt,name=put_back,json=putBack,proto3" json:"put_back,omitempty"` // set if the registry was put back too; no release ends that
+	Unconfirmed      bool                   `protobuf:"varint,7,opt,name=unconfirmed,proto3" json:"unconfirmed,omitempty"`       // it gives nothing out until a member answers, or an officer rules a rollback out
+	Diverged         bool                   `protobuf:"varint,8,opt,name=diverged,proto3" json:"diverged,omitempty"`             // it gives nothing out until its registry is rebuilt
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *RollbackReply) Reset() {
 	*x = RollbackReply{}
-	mi := &file_node_nodepb_rollback_proto_msgTypes[2]
+	mi := &file_node_nodepb_rollback_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -129,7 +167,7 @@ func (x *RollbackReply) String() string {
 func (*RollbackReply) ProtoMessage() {}
 
 func (x *RollbackReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_rollback_proto_msgTypes[2]
+	mi := &file_node_nodepb_rollback_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -142,7 +180,7 @@ func (x *RollbackReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RollbackReply.ProtoReflect.Descriptor instead.
 func (*RollbackReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *RollbackReply) GetId() string {
@@ -187,22 +225,37 @@ func (x *RollbackReply) GetPutBack() *PutBackServer {
 	return nil
 }
 
+func (x *RollbackReply) GetUnconfirmed() bool {
+	if x != nil {
+		return x.Unconfirmed
+	}
+	return false
+}
+
+func (x *RollbackReply) GetDiverged() bool {
+	if x != nil {
+		return x.Diverged
+	}
+	return false
+}
+
 // PutBackServer is what only a server has that was stopped because its registry is not the network's. An entry's actor is the unit.
 type PutBackServer struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
 	Witness          string                 `protobuf:"bytes,1,opt,name=witness,proto3" json:"witness,omitempty"` // server ID of the member that gave the proof
 	DetectedAtMillis int64                  `protobuf:"varint,2,opt,name=detected_at_millis,json=detectedAtMillis,proto3" json:"detected_at_millis,omitempty"`
-	Compared         bool                   `protobuf:"varint,3,opt,name=compared,proto3" json:"compared,omitempty"`      // with that member's log; until then no records are listed
-	Records          []*LostEntry           `protobuf:"bytes,4,rep,name=records,proto3" json:"records,omitempty"`         // registered here alone; the object is the number
-	Submissions      []*LostEntry           `protobuf:"bytes,5,rep,name=submissions,proto3" json:"submissions,omitempty"` // received and not registered; the object is the ID
-	More             bool                   `protobuf:"varint,6,opt,name=more,proto3" json:"more,omitempty"`              // a list has reached its limit
+	Compared         bool                   `protobuf:"varint,3,opt,name=compared,proto3" json:"compared,omitempty"`        // with that member's log; until then no records are listed
+	Records          []*LostEntry           `protobuf:"bytes,4,rep,name=records,proto3" json:"records,omitempty"`           // registered here alone; the object is the number
+	Submissions      []*LostEntry           `protobuf:"bytes,5,rep,name=submissions,proto3" json:"submissions,omitempty"`   // received and not registered; the object is the ID
+	More             bool                   `protobuf:"varint,6,opt,name=more,proto3" json:"more,omitempty"`                // a list has reached its limit
+	Restrictions     []*LostEntry           `protobuf:"bytes,7,rep,name=restrictions,proto3" json:"restrictions,omitempty"` // entered here since the last record that both have; the actor is the officer, if known
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *PutBackServer) Reset() {
 	*x = PutBackServer{}
-	mi := &file_node_nodepb_rollback_proto_msgTypes[3]
+	mi := &file_node_nodepb_rollback_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -214,7 +267,7 @@ func (x *PutBackServer) String() string {
 func (*PutBackServer) ProtoMessage() {}
 
 func (x *PutBackServer) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_rollback_proto_msgTypes[3]
+	mi := &file_node_nodepb_rollback_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -227,7 +280,7 @@ func (x *PutBackServer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PutBackServer.ProtoReflect.Descriptor instead.
 func (*PutBackServer) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PutBackServer) GetWitness() string {
@@ -272,6 +325,13 @@ func (x *PutBackServer) GetMore() bool {
 	return false
 }
 
+func (x *PutBackServer) GetRestrictions() []*LostEntry {
+	if x != nil {
+		return x.Restrictions
+	}
+	return nil
+}
+
 // LostEntry is an entry of the audit log that only other centres still have.
 type LostEntry struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -287,7 +347,7 @@ type LostEntry struct {
 
 func (x *LostEntry) Reset() {
 	*x = LostEntry{}
-	mi := &file_node_nodepb_rollback_proto_msgTypes[4]
+	mi := &file_node_nodepb_rollback_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -299,7 +359,7 @@ func (x *LostEntry) String() string {
 func (*LostEntry) ProtoMessage() {}
 
 func (x *LostEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_rollback_proto_msgTypes[4]
+	mi := &file_node_nodepb_rollback_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -312,7 +372,7 @@ func (x *LostEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LostEntry.ProtoReflect.Descriptor instead.
 func (*LostEntry) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_rollback_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *LostEntry) GetNumber() uint64 {
@@ -362,23 +422,27 @@ var File_node_nodepb_rollback_proto protoreflect.FileDescriptor
 const file_node_nodepb_rollback_proto_rawDesc = "" +
 	"\n" +
 	"\x1anode/nodepb/rollback.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\x11\n" +
-	"\x0fRollbackRequest\"0\n" +
+	"\x0fRollbackRequest\"\x18\n" +
+	"\x16RuleOutRollbackRequest\"0\n" +
 	"\x12ReleaseNodeRequest\x12\x1a\n" +
-	"\brollback\x18\x01 \x01(\tR\brollback\"\x92\x02\n" +
+	"\brollback\x18\x01 \x01(\tR\brollback\"\xd0\x02\n" +
 	"\rRollbackReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12,\n" +
 	"\x12detected_at_millis\x18\x02 \x01(\x03R\x10detectedAtMillis\x12\x1a\n" +
 	"\bcomplete\x18\x03 \x01(\bR\bcomplete\x126\n" +
 	"\breceipts\x18\x04 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\breceipts\x124\n" +
 	"\achanges\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\achanges\x129\n" +
-	"\bput_back\x18\x06 \x01(\v2\x1e.dengbei.node.v1.PutBackServerR\aputBack\"\xfb\x01\n" +
+	"\bput_back\x18\x06 \x01(\v2\x1e.dengbei.node.v1.PutBackServerR\aputBack\x12 \n" +
+	"\vunconfirmed\x18\a \x01(\bR\vunconfirmed\x12\x1a\n" +
+	"\bdiverged\x18\b \x01(\bR\bdiverged\"\xbb\x02\n" +
 	"\rPutBackServer\x12\x18\n" +
 	"\awitness\x18\x01 \x01(\tR\awitness\x12,\n" +
 	"\x12detected_at_millis\x18\x02 \x01(\x03R\x10detectedAtMillis\x12\x1a\n" +
 	"\bcompared\x18\x03 \x01(\bR\bcompared\x124\n" +
 	"\arecords\x18\x04 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\arecords\x12<\n" +
 	"\vsubmissions\x18\x05 \x03(\v2\x1a.dengbei.node.v1.LostEntryR\vsubmissions\x12\x12\n" +
-	"\x04more\x18\x06 \x01(\bR\x04more\"\xa6\x01\n" +
+	"\x04more\x18\x06 \x01(\bR\x04more\x12>\n" +
+	"\frestrictions\x18\a \x03(\v2\x1a.dengbei.node.v1.LostEntryR\frestrictions\"\xa6\x01\n" +
 	"\tLostEntry\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x1b\n" +
 	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x12\x14\n" +
@@ -387,13 +451,15 @@ const file_node_nodepb_rollback_proto_rawDesc = "" +
 	"\x06object\x18\x05 \x01(\tR\x06object\x12\x1e\n" +
 	"\n" +
 	"submission\x18\x06 \x01(\tR\n" +
-	"submission2\xd9\x01\n" +
+	"submission2\xbf\x02\n" +
 	"\tRollbacks\x12]\n" +
 	"\x04Show\x12 .dengbei.node.v1.RollbackRequest\x1a\x1e.dengbei.node.v1.RollbackReply\"\x13\u0083\x1c\f\n" +
 	"\x05\x03\x04\x05\x06\a\x12\x01\x02\x18\x02\x90\x02\x01\x12m\n" +
 	"\aRelease\x12#.dengbei.node.v1.ReleaseNodeRequest\x1a\x1e.dengbei.node.v1.RollbackReply\"\x1d\u0083\x1c\x19\n" +
 	"\x01\x03\x12\x01\x06\x18\x03\"\brollback2\x05\n" +
-	"\x01\x04\x10\x00B\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x01\x04\x10\x00\x12d\n" +
+	"\aRuleOut\x12'.dengbei.node.v1.RuleOutRollbackRequest\x1a\x1e.dengbei.node.v1.RollbackReply\"\x10\u0083\x1c\f\n" +
+	"\x04\x03\x04\x06\a\x12\x02\x04\x06\x18\x03B\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_rollback_proto_rawDescOnce sync.Once
@@ -407,29 +473,33 @@ func file_node_nodepb_rollback_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_rollback_proto_rawDescData
 }
 
-var file_node_nodepb_rollback_proto_msgTypes = make([]protoimpl.MessageInfo, 5)
+var file_node_nodepb_rollback_proto_msgTypes = make([]protoimpl.MessageInfo, 6)
 var file_node_nodepb_rollback_proto_goTypes = []any{
-	(*RollbackRequest)(nil),    // 0: dengbei.node.v1.RollbackRequest
-	(*ReleaseNodeRequest)(nil), // 1: dengbei.node.v1.ReleaseNodeRequest
-	(*RollbackReply)(nil),      // 2: dengbei.node.v1.RollbackReply
-	(*PutBackServer)(nil),      // 3: dengbei.node.v1.PutBackServer
-	(*LostEntry)(nil),          // 4: dengbei.node.v1.LostEntry
+	(*RollbackRequest)(nil),        // 0: dengbei.node.v1.RollbackRequest
+	(*RuleOutRollbackRequest)(nil), // 1: dengbei.node.v1.RuleOutRollbackRequest
+	(*ReleaseNodeRequest)(nil),     // 2: dengbei.node.v1.ReleaseNodeRequest
+	(*RollbackReply)(nil),          // 3: dengbei.node.v1.RollbackReply
+	(*PutBackServer)(nil),          // 4: dengbei.node.v1.PutBackServer
+	(*LostEntry)(nil),              // 5: dengbei.node.v1.LostEntry
 }
 var file_node_nodepb_rollback_proto_depIdxs = []int32{
-	4, // 0: dengbei.node.v1.RollbackReply.receipts:type_name -> dengbei.node.v1.LostEntry
-	4, // 1: dengbei.node.v1.RollbackReply.changes:type_name -> dengbei.node.v1.LostEntry
-	3, // 2: dengbei.node.v1.RollbackReply.put_back:type_name -> dengbei.node.v1.PutBackServer
-	4, // 3: dengbei.node.v1.PutBackServer.records:type_name -> dengbei.node.v1.LostEntry
-	4, // 4: dengbei.node.v1.PutBackServer.submissions:type_name -> dengbei.node.v1.LostEntry
-	0, // 5: dengbei.node.v1.Rollbacks.Show:input_type -> dengbei.node.v1.RollbackRequest
-	1, // 6: dengbei.node.v1.Rollbacks.Release:input_type -> dengbei.node.v1.ReleaseNodeRequest
-	2, // 7: dengbei.node.v1.Rollbacks.Show:output_type -> dengbei.node.v1.RollbackReply
-	2, // 8: dengbei.node.v1.Rollbacks.Release:output_type -> dengbei.node.v1.RollbackReply
-	7, // [7:9] is the sub-list for method output_type
-	5, // [5:7] is the sub-list for method input_type
-	5, // [5:5] is the sub-list for extension type_name
-	5, // [5:5] is the sub-list for extension extendee
-	0, // [0:5] is the sub-list for field type_name
+	5, // 0: dengbei.node.v1.RollbackReply.receipts:type_name -> dengbei.node.v1.LostEntry
+	5, // 1: dengbei.node.v1.RollbackReply.changes:type_name -> dengbei.node.v1.LostEntry
+	4, // 2: dengbei.node.v1.RollbackReply.put_back:type_name -> dengbei.node.v1.PutBackServer
+	5, // 3: dengbei.node.v1.PutBackServer.records:type_name -> dengbei.node.v1.LostEntry
+	5, // 4: dengbei.node.v1.PutBackServer.submissions:type_name -> dengbei.node.v1.LostEntry
+	5, // 5: dengbei.node.v1.PutBackServer.restrictions:type_name -> dengbei.node.v1.LostEntry
+	0, // 6: dengbei.node.v1.Rollbacks.Show:input_type -> dengbei.node.v1.RollbackRequest
+	2, // 7: dengbei.node.v1.Rollbacks.Release:input_type -> dengbei.node.v1.ReleaseNodeRequest
+	1, // 8: dengbei.node.v1.Rollbacks.RuleOut:input_type -> dengbei.node.v1.RuleOutRollbackRequest
+	3, // 9: dengbei.node.v1.Rollbacks.Show:output_type -> dengbei.node.v1.RollbackReply
+	3, // 10: dengbei.node.v1.Rollbacks.Release:output_type -> dengbei.node.v1.RollbackReply
+	3, // 11: dengbei.node.v1.Rollbacks.RuleOut:output_type -> dengbei.node.v1.RollbackReply
+	9, // [9:12] is the sub-list for method output_type
+	6, // [6:9] is the sub-list for method input_type
+	6, // [6:6] is the sub-list for extension type_name
+	6, // [6:6] is the sub-list for extension extendee
+	0, // [0:6] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_rollback_proto_init() }
@@ -444,7 +514,7 @@ func file_node_nodepb_rollback_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_rollback_proto_rawDesc), len(file_node_nodepb_rollback_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   5,
+			NumMessages:   6,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

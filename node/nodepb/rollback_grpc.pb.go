@@ -23,6 +23,7 @@ const _ = grpc.SupportPackageIsVersion9
 const (
 	Rollbacks_Show_FullMethodName    = "/dengbei.node.v1.Rollbacks/Show"
 	Rollbacks_Release_FullMethodName = "/dengbei.node.v1.Rollbacks/Release"
+	Rollbacks_RuleOut_FullMethodName = "/dengbei.node.v1.Rollbacks/RuleOut"
 )
 
 // RollbacksClient is the client API for Rollbacks service.
@@ -35,6 +36,8 @@ type RollbacksClient interface {
 	Show(ctx context.Context, in *RollbackRequest, opts ...grpc.CallOption) (*RollbackReply, error)
 	// Release ends the restriction. A second officer has to approve.
 	Release(ctx context.Context, in *ReleaseNodeRequest, opts ...grpc.CallOption) (*RollbackReply, error)
+	// RuleOut is one officer's word that this server was not put back, where no member confirms that. It holds until the next start or resume.
+	RuleOut(ctx context.Context, in *RuleOutRollbackRequest, opts ...grpc.CallOption) (*RollbackReply, error)
 }
 
 type rollbacksClient struct {
@@ -65,6 +68,16 @@ func (c *rollbacksClient) Release(ctx context.Context, in *ReleaseNodeRequest, o
 	return out, nil
 }
 
+func (c *rollbacksClient) RuleOut(ctx context.Context, in *RuleOutRollbackRequest, opts ...grpc.CallOption) (*RollbackReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(RollbackReply)
+	err := c.cc.Invoke(ctx, Rollbacks_RuleOut_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // RollbacksServer is the server API for Rollbacks service.
 // All implementations must embed UnimplementedRollbacksServer
 // for forward compatibility.
@@ -75,6 +88,8 @@ type RollbacksServer interface {
 	Show(context.Context, *RollbackRequest) (*RollbackReply, error)
 	// Release ends the restriction. A second officer has to approve.
 	Release(context.Context, *ReleaseNodeRequest) (*RollbackReply, error)
+	// RuleOut is one officer's word that this server was not put back, where no member confirms that. It holds until the next start or resume.
+	RuleOut(context.Context, *RuleOutRollbackRequest) (*RollbackReply, error)
 	mustEmbedUnimplementedRollbacksServer()
 }
 
@@ -90,6 +105,9 @@ func (UnimplementedRollbacksServer) Show(context.Context, *RollbackRequest) (*Ro
 }
 func (UnimplementedRollbacksServer) Release(context.Context, *ReleaseNodeRequest) (*RollbackReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Release not implemented")
+}
+func (UnimplementedRollbacksServer) RuleOut(context.Context, *RuleOutRollbackRequest) (*RollbackReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method RuleOut not implemented")
 }
 func (UnimplementedRollbacksServer) mustEmbedUnimplementedRollbacksServer() {}
 func (UnimplementedRollbacksServer) testEmbeddedByValue()                   {}
@@ -148,6 +166,24 @@ func _Rollbacks_Release_Handler(srv interface{}, ctx context.Context, dec func(i
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Rollbacks_RuleOut_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(RuleOutRollbackRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(RollbacksServer).RuleOut(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Rollbacks_RuleOut_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(RollbacksServer).RuleOut(ctx, req.(*RuleOutRollbackRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Rollbacks_ServiceDesc is the grpc.ServiceDesc for Rollbacks service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -162,6 +198,10 @@ var Rollbacks_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Release",
 			Handler:    _Rollbacks_Release_Handler,
+		},
+		{
+			MethodName: "RuleOut",
+			Handler:    _Rollbacks_RuleOut_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

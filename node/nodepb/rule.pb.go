@@ -105,30 +105,32 @@ type MethodRule_Mark int32
 
 const (
 	MethodRule_MARK_UNSPECIFIED MethodRule_Mark = 0
-	MethodRule_BARE             MethodRule_Mark = 1 // a credential is enough, without a session
-	MethodRule_TOKEN            MethodRule_Mark = 2 // open to API tokens: it decides nothing and gives out no content
-	MethodRule_LIMITED          MethodRule_Mark = 3 // open to accounts with limits: it applies them, or is about no records
-	MethodRule_HOME             MethodRule_Mark = 4 // clients send it only to the caller's own centre
-	MethodRule_QUERY            MethodRule_Mark = 5 // read-only like NO_SIDE_EFFECTS, but a POST in the JSON API
-	MethodRule_AFTER_ROLLBACK   MethodRule_Mark = 6 // allowed, like reads, while the node is restricted after a rollback
-	MethodRule_ON_FULL_DISK     MethodRule_Mark = 7 // its audit entries may use the reserved space: it is needed to shut an account out
-	MethodRule_NEEDS_DECISIONS  MethodRule_Mark = 8 // it gives out or destroys content, and so waits for LaterDecisions/Confirm after a recovery
-	MethodRule_WHILE_BEHIND     MethodRule_Mark = 9 // allowed while the replica may lack what it once had: it is needed to find or replace a leader
+	MethodRule_BARE             MethodRule_Mark = 1  // a credential is enough, without a session
+	MethodRule_TOKEN            MethodRule_Mark = 2  // open to API tokens: it decides nothing and gives out no content
+	MethodRule_LIMITED          MethodRule_Mark = 3  // open to accounts with limits: it applies them, or is about no records
+	MethodRule_HOME             MethodRule_Mark = 4  // clients send it only to the caller's own centre
+	MethodRule_QUERY            MethodRule_Mark = 5  // read-only like NO_SIDE_EFFECTS, but a POST in the JSON API
+	MethodRule_AFTER_ROLLBACK   MethodRule_Mark = 6  // allowed, like reads, while the node is restricted after a rollback
+	MethodRule_ON_FULL_DISK     MethodRule_Mark = 7  // its audit entries may use the reserved space: it is needed to shut an account out
+	MethodRule_NEEDS_DECISIONS  MethodRule_Mark = 8  // it gives out or destroys content, and so waits for LaterDecisions/Confirm after a recovery
+	MethodRule_WHILE_BEHIND     MethodRule_Mark = 9  // allowed while the replica may lack what it once had: it is needed to find or replace a leader
+	MethodRule_RESTRICTS        MethodRule_Mark = 10 // it only restricts, and so goes on while this server may lack other restrictions
 )
 
 // Enum value maps for MethodRule_Mark.
 var (
 	MethodRule_Mark_name = map[int32]string{
-		0: "MARK_UNSPECIFIED",
-		1: "BARE",
-		2: "TOKEN",
-		3: "LIMITED",
-		4: "HOME",
-		5: "QUERY",
-		6: "AFTER_ROLLBACK",
-		7: "ON_FULL_DISK",
-		8: "NEEDS_DECISIONS",
-		9: "WHILE_BEHIND",
+		0:  "MARK_UNSPECIFIED",
+		1:  "BARE",
+		2:  "TOKEN",
+		3:  "LIMITED",
+		4:  "HOME",
+		5:  "QUERY",
+		6:  "AFTER_ROLLBACK",
+		7:  "ON_FULL_DISK",
+		8:  "NEEDS_DECISIONS",
+		9:  "WHILE_BEHIND",
+		10: "RESTRICTS",
 	}
 	MethodRule_Mark_value = map[string]int32{
 		"MARK_UNSPECIFIED": 0,
@@ -141,6 +143,7 @@ var (
 		"ON_FULL_DISK":     7,
 		"NEEDS_DECISIONS":  8,
 		"WHILE_BEHIND":     9,
+		"RESTRICTS":        10,
 	}
 )
 
@@ -483,7 +486,7 @@ var File_node_nodepb_rule_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_rule_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/rule.proto\x12\x0fdengbei.node.v1\x1a google/protobuf/descriptor.proto\"\xc1\b\n" +
+	"\x16node/nodepb/rule.proto\x12\x0fdengbei.node.v1\x1a google/protobuf/descriptor.proto\"\xd0\b\n" +
 	"\n" +
 	"MethodRule\x126\n" +
 	"\x05roles\x18\x01 \x03(\x0e2 .dengbei.node.v1.MethodRule.RoleR\x05roles\x126\n" +
@@ -518,7 +521,7 @@ const file_node_nodepb_rule_proto_rawDesc = "" +
 	"REGISTRANT\x10\n" +
 	"\x12\n" +
 	"\n" +
-	"\x06CENTRE\x10\v\"\xa0\x01\n" +
+	"\x06CENTRE\x10\v\"\xaf\x01\n" +
 	"\x04Mark\x12\x14\n" +
 	"\x10MARK_UNSPECIFIED\x10\x00\x12\b\n" +
 	"\x04BARE\x10\x01\x12\t\n" +
@@ -529,7 +532,9 @@ const file_node_nodepb_rule_proto_rawDesc = "" +
 	"\x0eAFTER_ROLLBACK\x10\x06\x12\x10\n" +
 	"\fON_FULL_DISK\x10\a\x12\x13\n" +
 	"\x0fNEEDS_DECISIONS\x10\b\x12\x10\n" +
-	"\fWHILE_BEHIND\x10\t\">\n" +
+	"\fWHILE_BEHIND\x10\t\x12\r\n" +
+	"\tRESTRICTS\x10\n" +
+	"\">\n" +
 	"\x05Audit\x12\x15\n" +
 	"\x11AUDIT_UNSPECIFIED\x10\x00\x12\t\n" +
 	"\x05COUNT\x10\x01\x12\b\n" +

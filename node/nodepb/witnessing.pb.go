@@ -144,6 +144,163 @@ func (*KeepPositionReply) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{1}
 }
 
+// SignedRestriction is a file of a centre's outbox. Only that centre verifies and reads it.
+type SignedRestriction struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	Content       []byte                 `protobuf:"bytes,2,opt,name=content,proto3" json:"content,omitempty"`
+	Signature     []byte                 `protobuf:"bytes,3,opt,name=signature,proto3" json:"signature,omitempty"` // by the receipt key of one of the centre's servers
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *SignedRestriction) Reset() {
+	*x = SignedRestriction{}
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *SignedRestriction) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*SignedRestriction) ProtoMessage() {}
+
+func (x *SignedRestriction) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use SignedRestriction.ProtoReflect.Descriptor instead.
+func (*SignedRestriction) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *SignedRestriction) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *SignedRestriction) GetContent() []byte {
+	if x != nil {
+		return x.Content
+	}
+	return nil
+}
+
+func (x *SignedRestriction) GetSignature() []byte {
+	if x != nil {
+		return x.Signature
+	}
+	return nil
+}
+
+type KeepRestrictionsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Add           []*SignedRestriction   `protobuf:"bytes,1,rep,name=add,proto3" json:"add,omitempty"`
+	Drop          []string               `protobuf:"bytes,2,rep,name=drop,proto3" json:"drop,omitempty"` // names
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepRestrictionsRequest) Reset() {
+	*x = KeepRestrictionsRequest{}
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepRestrictionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepRestrictionsRequest) ProtoMessage() {}
+
+func (x *KeepRestrictionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepRestrictionsRequest.ProtoReflect.Descriptor instead.
+func (*KeepRestrictionsRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *KeepRestrictionsRequest) GetAdd() []*SignedRestriction {
+	if x != nil {
+		return x.Add
+	}
+	return nil
+}
+
+func (x *KeepRestrictionsRequest) GetDrop() []string {
+	if x != nil {
+		return x.Drop
+	}
+	return nil
+}
+
+type KeepRestrictionsReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Names         []string               `protobuf:"bytes,1,rep,name=names,proto3" json:"names,omitempty"` // of all that are kept for the caller's centre
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *KeepRestrictionsReply) Reset() {
+	*x = KeepRestrictionsReply{}
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *KeepRestrictionsReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*KeepRestrictionsReply) ProtoMessage() {}
+
+func (x *KeepRestrictionsReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use KeepRestrictionsReply.ProtoReflect.Descriptor instead.
+func (*KeepRestrictionsReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *KeepRestrictionsReply) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
 type ServerEvidenceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	ServerId      string                 `protobuf:"bytes,1,opt,name=server_id,json=serverId,proto3" json:"server_id,omitempty"`
@@ -154,7 +311,7 @@ type ServerEvidenceRequest struct {
 
 func (x *ServerEvidenceRequest) Reset() {
 	*x = ServerEvidenceRequest{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[2]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -166,7 +323,7 @@ func (x *ServerEvidenceRequest) String() string {
 func (*ServerEvidenceRequest) ProtoMessage() {}
 
 func (x *ServerEvidenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[2]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -179,7 +336,7 @@ func (x *ServerEvidenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerEvidenceRequest.ProtoReflect.Descriptor instead.
 func (*ServerEvidenceRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ServerEvidenceRequest) GetServerId() string {
@@ -211,7 +368,7 @@ type ServerEvidence struct {
 
 func (x *ServerEvidence) Reset() {
 	*x = ServerEvidence{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[3]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -223,7 +380,7 @@ func (x *ServerEvidence) String() string {
 func (*ServerEvidence) ProtoMessage() {}
 
 func (x *ServerEvidence) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[3]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -236,7 +393,7 @@ func (x *ServerEvidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerEvidence.ProtoReflect.Descriptor instead.
 func (*ServerEvidence) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ServerEvidence) GetPositions() []*SignedPosition {
@@ -300,7 +457,7 @@ type WitnessState struct {
 
 func (x *WitnessState) Reset() {
 	*x = WitnessState{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -312,7 +469,7 @@ func (x *WitnessState) String() string {
 func (*WitnessState) ProtoMessage() {}
 
 func (x *WitnessState) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -325,7 +482,7 @@ func (x *WitnessState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WitnessState.ProtoReflect.Descriptor instead.
 func (*WitnessState) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *WitnessState) GetPeerAddress() string {
@@ -351,15 +508,16 @@ func (x *WitnessState) GetRegisteredAlone() bool {
 
 type ExchangeEvidenceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Evidence      *ServerEvidence        `protobuf:"bytes,1,opt,name=evidence,proto3" json:"evidence,omitempty"` // about the callee
-	Nonce         []byte                 `protobuf:"bytes,2,opt,name=nonce,proto3" json:"nonce,omitempty"`       // 16 random bytes
+	Evidence      *ServerEvidence        `protobuf:"bytes,1,opt,name=evidence,proto3" json:"evidence,omitempty"`         // about the callee
+	Nonce         []byte                 `protobuf:"bytes,2,opt,name=nonce,proto3" json:"nonce,omitempty"`               // 16 random bytes
+	Restrictions  []*SignedRestriction   `protobuf:"bytes,3,rep,name=restrictions,proto3" json:"restrictions,omitempty"` // of the callee's centre
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExchangeEvidenceRequest) Reset() {
 	*x = ExchangeEvidenceRequest{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -371,7 +529,7 @@ func (x *ExchangeEvidenceRequest) String() string {
 func (*ExchangeEvidenceRequest) ProtoMessage() {}
 
 func (x *ExchangeEvidenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -384,7 +542,7 @@ func (x *ExchangeEvidenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeEvidenceRequest.ProtoReflect.Descriptor instead.
 func (*ExchangeEvidenceRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ExchangeEvidenceRequest) GetEvidence() *ServerEvidence {
@@ -401,17 +559,25 @@ func (x *ExchangeEvidenceRequest) GetNonce() []byte {
 	return nil
 }
 
+func (x *ExchangeEvidenceRequest) GetRestrictions() []*SignedRestriction {
+	if x != nil {
+		return x.Restrictions
+	}
+	return nil
+}
+
 type ExchangeEvidenceReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Evidence      *ServerEvidence        `protobuf:"bytes,1,opt,name=evidence,proto3" json:"evidence,omitempty"`   // about the caller
-	Duplicate     *DuplicateProof        `protobuf:"bytes,2,opt,name=duplicate,proto3" json:"duplicate,omitempty"` // from the caller's registered address
+	Evidence      *ServerEvidence        `protobuf:"bytes,1,opt,name=evidence,proto3" json:"evidence,omitempty"`         // about the caller
+	Duplicate     *DuplicateProof        `protobuf:"bytes,2,opt,name=duplicate,proto3" json:"duplicate,omitempty"`       // from the caller's registered address
+	Restrictions  []*SignedRestriction   `protobuf:"bytes,3,rep,name=restrictions,proto3" json:"restrictions,omitempty"` // of the caller's centre
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ExchangeEvidenceReply) Reset() {
 	*x = ExchangeEvidenceReply{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -423,7 +589,7 @@ func (x *ExchangeEvidenceReply) String() string {
 func (*ExchangeEvidenceReply) ProtoMessage() {}
 
 func (x *ExchangeEvidenceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -436,7 +602,7 @@ func (x *ExchangeEvidenceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeEvidenceReply.ProtoReflect.Descriptor instead.
 func (*ExchangeEvidenceReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ExchangeEvidenceReply) GetEvidence() *ServerEvidence {
@@ -453,6 +619,13 @@ func (x *ExchangeEvidenceReply) GetDuplicate() *DuplicateProof {
 	return nil
 }
 
+func (x *ExchangeEvidenceReply) GetRestrictions() []*SignedRestriction {
+	if x != nil {
+		return x.Restrictions
+	}
+	return nil
+}
+
 type DuplicateChallenge struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Nonce         []byte                 `protobuf:"bytes,1,opt,name=nonce,proto3" json:"nonce,omitempty"`
@@ -462,7 +635,7 @@ type DuplicateChallenge struct {
 
 func (x *DuplicateChallenge) Reset() {
 	*x = DuplicateChallenge{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -474,7 +647,7 @@ func (x *DuplicateChallenge) String() string {
 func (*DuplicateChallenge) ProtoMessage() {}
 
 func (x *DuplicateChallenge) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -487,7 +660,7 @@ func (x *DuplicateChallenge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateChallenge.ProtoReflect.Descriptor instead.
 func (*DuplicateChallenge) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *DuplicateChallenge) GetNonce() []byte {
@@ -506,7 +679,7 @@ type DuplicateProof struct {
 
 func (x *DuplicateProof) Reset() {
 	*x = DuplicateProof{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[8]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -518,7 +691,7 @@ func (x *DuplicateProof) String() string {
 func (*DuplicateProof) ProtoMessage() {}
 
 func (x *DuplicateProof) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[8]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -531,7 +704,7 @@ func (x *DuplicateProof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateProof.ProtoReflect.Descriptor instead.
 func (*DuplicateProof) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *DuplicateProof) GetSignature() []byte {
@@ -553,7 +726,16 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\x13recovered_at_millis\x18\x04 \x01(\x03R\x11recoveredAtMillis\x12\x10\n" +
 	"\x03key\x18\x05 \x01(\fR\x03key\x12\x1c\n" +
 	"\tsignature\x18\x06 \x01(\fR\tsignature\"\x13\n" +
-	"\x11KeepPositionReply\"M\n" +
+	"\x11KeepPositionReply\"_\n" +
+	"\x11SignedRestriction\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
+	"\acontent\x18\x02 \x01(\fR\acontent\x12\x1c\n" +
+	"\tsignature\x18\x03 \x01(\fR\tsignature\"c\n" +
+	"\x17KeepRestrictionsRequest\x124\n" +
+	"\x03add\x18\x01 \x03(\v2\".dengbei.node.v1.SignedRestrictionR\x03add\x12\x12\n" +
+	"\x04drop\x18\x02 \x03(\tR\x04drop\"-\n" +
+	"\x15KeepRestrictionsReply\x12\x14\n" +
+	"\x05names\x18\x01 \x03(\tR\x05names\"M\n" +
 	"\x15ServerEvidenceRequest\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x17\n" +
 	"\aroot_at\x18\x02 \x01(\x04R\x06rootAt\"\xcb\x02\n" +
@@ -570,17 +752,19 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\fWitnessState\x12!\n" +
 	"\fpeer_address\x18\x01 \x01(\tR\vpeerAddress\x12\x19\n" +
 	"\bput_back\x18\x02 \x01(\bR\aputBack\x12)\n" +
-	"\x10registered_alone\x18\x03 \x01(\bR\x0fregisteredAlone\"l\n" +
+	"\x10registered_alone\x18\x03 \x01(\bR\x0fregisteredAlone\"\xb4\x01\n" +
 	"\x17ExchangeEvidenceRequest\x12;\n" +
 	"\bevidence\x18\x01 \x01(\v2\x1f.dengbei.node.v1.ServerEvidenceR\bevidence\x12\x14\n" +
-	"\x05nonce\x18\x02 \x01(\fR\x05nonce\"\x93\x01\n" +
+	"\x05nonce\x18\x02 \x01(\fR\x05nonce\x12F\n" +
+	"\frestrictions\x18\x03 \x03(\v2\".dengbei.node.v1.SignedRestrictionR\frestrictions\"\xdb\x01\n" +
 	"\x15ExchangeEvidenceReply\x12;\n" +
 	"\bevidence\x18\x01 \x01(\v2\x1f.dengbei.node.v1.ServerEvidenceR\bevidence\x12=\n" +
-	"\tduplicate\x18\x02 \x01(\v2\x1f.dengbei.node.v1.DuplicateProofR\tduplicate\"*\n" +
+	"\tduplicate\x18\x02 \x01(\v2\x1f.dengbei.node.v1.DuplicateProofR\tduplicate\x12F\n" +
+	"\frestrictions\x18\x03 \x03(\v2\".dengbei.node.v1.SignedRestrictionR\frestrictions\"*\n" +
 	"\x12DuplicateChallenge\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\fR\x05nonce\".\n" +
 	"\x0eDuplicateProof\x12\x1c\n" +
-	"\tsignature\x18\x01 \x01(\fR\tsignature2\x8b\x03\n" +
+	"\tsignature\x18\x01 \x01(\fR\tsignature2\xfc\x03\n" +
 	"\n" +
 	"Witnessing\x12g\n" +
 	"\bExchange\x12(.dengbei.node.v1.ExchangeEvidenceRequest\x1a&.dengbei.node.v1.ExchangeEvidenceReply\"\t\u0083\x1c\x05\n" +
@@ -588,6 +772,8 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\bEvidence\x12&.dengbei.node.v1.ServerEvidenceRequest\x1a\x1f.dengbei.node.v1.ServerEvidence\"\t\u0083\x1c\x05\n" +
 	"\x01\x01\x18\x01\x12V\n" +
 	"\x04Keep\x12\x1f.dengbei.node.v1.SignedPosition\x1a\".dengbei.node.v1.KeepPositionReply\"\t\u0083\x1c\x05\n" +
+	"\x01\v\x18\x01\x12o\n" +
+	"\x10KeepRestrictions\x12(.dengbei.node.v1.KeepRestrictionsRequest\x1a&.dengbei.node.v1.KeepRestrictionsReply\"\t\u0083\x1c\x05\n" +
 	"\x01\v\x18\x01\x12\\\n" +
 	"\tChallenge\x12#.dengbei.node.v1.DuplicateChallenge\x1a\x1f.dengbei.node.v1.DuplicateProof\"\t\u0083\x1c\x05\n" +
 	"\x01\v\x18\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
@@ -604,39 +790,47 @@ func file_node_nodepb_witnessing_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_witnessing_proto_rawDescData
 }
 
-var file_node_nodepb_witnessing_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_node_nodepb_witnessing_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
 var file_node_nodepb_witnessing_proto_goTypes = []any{
 	(*SignedPosition)(nil),          // 0: dengbei.node.v1.SignedPosition
 	(*KeepPositionReply)(nil),       // 1: dengbei.node.v1.KeepPositionReply
-	(*ServerEvidenceRequest)(nil),   // 2: dengbei.node.v1.ServerEvidenceRequest
-	(*ServerEvidence)(nil),          // 3: dengbei.node.v1.ServerEvidence
-	(*WitnessState)(nil),            // 4: dengbei.node.v1.WitnessState
-	(*ExchangeEvidenceRequest)(nil), // 5: dengbei.node.v1.ExchangeEvidenceRequest
-	(*ExchangeEvidenceReply)(nil),   // 6: dengbei.node.v1.ExchangeEvidenceReply
-	(*DuplicateChallenge)(nil),      // 7: dengbei.node.v1.DuplicateChallenge
-	(*DuplicateProof)(nil),          // 8: dengbei.node.v1.DuplicateProof
-	(*LossNoticeReply)(nil),         // 9: dengbei.node.v1.LossNoticeReply
+	(*SignedRestriction)(nil),       // 2: dengbei.node.v1.SignedRestriction
+	(*KeepRestrictionsRequest)(nil), // 3: dengbei.node.v1.KeepRestrictionsRequest
+	(*KeepRestrictionsReply)(nil),   // 4: dengbei.node.v1.KeepRestrictionsReply
+	(*ServerEvidenceRequest)(nil),   // 5: dengbei.node.v1.ServerEvidenceRequest
+	(*ServerEvidence)(nil),          // 6: dengbei.node.v1.ServerEvidence
+	(*WitnessState)(nil),            // 7: dengbei.node.v1.WitnessState
+	(*ExchangeEvidenceRequest)(nil), // 8: dengbei.node.v1.ExchangeEvidenceRequest
+	(*ExchangeEvidenceReply)(nil),   // 9: dengbei.node.v1.ExchangeEvidenceReply
+	(*DuplicateChallenge)(nil),      // 10: dengbei.node.v1.DuplicateChallenge
+	(*DuplicateProof)(nil),          // 11: dengbei.node.v1.DuplicateProof
+	(*LossNoticeReply)(nil),         // 12: dengbei.node.v1.LossNoticeReply
 }
 var file_node_nodepb_witnessing_proto_depIdxs = []int32{
-	0,  // 0: dengbei.node.v1.ServerEvidence.positions:type_name -> dengbei.node.v1.SignedPosition
-	9,  // 1: dengbei.node.v1.ServerEvidence.loss:type_name -> dengbei.node.v1.LossNoticeReply
-	4,  // 2: dengbei.node.v1.ServerEvidence.witness:type_name -> dengbei.node.v1.WitnessState
-	3,  // 3: dengbei.node.v1.ExchangeEvidenceRequest.evidence:type_name -> dengbei.node.v1.ServerEvidence
-	3,  // 4: dengbei.node.v1.ExchangeEvidenceReply.evidence:type_name -> dengbei.node.v1.ServerEvidence
-	8,  // 5: dengbei.node.v1.ExchangeEvidenceReply.duplicate:type_name -> dengbei.node.v1.DuplicateProof
-	5,  // 6: dengbei.node.v1.Witnessing.Exchange:input_type -> dengbei.node.v1.ExchangeEvidenceRequest
-	2,  // 7: dengbei.node.v1.Witnessing.Evidence:input_type -> dengbei.node.v1.ServerEvidenceRequest
-	0,  // 8: dengbei.node.v1.Witnessing.Keep:input_type -> dengbei.node.v1.SignedPosition
-	7,  // 9: dengbei.node.v1.Witnessing.Challenge:input_type -> dengbei.node.v1.DuplicateChallenge
-	6,  // 10: dengbei.node.v1.Witnessing.Exchange:output_type -> dengbei.node.v1.ExchangeEvidenceReply
-	3,  // 11: dengbei.node.v1.Witnessing.Evidence:output_type -> dengbei.node.v1.ServerEvidence
-	1,  // 12: dengbei.node.v1.Witnessing.Keep:output_type -> dengbei.node.v1.KeepPositionReply
-	8,  // 13: dengbei.node.v1.Witnessing.Challenge:output_type -> dengbei.node.v1.DuplicateProof
-	10, // [10:14] is the sub-list for method output_type
-	6,  // [6:10] is the sub-list for method input_type
-	6,  // [6:6] is the sub-list for extension type_name
-	6,  // [6:6] is the sub-list for extension extendee
-	0,  // [0:6] is the sub-list for field type_name
+	2,  // 0: dengbei.node.v1.KeepRestrictionsRequest.add:type_name -> dengbei.node.v1.SignedRestriction
+	0,  // 1: dengbei.node.v1.ServerEvidence.positions:type_name -> dengbei.node.v1.SignedPosition
+	12, // 2: dengbei.node.v1.ServerEvidence.loss:type_name -> dengbei.node.v1.LossNoticeReply
+	7,  // 3: dengbei.node.v1.ServerEvidence.witness:type_name -> dengbei.node.v1.WitnessState
+	6,  // 4: dengbei.node.v1.ExchangeEvidenceRequest.evidence:type_name -> dengbei.node.v1.ServerEvidence
+	2,  // 5: dengbei.node.v1.ExchangeEvidenceRequest.restrictions:type_name -> dengbei.node.v1.SignedRestriction
+	6,  // 6: dengbei.node.v1.ExchangeEvidenceReply.evidence:type_name -> dengbei.node.v1.ServerEvidence
+	11, // 7: dengbei.node.v1.ExchangeEvidenceReply.duplicate:type_name -> dengbei.node.v1.DuplicateProof
+	2,  // 8: dengbei.node.v1.ExchangeEvidenceReply.restrictions:type_name -> dengbei.node.v1.SignedRestriction
+	8,  // 9: dengbei.node.v1.Witnessing.Exchange:input_type -> dengbei.node.v1.ExchangeEvidenceRequest
+	5,  // 10: dengbei.node.v1.Witnessing.Evidence:input_type -> dengbei.node.v1.ServerEvidenceRequest
+	0,  // 11: dengbei.node.v1.Witnessing.Keep:input_type -> dengbei.node.v1.SignedPosition
+	3,  // 12: dengbei.node.v1.Witnessing.KeepRestrictions:input_type -> dengbei.node.v1.KeepRestrictionsRequest
+	10, // 13: dengbei.node.v1.Witnessing.Challenge:input_type -> dengbei.node.v1.DuplicateChallenge
+	9,  // 14: dengbei.node.v1.Witnessing.Exchange:output_type -> dengbei.node.v1.ExchangeEvidenceReply
+	6,  // 15: dengbei.node.v1.Witnessing.Evidence:output_type -> dengbei.node.v1.ServerEvidence
+	1,  // 16: dengbei.node.v1.Witnessing.Keep:output_type -> dengbei.node.v1.KeepPositionReply
+	4,  // 17: dengbei.node.v1.Witnessing.KeepRestrictions:output_type -> dengbei.node.v1.KeepRestrictionsReply
+	11, // 18: dengbei.node.v1.Witnessing.Challenge:output_type -> dengbei.node.v1.DuplicateProof
+	14, // [14:19] is the sub-list for method output_type
+	9,  // [9:14] is the sub-list for method input_type
+	9,  // [9:9] is the sub-list for extension type_name
+	9,  // [9:9] is the sub-list for extension extendee
+	0,  // [0:9] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_witnessing_proto_init() }
@@ -652,7 +846,7 @@ func file_node_nodepb_witnessing_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_witnessing_proto_rawDesc), len(file_node_nodepb_witnessing_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   12,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

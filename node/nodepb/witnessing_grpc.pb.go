@@ -21,10 +21,11 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Witnessing_Exchange_FullMethodName  = "/dengbei.node.v1.Witnessing/Exchange"
-	Witnessing_Evidence_FullMethodName  = "/dengbei.node.v1.Witnessing/Evidence"
-	Witnessing_Keep_FullMethodName      = "/dengbei.node.v1.Witnessing/Keep"
-	Witnessing_Challenge_FullMethodName = "/dengbei.node.v1.Witnessing/Challenge"
+	Witnessing_Exchange_FullMethodName         = "/dengbei.node.v1.Witnessing/Exchange"
+	Witnessing_Evidence_FullMethodName         = "/dengbei.node.v1.Witnessing/Evidence"
+	Witnessing_Keep_FullMethodName             = "/dengbei.node.v1.Witnessing/Keep"
+	Witnessing_KeepRestrictions_FullMethodName = "/dengbei.node.v1.Witnessing/KeepRestrictions"
+	Witnessing_Challenge_FullMethodName        = "/dengbei.node.v1.Witnessing/Challenge"
 )
 
 // WitnessingClient is the client API for Witnessing service.
@@ -39,6 +40,8 @@ type WitnessingClient interface {
 	Evidence(ctx context.Context, in *ServerEvidenceRequest, opts ...grpc.CallOption) (*ServerEvidence, error)
 	// Keep stores the caller's signed position.
 	Keep(ctx context.Context, in *SignedPosition, opts ...grpc.CallOption) (*KeepPositionReply, error)
+	// KeepRestrictions stores restrictions that the caller's centre could not register, and drops those that it no longer needs.
+	KeepRestrictions(ctx context.Context, in *KeepRestrictionsRequest, opts ...grpc.CallOption) (*KeepRestrictionsReply, error)
 	// Challenge signs a nonce that another server with this identity has drawn.
 	Challenge(ctx context.Context, in *DuplicateChallenge, opts ...grpc.CallOption) (*DuplicateProof, error)
 }
@@ -81,6 +84,16 @@ func (c *witnessingClient) Keep(ctx context.Context, in *SignedPosition, opts ..
 	return out, nil
 }
 
+func (c *witnessingClient) KeepRestrictions(ctx context.Context, in *KeepRestrictionsRequest, opts ...grpc.CallOption) (*KeepRestrictionsReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(KeepRestrictionsReply)
+	err := c.cc.Invoke(ctx, Witnessing_KeepRestrictions_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *witnessingClient) Challenge(ctx context.Context, in *DuplicateChallenge, opts ...grpc.CallOption) (*DuplicateProof, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DuplicateProof)
@@ -103,6 +116,8 @@ type WitnessingServer interface {
 	Evidence(context.Context, *ServerEvidenceRequest) (*ServerEvidence, error)
 	// Keep stores the caller's signed position.
 	Keep(context.Context, *SignedPosition) (*KeepPositionReply, error)
+	// KeepRestrictions stores restrictions that the caller's centre could not register, and drops those that it no longer needs.
+	KeepRestrictions(context.Context, *KeepRestrictionsRequest) (*KeepRestrictionsReply, error)
 	// Challenge signs a nonce that another server with this identity has drawn.
 	Challenge(context.Context, *DuplicateChallenge) (*DuplicateProof, error)
 	mustEmbedUnimplementedWitnessingServer()
@@ -123,6 +138,9 @@ func (UnimplementedWitnessingServer) Evidence(context.Context, *ServerEvidenceRe
 }
 func (UnimplementedWitnessingServer) Keep(context.Context, *SignedPosition) (*KeepPositionReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Keep not implemented")
+}
+func (UnimplementedWitnessingServer) KeepRestrictions(context.Context, *KeepRestrictionsRequest) (*KeepRestrictionsReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method KeepRestrictions not implemented")
 }
 func (UnimplementedWitnessingServer) Challenge(context.Context, *DuplicateChallenge) (*DuplicateProof, error) {
 	return nil, status.Error(codes.Unimplemented, "method Challenge not implemented")
@@ -202,6 +220,24 @@ func _Witnessing_Keep_Handler(srv interface{}, ctx context.Context, dec func(int
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Witnessing_KeepRestrictions_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(KeepRestrictionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(WitnessingServer).KeepRestrictions(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Witnessing_KeepRestrictions_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(WitnessingServer).KeepRestrictions(ctx, req.(*KeepRestrictionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Witnessing_Challenge_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DuplicateChallenge)
 	if err := dec(in); err != nil {
@@ -238,6 +274,10 @@ var Witnessing_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Keep",
 			Handler:    _Witnessing_Keep_Handler,
+		},
+		{
+			MethodName: "KeepRestrictions",
+			Handler:    _Witnessing_KeepRestrictions_Handler,
 		},
 		{
 			MethodName: "Challenge",
