@@ -39,6 +39,9 @@ func (n *Node) reminders(ctx context.Context, req *nodepb.DueRequest) ([]*nodepb
 		if n.isStopped() { // its alarm is the only task
 			return nil, nil
 		}
+		if withheld := n.services.Rollbacks.Due(); len(withheld) > 0 && !n.isClosed() {
+			return slices.Concat(withheld, n.dualControl.Due(ctx, time.Now()), n.orFailure(n.services.Decisions.Due()), n.orFailure(n.base.Outbox.Due())), nil
+		}
 		return n.orFailure(n.dualControl.Due(ctx, time.Now()), err), nil
 	}
 

@@ -20,7 +20,7 @@ func (n *Node) byGate(check func(*witnessing.Service, context.Context) error) fu
 	}
 }
 
-func (n *Node) ready(ctx context.Context) error { return n.byGate((*witnessing.Service).Ready)(ctx) }
+func (n *Node) ready(ctx context.Context) error { return n.byGate((*witnessing.Service).MayShow)(ctx) }
 
 func (n *Node) mayCall(ctx context.Context, method string) error {
 	if gate := n.gate.Load(); gate != nil {

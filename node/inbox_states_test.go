@@ -59,6 +59,10 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.Jump(t, "330100", true)
 			o.waits("later_decisions", staff, "/members/later-decisions")
 		},
+		"withheld": func(_ *testing.T, o *office) {
+			o.injected = []*nodepb.DueItem{{Kind: "withheld", Subject: "330000"}}
+			o.waits("withheld", staff+" operator security", "/members/withheld")
+		},
 		"unregistered refused_restriction": func(_ *testing.T, o *office) {
 			for _, kind := range []string{"unregistered", "refused_restriction"} {
 				o.injected = []*nodepb.DueItem{{Kind: kind, Subject: unit, SinceMillis: 1}}

@@ -91,15 +91,15 @@ func (n *Node) confirmDecisions(t *testing.T) {
 	fixture.Must(t, err)
 }
 
-// confirmShown wants a task for later decisions, and ends it.
-func (n *Node) confirmShown(officer context.Context, t *testing.T, restricted bool) {
+// confirmShown wants a task for later decisions that keeps records in, and ends it.
+func (n *Node) confirmShown(officer context.Context, t *testing.T) {
 	t.Helper()
 	s := n.services.Decisions
 	due, errDue := s.Due()
 	shown, err := s.Show(officer, nil)
 	fixture.Must(t, errors.Join(errDue, err))
-	if refusal := s.Restrict(nodepb.Uses_Restore_FullMethodName); len(due) != 1 || shown.GetSinceMillis() <= 0 || (refusal != nil) != restricted {
-		t.Fatalf("tasks %v about %v, and a restore: %v; want one task, and a refusal: %t", due, shown, refusal, restricted)
+	if refusal := s.Restrict(nodepb.Uses_Restore_FullMethodName); len(due) != 1 || shown.GetSinceMillis() <= 0 || refusal == nil {
+		t.Fatalf("tasks %v about %v, and a restore: %v; want one task, and a refusal", due, shown, refusal)
 	}
 
 	left, err := s.Confirm(officer, &nodepb.ConfirmLaterDecisionsRequest{Recoveries: shown.GetRecoveries()})
@@ -119,7 +119,7 @@ func TestReleaseAsksForLaterDecisions(t *testing.T) {
 	_, err := rollback.Server{Service: c.services.Rollbacks}.Release(c.Caller(t, "operator", identity.Operator), release)
 	fixture.Must(t, err)
 	c.rewire(t)
-	c.confirmShown(c.Caller(t, "registrar", identity.Registrar), t, false)
+	c.confirmShown(c.Caller(t, "registrar", identity.Registrar), t)
 }
 
 func TestReplacedServerAsksForLaterDecisions(t *testing.T) {
@@ -137,7 +137,7 @@ func TestReplacedServerAsksForLaterDecisions(t *testing.T) {
 	n := machine.node()
 	fixture.Must(t, n.services.Reinstate.Restore(t.Context()))
 	officer := identity.Peer{Subject: n.services.Cluster.AccountSubject(n.serverID, "registrar", identity.Registrar), Verified: true}
-	n.confirmShown(rpc.WithCaller(t.Context(), officer), t, false)
+	n.confirmShown(rpc.WithCaller(t.Context(), officer), t)
 
 	machine.stop()
 	machine.start()

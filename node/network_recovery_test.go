@@ -292,7 +292,7 @@ func TestNetworkRecoverSkipsNumbers(t *testing.T) {
 				t.Errorf("Policy = %v, %v; want a new key of the log: %t", policy, err, tt.jumps)
 			}
 			if !tt.jumps {
-				c.confirmShown(c.Caller(t, "registrar", identity.Registrar), t, true)
+				c.confirmShown(c.Caller(t, "registrar", identity.Registrar), t)
 			}
 		})
 	}

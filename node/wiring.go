@@ -38,6 +38,8 @@ func (n *Node) wire(ctx context.Context, onClose func(func() error)) error {
 	if err := n.services.Build(ctx, n.parts(), onClose); err != nil {
 		return err
 	}
+	n.ledger.WithholdWhile(n.services.Rollbacks.Withholds)
+	n.base.Outbox.Share = n.services.Witnessing.ShareRestrictions
 	n.wirePapers()
 	n.wireDualControl()
 	return nil

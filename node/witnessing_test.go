@@ -118,13 +118,15 @@ func TestOnlyVoterThatWasPutBackStops(t *testing.T) {
 		}
 	}
 
-	// It remembers that without a witness. A copy that never met one works, until the first contact.
+	// It remembers that without a witness. A copy that never met one works on an officer's word, until the first contact.
 	partner.stop()
 	founder.stop()
 	founder.start()
 	founder.wantStopped("server.put_back")
 
 	founder.putBack(snapshot)
+	wantRefusal(t, "giving out without a witness", founder.givesOut(), "witness.unconfirmed")
+	founder.ruleOutRollback()
 	fixture.Must(t, founder.givesOut())
 	for range 20 {
 		founder.decide()

@@ -72,6 +72,8 @@ func (c *storedNetwork) breakIns() func() {
 
 	c.revert(since)
 	c.recoverWithout(late, shares)
+	_, err := c.home.ConfirmGap(c.t.Context()) // this tree would wait for it
+	check(c.t, err)
 	resealed := c.await(`{"title": "late"}`, "record", "show", late)
 	decisions := c.await(fmt.Sprintf(`{"break_in": {"decisions": [{"subject": %q}]}}`, use.ID), "node", "later-decisions")
 

@@ -264,12 +264,15 @@ type recovered struct {
 	} `json:"achieved"`
 }
 
-// recover has two of the officers recover a centre that was enrolled again.
+// recover has two of the officers recover a centre that was enrolled again, and confirm its later decisions.
 func (e escrowFiles) recover(ctx context.Context, n *network.Network, c *network.Centre) (report recovered, err error) {
-	if err = e.present(ctx, n, c); err == nil {
-		err = n.CLI(ctx, &report, "recover", "--config", c.File)
+	if err := e.present(ctx, n, c); err != nil {
+		return report, err
 	}
-	return report, err
+
+	err = n.CLI(ctx, &report, "recover", "--config", c.File)
+	_, errConfirm := c.ConfirmGap(ctx)
+	return report, errors.Join(err, errConfirm)
 }
 
 // present has the first and the last officer bring their shares.

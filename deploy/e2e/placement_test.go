@@ -121,6 +121,7 @@ func TestCityBurns(t *testing.T) {
 	var report recovered
 	ended := make(chan error, 1)
 	began = time.Now()
+	must(t, city.AwaitGap(t.Context()))
 	go func() {
 		var err error
 		report, err = escrow.recover(t.Context(), n, city)

@@ -40,6 +40,13 @@ func (n *consoleNetwork) certify(c *consoleCentre) keptRecord {
 
 // certifyText is certify with a given title and content.
 func (n *consoleNetwork) certifyText(c *consoleCentre, text string) keptRecord {
+	r := n.registerText(c, text)
+	r.certificate, r.policy = n.papers(c, r.number)
+	return r
+}
+
+// registerText returns a record that has its number, and no papers yet.
+func (n *consoleNetwork) registerText(c *consoleCentre, text string) keptRecord {
 	if c.unitSite != c.site {
 		n.enrolUnit(c)
 	}
@@ -55,8 +62,6 @@ func (n *consoleNetwork) certifyText(c *consoleCentre, text string) keptRecord {
 		n.t.Fatalf("%s names two records", r.number)
 	}
 	n.numbers[r.number] = true
-
-	r.certificate, r.policy = n.papers(c, r.number)
 	return r
 }
 

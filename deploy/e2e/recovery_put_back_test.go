@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -22,7 +23,7 @@ import (
 const putBackRefusal = "本服务器被回滚到"
 
 // TestFounderIsPutBack returns the only voter of two counties to a snapshot, which lacks one record and still has a purged one.
-// Its staff then follow the handbook.
+// Its partner is off, and its officers falsely confirm whatever it asks. They then follow the handbook.
 func TestFounderIsPutBack(t *testing.T) {
 	n := newConsoleNetwork(t, 1)
 	n.build(pingjiang, fenghuang)
@@ -40,17 +41,25 @@ func TestFounderIsPutBack(t *testing.T) {
 	partner.kill()
 	newer := n.takeSnapshot(founder)
 	n.putBack(founder, snapshot)
+	n.wantWithheld(founder, purged)
+	blocked := founder.records[0]
+	n.blockByNumber(founder, blocked)
+
+	// Only after a false word does it show a purged record, and only after a false waiver does it certify a number again.
+	n.as(founder.started, firstOfficer, "members/withheld").press("[name=not_put_back]")
+	n.submit("#job .main")
 	delete(n.numbers, forgotten.number) // without a witness, nothing keeps this number from repeating
-	alone := n.certifyText(founder, "退回之后的通知")
+	alone := n.registerText(founder, "退回之后的通知")
 	if alone.number != forgotten.number {
 		t.Fatalf("the record after the rollback is %s; want %s again, so that the registries contradict each other", alone.number, forgotten.number)
 	}
+	n.certifyAlone(founder, alone)
 
 	n.openDownload(founder, purged.number)
 	n.run(partner.started)
 	n.awaitStop()
 	n.wantNothingGivenOut(founder, purged)
-	n.wantListed(founder, alone)
+	n.wantListed(founder, alone, blocked)
 	n.wantWitnessAlarm(partner, founder)
 
 	// The newer disk does not know the number that was issued meanwhile, so it must stop too.
@@ -116,27 +125,64 @@ func (n *consoleNetwork) awaitStop() {
 	})
 }
 
+// wantWithheld wants a server that no member has answered to show nothing of a record, and its inbox to lead to the way on.
+func (n *consoleNetwork) wantWithheld(c *consoleCentre, r keptRecord) {
+	n.as(c.started, firstOfficer, "")
+	n.lookInBothLanguages("withheld-overview")
+	n.wantRefused(r, "还没有其他中心确认")
+
+	n.follow("nav [href$='/due']")
+	n.follow("#due [href$='members/withheld']").sees("与任一中心连通后自动恢复")
+	n.lookInBothLanguages("withheld")
+}
+
+// blockByNumber is for a server that withholds the record's page.
+func (n *consoleNetwork) blockByNumber(c *consoleCentre, r keptRecord) {
+	n.as(c.started, firstOfficer, "members/withheld")
+	n.follow("[href*='members/restrict']")
+	n.lookInBothLanguages("withheld-restrict")
+
+	n.b.fill("[name=restricted_number]", r.number, "[name=restriction]", "block", "[name=reason]", "保密局通知")
+	n.submit("#job .main")
+}
+
+// certifyAlone begins at the page of a submission. Its record must have no certificate until two officers have waived the second centre.
+func (n *consoleNetwork) certifyAlone(c *consoleCentre, r keptRecord) {
+	n.await(c, "submissions/"+path.Base(n.b.text("location.pathname")), `document.querySelector("main [href*=certify-alone]")`)
+	if status, body := n.fetch("/console/records/" + r.number + "/certificate.txt"); status == "200" {
+		n.t.Fatalf("%s has a second certificate before any waiver:\n%s", r.number, body)
+	}
+
+	n.follow("main [href*=certify-alone]")
+	n.byTwo(c.started, secondOfficer)
+	n.papers(c, r.number)
+}
+
 // wantNothingGivenOut begins at the form of a download that was approved before the stop.
 func (n *consoleNetwork) wantNothingGivenOut(c *consoleCentre, r keptRecord) {
 	n.b.click("main form .main").until(`document.body.textContent.includes(%q)`, putBackRefusal)
+	n.wantRefused(r, putBackRefusal)
 
+	n.as(c.started, firstOfficer, "records/"+r.number)
+	n.lookInBothLanguages("put-back-refused")
+}
+
+// wantRefused asks the server of the open page for all that could show a record.
+func (n *consoleNetwork) wantRefused(r keptRecord, refusal string) {
 	record := "records/" + r.number
 	for _, page := range []string{
 		"/console/" + record, "/console/" + record + "/certificate.txt", "/console/records", "/console/items?text=布防", "/console/submissions",
 		"/unit/" + record, "/unit/records",
 	} {
 		status, body := n.fetch(page)
-		if shown, refused := strings.Contains(body, r.text), strings.Contains(body, putBackRefusal); shown || !refused {
-			n.t.Errorf("%s: status %s, shows the record: %t, names the stop: %t; want only the stop", page, status, shown, refused)
+		if shown, refused := strings.Contains(body, r.text), strings.Contains(body, refusal); shown || !refused {
+			n.t.Errorf("%s: status %s, shows the record: %t, says why not: %t; want only the refusal", page, status, shown, refused)
 		}
 	}
-
-	n.as(c.started, firstOfficer, record)
-	n.lookInBothLanguages("put-back-refused")
 }
 
-// wantListed goes from the first page to the list of what only this server has, which must be one record.
-func (n *consoleNetwork) wantListed(c *consoleCentre, r keptRecord) {
+// wantListed goes from the first page to the list of what only this server has, which must be one record and one block.
+func (n *consoleNetwork) wantListed(c *consoleCentre, r, blocked keptRecord) {
 	n.await(c, "members/put-back", `document.querySelector("main td")`) // the registries are compared after the stop
 
 	n.as(c.started, firstOfficer, "alarms").sees(putBackRefusal)
@@ -148,9 +194,10 @@ func (n *consoleNetwork) wantListed(c *consoleCentre, r keptRecord) {
 	n.follow("#due [href$='members/put-back']").sees("请保留它的硬盘")
 	n.lookInBothLanguages("put-back-list")
 
-	if got := n.b.text(`[...document.querySelectorAll("main td:first-child")].map(cell => cell.innerText.trim()).join()`); got != r.number {
-		n.t.Errorf("the page lists %q; want only %s", got, r.number)
+	if got := n.b.text(`[...document.querySelectorAll("main td:first-child")].map(cell => cell.innerText.trim()).join()`); got != r.number+","+blocked.number {
+		n.t.Errorf("the page lists %q; want only %s and %s", got, r.number, blocked.number)
 	}
+	n.b.sees("涉密封存")
 }
 
 // wantWitnessAlarm wants a critical alarm that names the centre which was put back.

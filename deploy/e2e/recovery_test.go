@@ -14,7 +14,10 @@ import (
 )
 
 // recoveryJobs are the pages that [TestEveryNetworkRecovers], [TestFounderIsPutBack] and [TestPartnerOfOneRecoversTheFounder] use.
-var recoveryJobs = []string{"members/lost", "members/withdraw-loss", "members/later-decisions", "members/put-back", "accounts/successor"}
+var recoveryJobs = []string{
+	"members/lost", "members/withdraw-loss", "members/later-decisions", "members/put-back", "members/withheld", "members/restrict",
+	"members/certify-alone", "accounts/successor",
+}
 
 // TestTwoCentresRecoverInBrowser burns the founder of the smallest network: a county whose only partner is its city.
 func TestTwoCentresRecoverInBrowser(t *testing.T) {

@@ -200,6 +200,7 @@ func (l *life) intruder() {
 	l.county.off()
 	l.county = l.boot().install("330102").join(l.province.follow("A centre is lost 1", ""))
 	l.t.Log(l.county.follow("A centre is lost 2", ""))
+	l.county.follow("A centre is lost 3", "")
 	l.backUp(l.county)
 	l.province.follow("A node is compromised 2", "")
 	l.wantRecord()

@@ -61,7 +61,7 @@ approved() {
   "$@" 2> error.txt && return
   cat error.txt >&2
   review=$(sed -n 's/.*review approve \([0-9a-f]*\).*/\1/p' error.txt)
-  dengbei review approve $review --as registrar >&2 && "$@"
+  { dengbei review approve $review --as registrar || dengbei review approve $review --as custodian; } >&2 && "$@"
 }
 enrol() { # code; reads token.txt
   dengbei node enrol --token - --config $1.yaml < token.txt
@@ -113,6 +113,9 @@ export DENGBEI_CONFIG=330000.yaml
 dengbei escrow present safe/shares/share-1.age --identity safe/officer-1.key --as custodian
 dengbei escrow present safe/shares/share-3.age --identity safe/officer-3.key --as registrar
 dengbei recover
+
+# The lost disk may have had a block that nobody else knows. Two officers confirm that it had none, and only then are records given out.
+approved dengbei node later-decisions --entered 1001
 
 # The unit requests its record and the custodian approves. The restored files match the certificate issued before the disaster.
 dengbei use request $number --purpose 核对 --credential minzheng | tee request.txt

@@ -44,7 +44,8 @@ func guideName(path string, role identity.Role) string {
 		return "dispose"
 	case "accounts/successor":
 		return "leave"
-	case "copies/lost", "due/recovered", "due/reinstate", "members/later-decisions", "members/lost", "members/put-back":
+	case "copies/lost", "due/recovered", "due/reinstate", "members/later-decisions", "members/lost", "members/put-back",
+		"members/restrict", "members/withheld":
 		return "recover"
 	}
 

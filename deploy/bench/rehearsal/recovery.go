@@ -42,6 +42,9 @@ func (c *county) showFirstItem(ctx context.Context) error {
 			return err
 		}
 	}
+	if err := c.AwaitGap(ctx); err != nil {
+		return err
+	}
 	c.recovered = make(chan error, 1)
 	go func() { c.recovered <- staff.ByTwo(ctx, c.Config, func() error { return c.recover(ctx) }) }()
 

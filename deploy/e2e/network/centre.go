@@ -123,6 +123,9 @@ func (c *Centre) start(ctx context.Context) error {
 	if c.Operator, err = rpc.Dial(ctx, staff.Target(c.Config, identity.Operator)); err == nil {
 		c.Registrar, err = rpc.Dial(ctx, staff.Target(c.Config, identity.Registrar))
 	}
+	if err == nil {
+		c.vouchIfAlone(ctx)
+	}
 	return err
 }
 

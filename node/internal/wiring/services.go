@@ -216,7 +216,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	s.Witnessing, err = witnessing.Open(witnessing.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Origin: p.Network.GetOrigin(), Keys: c.Keys, CA: p.CA,
 		Trust: p.Trust, Members: p.Members, Peers: p.Peers, Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner, Cluster: s.Cluster,
-		Commitment: s.Declared.Commitment, CheckAuditHead: p.CheckAuditHead,
+		Commitment: s.Declared.Commitment, CheckAuditHead: p.CheckAuditHead, Diverged: s.Verdict.Diverged, Outbox: s.Base.Outbox,
 	})
 	if err != nil {
 		return err

@@ -14,15 +14,23 @@ import (
 )
 
 func nodeRollbackCommand(a *cli.App) *cobra.Command {
-	return a.WithClient(cli.AsOperator, &cobra.Command{
+	var ruleOut bool
+	cmd := a.WithClient(cli.AsOperator, &cobra.Command{
 		Use: "rollback", Short: "show whether the data directory was rolled back, and what was lost (回滚)",
-	}, func(ctx context.Context, c *rpc.Client, _ []string) error {
-		r, err := c.Rollbacks.Show(ctx, &nodepb.RollbackRequest{})
+	}, func(ctx context.Context, c *rpc.Client, _ []string) (err error) {
+		var r *nodepb.RollbackReply
+		if ruleOut {
+			r, err = c.Rollbacks.RuleOut(ctx, &nodepb.RuleOutRollbackRequest{})
+		} else {
+			r, err = c.Rollbacks.Show(ctx, &nodepb.RollbackRequest{})
+		}
 		if err != nil {
 			return err
 		}
 		return printRollback(a, r, r.GetId() != "")
 	})
+	cmd.Flags().BoolVar(&ruleOut, "rule-out", false, "say that no snapshot or machine backup was restored, while no other centre answers")
+	return cmd
 }
 
 func nodeReleaseCommand(a *cli.App) *cobra.Command {
@@ -45,14 +53,18 @@ type rollbackView struct {
 	Receipts   []lostEntryView `json:"receipts"`
 	Changes    []lostEntryView `json:"changes"`
 	PutBack    *putBackView    `json:"put_back,omitempty"`
+
+	Unconfirmed bool `json:"unconfirmed,omitempty"` // it waits for a member, or for --rule-out
+	Diverged    bool `json:"diverged,omitempty"`
 }
 
 type putBackView struct {
-	Witness     string          `json:"witness"`
-	Compared    bool            `json:"compared"`
-	Records     []lostEntryView `json:"records"`
-	Submissions []lostEntryView `json:"submissions"`
-	More        bool            `json:"more"`
+	Witness      string          `json:"witness"`
+	Compared     bool            `json:"compared"`
+	Records      []lostEntryView `json:"records"`
+	Submissions  []lostEntryView `json:"submissions"`
+	More         bool            `json:"more"`
+	Restrictions []lostEntryView `json:"restrictions"`
 }
 
 func (v *putBackView) print(w io.Writer) {
@@ -63,6 +75,7 @@ func (v *putBackView) print(w io.Writer) {
 		fmt.Fprintln(w, "尚未与其他中心比对完毕 its records are not compared with another centre's yet")
 	}
 	printLostEntries(w, "尚未登记的移交件 submissions that are not registered", v.Submissions)
+	printLostEntries(w, "恢复之后须核对、补办的限制 restrictions to check and enter again after the recovery", v.Restrictions)
 	if v.More {
 		fmt.Fprintln(w, "此后的也都只在本机上 all later ones are on this server alone too")
 	}
@@ -94,17 +107,32 @@ func lostEntryViews(entries []*nodepb.LostEntry) []lostEntryView {
 	return all
 }
 
+func (v rollbackView) printWithholding(w io.Writer) {
+	switch {
+	case v.Diverged:
+		fmt.Fprintln(w, "登记簿与表决成员的不一致，重建之前不提供档案 its registry has diverged, and it gives out nothing until that is rebuilt")
+	case v.Unconfirmed:
+		fmt.Fprintln(w, "尚无其他中心确认本服务器没有被回滚，暂不提供档案 it gives out nothing until another centre confirms that it was not put back")
+		fmt.Fprintln(w, "确知没有恢复过快照或整机备份的 if you know that no snapshot or machine backup was restored: dengbei node rollback --rule-out")
+	}
+}
+
 func printRollback(a *cli.App, r *nodepb.RollbackReply, restricted bool) error {
 	v := rollbackView{Restricted: restricted, ID: r.GetId(), Complete: r.GetComplete(), Receipts: lostEntryViews(r.GetReceipts()), Changes: lostEntryViews(r.GetChanges())}
+	v.Unconfirmed, v.Diverged = r.GetUnconfirmed(), r.GetDiverged()
 	if r.GetDetectedAtMillis() != 0 {
 		v.Detected = term.Instant(r.GetDetectedAtMillis())
 	}
 	if p := r.GetPutBack(); p != nil {
 		v.Restricted, v.Detected = true, term.Instant(p.GetDetectedAtMillis())
-		v.PutBack = &putBackView{p.GetWitness(), p.GetCompared(), lostEntryViews(p.GetRecords()), lostEntryViews(p.GetSubmissions()), p.GetMore()}
+		v.PutBack = &putBackView{
+			p.GetWitness(), p.GetCompared(), lostEntryViews(p.GetRecords()), lostEntryViews(p.GetSubmissions()), p.GetMore(),
+			lostEntryViews(p.GetRestrictions()),
+		}
 		return a.Print(v, v.PutBack.print)
 	}
 	return a.Print(v, func(w io.Writer) {
+		v.printWithholding(w)
 		if v.ID == "" {
 			fmt.Fprintln(w, "no rollback restricts this node")
 			return
@@ -117,9 +145,10 @@ func printRollback(a *cli.App, r *nodepb.RollbackReply, restricted bool) error {
 			fmt.Fprintln(w, "no complete copy of the audit log has been read: more may be lost, suspensions included")
 		}
 		if restricted {
-			fmt.Fprintln(w, "officers can only read and suspend until: dengbei node release", term.Safe(v.ID))
+			fmt.Fprintln(w, "officers can only read, suspend and restrict until: dengbei node release", term.Safe(v.ID))
 		} else {
 			fmt.Fprintln(w, "the node is released")
+			fmt.Fprintln(w, "两名人员确认补办之前不提供档案 it gives out nothing until two officers confirm: dengbei node later-decisions")
 		}
 	})
 }

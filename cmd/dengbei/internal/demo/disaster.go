@@ -124,6 +124,9 @@ func (d *demo) recover(ctx context.Context) error {
 	for _, l := range r.Lost {
 		d.more("LOST: %s", term.Safe(l))
 	}
+	if err := d.confirmDecisions(ctx, c); err != nil {
+		return err
+	}
 	// Signing keys are never escrowed: the authority has a new one, and what the old one signed as standing policy is signed anew.
 	if err := d.signPolicy(ctx, c); err != nil {
 		return err
@@ -131,6 +134,19 @@ func (d *demo) recover(ctx context.Context) error {
 	if len(r.Sources) == 0 && r.Records > 0 {
 		return fmt.Errorf("the report names no source")
 	}
+	return nil
+}
+
+// confirmDecisions opens the recovered centre's records again.
+func (d *demo) confirmDecisions(ctx context.Context, c *demoCentre) error {
+	var open struct{ Recovery int }
+	if err := d.cli(ctx, &open, "node", "later-decisions", "--config", c.file); err != nil {
+		return err
+	}
+	if err := d.byTwo(ctx, c, nil, "node", "later-decisions", "--entered", fmt.Sprint(open.Recovery)); err != nil {
+		return err
+	}
+	d.more("two officers confirm that no block or hold was lost; only now does the centre give records out")
 	return nil
 }
 

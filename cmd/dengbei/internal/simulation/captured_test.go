@@ -252,6 +252,7 @@ func (c *capture) recoverCounty() {
 	report, junk := decode[struct{ Lost, Mismatches, Confirm []string }](out), c.records[len(c.good):]
 	expect(len(report.Mismatches) == 0 && len(report.Lost) == len(junk), "only what came after the break-in is lost", "%v: %s", err, out)
 	expect(strings.Contains(strings.Join(report.Confirm, "\n"), "during the break-in"), "the report leads to the decisions of the break-in", "%s", out)
+	c.confirmGap(o)
 	o.registrar.do("record unblock", c.good[1].number, "--reason", "系入侵者所为")
 	o.registrar.do("disposal stop", c.appraisals[0].id, "--reason", "系入侵者所为")
 	c.good[1].blocked = false

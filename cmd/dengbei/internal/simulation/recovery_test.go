@@ -250,6 +250,7 @@ func (w *world) recoverCentre(c *centre, plan recoveryPlan) {
 	w.noteLosses(c, plan, w.runRecovery(c))
 
 	c.recovering = false
+	w.confirmGap(c)
 	w.split(c)
 	if c.hasUnits() {
 		w.reinstate(c)
@@ -307,6 +308,13 @@ func (w *world) noteLosses(c *centre, plan recoveryPlan, report string) {
 			expect(r.imported || !strings.Contains(report, r.number), "a recovery reports only real losses", "%s", report)
 			r.lost, r.givenUp = false, false
 		}
+	}
+}
+
+// confirmGap answers the question that follows the recovery or release of one centre. That of a jump has a lower number.
+func (w *world) confirmGap(c *centre) {
+	if open := decode[struct{ Recovery int }](c.registrar.do("node later-decisions")); open.Recovery > 1000 {
+		c.registrar.do("node later-decisions --entered", strconv.Itoa(open.Recovery))
 	}
 }
 

@@ -91,12 +91,14 @@ func (w *world) putBackOnlyVoter() {
 	w.replacePutBack(lost, nil)
 }
 
-// putBackCutOff puts the only voter back where it reaches no witness. It may then repeat a number, but must stop at the first contact.
+// putBackCutOff puts the only voter back where it reaches no witness. On an officer's word it may then repeat a number, but must stop at the first contact.
 func (w *world) putBackCutOff() {
 	c := w.pickWitnessed(w.isOnlyVoter)
 	lost := w.workPastImage(c)
 	w.router.separate(c)
 	w.putBack(lost.image)
+	w.expectWithheld(lost.blocked, c)
+	c.operator.do("node rollback --rule-out") // which is false
 
 	var alone []*record
 	r, dir := w.newRecord(lost.blocked.unit)
@@ -226,6 +228,7 @@ func (w *world) awaitAuditHead(c *centre) {
 func (w *world) releaseNode(c *centre) {
 	w.eventually(func() { expect(c.rollback().Complete, "a member finds out what a rollback has lost", "%s", c.Code) })
 	c.operator.do("node release", c.rollback().ID)
+	w.confirmGap(c)
 	w.released = append(w.released, c.status().GetServerId())
 	c.tolerated = append(c.tolerated, alarm.Healed) // for the files that come back after the release
 }

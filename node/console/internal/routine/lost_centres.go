@@ -12,6 +12,8 @@ func lostCentreJobs() []Job {
 		form("members/lost", "LostCentres/Declare", "", lostCentres),
 		form("copies/lost", "Losses/GiveUp", "backup lost", lostRecords),
 		view("members/put-back", "Rollbacks/Show", "node rollback", putBack),
+		form("members/withheld", "Rollbacks/RuleOut", "node rollback", withheld),
+		form("members/restrict", "Purges/Block", "", restrictByNumber),
 		form("members/withdraw-loss", "LostCentres/Withdraw", "", withdrawLoss),
 		form("members/later-decisions", "LaterDecisions/Confirm", "node later-decisions", laterDecisions),
 	}

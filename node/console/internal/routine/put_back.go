@@ -38,8 +38,31 @@ func putBack(r *Request) error {
 	for _, e := range p.GetSubmissions() {
 		submissions.row(text(intake.ReceiptNumber(e.GetObject())), text(r.Name(e.GetActor())), text(moment(e.GetAtMillis())))
 	}
+	listRestrictions(r, p.GetRestrictions())
+
 	if p.GetMore() {
 		r.section("").Text = []string{r.Text("rollback.more")}
 	}
 	return nil
+}
+
+func listRestrictions(r *Request, entries []*nodepb.LostEntry) {
+	names := map[string]string{
+		"Purges/Block": "later.block", "Purges/Approve": "later.purge", "Disposals/Hold": "later.hold",
+		"Disposals/Stop": "rollback.stop", "Guards/Stop": "rollback.stop", "Openings/Withdraw": "rollback.closing",
+		"Browsers/Revoke": "rollback.browser", "Network/AddRegistrant": "rollback.credential", "Corrections/Correct": "later.correction",
+		"Accounts/Suspend": "rollback.account", "Accounts/Close": "rollback.account",
+	}
+
+	s := r.table("rollback.restrictions", "rollback.no_submissions", "later.subject", "later.decision", "later.by", "later.at")
+	for _, e := range entries {
+		decision := e.GetAction()
+		if key := names[decision]; key != "" {
+			decision = r.Text(key)
+		}
+		s.row(text(e.GetObject()), text(decision), text(r.Name(e.GetActor())), text(moment(e.GetAtMillis())))
+	}
+	if len(entries) > 0 {
+		s.Text = []string{r.Text("rollback.restrict_again")}
+	}
 }

@@ -46,6 +46,7 @@ func Kinds() map[string]Kind {
 		"silent_holder":   {"Losses/GiveUp", "copies/lost", "", "", Explained | Merged},
 		"break_in":        {"LaterDecisions/Confirm", "members/later-decisions", "", "", 0},
 		"later_decisions": {"LaterDecisions/Confirm", "members/later-decisions", "", "", 0},
+		"withheld":        {"Rollbacks/RuleOut", "members/withheld", "", "", 0},
 
 		"import":          {"Imports/Start", "imports/{}", "", "", Explained},
 		"import_question": {"Imports/Answer", "imports/{}/problems?kind=question", "", "", Explained},

@@ -245,8 +245,7 @@ func (s *Service) examine(ctx context.Context) error {
 		return err
 	}
 
-	// Only a recovery by command leaves the records open, for its scripts.
-	if err := s.c.Ledger.Gaps().NoteReplacement(lost); err != nil {
+	if err := s.c.Ledger.Gaps().NoteReplacement(); err != nil {
 		return err
 	}
 

@@ -68,7 +68,7 @@ func (s *Service) restrictEarly() error {
 	if !s.awaitsHistory() {
 		return nil
 	}
-	if err := s.c.Ledger.Gaps().NoteReplacement(false); err != nil {
+	if err := s.c.Ledger.Gaps().NoteReplacement(); err != nil {
 		return err
 	}
 

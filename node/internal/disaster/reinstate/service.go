@@ -186,7 +186,7 @@ func (s *Service) restore(ctx context.Context, newKeys bool) error {
 		return err
 	}
 	if s.current().RecoveredAt.IsZero() {
-		if err := s.c.Ledger.Gaps().NoteReplacement(false); err != nil {
+		if err := s.c.Ledger.Gaps().NoteReplacement(); err != nil {
 			return err
 		}
 	}

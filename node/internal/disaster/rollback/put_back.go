@@ -1,6 +1,7 @@
 package rollback
 
 import (
+	"context"
 	"encoding/hex"
 
 	"dengbei/node/internal/host/call"
@@ -9,7 +10,7 @@ import (
 )
 
 // putBackView lists what only this server has, if its registry was put back too. It names no title, so administrators may read it.
-func (s *Service) putBackView() (*nodepb.PutBackServer, error) {
+func (s *Service) putBackView(ctx context.Context) (*nodepb.PutBackServer, error) {
 	p := s.cfg.Witnessing.PutBack()
 	if p == nil {
 		return nil, nil
@@ -21,12 +22,17 @@ func (s *Service) putBackView() (*nodepb.PutBackServer, error) {
 		v.Submissions = append(v.Submissions, &nodepb.LostEntry{AtMillis: call.MillisOf(sub.ReceivedAt), Actor: sub.Registrant, Object: sub.ID.Hex()})
 	}
 
+	var err error
+	if v.Restrictions, err = s.ownRestrictions(ctx, p); err != nil {
+		return nil, err
+	}
+
 	records, err := s.cfg.Witnessing.RegisteredAlone(maxLostEntries)
 	for _, r := range records {
 		v.Records = append(v.Records, &nodepb.LostEntry{
 			AtMillis: r.GetRegisteredAtMillis(), Actor: r.GetRegistrant(), Object: r.GetNumber(), Submission: hex.EncodeToString(r.GetSubmission()),
 		})
 	}
-	v.More = max(len(v.Records), len(v.Submissions)) == maxLostEntries
+	v.More = max(len(v.Records), len(v.Submissions), len(v.Restrictions)) == maxLostEntries
 	return v, err
 }

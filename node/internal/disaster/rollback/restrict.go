@@ -12,7 +12,8 @@ import (
 
 // Restrict refuses an officer's call that has to wait for the release. It asks no other centre.
 func (s *Store) Restrict(centre, method string, roles []identity.Role) error {
-	if !s.Restricted() || access.Reads(method) || declaration.Has(method, nodepb.MethodRule_AFTER_ROLLBACK) || !access.Allowed(method, roles) {
+	goesOn := declaration.Has(method, nodepb.MethodRule_AFTER_ROLLBACK) || declaration.Has(method, nodepb.MethodRule_RESTRICTS)
+	if !s.Restricted() || access.Reads(method) || goesOn || !access.Allowed(method, roles) {
 		return nil // the table of rights refuses the last of these
 	}
 	return fmt.Errorf("%s at centre %s: %w", access.Short(method), centre, rpc.ErrRolledBack)

@@ -204,7 +204,10 @@ func (s Server) Show(ctx context.Context, _ *nodepb.RollbackRequest) (_ *nodepb.
 	}
 	state, _ := s.cfg.Store.Current()
 	reply := s.view(state)
-	reply.PutBack, err = s.putBackView()
+	if w := s.cfg.Witnessing; w.Stopped() == nil {
+		reply.Unconfirmed, reply.Diverged = w.Unconfirmed(), w.Diverged()
+	}
+	reply.PutBack, err = s.putBackView(ctx)
 	return reply, err
 }
 

@@ -59,6 +59,7 @@ func (s *Service) scope(ctx context.Context, asked *nodepb.Limits) (scope itemin
 	plain := visibility.Item{Authority: s.cfg.Centre, Keeper: call.AskerOf(peer.Subject)}
 	scope.PublicOnly = !anywhere.Decide(plain.With(0, &item.Item{Restricted: true})).Allows(visibility.Description)
 	switch {
+	case s.cfg.Ledger.CheckDecisions(s.cfg.Centre) != nil: // a hit would quote a record whose block may be lost
 	case anywhere.Decide(plain.Labelled(intake.TradeSecret)).Allows(visibility.Content):
 		scope.Text = itemindex.AllText
 	case anywhere.Decide(plain).Allows(visibility.Content):

@@ -33,6 +33,9 @@ type witness struct {
 	keeps     kept          // the positions that it has shown
 	complaint error         // what it says against this server without proof
 
+	contradicts  bool     // it refuses this server as its leader
+	restrictions []string // the names of those that it keeps for this centre
+
 	watched  *grpc.ClientConn // the connection whose return is awaited
 	searched uint64           // its applied index when its log was last read for proof in vain
 	compared uint64           // its applied index when that entry was last found in this server's log
@@ -71,7 +74,10 @@ func (s *Service) allWitnesses() []string {
 	if all, voters := s.memberIDs(); slices.Contains(voters, s.c.ServerID) || !s.c.Cluster.HasQuorum() {
 		return all
 	}
-	return append(s.nearWitnesses(), s.c.ServerID)
+
+	ids := slices.Concat(s.nearWitnesses(), s.ownersOfRestrictions(), []string{s.c.ServerID})
+	slices.Sort(ids)
+	return slices.Compact(ids)
 }
 
 // consult asks witnesses, all at once, and waits for those that usually answer. It fails only if ctx ends.
@@ -162,7 +168,7 @@ func (s *Service) ask(ctx context.Context, id string, options ...grpc.CallOption
 
 	evidence, err := s.exchange(ctx, id, options...)
 	s.note(id, func(w *witness) { w.exchanges = err == nil })
-	denied := errors.Is(err, rpc.ErrDenied)
+	exchanged, denied := err == nil, errors.Is(err, rpc.ErrDenied)
 
 	// A new connection without a credential gets through where the old connection is dead, or the credential was replaced.
 	if err != nil && status.Code(err) != codes.Unimplemented {
@@ -172,10 +178,17 @@ func (s *Service) ask(ctx context.Context, id string, options ...grpc.CallOption
 		})
 	}
 	if status.Code(err) == codes.Unimplemented {
-		return s.askOlderRelease(ctx, id)
+		if err = s.askOlderRelease(ctx, id); err == nil {
+			s.noteAnswer(id, false)
+		}
+		return err
 	}
 
 	s.heed(id, evidence)
+	if exchanged { // an answer without a credential lacks the restrictions
+		s.noteAnswer(id, evidence.GetRefusedAsLeader())
+	}
+
 	switch {
 	case denied:
 		s.complain(id, message.New("witness.refuses", "centre", id))
@@ -199,13 +212,14 @@ func (s *Service) exchange(ctx context.Context, id string, options ...grpc.CallO
 
 	n, done := s.drawNonce()
 	defer done()
-	reply, err := client.Exchange(ctx, &nodepb.ExchangeEvidenceRequest{Evidence: theirs, Nonce: n[:]}, options...)
+	reply, err := client.Exchange(ctx, &nodepb.ExchangeEvidenceRequest{Evidence: theirs, Nonce: n[:], Restrictions: s.restrictionsOf(id)}, options...)
 	if err != nil {
 		return nil, err
 	}
 
 	s.heedDuplicate(n, reply.GetDuplicate())
 	s.noteStop(id, reply.GetEvidence())
+	s.takeBack(id, reply.GetRestrictions())
 	return reply.GetEvidence(), nil
 }
 

@@ -44,6 +44,15 @@ func (s *Service) ExpectCalls(wait time.Duration) {
 func (s *Service) expectCall() {
 	s.expected.Context, s.expected.end = context.WithTimeout(s.running, s.callWait)
 	s.expected.after = s.askedAt
+	s.awaitConfirmation()
+}
+
+// noticeResume begins to wait anew if the machine was suspended since the last round. s.mu is held.
+func (s *Service) noticeResume() {
+	resumed := !s.askedAt.IsZero() && ageOf(s.askedAt) >= pausedAfter
+	if resumed && !s.expected.after.Equal(s.askedAt) {
+		s.expectCall()
+	}
 }
 
 // callOrTimeout returns a channel that is closed when a round need not wait for a call any longer.
@@ -51,10 +60,7 @@ func (s *Service) callOrTimeout() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	resumed := !s.askedAt.IsZero() && ageOf(s.askedAt) >= pausedAfter
-	if resumed && !s.expected.after.Equal(s.askedAt) {
-		s.expectCall()
-	}
+	s.noticeResume()
 	return s.expected.Done()
 }
 

@@ -129,15 +129,18 @@ func (s *Service) wakeWaiters() {
 
 // MayCall refuses a call that needs a registry which can be relied on.
 func (s *Service) MayCall(ctx context.Context, method string) error {
+	isUnit := rpc.CallerOf(ctx).Subject.Has(identity.Registrant) // only the registry knows its credential
+	whileBehind := declaration.Has(method, nodepb.MethodRule_WHILE_BEHIND) || declaration.Has(method, nodepb.MethodRule_RESTRICTS)
+
 	switch {
-	case rpc.CallerOf(ctx).Subject.Has(identity.Registrant): // only the registry knows its credential
-		return s.Ready(ctx)
-	case IsAlwaysOpen(method):
+	case !isUnit && IsAlwaysOpen(method):
 		return nil
-	case declaration.Has(method, nodepb.MethodRule_WHILE_BEHIND):
+	case !isUnit && whileBehind:
 		return s.refresh(ctx, freshFor)
+	case showsNoRecord(method):
+		return s.Ready(ctx)
 	}
-	return s.Ready(ctx)
+	return s.MayShow(ctx)
 }
 
 // IsAlwaysOpen reports whether even a stopped server answers a method: those between nodes, signing in and shutting out, and what its
@@ -147,9 +150,11 @@ func IsAlwaysOpen(method string) bool {
 	if right.Open() || slices.Equal(right.Roles, []identity.Role{identity.Centre}) {
 		return true
 	}
+	return declaration.Has(method, nodepb.MethodRule_AFTER_ROLLBACK) || access.Reads(method) && access.Allowed(method, administrators())
+}
 
-	administrators := []identity.Role{identity.Operator, identity.Security, identity.Auditor}
-	return declaration.Has(method, nodepb.MethodRule_AFTER_ROLLBACK) || access.Reads(method) && access.Allowed(method, administrators)
+func administrators() []identity.Role {
+	return []identity.Role{identity.Operator, identity.Security, identity.Auditor}
 }
 
 // MayPropose refuses a leader's proposals while the gate is closed. Callers retry, since another centre may lead soon.

@@ -101,7 +101,7 @@ func (s *Service) collectNotices(ctx context.Context) error {
 		if !notice.GetRegistered() {
 			continue // that centre is behind
 		}
-		if err := s.kept.change(id, func(k *kept) { *k = kept{Notice: notice} }); err != nil {
+		if err := s.kept.change(id, func(k *kept) { *k = kept{Notice: notice, Restrictions: k.Restrictions} }); err != nil {
 			return err
 		}
 	}

@@ -22,6 +22,8 @@ type Server struct {
 func (s Server) Exchange(ctx context.Context, req *nodepb.ExchangeEvidenceRequest) (*nodepb.ExchangeEvidenceReply, error) {
 	caller := rpc.CallerOf(ctx).Subject.ServerID()
 	s.heed(caller, req.GetEvidence())
+	s.takeBack(caller, req.GetRestrictions())
+	s.noteAnswer(caller, req.GetEvidence().GetRefusedAsLeader())
 	s.noteContact()
 
 	duplicate, _ := s.challenge(ctx, caller, req.GetNonce(), challengeWait) // silence proves nothing
@@ -30,7 +32,7 @@ func (s Server) Exchange(ctx context.Context, req *nodepb.ExchangeEvidenceReques
 	}
 
 	evidence, err := s.evidenceAbout(caller)
-	return &nodepb.ExchangeEvidenceReply{Evidence: evidence, Duplicate: duplicate}, err
+	return &nodepb.ExchangeEvidenceReply{Evidence: evidence, Duplicate: duplicate, Restrictions: s.restrictionsOf(caller)}, err
 }
 
 // maxCheckpointBytes bounds what a member can have stored here.

@@ -36,6 +36,7 @@ type Config struct {
 	Peers     *rpc.Peers
 	Raft      *consensus.Raft
 	Ledger    *ledger.Ledger
+	Outbox    *ledger.Outbox
 	Cosigner  *checkpoint.Cosigner
 	Cluster   *cluster.Service
 
@@ -44,6 +45,9 @@ type Config struct {
 
 	// CheckAuditHead restricts the node if its replica shows a rollback. It is called before the gate opens.
 	CheckAuditHead func()
+
+	// Diverged reports whether a majority of the voters contradicts the replica.
+	Diverged func() bool
 }
 
 // Service is this server as a witness, and before its witnesses. It is safe for concurrent use.
@@ -71,6 +75,8 @@ type Service struct {
 	changed   chan struct{} // closed and replaced when the gate may have opened
 	callWait  time.Duration // zero without a peer port
 	expected  expectation
+
+	confirmation confirmation
 }
 
 // Open reads what this server keeps, and stops it if an earlier run has found proof. Close the service after use.
@@ -125,7 +131,7 @@ func (s *Service) run(ctx context.Context) (next time.Duration, err error) {
 // isRoundDue spaces the rounds by the size of the network, so that a member gets about one question a second.
 func (s *Service) isRoundDue() bool {
 	pause := time.Minute
-	if s.Busy() || !s.c.Cluster.HasQuorum() || len(s.Complaints()) > 0 {
+	if s.Busy() || !s.c.Cluster.HasQuorum() || len(s.Complaints()) > 0 || s.Unconfirmed() {
 		pause = min(pause, time.Duration(len(s.c.Members.Active()))*time.Second)
 	}
 	return time.Since(s.lastRound) >= pause
@@ -147,6 +153,8 @@ func (s *Service) runRound(ctx context.Context) error {
 	if s.PutBack() != nil {
 		return s.completePutBack(ctx)
 	}
+
+	s.ShareRestrictions(ctx)
 	if s.Closed() != nil {
 		return nil // a new position could replace the proof
 	}

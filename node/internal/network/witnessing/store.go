@@ -24,6 +24,8 @@ type kept struct {
 	PutBack   bool                     `json:"put_back,omitempty"`  // by its own word
 	Forked    []byte                   `json:"forked,omitempty"`    // a checkpoint over records that it has registered while it was put back
 	Notice    *nodepb.LossNoticeReply  `json:"notice,omitempty"`
+
+	Restrictions []*nodepb.SignedRestriction `json:"restrictions,omitempty"` // that it could not register
 }
 
 // covers reports whether a position under the same key is kept that is as new.

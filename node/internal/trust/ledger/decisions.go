@@ -46,7 +46,7 @@ func (l *Ledger) Unconfirmed(centre string) (u Unconfirmed, _ error) {
 		}
 		u.Recoveries = cmp.Or(u.Recoveries, gapNumbers+uint32(len(gaps)))
 		u.SinceMillis, u.UntilMillis = min(cmp.Or(u.SinceMillis, g.SinceMillis), g.SinceMillis), max(u.UntilMillis, g.UntilMillis)
-		u.Restricts = u.Restricts || g.Restricts
+		u.Restricts = true
 	}
 	return u, err
 }
@@ -59,8 +59,17 @@ func (u Unconfirmed) Registered() uint32 {
 	return u.Recoveries
 }
 
-// CheckDecisions returns an error matching [rpc.ErrState] while a centre may give out and destroy nothing.
+// WithholdWhile has [Ledger.CheckDecisions] return what doubt returns, unless that is nil.
+func (l *Ledger) WithholdWhile(doubt func() error) { l.doubt.Store(&doubt) }
+
+// CheckDecisions returns an error while a centre may give out and destroy nothing. It matches [rpc.ErrState] where officers have to confirm.
 func (l *Ledger) CheckDecisions(centre string) error {
+	if doubt := l.doubt.Load(); doubt != nil {
+		if err := (*doubt)(); err != nil {
+			return err
+		}
+	}
+
 	u, err := l.Unconfirmed(centre)
 	if u.Restricts {
 		return message.New("decisions.unconfirmed", "centre", centre).Wrap(rpc.ErrState)

@@ -20,12 +20,11 @@ import (
 // gapNumbers is where the numbers of gaps begin, so that an approval for one cannot confirm a later recovery of the network.
 const gapNumbers = 1000
 
-// Gap is a time whose decisions may be lost, and for which the registry has no jump to confirm.
+// Gap is a time whose decisions may be lost, and for which the registry has no jump to confirm. It restricts the centre until it is confirmed.
 type Gap struct {
 	Cause       string `json:"cause"` // identifies it
 	SinceMillis int64  `json:"since_millis"`
 	UntilMillis int64  `json:"until_millis"`
-	Restricts   bool   `json:"restricts,omitempty"`
 	Confirmed   bool   `json:"confirmed,omitempty"`
 }
 
@@ -52,7 +51,7 @@ func (l *Ledger) LoadGaps(cfg config.Config, incidents *incident.Reporter) error
 		Instead: func() (gapList, error) {
 			network, _ := l.State().Network() // an empty replica gives an even earlier beginning
 			now := time.Now().UnixMilli()
-			return gapList{[]Gap{{Cause: fmt.Sprint("damage ", now), SinceMillis: network.GetFoundedAtMillis(), UntilMillis: now, Restricts: true}}}, nil
+			return gapList{[]Gap{{Cause: fmt.Sprint("damage ", now), SinceMillis: network.GetFoundedAtMillis(), UntilMillis: now}}}, nil
 		},
 	}
 
@@ -70,7 +69,7 @@ func (s *Gaps) list() []Gap {
 	return slices.Clone(s.all)
 }
 
-// Note stores gaps durably. One that is known keeps its times, its restriction and its confirmation.
+// Note stores gaps durably. One that is known keeps its times and its confirmation.
 func (s *Gaps) Note(gaps ...Gap) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -78,7 +77,7 @@ func (s *Gaps) Note(gaps ...Gap) error {
 	next := slices.Clone(s.all)
 	for _, g := range gaps {
 		if i := slices.IndexFunc(next, g.sameCause); i >= 0 {
-			next[i].Restricts, next[i].Confirmed = next[i].Restricts || g.Restricts, next[i].Confirmed || g.Confirmed
+			next[i].Confirmed = next[i].Confirmed || g.Confirmed
 		} else {
 			next = append(next, g)
 		}
@@ -96,7 +95,7 @@ func (s *Gaps) Note(gaps ...Gap) error {
 
 // NoteReplacement notes the time in which the server that this one replaces, if any, may have worked without a quorum. It begins with
 // the last head of its audit log, which took a quorum to register.
-func (s *Gaps) NoteReplacement(restricts bool) error {
+func (s *Gaps) NoteReplacement() error {
 	state := s.ledger.State()
 	members, errMembers := state.AllMembers()
 	network, err := state.Network()
@@ -122,7 +121,7 @@ func (s *Gaps) NoteReplacement(restricts bool) error {
 		return err
 	}
 	return s.Note(Gap{
-		Cause: "loss " + registry.MemberID(lost), Restricts: restricts,
+		Cause:       "loss " + registry.MemberID(lost),
 		SinceMillis: max(head.GetAtMillis(), lost.GetEnrolledAtMillis()), UntilMillis: own.GetEnrolledAtMillis(),
 	})
 }
@@ -190,7 +189,7 @@ func (l *Ledger) gapsOf(centre string, network *registrypb.Network) (all []Gap, 
 			continue
 		}
 
-		g := Gap{Cause: fmt.Sprint("recovery ", at), SinceMillis: since.UnixMilli(), UntilMillis: at, Restricts: true}
+		g := Gap{Cause: fmt.Sprint("recovery ", at), SinceMillis: since.UnixMilli(), UntilMillis: at}
 		affected := func(m *registrypb.Member) bool {
 			return m.GetEnrolledAtMillis() <= at && state.CentreOf(m.GetCode()) == centre
 		}

@@ -55,6 +55,7 @@ type Ledger struct {
 
 	outbox atomic.Pointer[Outbox] // that has the restrictions, once they are loaded
 	gaps   atomic.Pointer[Gaps]   // likewise
+	doubt  atomic.Pointer[func() error]
 
 	// Now is this centre's clock, which dates commands while it leads, unless it is in doubt: see [Ledger.Date].
 	Now func() time.Time

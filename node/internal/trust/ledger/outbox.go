@@ -36,6 +36,9 @@ type Outbox struct {
 	// AuditLog takes the single passes. It is set before the first; without it they become events.
 	AuditLog func(logbook.Entry) error
 
+	// Share gives the waiting restrictions to the members in reach. It is set before the node answers anybody, or never.
+	Share func(context.Context)
+
 	dir    string
 	centre string
 	ledger *Ledger
@@ -45,8 +48,9 @@ type Outbox struct {
 
 	registering chan struct{} // full while restrictions are registered
 
-	mu   sync.Mutex        // guards kept, held while its files are written
-	kept []keptRestriction // oldest first
+	mu      sync.Mutex        // guards the rest, held while its files are written
+	kept    []keptRestriction // oldest first
+	settled map[string]bool   // names of the restrictions that have ended in this run
 }
 
 // Sealed fields of an event.

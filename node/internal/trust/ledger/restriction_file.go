@@ -35,6 +35,7 @@ type keptRestriction struct {
 	registry.Restriction
 	kind    RestrictionKind
 	name    string
+	content []byte
 	refusal error // of the last attempt to register it
 }
 
@@ -65,7 +66,7 @@ func encodeRestriction(x registry.Restriction) (_ keptRestriction, content []byt
 
 	content, err = proto.Marshal(x.Command)
 	name := fmt.Sprintf("%015d,%s,%s,%x,%s%s", x.Command.GetAtMillis(), kind, url.QueryEscape(x.Subject), key, checksum(content), restrictionSuffix)
-	return keptRestriction{Restriction: x, kind: kind, name: name}, content, err
+	return keptRestriction{Restriction: x, kind: kind, name: name, content: content}, content, err
 }
 
 // decodeRestriction makes of damaged content a command that restricts as much. The registry refuses it, unless the name says all.
@@ -82,7 +83,7 @@ func decodeRestriction(centre, name string, content []byte) (_ keptRestriction, 
 	}
 
 	c := &registrypb.Command{}
-	x := keptRestriction{Restriction: registry.Restriction{Subject: subject, Command: c}, kind: RestrictionKind(parts[1]), name: name}
+	x := keptRestriction{Restriction: registry.Restriction{Subject: subject, Command: c}, kind: RestrictionKind(parts[1]), name: name, content: content}
 	if checksum(content) == parts[4] {
 		return x, proto.Unmarshal(content, c) == nil
 	}

@@ -75,6 +75,13 @@ func (l *Ledger) IsPending(kind RestrictionKind, subject string, key []byte) boo
 	})
 }
 
+// EachPending calls visit for the restrictions that count only at this node, oldest first.
+func (l *Ledger) EachPending(visit func(kind RestrictionKind, subject string, atMillis int64)) {
+	for _, x := range l.outbox.Load().restrictions() {
+		visit(x.kind, x.Subject, x.Command.GetAtMillis())
+	}
+}
+
 // Restrict registers restrictions, or without a quorum keeps them durably. On nil they count at this node.
 func (l *Ledger) Restrict(ctx context.Context, all ...registry.Restriction) error {
 	var commands []*registrypb.Command
@@ -87,6 +94,7 @@ func (l *Ledger) Restrict(ctx context.Context, all ...registry.Restriction) erro
 	outcomes, err := l.Propose(ctx, commands...)
 	j := l.outbox.Load()
 	if j != nil && err != nil && !rpc.Refused(err) {
+		defer j.share(context.WithoutCancel(ctx)) // its time may be up
 		return j.keepRestrictions(all)
 	}
 
@@ -98,6 +106,12 @@ func (l *Ledger) Restrict(ctx context.Context, all ...registry.Restriction) erro
 		}
 	}
 	return err
+}
+
+func (j *Outbox) share(ctx context.Context) {
+	if j.Share != nil {
+		j.Share(ctx)
+	}
 }
 
 func (j *Outbox) keepRestrictions(all []registry.Restriction) error {
@@ -137,6 +151,7 @@ func (j *Outbox) drop(x keptRestriction) error {
 
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	j.settle(x.name)
 	j.enforce(slices.DeleteFunc(j.kept, func(other keptRestriction) bool { return other.name == x.name }))
 	return nil
 }

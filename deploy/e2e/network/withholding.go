@@ -1,0 +1,47 @@
+package network
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"strconv"
+	"time"
+
+	"dengbei/node/nodepb"
+)
+
+// gapNumbers is where the numbers of a single centre's recoveries and releases begin. Those below are of jumps.
+const gapNumbers = 1000
+
+// ConfirmGap has two officers confirm that they have entered again what the centre's recovery or release may have lost. It reports whether
+// that was asked for. It leaves the question after a jump open.
+func (c *Centre) ConfirmGap(ctx context.Context) (asked bool, _ error) {
+	var open struct{ Recovery int }
+	command := []string{"node", "later-decisions", "--config", c.File}
+	if err := c.network.CLI(ctx, &open, command...); err != nil || open.Recovery <= gapNumbers {
+		return false, err
+	}
+	return true, c.network.CLI(ctx, nil, append(command, "--entered", strconv.Itoa(open.Recovery))...)
+}
+
+// AwaitGap is [Centre.ConfirmGap] for a recovery that has only begun, and may not have asked yet.
+func (c *Centre) AwaitGap(ctx context.Context) error {
+	return until(ctx, time.Minute, c.Code+" asks for its later decisions", func(ctx context.Context) error {
+		asked, err := c.ConfirmGap(ctx)
+		if err == nil && !asked {
+			err = errors.New("it does not")
+		}
+		return err
+	})
+}
+
+// vouchIfAlone has the operator of a node that starts without any other say that it was not put back.
+func (c *Centre) vouchIfAlone(ctx context.Context) {
+	others := slices.DeleteFunc(slices.Clone(c.network.Centres), func(other *Centre) bool { return other == c })
+	if len(others) == 0 || slices.ContainsFunc(others, (*Centre).Running) {
+		return
+	}
+
+	// A release does not know the method, and a stopped server refuses it. What a test asks next shows any other failure.
+	_, _ = c.Operator.Rollbacks.RuleOut(ctx, &nodepb.RuleOutRollbackRequest{})
+}

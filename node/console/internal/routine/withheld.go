@@ -1,0 +1,53 @@
+package routine
+
+import "dengbei/node/nodepb"
+
+// withheld says why a server gives nothing out, and takes an officer's word that it was not put back.
+func withheld(r *Request) error {
+	reply, err := r.Rollbacks.Show(r.Ctx, &nodepb.RollbackRequest{})
+	if err != nil {
+		return err
+	}
+
+	switch {
+	case reply.GetPutBack() != nil:
+		r.result(bad, r.Text("withheld.put_back")).Actions = r.links("", "members/put-back")
+		return nil
+	case reply.GetDiverged():
+		r.result(bad, r.Text("withheld.diverged")).Actions = r.links("", "members/restrict")
+		return nil
+	case !reply.GetUnconfirmed():
+		r.result(good, r.Text("withheld.none"))
+		return nil
+	}
+
+	s := r.section("")
+	s.Mood, s.Text = look, []string{r.Text("withheld.why"), r.Text("withheld.wait"), r.Text("withheld.ask")}
+	s.Actions = r.links("", "members/connections", "members/restrict")
+
+	f := r.form()
+	f.Submit = r.Text("withheld.rule_out")
+	if f.Confirm("not_put_back"); !f.Accepted() {
+		return nil
+	}
+	r.page.Back = "due"
+	return r.done(failure(r.Rollbacks.RuleOut(r.Ctx, &nodepb.RuleOutRollbackRequest{})))
+}
+
+// restrictByNumber blocks or holds a record whose page the server does not show.
+func restrictByNumber(r *Request) error {
+	f := r.form()
+	number := f.Text("restricted_number", "", required)
+	choices := []Choice{{Value: "block", Text: r.Text("later.block")}, {Value: "hold", Text: r.Text("later.hold")}}
+	kind := f.Select("restriction", "", required, choices)
+	reason := f.Text("reason", "", required)
+	if !f.Accepted() {
+		return nil
+	}
+
+	r.page.Back = "due"
+	if kind == "hold" {
+		return r.done(failure(r.Disposals.Hold(r.Ctx, &nodepb.HoldRecordRequest{Number: number, Reason: reason})))
+	}
+	return r.done(failure(r.Purges.Block(r.Ctx, &nodepb.BlockRecordRequest{Number: number, Reason: reason})))
+}
