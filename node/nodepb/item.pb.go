@@ -57,6 +57,7 @@ type Item struct {
 	Lost                 bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                           // its record is registered as lost
 	Closed               string                 `protobuf:"bytes,22,opt,name=closed,proto3" json:"closed,omitempty"`                                                         // Show only: why the caller cannot view all its files now, as in ListedFile
 	Opened               bool                   `protobuf:"varint,23,opt,name=opened,proto3" json:"opened,omitempty"`                                                        // Show and Readers.Check only: the opening review has opened it
+	ScanUnopened         bool                   `protobuf:"varint,26,opt,name=scan_unopened,json=scanUnopened,proto3" json:"scan_unopened,omitempty"`                        // Readers.Check only: it is opened, but the scan that a reader would get first is not
 	NotDigitised         bool                   `protobuf:"varint,24,opt,name=not_digitised,json=notDigitised,proto3" json:"not_digitised,omitempty"`                        // 未数字化: an import has registered its catalogue entry without files
 	Damaged              bool                   `protobuf:"varint,330,opt,name=damaged,proto3" json:"damaged,omitempty"`                                                     // Show only: two officers have had it imported although some of files are damaged
 	Revisions            []*ItemRevision        `protobuf:"bytes,60,rep,name=revisions,proto3" json:"revisions,omitempty"`                                                   // Show only: the corrections of its description, oldest first
@@ -318,6 +319,13 @@ func (x *Item) GetClosed() string {
 func (x *Item) GetOpened() bool {
 	if x != nil {
 		return x.Opened
+	}
+	return false
+}
+
+func (x *Item) GetScanUnopened() bool {
+	if x != nil {
+		return x.ScanUnopened
 	}
 	return false
 }
@@ -1375,7 +1383,7 @@ var File_node_nodepb_item_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_item_proto_rawDesc = "" +
 	"\n" +
-	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\x8d\n" +
+	"\x16node/nodepb/item.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/message.proto\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xb2\n" +
 	"\n" +
 	"\x04Item\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
@@ -1413,6 +1421,7 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12\x16\n" +
 	"\x06closed\x18\x16 \x01(\tR\x06closed\x12\x16\n" +
 	"\x06opened\x18\x17 \x01(\bR\x06opened\x12#\n" +
+	"\rscan_unopened\x18\x1a \x01(\bR\fscanUnopened\x12#\n" +
 	"\rnot_digitised\x18\x18 \x01(\bR\fnotDigitised\x12\x19\n" +
 	"\adamaged\x18\xca\x02 \x01(\bR\adamaged\x12;\n" +
 	"\trevisions\x18< \x03(\v2\x1d.dengbei.node.v1.ItemRevisionR\trevisions\x12 \n" +

@@ -28,6 +28,7 @@ type ListOpeningsRequest struct {
 	State         string                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"` // due, early, opened or closed; empty = any
 	After         string                 `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"` // ID of the last item of the page before
 	Ids           []string               `protobuf:"bytes,3,rep,name=ids,proto3" json:"ids,omitempty"`     // only these items, or the items of these records
+	Year          uint32                 `protobuf:"varint,4,opt,name=year,proto3" json:"year,omitempty"`  // only the items of this 年度, or without one of this year's dates; 0 = any
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -81,6 +82,13 @@ func (x *ListOpeningsRequest) GetIds() []string {
 		return x.Ids
 	}
 	return nil
+}
+
+func (x *ListOpeningsRequest) GetYear() uint32 {
+	if x != nil {
+		return x.Year
+	}
+	return 0
 }
 
 type ListOpeningsReply struct {
@@ -556,11 +564,12 @@ var File_node_nodepb_opening_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_opening_proto_rawDesc = "" +
 	"\n" +
-	"\x19node/nodepb/opening.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\x1a\x15node/nodepb/use.proto\"S\n" +
+	"\x19node/nodepb/opening.proto\x12\x0fdengbei.node.v1\x1a\x19node/nodepb/offline.proto\x1a\x16node/nodepb/rule.proto\x1a\x15node/nodepb/use.proto\"g\n" +
 	"\x13ListOpeningsRequest\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\tR\x05state\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x10\n" +
-	"\x03ids\x18\x03 \x03(\tR\x03ids\"f\n" +
+	"\x03ids\x18\x03 \x03(\tR\x03ids\x12\x12\n" +
+	"\x04year\x18\x04 \x01(\rR\x04year\"f\n" +
 	"\x11ListOpeningsReply\x122\n" +
 	"\x05items\x18\x01 \x03(\v2\x1c.dengbei.node.v1.OpeningItemR\x05items\x12\x1d\n" +
 	"\n" +

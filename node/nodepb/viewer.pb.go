@@ -773,6 +773,7 @@ type ReaderCopy struct {
 	Archive       string                 `protobuf:"bytes,1,opt,name=archive,proto3" json:"archive,omitempty"` // its name
 	Recipient     string                 `protobuf:"bytes,2,opt,name=recipient,proto3" json:"recipient,omitempty"`
 	MadeAtMillis  int64                  `protobuf:"varint,3,opt,name=made_at_millis,json=madeAtMillis,proto3" json:"made_at_millis,omitempty"`
+	Check         *PaperCheck            `protobuf:"bytes,4,opt,name=check,proto3" json:"check,omitempty"` // of the item; absent if the public page would show a description that the reader may not have
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -828,11 +829,18 @@ func (x *ReaderCopy) GetMadeAtMillis() int64 {
 	return 0
 }
 
+func (x *ReaderCopy) GetCheck() *PaperCheck {
+	if x != nil {
+		return x.Check
+	}
+	return nil
+}
+
 var File_node_nodepb_viewer_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\n" +
-	"\x18node/nodepb/viewer.proto\x12\x0fdengbei.node.v1\x1a\x16node/nodepb/rule.proto\"\xbf\x01\n" +
+	"\x18node/nodepb/viewer.proto\x12\x0fdengbei.node.v1\x1a\x17node/nodepb/paper.proto\x1a\x16node/nodepb/rule.proto\"\xbf\x01\n" +
 	"\x16SubmissionFilesRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x12\n" +
 	"\x04text\x18\x02 \x01(\tR\x04text\x12#\n" +
@@ -903,12 +911,13 @@ const file_node_nodepb_viewer_proto_rawDesc = "" +
 	"\tlast_page\x18\b \x01(\rR\blastPage\x12\x12\n" +
 	"\x04path\x18P \x01(\tR\x04path\x12\x14\n" +
 	"\x05found\x18Q \x01(\tR\x05found\x12/\n" +
-	"\x04copy\x18R \x01(\v2\x1b.dengbei.node.v1.ReaderCopyR\x04copy\"j\n" +
+	"\x04copy\x18R \x01(\v2\x1b.dengbei.node.v1.ReaderCopyR\x04copy\"\x9d\x01\n" +
 	"\n" +
 	"ReaderCopy\x12\x18\n" +
 	"\aarchive\x18\x01 \x01(\tR\aarchive\x12\x1c\n" +
 	"\trecipient\x18\x02 \x01(\tR\trecipient\x12$\n" +
-	"\x0emade_at_millis\x18\x03 \x01(\x03R\fmadeAtMillis2\xc6\x03\n" +
+	"\x0emade_at_millis\x18\x03 \x01(\x03R\fmadeAtMillis\x121\n" +
+	"\x05check\x18\x04 \x01(\v2\x1b.dengbei.node.v1.PaperCheckR\x05check2\xc6\x03\n" +
 	"\x06Viewer\x12s\n" +
 	"\x0fSubmissionFiles\x12'.dengbei.node.v1.SubmissionFilesRequest\x1a\x1e.dengbei.node.v1.FileListReply\"\x17\u0083\x1c\x10\n" +
 	"\x04\x06\a\t\n" +
@@ -946,24 +955,26 @@ var file_node_nodepb_viewer_proto_goTypes = []any{
 	(*RecordPageRequest)(nil),      // 6: dengbei.node.v1.RecordPageRequest
 	(*FilePageReply)(nil),          // 7: dengbei.node.v1.FilePageReply
 	(*ReaderCopy)(nil),             // 8: dengbei.node.v1.ReaderCopy
+	(*PaperCheck)(nil),             // 9: dengbei.node.v1.PaperCheck
 }
 var file_node_nodepb_viewer_proto_depIdxs = []int32{
 	3, // 0: dengbei.node.v1.FileListReply.files:type_name -> dengbei.node.v1.ListedFile
 	4, // 1: dengbei.node.v1.ListedFile.findings:type_name -> dengbei.node.v1.FileFinding
 	8, // 2: dengbei.node.v1.FilePageReply.copy:type_name -> dengbei.node.v1.ReaderCopy
-	0, // 3: dengbei.node.v1.Viewer.SubmissionFiles:input_type -> dengbei.node.v1.SubmissionFilesRequest
-	1, // 4: dengbei.node.v1.Viewer.RecordFiles:input_type -> dengbei.node.v1.RecordFilesRequest
-	5, // 5: dengbei.node.v1.Viewer.SubmissionPage:input_type -> dengbei.node.v1.SubmissionPageRequest
-	6, // 6: dengbei.node.v1.Viewer.RecordPage:input_type -> dengbei.node.v1.RecordPageRequest
-	2, // 7: dengbei.node.v1.Viewer.SubmissionFiles:output_type -> dengbei.node.v1.FileListReply
-	2, // 8: dengbei.node.v1.Viewer.RecordFiles:output_type -> dengbei.node.v1.FileListReply
-	7, // 9: dengbei.node.v1.Viewer.SubmissionPage:output_type -> dengbei.node.v1.FilePageReply
-	7, // 10: dengbei.node.v1.Viewer.RecordPage:output_type -> dengbei.node.v1.FilePageReply
-	7, // [7:11] is the sub-list for method output_type
-	3, // [3:7] is the sub-list for method input_type
-	3, // [3:3] is the sub-list for extension type_name
-	3, // [3:3] is the sub-list for extension extendee
-	0, // [0:3] is the sub-list for field type_name
+	9, // 3: dengbei.node.v1.ReaderCopy.check:type_name -> dengbei.node.v1.PaperCheck
+	0, // 4: dengbei.node.v1.Viewer.SubmissionFiles:input_type -> dengbei.node.v1.SubmissionFilesRequest
+	1, // 5: dengbei.node.v1.Viewer.RecordFiles:input_type -> dengbei.node.v1.RecordFilesRequest
+	5, // 6: dengbei.node.v1.Viewer.SubmissionPage:input_type -> dengbei.node.v1.SubmissionPageRequest
+	6, // 7: dengbei.node.v1.Viewer.RecordPage:input_type -> dengbei.node.v1.RecordPageRequest
+	2, // 8: dengbei.node.v1.Viewer.SubmissionFiles:output_type -> dengbei.node.v1.FileListReply
+	2, // 9: dengbei.node.v1.Viewer.RecordFiles:output_type -> dengbei.node.v1.FileListReply
+	7, // 10: dengbei.node.v1.Viewer.SubmissionPage:output_type -> dengbei.node.v1.FilePageReply
+	7, // 11: dengbei.node.v1.Viewer.RecordPage:output_type -> dengbei.node.v1.FilePageReply
+	8, // [8:12] is the sub-list for method output_type
+	4, // [4:8] is the sub-list for method input_type
+	4, // [4:4] is the sub-list for extension type_name
+	4, // [4:4] is the sub-list for extension extendee
+	0, // [0:4] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_viewer_proto_init() }
@@ -971,6 +982,7 @@ func file_node_nodepb_viewer_proto_init() {
 	if File_node_nodepb_viewer_proto != nil {
 		return
 	}
+	file_node_nodepb_paper_proto_init()
 	file_node_nodepb_rule_proto_init()
 	type x struct{}
 	out := protoimpl.TypeBuilder{
