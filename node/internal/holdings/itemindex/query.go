@@ -5,6 +5,7 @@ import (
 	"database/sql"
 	"errors"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -80,6 +81,9 @@ type word struct {
 	outdated  []rune   // as outdated items have it
 }
 
+// yearWord is a year as people say it. A catalogue's 年度 and dates have only its digits.
+var yearWord = regexp.MustCompile(`^([12][0-9]{3})年度?$`)
+
 func (q Query) words() ([]word, error) {
 	fields := strings.Fields(q.Words)
 	if len(fields) > maxWords || utf8.RuneCountInString(q.Words) > maxQueryChars {
@@ -88,7 +92,11 @@ func (q Query) words() ([]word, error) {
 	var words []word
 	for _, field := range fields {
 		if chars := folded(field); len(chars) > 0 {
-			words = append(words, word{spellings(chars), foldedWith(nil, field)})
+			all := spellings(chars)
+			if m := yearWord.FindStringSubmatch(string(chars)); m != nil {
+				all = append(all, []rune(m[1]))
+			}
+			words = append(words, word{all, foldedWith(nil, field)})
 		}
 	}
 	return words, nil
