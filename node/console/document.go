@@ -2,10 +2,12 @@ package console
 
 import (
 	"errors"
+	"html/template"
 	"slices"
 
 	"dengbei/node/console/internal/counter"
 	"dengbei/node/nodepb"
+	"dengbei/registry/certificate"
 )
 
 // document returns the item of the address, and the request for a page of all its files.
@@ -29,7 +31,8 @@ func (c *console) viewItem(v *visit) error {
 type printPage struct {
 	counter.Printout
 	entered
-	Item *nodepb.Item
+	Item  *nodepb.Item
+	Check template.HTML // on each sheet of a copy: how to check it on the public page
 }
 
 func (c *console) printItem(v *visit) error {
@@ -45,6 +48,10 @@ func (c *console) printItem(v *visit) error {
 	}
 	if p.Printout, err = counter.Print(v.ctx, c.Viewer, req, v.value("pages")); errors.Is(err, counter.ErrPages) {
 		p.Problem, p.failed, err = v.l.text("print.bad_pages", p.Total), invalid("%w", err), nil
+	}
+	if err == nil && len(p.Pages) > 0 {
+		check := p.Pages[0].GetCopy().GetCheck()
+		p.Check, err = certificate.Check{URL: check.GetUrl(), Code: check.GetCode()}.HTML(v.l.lang, x.GetId())
 	}
 	return c.showForm(v, "print", p, p.entered, err)
 }

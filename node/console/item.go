@@ -15,6 +15,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
+	"dengbei/registry/item"
 	"dengbei/registry/restored"
 	"dengbei/registry/tlog"
 )
@@ -34,6 +35,8 @@ func (c *console) lookAt(v *visit, id string) (*itemPage, error) {
 	if err != nil {
 		return nil, err
 	}
+	x.Files = item.InReadingOrder(x.GetFiles(), (*nodepb.ItemFile).GetPath)
+
 	code, _, _ := strings.Cut(x.GetRecord(), "-")
 	p := &itemPage{Is: x, Here: c.divisions(v).CentreOf(code) == c.me.GetCode()}
 	p.Views = p.Here && len(x.GetFiles())+len(x.GetScans()) > 0 && x.GetDestroyedAtMillis() == 0 && x.GetClosed() == "" && c.may("Viewer/RecordPage")

@@ -3,12 +3,15 @@ package console
 import (
 	"crypto/sha256"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 	"unicode"
 
 	"dengbei/node/nodepb"
 	"dengbei/node/use"
+	"dengbei/registry"
+	"dengbei/registry/item"
 )
 
 // readerPage is the form for a reader at the counter.
@@ -18,10 +21,26 @@ type readerPage struct {
 	ID string
 }
 
-// itemNames returns the IDs and archival codes that were ticked or typed.
-func (v *visit) itemNames() []string {
-	all := strings.ToValidUTF8(strings.Join(v.r.Form["items"], " "), "?")
-	return strings.FieldsFunc(all, func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;，；、", r) })
+// itemNames returns the IDs and archival codes that were ticked or typed. An archival code may have blanks, so these divide only a line
+// of IDs. The node divides any other line that is no code.
+func (v *visit) itemNames() (names []string) {
+	isNoID := func(word string) bool {
+		id, err := item.ParseID(word)
+		if err == nil {
+			_, err = registry.ParseNumber(id.Record)
+		}
+		return err != nil
+	}
+
+	all := strings.ToValidUTF8(strings.Join(v.r.Form["items"], "\n"), "?")
+	for line := range strings.FieldsFuncSeq(all, func(r rune) bool { return unicode.IsControl(r) || strings.ContainsRune(",;，；、", r) }) {
+		words := strings.Fields(line)
+		if slices.ContainsFunc(words, isNoID) {
+			words = []string{strings.Join(words, " ")}
+		}
+		names = append(names, words...)
+	}
+	return names
 }
 
 func (c *console) reader(v *visit) error { return c.showReader(v, nil) }

@@ -5,8 +5,10 @@ import (
 	"bytes"
 	"context"
 	"io"
+	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"slices"
 	"strings"
 	"testing"
 
@@ -16,6 +18,8 @@ import (
 	"dengbei/node/console/internal/counter"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/sheet"
+	"dengbei/registry"
 )
 
 func TestPagesOfferOnlyWhatLeadsSomewhere(t *testing.T) {
@@ -43,6 +47,8 @@ func TestPagesOfferOnlyWhatLeadsSomewhere(t *testing.T) {
 		{"reader", readerPage{CheckReaderReply: &nodepb.CheckReaderReply{Items: []*nodepb.Item{{}}}}, "Nobody can approve", `role="alert"`},
 		{"reader", readerPage{CheckReaderReply: &nodepb.CheckReaderReply{Items: []*nodepb.Item{{Opened: true}}}}, "opened", "Nobody"},
 		{"reader", readerPage{entered: entered{values: url.Values{"items": {"Z1-1"}}, field: "items", Problem: "no such item"}}, ">Z1-1<", "Nobody"},
+		{"reader", readerPage{CheckReaderReply: &nodepb.CheckReaderReply{Items: []*nodepb.Item{{Restricted: true, ScanUnopened: true}}}}, "内部", "not opened,"},
+		{"use", usePage{Use: &nodepb.Use{State: "open", RestrictedNumbers: []string{formRecord}}}, `id="restricted"`, `id="download"`},
 		{"print", printed, `id="rest"`, `class="bad"`},
 	} {
 		w, c := httptest.NewRecorder(), &console{me: &nodepb.MeReply{Code: "330100", Account: "wang", Role: "custodian"}}
@@ -100,5 +106,27 @@ func TestOneFormServesOneReaderAfterAnother(t *testing.T) {
 	}
 	if ids := node.ids; ids[0] != ids[1] || ids[1] == ids[2] || len(ids[2]) != 32 {
 		t.Errorf("the requests are %q; want one for each reader", ids)
+	}
+}
+
+func TestBlanksDivideOnlyALineOfIDs(t *testing.T) {
+	id := registry.Number{Authority: "330100", Year: 2026, Serial: 1}.String()
+	v := &visit{r: &http.Request{Form: url.Values{"items": {id + "-0001 " + id + "-0002 ", "J1-1987  0001\r\nJ1-2，J1-3"}}}}
+	if got, want := v.itemNames(), []string{id + "-0001", id + "-0002", "J1-1987 0001", "J1-2", "J1-3"}; !slices.Equal(got, want) {
+		t.Errorf("the names are %q; want %q", got, want)
+	}
+}
+
+func TestAnExportOfItemsIsInWords(t *testing.T) {
+	table := sheet.Items(t.Context(), nil, nil, nil)
+	table.Rows = func(write func([]any) error) error {
+		row := slices.Repeat([]any{""}, len(table.Header))
+		row[10], row[11] = "permanent", "CONTROLLED"
+		return write(row)
+	}
+
+	var out bytes.Buffer
+	if _, err := catalogue()["zh-CN"].inWords(table).CSV(&out); err != nil || !strings.Contains(out.String(), ",永久,控制,") {
+		t.Errorf("the export is %q, %v", &out, err)
 	}
 }

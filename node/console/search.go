@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"fmt"
 	"html/template"
+	"slices"
 	"strconv"
 	"strings"
 
 	"dengbei/node/nodepb"
 	"dengbei/node/sheet"
 	"dengbei/registry/certificate"
+	"dengbei/registry/intake"
 	"dengbei/registry/typed"
 )
 
@@ -127,10 +129,26 @@ func hitOf(l *language, h *nodepb.ItemHit) hit {
 
 func (c *console) exportItems(v *visit, req *nodepb.ListItemsRequest) error {
 	rows := 0
-	return v.giveTable("items", sheet.Items(v.ctx, c.ItemSearch, req, func(page *nodepb.ListItemsReply) error {
+	table := sheet.Items(v.ctx, c.ItemSearch, req, func(page *nodepb.ListItemsReply) error {
 		if rows += len(page.GetHits()); rows > mostExported {
 			return invalid("%s", v.l.text("search.too_many", mostExported))
 		}
 		return nil
-	}))
+	})
+	return v.giveTable("items", v.l.inWords(table))
+}
+
+// inWords has a table of items say terms and opinions as the pages do. The API's values, such as "permanent", are for programs.
+func (l *language) inWords(t sheet.Table) sheet.Table {
+	term, opinion := slices.Index(t.Header, any("保管期限 Retention")), slices.Index(t.Header, any("开放利用意见 Opening"))
+	opinions := map[any]string{intake.OpeningOpen: l.text("item.open"), intake.OpeningControlled: l.text("item.controlled")}
+
+	rows := t.Rows
+	t.Rows = func(write func([]any) error) error {
+		return rows(func(row []any) error {
+			row[term], row[opinion] = l.term(fmt.Sprint(row[term])), opinions[row[opinion]]
+			return write(row)
+		})
+	}
+	return t
 }

@@ -19,7 +19,7 @@ import (
 
 // actOnTicked leads the ticked items of the holdings to what was pressed. If that is refused, the screen comes back with its ticks.
 func (c *console) actOnTicked(v *visit) (err error) {
-	p := &holdingsPage{Ticked: slices.Compact(slices.Sorted(slices.Values(v.itemNames())))}
+	p := &holdingsPage{Ticked: slices.Compact(slices.Sorted(strings.FieldsSeq(strings.Join(v.itemNames(), " "))))}
 	all := strings.Join(p.Ticked, " ")
 	v.r.Form.Set("items", all) // the page that waits for a second officer repeats one value of each field
 	switch action := v.value("do"); {

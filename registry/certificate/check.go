@@ -4,6 +4,7 @@ import (
 	"crypto/hmac"
 	"crypto/sha256"
 	"encoding/base32"
+	"html/template"
 	"strings"
 
 	"dengbei/registry/tlog"
@@ -47,6 +48,22 @@ func (c Check) words(t *Texts, subject string) CheckWords {
 		return CheckWords{}
 	}
 	return CheckWords{c.URL + "#" + subject + "/" + c.Code, []string{t.Text("check.code", "code", c.Code), t.Text("check.scan", "url", c.URL)}}
+}
+
+// HTML returns the QR code and the lines with which a paper of another package says how to check a record or an item.
+func (c Check) HTML(lang, subject string) (template.HTML, error) {
+	t, err := LoadTexts(lang)
+	if err != nil {
+		return "", err
+	}
+	box, err := c.words(t, subject).box()
+	if err != nil {
+		return "", err
+	}
+
+	var out strings.Builder
+	err = render(&out, `{{template "check" .}}`, box)
+	return template.HTML(out.String()), err //nolint:gosec // html/template has escaped it
 }
 
 type checkBox struct {

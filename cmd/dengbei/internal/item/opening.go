@@ -38,6 +38,7 @@ func openingListCommand(a *cli.App) *cobra.Command {
 	req := &nodepb.ListOpeningsRequest{}
 	cmd := &cobra.Command{Use: "list [NUMBER…]", Short: "list up to 100 items, with the unit's opinion and the warnings"}
 	cmd.Flags().StringVar(&req.State, "state", "due", "`STATE`: due, early, opened or closed")
+	cmd.Flags().Uint32Var(&req.Year, "year", 0, "only the items of this `YEAR`")
 	cmd.Flags().StringVar(&req.After, "after", "", "go on after this `ITEM`")
 	return a.WithClient(cli.AsRegistrar, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
 		req.Ids = args

@@ -5,6 +5,7 @@ import (
 	"io"
 	"net/url"
 	"slices"
+	"strconv"
 	"strings"
 
 	"dengbei/node/nodepb"
@@ -24,8 +25,14 @@ func openingJobs() []Job {
 // openings returns the page of items that the query names, and that query. It may name no state.
 func (r *Request) openings(state string) (*nodepb.ListOpeningsReply, url.Values, error) {
 	req := &nodepb.ListOpeningsRequest{State: cmp.Or(r.value("state"), state), After: r.value("after"), Ids: strings.Fields(r.id())}
+	query := url.Values{"state": {req.GetState()}, "after": {req.GetAfter()}, "id": {r.id()}}
+	if year, err := strconv.ParseUint(r.value("year"), 10, 16); err == nil {
+		req.Year = uint32(year)
+		query.Set("year", r.value("year"))
+	}
+
 	all, err := r.Openings.List(r.Ctx, req)
-	return all, url.Values{"state": {req.GetState()}, "after": {req.GetAfter()}, "id": {r.id()}}, err
+	return all, query, err
 }
 
 // unitsView is what the unit has said of an item.
@@ -57,7 +64,7 @@ func listOpenings(r *Request) error {
 	r.page.Actions = append(r.page.Actions, r.links("", "openings/publish")...)
 	for _, c := range words(r, "opening_state", "due", "early", "opened", "closed") {
 		if c.Value != state {
-			r.page.Actions = append(r.page.Actions, Link{Text: c.Text, Href: "openings?" + url.Values{"state": {c.Value}, "id": {r.id()}}.Encode(), Plain: true})
+			r.page.Actions = append(r.page.Actions, Link{Text: c.Text, Href: "openings?" + url.Values{"state": {c.Value}, "id": {r.id()}, "year": query["year"]}.Encode(), Plain: true})
 		}
 	}
 	s := r.table("opening_state."+state, "openings.none", "column.title", "catalogue_field.date", "openings.opinion", "openings.warnings")
@@ -70,8 +77,10 @@ func listOpenings(r *Request) error {
 	}
 	f := r.form()
 	only := typed.Compact(f.Text("opening_only", r.id(), optional))
+	year := typed.Compact(f.Text("opening_year", query.Get("year"), optional))
+	f.Want(year == "" || len(year) == 4 && strings.Trim(year, "0123456789") == "", "openings.bad_year")
 	if f.Submit = r.Text("openings.filter"); f.Accepted() {
-		r.page.Redirect = "openings?" + url.Values{"state": {state}, "id": {only}}.Encode()
+		r.page.Redirect = "openings?" + url.Values{"state": {state}, "id": {only}, "year": {year}}.Encode()
 	}
 	return nil
 }

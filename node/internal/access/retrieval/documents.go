@@ -89,7 +89,16 @@ func (s *Service) readerCopy(ctx context.Context, a *asked, e *itemlist.Current)
 	if err := s.stillOpened(ctx, a, []*itemlist.Current{e}); err != nil {
 		return nil, err
 	}
-	return &nodepb.ReaderCopy{Archive: s.records.ArchiveName(), Recipient: a.request.GetRecipient(), MadeAtMillis: time.Now().UnixMilli()}, nil
+	made := &nodepb.ReaderCopy{Archive: s.records.ArchiveName(), Recipient: a.request.GetRecipient(), MadeAtMillis: time.Now().UnixMilli()}
+
+	// The code shows the item's present description to anybody, and an opening covers only the one that was reviewed.
+	if a.isOpened() {
+		if reviewed, err := s.reviewed(ctx, e.Entry); err != nil || !reviewed {
+			return made, err
+		}
+	}
+	made.Check = s.certificates.PaperCheck(e.Record, e.ID.String())
+	return made, nil
 }
 
 // ForReader returns the check for a copy of a file. Staff see all of a shared file in the archive's custody, but a reader gets only what

@@ -57,18 +57,51 @@ func (s *Service) itemID(ctx context.Context, name string) (string, error) {
 	}
 }
 
+// itemIDs is [Service.itemID] for a line that may have blanks: one archival code, or else several names.
+func (s *Service) itemIDs(ctx context.Context, line string) (ids []string, _ error) {
+	id, errWhole := s.itemID(ctx, line)
+	names := strings.Fields(line)
+	if errWhole == nil || len(names) < 2 {
+		return []string{id}, errWhole
+	}
+	if id, err := s.itemID(ctx, strings.Join(names, "")); err == nil { // a catalogue's code is registered without its blanks
+		return []string{id}, nil
+	}
+	if len(names) > use.MaxItems {
+		return nil, message.New("use.no_items").Wrap(rpc.ErrInvalid)
+	}
+
+	for i, name := range names {
+		id, err := s.itemID(ctx, name)
+		if err != nil && i == 0 { // nothing says that the line is a list
+			return nil, errWhole
+		}
+		if err != nil {
+			return nil, err
+		}
+		ids = append(ids, id)
+	}
+	return ids, nil
+}
+
 // forReader returns the items of some names, each once. It refuses those that no approval would give to an officer.
 func (s *Service) forReader(ctx context.Context, names []string) ([]*itemlist.Current, error) {
 	var ids []string
 	for _, name := range names {
-		id, err := s.itemID(ctx, name)
+		named, err := s.itemIDs(ctx, name)
 		if err != nil {
 			return nil, err
 		}
-		if !slices.Contains(ids, id) {
-			ids = append(ids, id)
+		for _, id := range named {
+			if !slices.Contains(ids, id) {
+				ids = append(ids, id)
+			}
+		}
+		if len(ids) > use.MaxItems {
+			return nil, message.New("use.no_items").Wrap(rpc.ErrInvalid)
 		}
 	}
+
 	found, err := s.entries(ctx, ids...)
 	for _, e := range found {
 		switch closed := s.mayHave(ctx, e.Entry); {
@@ -161,6 +194,10 @@ func (s ReadersServer) Check(ctx context.Context, req *nodepb.CheckReaderRequest
 		extent.mark(x)
 		if x.Opened, err = sharers.isOpened(ctx, c); err != nil {
 			return nil, err
+		}
+		if opened, err := sharers.opened(); err == nil && opened[c.ID.Ordinal] && !x.GetOpened() {
+			hasFiles, _ := s.hasOpenedFiles(ctx, c) // it only explains the refusal
+			x.ScanUnopened = !hasFiles
 		}
 		reply.Items = append(reply.Items, x)
 	}

@@ -1,12 +1,8 @@
 package viewer
 
 import (
-	"cmp"
 	"context"
-	"fmt"
-	"regexp"
 	"slices"
-	"strings"
 	"sync"
 
 	"dengbei/node/internal/access/retrieval"
@@ -106,7 +102,7 @@ func (d *document) add(ctx context.Context, e *itemlist.Entry) error {
 
 	var sections []section
 	pages := map[itemlist.PageFormat]int{}
-	for _, f := range inReadingOrder(e.Item.Files) {
+	for _, f := range item.InReadingOrder(e.Item.Files, item.File.FullPath) {
 		sec := section{part: p, file: f, first: 1}
 		sight, err := d.sight(ctx, sec, 0)
 		if err != nil {
@@ -233,24 +229,6 @@ func (d *document) page(ctx context.Context, page int) (*nodepb.FilePageReply, e
 	}
 	reply.Path = path
 	return reply, nil
-}
-
-var digits = regexp.MustCompile(`[0-9]+`)
-
-// inReadingOrder puts 2.jpg before 10.jpg. Files that are not simply sorted by path are in the order of their catalogue, and stay so.
-func inReadingOrder(files []item.File) []item.File {
-	if !slices.IsSortedFunc(files, func(a, b item.File) int { return cmp.Compare(a.FullPath(), b.FullPath()) }) {
-		return files
-	}
-
-	keys := make(map[item.File]string, len(files))
-	for _, f := range files {
-		keys[f] = digits.ReplaceAllStringFunc(f.FullPath(), func(number string) string {
-			number = strings.TrimLeft(number, "0")
-			return fmt.Sprintf("%04d%s", len(number), number)
-		})
-	}
-	return slices.SortedStableFunc(slices.Values(files), func(a, b item.File) int { return cmp.Compare(keys[a], keys[b]) })
 }
 
 // pageCounts keeps how many pages files have, so that turning a page opens only one.

@@ -96,6 +96,7 @@ type entry struct {
 	state, reason string
 	restricted    bool
 	rendition     bool // of another item
+	imported      bool // it or its item came without a unit that could have given an opinion
 
 	corrections uint64     // position of its record's newest ones
 	public      *item.Item // of an opened item: the description that was reviewed; nil if that is lost
@@ -108,6 +109,20 @@ func (e entry) wasClosed() bool {
 	return e.state == stateClosed || e.state != stateOpened && slices.ContainsFunc(e.it.Metadata, func(m item.Element) bool {
 		return m.Name == itemlist.ReviewElement && m.Value != itemlist.ReviewOpened
 	})
+}
+
+// expectsOpinion reports whether the lack of an opinion is worth a warning. On every imported item it would hide the other warnings, so
+// there it is only if the catalogue says something about opening that was not read as the item's opinion, such as its volume's.
+func (e entry) expectsOpinion() bool {
+	return !e.imported || slices.ContainsFunc(e.it.Metadata, func(m item.Element) bool {
+		aboutOpening := strings.Contains(m.Name, "开放") || strings.Contains(m.Name, "控制")
+		return aboutOpening && m.Name != itemlist.ReviewElement
+	})
+}
+
+// isOfYear reports whether an item is filed under a year, or states none and has a date in it. Every item is of year 0.
+func (e entry) isOfYear(year int) bool {
+	return year == 0 || e.it.Year == year || e.it.Year == 0 && strings.HasPrefix(e.it.Date, fmt.Sprintf("%04d", year))
 }
 
 // DueAt returns when an item is due for its review.
@@ -152,6 +167,7 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 
 			e := entry{held: h, id: id, it: it, due: DueAt(it, rec), state: stateEarly, restricted: it.Restricted || label != intake.SecrecyPublic}
 			e.corrections, e.rendition = rec.GetCorrections(), isRendition(c)
+			e.imported = rec.GetImport() != nil || c.Of != nil && c.Of.Record.GetImport() != nil
 			if d := decided[id.Ordinal]; d != nil {
 				e.state, e.reason, e.public = d.State, d.Reason, d.reviewedDescription(it)
 			} else if !e.due.After(time.Now()) {
@@ -193,7 +209,7 @@ func (s *Service) find(ctx context.Context, req *nodepb.ListOpeningsRequest) (fo
 		before := len(found)
 		err := s.each(ctx, h, req.GetState(), func(e entry) {
 			own := e.id.String()
-			if !e.isHidden() && len(found) <= batchSize &&
+			if !e.isHidden() && e.isOfYear(int(req.GetYear())) && len(found) <= batchSize &&
 				(e.id.Record != after.Record || e.id.Ordinal > after.Ordinal) && named(func(id string) bool { return id == e.id.Record || id == own }) {
 				found = append(found, e)
 			}
@@ -233,7 +249,7 @@ func (s *Service) view(ctx context.Context, e entry) *nodepb.OpeningItem {
 	v.Item.UnreadPages = uint64(known.UnreadPages)
 	v.Item.Revisions = uint32(len(e.it.Revisions()))
 	for warning, applies := range map[string]bool{
-		"early": e.due.After(time.Now()), "controlled": v.GetOpinion() == intake.OpeningControlled, "no_opinion": v.GetOpinion() == "", "restricted": e.restricted,
+		"early": e.due.After(time.Now()), "controlled": v.GetOpinion() == intake.OpeningControlled, "no_opinion": v.GetOpinion() == "" && e.expectsOpinion(), "restricted": e.restricted,
 		"personal_catalogue": describesPerson(e.it),
 		"personal_text":      hasPersonal(text), "text_unread": strings.TrimSpace(text) == "" && len(e.it.Files) > 0, "closed_before": e.wasClosed(),
 		"not_digitised": e.it.IsNotDigitised(), "corrected": e.hasUnreviewedText(),
