@@ -77,6 +77,8 @@ func TestAnApprovalEndsWithTheFilesThatItWasFor(t *testing.T) {
 	})
 
 	later := approve(c.id(1))
+	registered := c.Items().Get(&nodepb.GetItemsRequest{Use: later, AsRegistered: true}, &itemStream{ctx: c.staff})
+	wantErrors(t, []refusal{{"the replaced files for a reader", registered, rpc.ErrDenied}})
 	wantEqual(t, "the request that is offered for the item", c.show(c.id(1)).GetUse(), later)
 }
 

@@ -100,7 +100,7 @@ func errReplaced(id item.ID) error {
 }
 
 // presentParts returns what goes out for some items under a grant. A replaced file never stands in for a scan that the grant does not
-// cover. A client that asks for the registered files gets those, where an officer has approved that.
+// cover. A client that asks for the registered files gets those, but a reader never gets replaced ones: they may be another person's.
 func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.Current, withScans bool) ([]*itemlist.Entry, error) {
 	var own, scans []*itemlist.Entry
 	for _, c := range items {
@@ -112,7 +112,8 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 		}
 
 		if !withScans {
-			if g.use != nil && g.use.isOpened() && (c.Renditions[0].Replaced || c.Unread != nil) {
+			forReader := g.use != nil && !g.use.byUnit()
+			if forReader && (c.Renditions[0].Replaced || c.Unread != nil) {
 				return nil, errReplaced(e.ID)
 			}
 			own = append(own, e)
