@@ -467,6 +467,7 @@ func TestDatabaseComesBack(t *testing.T) {
 	o := openOffice(t)
 	o.start(t)
 	o.furnish(t)
+	o.run(t, 0, "policy", "auto-approve", "--config", o.config, "--name", "default") // which accepts no warning
 	p.sql(t, "postgres", "CREATE DATABASE shebao")
 	p.sql(t, "shebao", `
 CREATE TYPE 状态 AS ENUM ('在职', '退休');

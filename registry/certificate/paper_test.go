@@ -21,6 +21,26 @@ import (
 
 var codePath = regexp.MustCompile(`<path d="([^"]*)"/>`)
 
+func TestPrintedPageSaysWhatADumpMayLack(t *testing.T) {
+	n := newNetwork(t, 5, 3)
+	v, err := certificate.Verify(mustBuild(t, goldenBag(t, n)), n.policy(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	caveats := []certificate.Caveat{{Code: "dump_rounded", Names: []string{"a.f"}, Count: 5}, {Code: "of a later release", Count: 1}}
+	for lang, want := range map[string]string{
+		"zh-CN": "浮点数可能只保留六位（a.f 等至少 5 处）；另有提示（至少 1 处）",
+		"en":    "rounded to six digits (a.f and others, at least 5); there are other warnings (at least 1)",
+	} {
+		var page bytes.Buffer
+		err := certificate.RenderHTML(&page, v, certificate.Page{Lang: lang, Caveats: &caveats})
+		if err != nil || !bytes.Contains(page.Bytes(), []byte(want)) {
+			t.Errorf("%s: %v; want %q on the page", lang, err, want)
+		}
+	}
+}
+
 // TestPrintedPageCarriesTheCertificate reads the QR codes off the page, as somebody does who has nothing but the paper.
 func TestPrintedPageCarriesTheCertificate(t *testing.T) {
 	n := newNetwork(t, 13, 7)
