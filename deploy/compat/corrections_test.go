@@ -139,8 +139,12 @@ var corrections = []correction{{
 	},
 }, {
 	releases: []string{"0.4", "0.5", "0.6"},
-	reason:   "A file with a secrecy mark is not sent without a statement. The releases only warned.",
-	refused:  []oneRow{{"secrecy mark", "1703828982"}}, // its item is named after its folder
+	reason:   "A file with a secrecy mark, or a row that says that it is classified, is not sent without a statement. The releases only warned.",
+	refused: []oneRow{
+		{"secrecy mark", "1703828982"}, // its item is named after its folder
+		{"CSV 是否涉密:C=是", "是否涉密=是"},
+		{"FoxPro SFSM:L=T", "SFSM=T"},
+	},
 }, {
 	releases: []string{"0.4"},
 	reason:   "An import sets a row aside until the code of its term is mapped. Release 0.4 took it for years, or did not read it.",
@@ -174,7 +178,7 @@ var corrections = []correction{{
 	},
 }, {
 	releases: []string{"0.4"},
-	reason:   "A secrecy code or flag in a FoxPro field is a question for an officer. Release 0.4 took the item for public.",
+	reason:   "A secrecy code in a FoxPro field is a question for an officer. Release 0.4 took the item for public.",
 	differences: []difference{
 		{"FoxPro MJ:I=0: item MJ=0", "element 密级", "", "0"},
 		{"FoxPro MJ:I=0: item MJ=0", "restricted", "false", "true"},
@@ -184,9 +188,6 @@ var corrections = []correction{{
 		{"FoxPro MJ:I=3: item MJ=3", "restricted", "false", "true"},
 		{"FoxPro MJ:I=3: submission", "inspection", "WARN", "PENDING"},
 		{"FoxPro MJ:I=3: submission", "waits for", "", "X-1"},
-		{"FoxPro SFSM:L=T: item SFSM=T", "restricted", "false", "true"},
-		{"FoxPro SFSM:L=T: submission", "inspection", "WARN", "PENDING"},
-		{"FoxPro SFSM:L=T: submission", "waits for", "", "X-1"},
 	},
 }, {
 	releases: []string{"0.4"},
