@@ -574,7 +574,7 @@ type MeReply struct {
 	// assessments, centres, media, volumes
 	Features      []string      `protobuf:"bytes,15,rep,name=features,proto3" json:"features,omitempty"`
 	FormerNames   []*FormerName `protobuf:"bytes,16,rep,name=former_names,json=formerNames,proto3" json:"former_names,omitempty"` // of the officers in name_of; for each the oldest first
-	Replaced      bool          `protobuf:"varint,400,opt,name=replaced,proto3" json:"replaced,omitempty"`                        // by a successor: the caller can do nothing but Successors/Undo
+	Replaced      bool          `protobuf:"varint,400,opt,name=replaced,proto3" json:"replaced,omitempty"`                        // by a successor: the caller can do nothing but Successors/Object
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1670,6 +1670,7 @@ type VisitorReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Limits        *Limits                `protobuf:"bytes,1,opt,name=limits,proto3" json:"limits,omitempty"`
 	Session       string                 `protobuf:"bytes,2,opt,name=session,proto3" json:"session,omitempty"`
+	Auditor       bool                   `protobuf:"varint,3,opt,name=auditor,proto3" json:"auditor,omitempty"` // the account has that role, which in a small archive may not be the credential's
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1716,6 +1717,13 @@ func (x *VisitorReply) GetSession() string {
 		return x.Session
 	}
 	return ""
+}
+
+func (x *VisitorReply) GetAuditor() bool {
+	if x != nil {
+		return x.Auditor
+	}
+	return false
 }
 
 type Review struct {
@@ -2338,10 +2346,11 @@ const file_node_nodepb_account_proto_rawDesc = "" +
 	"\x03key\x18\x03 \x01(\fR\x03key\x12\x1b\n" +
 	"\x06secret\x18\x04 \x01(\tB\x03\x80\x01\x01R\x06secret\x12\x12\n" +
 	"\x04bare\x18\x05 \x01(\bR\x04bare\x12\x16\n" +
-	"\x06method\x18\x06 \x01(\tR\x06method\"Y\n" +
+	"\x06method\x18\x06 \x01(\tR\x06method\"s\n" +
 	"\fVisitorReply\x12/\n" +
 	"\x06limits\x18\x01 \x01(\v2\x17.dengbei.node.v1.LimitsR\x06limits\x12\x18\n" +
-	"\asession\x18\x02 \x01(\tR\asession\"\xe9\x06\n" +
+	"\asession\x18\x02 \x01(\tR\asession\x12\x18\n" +
+	"\aauditor\x18\x03 \x01(\bR\aauditor\"\xe9\x06\n" +
 	"\x06Review\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x12\x18\n" +

@@ -11060,7 +11060,8 @@ type HeldCopy struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Repository    string                 `protobuf:"bytes,1,opt,name=repository,proto3" json:"repository,omitempty"`
 	Owner         string                 `protobuf:"bytes,2,opt,name=owner,proto3" json:"owner,omitempty"`
-	Elsewhere     uint32                 `protobuf:"varint,3,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"` // other centres that are known to have all of it
+	Elsewhere     uint32                 `protobuf:"varint,3,opt,name=elsewhere,proto3" json:"elsewhere,omitempty"`                        // other centres that are known to have all of it, the owner too
+	LastOffsite   bool                   `protobuf:"varint,4,opt,name=last_offsite,json=lastOffsite,proto3" json:"last_offsite,omitempty"` // it is a holder's, and no other holder is among those
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -11114,6 +11115,13 @@ func (x *HeldCopy) GetElsewhere() uint32 {
 		return x.Elsewhere
 	}
 	return 0
+}
+
+func (x *HeldCopy) GetLastOffsite() bool {
+	if x != nil {
+		return x.LastOffsite
+	}
+	return false
 }
 
 type RemoveRequest struct {
@@ -12786,13 +12794,14 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x13PrepareRemovalReply\x125\n" +
 	"\x06member\x18\x01 \x01(\v2\x1d.dengbei.node.v1.MemberStatusR\x06member\x12\x18\n" +
 	"\arecords\x18\x02 \x01(\x04R\arecords\x121\n" +
-	"\x06copies\x18\x03 \x03(\v2\x19.dengbei.node.v1.HeldCopyR\x06copies\"^\n" +
+	"\x06copies\x18\x03 \x03(\v2\x19.dengbei.node.v1.HeldCopyR\x06copies\"\x81\x01\n" +
 	"\bHeldCopy\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
 	"repository\x12\x14\n" +
 	"\x05owner\x18\x02 \x01(\tR\x05owner\x12\x1c\n" +
-	"\telsewhere\x18\x03 \x01(\rR\telsewhere\"3\n" +
+	"\telsewhere\x18\x03 \x01(\rR\telsewhere\x12!\n" +
+	"\flast_offsite\x18\x04 \x01(\bR\vlastOffsite\"3\n" +
 	"\rRemoveRequest\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\"&\n" +

@@ -26,8 +26,8 @@ const (
 // Recoverability is a centre's own answer to: if this server burnt now, what would come back, and by whom?
 type Recoverability struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// ready, at_risk (something needs attention first), partial (some records would not come back), blocked, unknown, or empty (the centre
-	// has neither records nor a partner)
+	// ready, unwatched (ready, but its alarms reach nobody), at_risk (something needs attention first), partial (some records would not come
+	// back), blocked, unknown, or empty (the centre has neither records nor a partner)
 	State         string          `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
 	Answer        *RecoveryNote   `protobuf:"bytes,2,opt,name=answer,proto3" json:"answer,omitempty"`       // the state as a sentence
 	Means         []*RecoveryNote `protobuf:"bytes,3,rep,name=means,proto3" json:"means,omitempty"`         // from where, and by whom
@@ -106,7 +106,7 @@ type RecoveryNote struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Text          string                 `protobuf:"bytes,1,opt,name=text,proto3" json:"text,omitempty"`   // in English
 	Parts         []*MessagePart         `protobuf:"bytes,2,rep,name=parts,proto3" json:"parts,omitempty"` // of the text
-	Topic         string                 `protobuf:"bytes,3,opt,name=topic,proto3" json:"topic,omitempty"` // of a problem: escrow, agreements, media or network; may be empty
+	Topic         string                 `protobuf:"bytes,3,opt,name=topic,proto3" json:"topic,omitempty"` // of a problem: escrow, agreements, media, network, submissions or recipients; may be empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

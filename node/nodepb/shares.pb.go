@@ -701,6 +701,7 @@ func (x *SharesReply) GetKeysRetiredAtMillis() int64 {
 
 type SplitStatus struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
+	EarlierSets   []string               `protobuf:"bytes,320,rep,name=earlier_sets,json=earlierSets,proto3" json:"earlier_sets,omitempty"` // offline sets that only earlier shares open, until they are added to
 	Threshold     uint32                 `protobuf:"varint,1,opt,name=threshold,proto3" json:"threshold,omitempty"`
 	Shares        uint32                 `protobuf:"varint,2,opt,name=shares,proto3" json:"shares,omitempty"`
 	MadeAtMillis  int64                  `protobuf:"varint,3,opt,name=made_at_millis,json=madeAtMillis,proto3" json:"made_at_millis,omitempty"`
@@ -742,6 +743,13 @@ func (x *SplitStatus) ProtoReflect() protoreflect.Message {
 // Deprecated: Use SplitStatus.ProtoReflect.Descriptor instead.
 func (*SplitStatus) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_shares_proto_rawDescGZIP(), []int{13}
+}
+
+func (x *SplitStatus) GetEarlierSets() []string {
+	if x != nil {
+		return x.EarlierSets
+	}
+	return nil
 }
 
 func (x *SplitStatus) GetThreshold() uint32 {
@@ -1127,8 +1135,9 @@ const file_node_nodepb_shares_proto_rawDesc = "" +
 	"\fca_replacing\x18\x04 \x01(\bR\vcaReplacing\x12I\n" +
 	"\x11superior_officers\x18\x05 \x03(\v2\x1c.dengbei.node.v1.ShareHolderR\x10superiorOfficers\x12#\n" +
 	"\rkeys_retiring\x18\x06 \x01(\bR\fkeysRetiring\x123\n" +
-	"\x16keys_retired_at_millis\x18\a \x01(\x03R\x13keysRetiredAtMillis\"\xf5\x02\n" +
-	"\vSplitStatus\x12\x1c\n" +
+	"\x16keys_retired_at_millis\x18\a \x01(\x03R\x13keysRetiredAtMillis\"\x99\x03\n" +
+	"\vSplitStatus\x12\"\n" +
+	"\fearlier_sets\x18\xc0\x02 \x03(\tR\vearlierSets\x12\x1c\n" +
 	"\tthreshold\x18\x01 \x01(\rR\tthreshold\x12\x16\n" +
 	"\x06shares\x18\x02 \x01(\rR\x06shares\x12$\n" +
 	"\x0emade_at_millis\x18\x03 \x01(\x03R\fmadeAtMillis\x126\n" +

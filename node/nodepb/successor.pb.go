@@ -112,15 +112,21 @@ func (x *SuccessorsReply) GetHasEnvelope() bool {
 }
 
 type OfficerReplacement struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	By            string                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"` // an account, like the next two
-	Replaced      string                 `protobuf:"bytes,2,opt,name=replaced,proto3" json:"replaced,omitempty"`
-	Successor     string                 `protobuf:"bytes,3,opt,name=successor,proto3" json:"successor,omitempty"`
-	AtMillis      int64                  `protobuf:"varint,4,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
-	UntilMillis   int64                  `protobuf:"varint,5,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"` // it can be undone, and the successor is restricted
-	Undone        bool                   `protobuf:"varint,6,opt,name=undone,proto3" json:"undone,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	By               string                 `protobuf:"bytes,1,opt,name=by,proto3" json:"by,omitempty"` // an account, like the next two
+	Replaced         string                 `protobuf:"bytes,2,opt,name=replaced,proto3" json:"replaced,omitempty"`
+	Successor        string                 `protobuf:"bytes,3,opt,name=successor,proto3" json:"successor,omitempty"`
+	AtMillis         int64                  `protobuf:"varint,4,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
+	UntilMillis      int64                  `protobuf:"varint,5,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"` // she can object, and the successor is restricted
+	Undone           bool                   `protobuf:"varint,6,opt,name=undone,proto3" json:"undone,omitempty"`
+	ObjectedAtMillis int64                  `protobuf:"varint,7,opt,name=objected_at_millis,json=objectedAtMillis,proto3" json:"objected_at_millis,omitempty"` // 0 = she has not
+	DecidedBy        string                 `protobuf:"bytes,8,opt,name=decided_by,json=decidedBy,proto3" json:"decided_by,omitempty"`                         // on the objection: ACCOUNT@CODE, or "rescue"; empty = nobody has
+	Centre           string                 `protobuf:"bytes,9,opt,name=centre,proto3" json:"centre,omitempty"`                                                // code; only in ListObjections, like the names
+	ByName           string                 `protobuf:"bytes,10,opt,name=by_name,json=byName,proto3" json:"by_name,omitempty"`
+	ReplacedName     string                 `protobuf:"bytes,11,opt,name=replaced_name,json=replacedName,proto3" json:"replaced_name,omitempty"`
+	SuccessorName    string                 `protobuf:"bytes,12,opt,name=successor_name,json=successorName,proto3" json:"successor_name,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
 }
 
 func (x *OfficerReplacement) Reset() {
@@ -193,6 +199,48 @@ func (x *OfficerReplacement) GetUndone() bool {
 		return x.Undone
 	}
 	return false
+}
+
+func (x *OfficerReplacement) GetObjectedAtMillis() int64 {
+	if x != nil {
+		return x.ObjectedAtMillis
+	}
+	return 0
+}
+
+func (x *OfficerReplacement) GetDecidedBy() string {
+	if x != nil {
+		return x.DecidedBy
+	}
+	return ""
+}
+
+func (x *OfficerReplacement) GetCentre() string {
+	if x != nil {
+		return x.Centre
+	}
+	return ""
+}
+
+func (x *OfficerReplacement) GetByName() string {
+	if x != nil {
+		return x.ByName
+	}
+	return ""
+}
+
+func (x *OfficerReplacement) GetReplacedName() string {
+	if x != nil {
+		return x.ReplacedName
+	}
+	return ""
+}
+
+func (x *OfficerReplacement) GetSuccessorName() string {
+	if x != nil {
+		return x.SuccessorName
+	}
+	return ""
 }
 
 type EnrolSuccessorRequest struct {
@@ -271,16 +319,186 @@ func (x *EnrolSuccessorRequest) GetShares() [][]byte {
 	return nil
 }
 
-type UndoSuccessorRequest struct {
+type ObjectToSuccessorRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Successor     string                 `protobuf:"bytes,1,opt,name=successor,proto3" json:"successor,omitempty"` // the account
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
+func (x *ObjectToSuccessorRequest) Reset() {
+	*x = ObjectToSuccessorRequest{}
+	mi := &file_node_nodepb_successor_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ObjectToSuccessorRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ObjectToSuccessorRequest) ProtoMessage() {}
+
+func (x *ObjectToSuccessorRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_successor_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ObjectToSuccessorRequest.ProtoReflect.Descriptor instead.
+func (*ObjectToSuccessorRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_successor_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *ObjectToSuccessorRequest) GetSuccessor() string {
+	if x != nil {
+		return x.Successor
+	}
+	return ""
+}
+
+type ObjectToSuccessorReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ObjectToSuccessorReply) Reset() {
+	*x = ObjectToSuccessorReply{}
+	mi := &file_node_nodepb_successor_proto_msgTypes[5]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ObjectToSuccessorReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ObjectToSuccessorReply) ProtoMessage() {}
+
+func (x *ObjectToSuccessorReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_successor_proto_msgTypes[5]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ObjectToSuccessorReply.ProtoReflect.Descriptor instead.
+func (*ObjectToSuccessorReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_successor_proto_rawDescGZIP(), []int{5}
+}
+
+type ListObjectionsRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListObjectionsRequest) Reset() {
+	*x = ListObjectionsRequest{}
+	mi := &file_node_nodepb_successor_proto_msgTypes[6]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListObjectionsRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListObjectionsRequest) ProtoMessage() {}
+
+func (x *ListObjectionsRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_successor_proto_msgTypes[6]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListObjectionsRequest.ProtoReflect.Descriptor instead.
+func (*ListObjectionsRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_successor_proto_rawDescGZIP(), []int{6}
+}
+
+type ListObjectionsReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Objections    []*OfficerReplacement  `protobuf:"bytes,1,rep,name=objections,proto3" json:"objections,omitempty"`
+	Unanswered    []string               `protobuf:"bytes,2,rep,name=unanswered,proto3" json:"unanswered,omitempty"` // codes of the centres that could not be asked
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListObjectionsReply) Reset() {
+	*x = ListObjectionsReply{}
+	mi := &file_node_nodepb_successor_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListObjectionsReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListObjectionsReply) ProtoMessage() {}
+
+func (x *ListObjectionsReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_successor_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListObjectionsReply.ProtoReflect.Descriptor instead.
+func (*ListObjectionsReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_successor_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *ListObjectionsReply) GetObjections() []*OfficerReplacement {
+	if x != nil {
+		return x.Objections
+	}
+	return nil
+}
+
+func (x *ListObjectionsReply) GetUnanswered() []string {
+	if x != nil {
+		return x.Unanswered
+	}
+	return nil
+}
+
+type UndoSuccessorRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Successor     string                 `protobuf:"bytes,1,opt,name=successor,proto3" json:"successor,omitempty"` // the account
+	Centre        string                 `protobuf:"bytes,2,opt,name=centre,proto3" json:"centre,omitempty"`       // its code
+	Officer       string                 `protobuf:"bytes,3,opt,name=officer,proto3" json:"officer,omitempty"`     // between centres: the account that has decided
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
 func (x *UndoSuccessorRequest) Reset() {
 	*x = UndoSuccessorRequest{}
-	mi := &file_node_nodepb_successor_proto_msgTypes[4]
+	mi := &file_node_nodepb_successor_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -292,7 +510,7 @@ func (x *UndoSuccessorRequest) String() string {
 func (*UndoSuccessorRequest) ProtoMessage() {}
 
 func (x *UndoSuccessorRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_successor_proto_msgTypes[4]
+	mi := &file_node_nodepb_successor_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -305,12 +523,26 @@ func (x *UndoSuccessorRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoSuccessorRequest.ProtoReflect.Descriptor instead.
 func (*UndoSuccessorRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_successor_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_successor_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *UndoSuccessorRequest) GetSuccessor() string {
 	if x != nil {
 		return x.Successor
+	}
+	return ""
+}
+
+func (x *UndoSuccessorRequest) GetCentre() string {
+	if x != nil {
+		return x.Centre
+	}
+	return ""
+}
+
+func (x *UndoSuccessorRequest) GetOfficer() string {
+	if x != nil {
+		return x.Officer
 	}
 	return ""
 }
@@ -323,7 +555,7 @@ type UndoSuccessorReply struct {
 
 func (x *UndoSuccessorReply) Reset() {
 	*x = UndoSuccessorReply{}
-	mi := &file_node_nodepb_successor_proto_msgTypes[5]
+	mi := &file_node_nodepb_successor_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -335,7 +567,7 @@ func (x *UndoSuccessorReply) String() string {
 func (*UndoSuccessorReply) ProtoMessage() {}
 
 func (x *UndoSuccessorReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_successor_proto_msgTypes[5]
+	mi := &file_node_nodepb_successor_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -348,7 +580,7 @@ func (x *UndoSuccessorReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UndoSuccessorReply.ProtoReflect.Descriptor instead.
 func (*UndoSuccessorReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_successor_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_successor_proto_rawDescGZIP(), []int{9}
 }
 
 type NotifySuccessorReply struct {
@@ -359,7 +591,7 @@ type NotifySuccessorReply struct {
 
 func (x *NotifySuccessorReply) Reset() {
 	*x = NotifySuccessorReply{}
-	mi := &file_node_nodepb_successor_proto_msgTypes[6]
+	mi := &file_node_nodepb_successor_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -371,7 +603,7 @@ func (x *NotifySuccessorReply) String() string {
 func (*NotifySuccessorReply) ProtoMessage() {}
 
 func (x *NotifySuccessorReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_successor_proto_msgTypes[6]
+	mi := &file_node_nodepb_successor_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -384,7 +616,7 @@ func (x *NotifySuccessorReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use NotifySuccessorReply.ProtoReflect.Descriptor instead.
 func (*NotifySuccessorReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_successor_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_successor_proto_rawDescGZIP(), []int{10}
 }
 
 var File_node_nodepb_successor_proto protoreflect.FileDescriptor
@@ -395,32 +627,59 @@ const file_node_nodepb_successor_proto_rawDesc = "" +
 	"\x15ShowSuccessorsRequest\"m\n" +
 	"\x0fSuccessorsReply\x127\n" +
 	"\x04open\x18\x01 \x03(\v2#.dengbei.node.v1.OfficerReplacementR\x04open\x12!\n" +
-	"\fhas_envelope\x18\x02 \x01(\bR\vhasEnvelope\"\xb6\x01\n" +
+	"\fhas_envelope\x18\x02 \x01(\bR\vhasEnvelope\"\x80\x03\n" +
 	"\x12OfficerReplacement\x12\x0e\n" +
 	"\x02by\x18\x01 \x01(\tR\x02by\x12\x1a\n" +
 	"\breplaced\x18\x02 \x01(\tR\breplaced\x12\x1c\n" +
 	"\tsuccessor\x18\x03 \x01(\tR\tsuccessor\x12\x1b\n" +
 	"\tat_millis\x18\x04 \x01(\x03R\batMillis\x12!\n" +
 	"\funtil_millis\x18\x05 \x01(\x03R\vuntilMillis\x12\x16\n" +
-	"\x06undone\x18\x06 \x01(\bR\x06undone\"\xaa\x01\n" +
+	"\x06undone\x18\x06 \x01(\bR\x06undone\x12,\n" +
+	"\x12objected_at_millis\x18\a \x01(\x03R\x10objectedAtMillis\x12\x1d\n" +
+	"\n" +
+	"decided_by\x18\b \x01(\tR\tdecidedBy\x12\x16\n" +
+	"\x06centre\x18\t \x01(\tR\x06centre\x12\x17\n" +
+	"\aby_name\x18\n" +
+	" \x01(\tR\x06byName\x12#\n" +
+	"\rreplaced_name\x18\v \x01(\tR\freplacedName\x12%\n" +
+	"\x0esuccessor_name\x18\f \x01(\tR\rsuccessorName\"\xaa\x01\n" +
 	"\x15EnrolSuccessorRequest\x12\x1a\n" +
 	"\breplaced\x18\x01 \x01(\tR\breplaced\x12\x18\n" +
 	"\aaccount\x18\x02 \x01(\tR\aaccount\x12\x1b\n" +
 	"\tfull_name\x18\x03 \x01(\tR\bfullName\x12!\n" +
 	"\fother_person\x18\x04 \x01(\bR\votherPerson\x12\x1b\n" +
-	"\x06shares\x18\x05 \x03(\fB\x03\x80\x01\x01R\x06shares\"4\n" +
+	"\x06shares\x18\x05 \x03(\fB\x03\x80\x01\x01R\x06shares\"8\n" +
+	"\x18ObjectToSuccessorRequest\x12\x1c\n" +
+	"\tsuccessor\x18\x01 \x01(\tR\tsuccessor\"\x18\n" +
+	"\x16ObjectToSuccessorReply\"\x17\n" +
+	"\x15ListObjectionsRequest\"z\n" +
+	"\x13ListObjectionsReply\x12C\n" +
+	"\n" +
+	"objections\x18\x01 \x03(\v2#.dengbei.node.v1.OfficerReplacementR\n" +
+	"objections\x12\x1e\n" +
+	"\n" +
+	"unanswered\x18\x02 \x03(\tR\n" +
+	"unanswered\"f\n" +
 	"\x14UndoSuccessorRequest\x12\x1c\n" +
-	"\tsuccessor\x18\x01 \x01(\tR\tsuccessor\"\x14\n" +
+	"\tsuccessor\x18\x01 \x01(\tR\tsuccessor\x12\x16\n" +
+	"\x06centre\x18\x02 \x01(\tR\x06centre\x12\x18\n" +
+	"\aofficer\x18\x03 \x01(\tR\aofficer\"\x14\n" +
 	"\x12UndoSuccessorReply\"\x16\n" +
-	"\x14NotifySuccessorReply2\xbc\x03\n" +
+	"\x14NotifySuccessorReply2\x9f\x06\n" +
 	"\n" +
 	"Successors\x12b\n" +
 	"\x04Show\x12&.dengbei.node.v1.ShowSuccessorsRequest\x1a .dengbei.node.v1.SuccessorsReply\"\x10\u0083\x1c\t\n" +
 	"\x01\x02\x12\x02\x03\t\x18\x01\x90\x02\x01\x12k\n" +
 	"\x05Enrol\x12&.dengbei.node.v1.EnrolSuccessorRequest\x1a\x1e.dengbei.node.v1.EnrolmentLink\"\x1a\u0083\x1c\x16\n" +
-	"\x01\x02\x12\x03\x04\x06\t\x18\x03\"\breplaced(\x06\x12q\n" +
-	"\x04Undo\x12%.dengbei.node.v1.UndoSuccessorRequest\x1a#.dengbei.node.v1.UndoSuccessorReply\"\x1d\u0083\x1c\x19\n" +
-	"\x01\x02\x12\x05\x03\x04\x06\a\t\x18\x03\"\tsuccessor(\x06\x12j\n" +
+	"\x01\x02\x12\x03\x04\x06\t\x18\x03\"\breplaced(\x06\x12y\n" +
+	"\x06Object\x12).dengbei.node.v1.ObjectToSuccessorRequest\x1a'.dengbei.node.v1.ObjectToSuccessorReply\"\x1b\u0083\x1c\x17\n" +
+	"\x01\x02\x12\x05\x03\x04\x06\a\t\x18\x03\"\tsuccessor\x12r\n" +
+	"\x0eListObjections\x12&.dengbei.node.v1.ListObjectionsRequest\x1a$.dengbei.node.v1.ListObjectionsReply\"\x12\u0083\x1c\v\n" +
+	"\x04\x04\x06\a\v\x12\x01\t\x18\x01\x90\x02\x01\x12r\n" +
+	"\x04Undo\x12%.dengbei.node.v1.UndoSuccessorRequest\x1a#.dengbei.node.v1.UndoSuccessorReply\"\x1e\u0083\x1c\x1a\n" +
+	"\x04\x04\x06\a\v\x12\x03\x06\a\t\x18\x03\"\tsuccessor(\x06\x12q\n" +
+	"\aConfirm\x12%.dengbei.node.v1.UndoSuccessorRequest\x1a#.dengbei.node.v1.UndoSuccessorReply\"\x1a\u0083\x1c\x16\n" +
+	"\x04\x04\x06\a\v\x12\x01\t\x18\x03\"\tsuccessor\x12j\n" +
 	"\x06Notify\x12#.dengbei.node.v1.OfficerReplacement\x1a%.dengbei.node.v1.NotifySuccessorReply\"\x14\u0083\x1c\x10\n" +
 	"\x01\v\x18\x03\"\tsuccessorB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
@@ -436,32 +695,43 @@ func file_node_nodepb_successor_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_successor_proto_rawDescData
 }
 
-var file_node_nodepb_successor_proto_msgTypes = make([]protoimpl.MessageInfo, 7)
+var file_node_nodepb_successor_proto_msgTypes = make([]protoimpl.MessageInfo, 11)
 var file_node_nodepb_successor_proto_goTypes = []any{
-	(*ShowSuccessorsRequest)(nil), // 0: dengbei.node.v1.ShowSuccessorsRequest
-	(*SuccessorsReply)(nil),       // 1: dengbei.node.v1.SuccessorsReply
-	(*OfficerReplacement)(nil),    // 2: dengbei.node.v1.OfficerReplacement
-	(*EnrolSuccessorRequest)(nil), // 3: dengbei.node.v1.EnrolSuccessorRequest
-	(*UndoSuccessorRequest)(nil),  // 4: dengbei.node.v1.UndoSuccessorRequest
-	(*UndoSuccessorReply)(nil),    // 5: dengbei.node.v1.UndoSuccessorReply
-	(*NotifySuccessorReply)(nil),  // 6: dengbei.node.v1.NotifySuccessorReply
-	(*EnrolmentLink)(nil),         // 7: dengbei.node.v1.EnrolmentLink
+	(*ShowSuccessorsRequest)(nil),    // 0: dengbei.node.v1.ShowSuccessorsRequest
+	(*SuccessorsReply)(nil),          // 1: dengbei.node.v1.SuccessorsReply
+	(*OfficerReplacement)(nil),       // 2: dengbei.node.v1.OfficerReplacement
+	(*EnrolSuccessorRequest)(nil),    // 3: dengbei.node.v1.EnrolSuccessorRequest
+	(*ObjectToSuccessorRequest)(nil), // 4: dengbei.node.v1.ObjectToSuccessorRequest
+	(*ObjectToSuccessorReply)(nil),   // 5: dengbei.node.v1.ObjectToSuccessorReply
+	(*ListObjectionsRequest)(nil),    // 6: dengbei.node.v1.ListObjectionsRequest
+	(*ListObjectionsReply)(nil),      // 7: dengbei.node.v1.ListObjectionsReply
+	(*UndoSuccessorRequest)(nil),     // 8: dengbei.node.v1.UndoSuccessorRequest
+	(*UndoSuccessorReply)(nil),       // 9: dengbei.node.v1.UndoSuccessorReply
+	(*NotifySuccessorReply)(nil),     // 10: dengbei.node.v1.NotifySuccessorReply
+	(*EnrolmentLink)(nil),            // 11: dengbei.node.v1.EnrolmentLink
 }
 var file_node_nodepb_successor_proto_depIdxs = []int32{
-	2, // 0: dengbei.node.v1.SuccessorsReply.open:type_name -> dengbei.node.v1.OfficerReplacement
-	0, // 1: dengbei.node.v1.Successors.Show:input_type -> dengbei.node.v1.ShowSuccessorsRequest
-	3, // 2: dengbei.node.v1.Successors.Enrol:input_type -> dengbei.node.v1.EnrolSuccessorRequest
-	4, // 3: dengbei.node.v1.Successors.Undo:input_type -> dengbei.node.v1.UndoSuccessorRequest
-	2, // 4: dengbei.node.v1.Successors.Notify:input_type -> dengbei.node.v1.OfficerReplacement
-	1, // 5: dengbei.node.v1.Successors.Show:output_type -> dengbei.node.v1.SuccessorsReply
-	7, // 6: dengbei.node.v1.Successors.Enrol:output_type -> dengbei.node.v1.EnrolmentLink
-	5, // 7: dengbei.node.v1.Successors.Undo:output_type -> dengbei.node.v1.UndoSuccessorReply
-	6, // 8: dengbei.node.v1.Successors.Notify:output_type -> dengbei.node.v1.NotifySuccessorReply
-	5, // [5:9] is the sub-list for method output_type
-	1, // [1:5] is the sub-list for method input_type
-	1, // [1:1] is the sub-list for extension type_name
-	1, // [1:1] is the sub-list for extension extendee
-	0, // [0:1] is the sub-list for field type_name
+	2,  // 0: dengbei.node.v1.SuccessorsReply.open:type_name -> dengbei.node.v1.OfficerReplacement
+	2,  // 1: dengbei.node.v1.ListObjectionsReply.objections:type_name -> dengbei.node.v1.OfficerReplacement
+	0,  // 2: dengbei.node.v1.Successors.Show:input_type -> dengbei.node.v1.ShowSuccessorsRequest
+	3,  // 3: dengbei.node.v1.Successors.Enrol:input_type -> dengbei.node.v1.EnrolSuccessorRequest
+	4,  // 4: dengbei.node.v1.Successors.Object:input_type -> dengbei.node.v1.ObjectToSuccessorRequest
+	6,  // 5: dengbei.node.v1.Successors.ListObjections:input_type -> dengbei.node.v1.ListObjectionsRequest
+	8,  // 6: dengbei.node.v1.Successors.Undo:input_type -> dengbei.node.v1.UndoSuccessorRequest
+	8,  // 7: dengbei.node.v1.Successors.Confirm:input_type -> dengbei.node.v1.UndoSuccessorRequest
+	2,  // 8: dengbei.node.v1.Successors.Notify:input_type -> dengbei.node.v1.OfficerReplacement
+	1,  // 9: dengbei.node.v1.Successors.Show:output_type -> dengbei.node.v1.SuccessorsReply
+	11, // 10: dengbei.node.v1.Successors.Enrol:output_type -> dengbei.node.v1.EnrolmentLink
+	5,  // 11: dengbei.node.v1.Successors.Object:output_type -> dengbei.node.v1.ObjectToSuccessorReply
+	7,  // 12: dengbei.node.v1.Successors.ListObjections:output_type -> dengbei.node.v1.ListObjectionsReply
+	9,  // 13: dengbei.node.v1.Successors.Undo:output_type -> dengbei.node.v1.UndoSuccessorReply
+	9,  // 14: dengbei.node.v1.Successors.Confirm:output_type -> dengbei.node.v1.UndoSuccessorReply
+	10, // 15: dengbei.node.v1.Successors.Notify:output_type -> dengbei.node.v1.NotifySuccessorReply
+	9,  // [9:16] is the sub-list for method output_type
+	2,  // [2:9] is the sub-list for method input_type
+	2,  // [2:2] is the sub-list for extension type_name
+	2,  // [2:2] is the sub-list for extension extendee
+	0,  // [0:2] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_successor_proto_init() }
@@ -477,7 +747,7 @@ func file_node_nodepb_successor_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_successor_proto_rawDesc), len(file_node_nodepb_successor_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   7,
+			NumMessages:   11,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

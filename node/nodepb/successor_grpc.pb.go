@@ -21,10 +21,13 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Successors_Show_FullMethodName   = "/dengbei.node.v1.Successors/Show"
-	Successors_Enrol_FullMethodName  = "/dengbei.node.v1.Successors/Enrol"
-	Successors_Undo_FullMethodName   = "/dengbei.node.v1.Successors/Undo"
-	Successors_Notify_FullMethodName = "/dengbei.node.v1.Successors/Notify"
+	Successors_Show_FullMethodName           = "/dengbei.node.v1.Successors/Show"
+	Successors_Enrol_FullMethodName          = "/dengbei.node.v1.Successors/Enrol"
+	Successors_Object_FullMethodName         = "/dengbei.node.v1.Successors/Object"
+	Successors_ListObjections_FullMethodName = "/dengbei.node.v1.Successors/ListObjections"
+	Successors_Undo_FullMethodName           = "/dengbei.node.v1.Successors/Undo"
+	Successors_Confirm_FullMethodName        = "/dengbei.node.v1.Successors/Confirm"
+	Successors_Notify_FullMethodName         = "/dengbei.node.v1.Successors/Notify"
 )
 
 // SuccessorsClient is the client API for Successors service.
@@ -33,12 +36,19 @@ const (
 //
 // Successors (接任) replaces an absent officer without her approval. It needs neither a quorum nor the network's CA.
 type SuccessorsClient interface {
-	// Show lists the replacements that can still be undone. A replaced officer gets only her own.
+	// Show lists the replacements whose successors are still restricted. A replaced officer gets only her own.
 	Show(ctx context.Context, in *ShowSuccessorsRequest, opts ...grpc.CallOption) (*SuccessorsReply, error)
 	// Enrol closes an account, and gives its roles to a new one. The sealed envelope's share takes the place of the second officer.
 	Enrol(ctx context.Context, in *EnrolSuccessorRequest, opts ...grpc.CallOption) (*EnrolmentLink, error)
-	// Undo gives the replaced officer her account back within 14 days, and closes her successor's.
+	// Object is all that a replaced officer can do, within 14 days. It alarms every centre, and keeps her successor restricted until it is decided.
+	Object(ctx context.Context, in *ObjectToSuccessorRequest, opts ...grpc.CallOption) (*ObjectToSuccessorReply, error)
+	// ListObjections gives an officer the undecided objections at the other centres, which her node asks for theirs.
+	ListObjections(ctx context.Context, in *ListObjectionsRequest, opts ...grpc.CallOption) (*ListObjectionsReply, error)
+	// Undo upholds an objection at another centre: the replaced officer has her account back, and her successor's is closed. An officer calls
+	// her own node, which passes it on.
 	Undo(ctx context.Context, in *UndoSuccessorRequest, opts ...grpc.CallOption) (*UndoSuccessorReply, error)
+	// Confirm dismisses an objection at another centre, in the same way. The replaced account is then closed for good.
+	Confirm(ctx context.Context, in *UndoSuccessorRequest, opts ...grpc.CallOption) (*UndoSuccessorReply, error)
 	// Notify raises an alarm about a replacement at the calling centre.
 	Notify(ctx context.Context, in *OfficerReplacement, opts ...grpc.CallOption) (*NotifySuccessorReply, error)
 }
@@ -71,10 +81,40 @@ func (c *successorsClient) Enrol(ctx context.Context, in *EnrolSuccessorRequest,
 	return out, nil
 }
 
+func (c *successorsClient) Object(ctx context.Context, in *ObjectToSuccessorRequest, opts ...grpc.CallOption) (*ObjectToSuccessorReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ObjectToSuccessorReply)
+	err := c.cc.Invoke(ctx, Successors_Object_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *successorsClient) ListObjections(ctx context.Context, in *ListObjectionsRequest, opts ...grpc.CallOption) (*ListObjectionsReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListObjectionsReply)
+	err := c.cc.Invoke(ctx, Successors_ListObjections_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *successorsClient) Undo(ctx context.Context, in *UndoSuccessorRequest, opts ...grpc.CallOption) (*UndoSuccessorReply, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(UndoSuccessorReply)
 	err := c.cc.Invoke(ctx, Successors_Undo_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *successorsClient) Confirm(ctx context.Context, in *UndoSuccessorRequest, opts ...grpc.CallOption) (*UndoSuccessorReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(UndoSuccessorReply)
+	err := c.cc.Invoke(ctx, Successors_Confirm_FullMethodName, in, out, cOpts...)
 	if err != nil {
 		return nil, err
 	}
@@ -97,12 +137,19 @@ func (c *successorsClient) Notify(ctx context.Context, in *OfficerReplacement, o
 //
 // Successors (接任) replaces an absent officer without her approval. It needs neither a quorum nor the network's CA.
 type SuccessorsServer interface {
-	// Show lists the replacements that can still be undone. A replaced officer gets only her own.
+	// Show lists the replacements whose successors are still restricted. A replaced officer gets only her own.
 	Show(context.Context, *ShowSuccessorsRequest) (*SuccessorsReply, error)
 	// Enrol closes an account, and gives its roles to a new one. The sealed envelope's share takes the place of the second officer.
 	Enrol(context.Context, *EnrolSuccessorRequest) (*EnrolmentLink, error)
-	// Undo gives the replaced officer her account back within 14 days, and closes her successor's.
+	// Object is all that a replaced officer can do, within 14 days. It alarms every centre, and keeps her successor restricted until it is decided.
+	Object(context.Context, *ObjectToSuccessorRequest) (*ObjectToSuccessorReply, error)
+	// ListObjections gives an officer the undecided objections at the other centres, which her node asks for theirs.
+	ListObjections(context.Context, *ListObjectionsRequest) (*ListObjectionsReply, error)
+	// Undo upholds an objection at another centre: the replaced officer has her account back, and her successor's is closed. An officer calls
+	// her own node, which passes it on.
 	Undo(context.Context, *UndoSuccessorRequest) (*UndoSuccessorReply, error)
+	// Confirm dismisses an objection at another centre, in the same way. The replaced account is then closed for good.
+	Confirm(context.Context, *UndoSuccessorRequest) (*UndoSuccessorReply, error)
 	// Notify raises an alarm about a replacement at the calling centre.
 	Notify(context.Context, *OfficerReplacement) (*NotifySuccessorReply, error)
 	mustEmbedUnimplementedSuccessorsServer()
@@ -121,8 +168,17 @@ func (UnimplementedSuccessorsServer) Show(context.Context, *ShowSuccessorsReques
 func (UnimplementedSuccessorsServer) Enrol(context.Context, *EnrolSuccessorRequest) (*EnrolmentLink, error) {
 	return nil, status.Error(codes.Unimplemented, "method Enrol not implemented")
 }
+func (UnimplementedSuccessorsServer) Object(context.Context, *ObjectToSuccessorRequest) (*ObjectToSuccessorReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Object not implemented")
+}
+func (UnimplementedSuccessorsServer) ListObjections(context.Context, *ListObjectionsRequest) (*ListObjectionsReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListObjections not implemented")
+}
 func (UnimplementedSuccessorsServer) Undo(context.Context, *UndoSuccessorRequest) (*UndoSuccessorReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Undo not implemented")
+}
+func (UnimplementedSuccessorsServer) Confirm(context.Context, *UndoSuccessorRequest) (*UndoSuccessorReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Confirm not implemented")
 }
 func (UnimplementedSuccessorsServer) Notify(context.Context, *OfficerReplacement) (*NotifySuccessorReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method Notify not implemented")
@@ -184,6 +240,42 @@ func _Successors_Enrol_Handler(srv interface{}, ctx context.Context, dec func(in
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Successors_Object_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ObjectToSuccessorRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SuccessorsServer).Object(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Successors_Object_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SuccessorsServer).Object(ctx, req.(*ObjectToSuccessorRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Successors_ListObjections_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListObjectionsRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SuccessorsServer).ListObjections(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Successors_ListObjections_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SuccessorsServer).ListObjections(ctx, req.(*ListObjectionsRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Successors_Undo_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(UndoSuccessorRequest)
 	if err := dec(in); err != nil {
@@ -198,6 +290,24 @@ func _Successors_Undo_Handler(srv interface{}, ctx context.Context, dec func(int
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(SuccessorsServer).Undo(ctx, req.(*UndoSuccessorRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _Successors_Confirm_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(UndoSuccessorRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SuccessorsServer).Confirm(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Successors_Confirm_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SuccessorsServer).Confirm(ctx, req.(*UndoSuccessorRequest))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -236,8 +346,20 @@ var Successors_ServiceDesc = grpc.ServiceDesc{
 			Handler:    _Successors_Enrol_Handler,
 		},
 		{
+			MethodName: "Object",
+			Handler:    _Successors_Object_Handler,
+		},
+		{
+			MethodName: "ListObjections",
+			Handler:    _Successors_ListObjections_Handler,
+		},
+		{
 			MethodName: "Undo",
 			Handler:    _Successors_Undo_Handler,
+		},
+		{
+			MethodName: "Confirm",
+			Handler:    _Successors_Confirm_Handler,
 		},
 		{
 			MethodName: "Notify",
