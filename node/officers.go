@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	"dengbei/node/account"
@@ -19,8 +20,10 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/host/weburl"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/people/successor"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
+	"dengbei/node/nodepb"
 	"dengbei/node/oversight"
 	"dengbei/node/review"
 	"dengbei/node/rpc"
@@ -108,8 +111,16 @@ func RescueAccountWithLink(cfg config.Config, name string) (file, link string, e
 	defer func() { err = errors.Join(err, s.close()) }()
 
 	a, there := s.accounts.Get(name)
+	if _, objected := s.objectionOf(name); objected {
+		return "", "", message.New("successor.decide_first", "name", name).Wrap(account.ErrRule)
+	}
 	if !there || a.Closed || !cluster.BesideNode(name) {
 		return "", "", fmt.Errorf("account %.64q: %w", name, account.ErrUnknown)
+	}
+
+	// Whoever had the account may have a copy of its key. After a crash here the rescue is repeated.
+	if err := os.Remove(filepath.Join(datadir.CredentialsDir(cfg), name+".key")); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return "", "", err
 	}
 	if err := s.equip(name, a.Role, "RESCUE"); err != nil {
 		return "", "", err
@@ -121,6 +132,40 @@ func RescueAccountWithLink(cfg config.Config, name string) (file, link string, e
 	}
 	link = weburl.Origin(cfg.Web.Advertise) + setup.LinkPath(secret)
 	return account.OneTimeFile(datadir.CredentialsDir(cfg), name), link, s.accounts.Unlock(name)
+}
+
+// DecideObjection upholds or dismisses the objection of a replaced officer. It works on the stopped node and stands in the logbook.
+// Every centre is told once the node runs.
+func DecideObjection(cfg config.Config, name string, uphold bool) (err error) {
+	s, err := openStopped(cfg)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, s.close()) }()
+
+	r, objected := s.objectionOf(name)
+	if !objected {
+		return message.New("successor.no_objection").Wrap(account.ErrRule)
+	}
+	method, decide := nodepb.Successors_Confirm_FullMethodName, s.accounts.ConfirmReplacement
+	if uphold {
+		method, decide = nodepb.Successors_Undo_FullMethodName, s.accounts.UndoReplacement
+	}
+
+	entry := logbook.Entry{Action: strings.TrimPrefix(method, "/"), Outcome: logbook.Done, Reason: "RESCUE", Object: r.Successor}
+	if err := s.oversight.Note(entry); err != nil {
+		return err
+	}
+	return decide(r.Successor, successor.ByRescue, account.FollowUp{Unplanned: true})
+}
+
+func (s *stopped) objectionOf(name string) (account.Replacement, bool) {
+	for _, r := range s.accounts.Replacements() {
+		if r.Replaced == name && r.Contested() {
+			return r, true
+		}
+	}
+	return account.Replacement{}, false
 }
 
 // Presence is an officer who stands at the machine of a stopped node.

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"fmt"
 	"net/http"
 	"path"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
@@ -148,38 +150,140 @@ func TestANewSuccessorIsRestricted(t *testing.T) {
 	who, _ := a.accounts.Get("zhou")
 	later := rpc.Call{Method: nodepb.Purges_Approve_FullMethodName, Caller: identity.Peer{Subject: a.subjectOf(who)}, Request: byZhang}
 	fixture.Must(t, a.services.Successors.Restrict(later, end))
-	a.wantRefusal("undoing after 14 days", a.accounts.UndoReplacement(li, "sun", account.FollowUp{}, end), "no such replacement")
+	a.wantRefusal("objecting after 14 days", a.accounts.Object(li, "sun", account.FollowUp{}, end), "no such replacement")
 
-	fixture.Must(t, a.accounts.UndoReplacement(li, "sun", account.FollowUp{}, time.Now()))
+	fixture.Must(t, a.accounts.Object(li, "sun", account.FollowUp{}, time.Now()))
+	fixture.Must(t, a.accounts.ExpireReplaced(end))
+	a.wantRefusal("after an objection and 14 days", a.services.Successors.Restrict(later, end), "has objected")
+	later.Method, later.Request = nodepb.Purges_Block_FullMethodName, &nodepb.BlockRecordRequest{}
+	fixture.Must(t, a.services.Successors.Restrict(later, end))
+
+	fixture.Must(t, a.accounts.UndoReplacement("sun", "wang@330100", account.FollowUp{}))
+	if back, _ := a.accounts.Get(li); !back.Active() {
+		t.Errorf("after an objection that was upheld late, his account is %+v; want it open", back)
+	}
 	a.wantRefusal("her block after the undoing", errorOf(a.zhang.client().Purges.Approve(ctx, bySun)), "blocked by the successor")
 }
 
-func TestAReplacedOfficerCanOnlyUndo(t *testing.T) {
-	fixture.Slow(t)
-	t.Parallel()
+// objectedTo replaces Li, who was suspended, by Sun and then by Zhou. Li signs in and objects.
+func objectedTo(t *testing.T) (a *smallArchive, zhou *colleague) {
+	const onlyObjects = "can only object"
 	a, ctx := newSmallArchive(t), t.Context()
 	s := a.splitWithEnvelope(li)
 	fixture.Must(t, a.accounts.Suspend(li))
 	a.enrolSuccessor(li, "sun", s)
-	zhou := a.enrolSuccessor("sun", "zhou", s)
+	zhou = a.enrolSuccessor("sun", "zhou", s)
 
 	a.li.visit(http.StatusSeeOther, "sign-in", "account", li, "password", firstPassword, "code", a.li.code(30*time.Second))
-	a.li.wantText(a.li.visit(http.StatusOK, "records"), "张敏于", "由孙丽接任", "撤销接任")
-	a.wantRefusal("he reads", errorOf(a.li.client().Reviews.List(ctx, &nodepb.ListReviewsRequest{})), "can only undo")
-	a.wantRefusal("he ends a session", errorOf(a.li.client().Accounts.Revoke(ctx, &nodepb.RevokeRequest{Id: "other"})), "can only undo")
-	a.wantRefusal("he replaces her", errorOf(a.li.replace(zhang, "wu", s.other, s.envelope)), "can only undo")
-	undo := &nodepb.UndoSuccessorRequest{Successor: "sun"}
-	a.wantRefusal("another undoes it", errorOf(a.zhang.client().Successors.Undo(ctx, undo)), "no such replacement")
+	a.li.wantText(a.li.visit(http.StatusOK, "records"), "张敏于", "由孙丽接任", "提出异议")
+	a.wantRefusal("another objects", errorOf(a.zhang.client().Successors.Object(ctx, &nodepb.ObjectToSuccessorRequest{Successor: "sun"})), "no such replacement")
+	a.wantRefusal("a decision without an objection", a.decideFrom("330100", true), "no such objection")
+	a.li.visit(http.StatusSeeOther, "people", "object_to", "sun")
+	a.li.wantText(a.li.visit(http.StatusOK, "records"), "您已于")
 
-	a.li.visit(http.StatusSeeOther, "people", "undo_successor", "sun")
-	a.wantRefusal("the last successor's session", errorOf(zhou.client().Accounts.Me(ctx, &nodepb.MeRequest{})), "not signed in")
+	undo := &nodepb.UndoSuccessorRequest{Centre: a.cfg.Centre, Successor: "sun"}
+	a.wantRefusal("he reads", errorOf(a.li.client().Reviews.List(ctx, &nodepb.ListReviewsRequest{})), onlyObjects)
+	a.wantRefusal("he ends a session", errorOf(a.li.client().Accounts.Revoke(ctx, &nodepb.RevokeRequest{Id: "other"})), onlyObjects)
+	a.wantRefusal("he replaces her", errorOf(a.li.replace(zhang, "wu", s.other, s.envelope)), onlyObjects)
+	a.wantRefusal("he undoes it", errorOf(a.li.client().Successors.Undo(ctx, undo)), onlyObjects)
+	a.wantRefusal("his colleague decides", errorOf(a.zhang.client().Successors.Confirm(ctx, undo)), "of another centre")
+	a.wantRefusal("his own node decides", a.decideFrom(a.cfg.Centre, false), "of another centre")
+	fixture.Must(t, errorOf(zhou.client().Accounts.Me(ctx, &nodepb.MeRequest{})))
+
+	a.wantTold("提出异议")
+	a.zhang.wantText(a.zhang.visit(http.StatusOK, "accounts/successor"), "李明已提出异议")
+	return a, zhou
+}
+
+// decideFrom is the call with which a centre's node passes on the decision of its officer Wang.
+func (a *smallArchive) decideFrom(code string, uphold bool) error {
+	ctx := rpc.WithCaller(a.t.Context(), identity.Peer{Subject: identity.Subject{Code: code, Roles: []identity.Role{identity.Centre}}})
+	req := &nodepb.UndoSuccessorRequest{Centre: a.cfg.Centre, Successor: "sun", Officer: "wang"}
+	if uphold {
+		return errorOf(a.services.Successors.Undo(ctx, req))
+	}
+	return errorOf(a.services.Successors.Confirm(ctx, req))
+}
+
+func (a *smallArchive) wantTold(texts ...string) {
+	a.t.Helper()
+	fixture.Must(a.t, errorOf(a.services.Successors.Job().Run(a.t.Context())))
+	a.zhang.wantText(a.zhang.visit(http.StatusOK, "due"), texts...)
+}
+
+func TestAnotherCentreUpholdsAnObjection(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	a, zhou := objectedTo(t)
+
+	fixture.Must(t, a.decideFrom("330100", true))
+	a.wantRefusal("the last successor's session", errorOf(zhou.client().Accounts.Me(t.Context(), &nodepb.MeRequest{})), "not signed in")
 	if back, _ := a.accounts.Get(li); back.Closed || !back.Suspended {
 		t.Errorf("his account is %+v; want it open, and suspended as before", back)
 	}
 	if sun, _ := a.accounts.Get("sun"); !sun.Closed || !sun.UndoUntil.IsZero() {
 		t.Errorf("the first successor is %+v; want her closed for good", sun)
 	}
+	a.wantTold("已被撤销，裁定人为 wang（杭州市）")
+}
 
-	fixture.Must(t, errorOf(a.services.Successors.Job().Run(ctx)))
-	a.zhang.wantText(a.zhang.visit(http.StatusOK, "due"), "已被撤销")
+func TestAnotherCentreDismissesAnObjection(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	a, zhou := objectedTo(t)
+
+	fixture.Must(t, a.decideFrom("330100", false))
+	a.wantRefusal("a second decision", a.decideFrom("330200", true), "no such objection")
+	a.wantRefusal("his session", errorOf(a.li.client().Accounts.Me(t.Context(), &nodepb.MeRequest{})), "not signed in")
+	a.wantRefusal("the rest of her 14 days", errorOf(zhou.client().Staffing.Invite(t.Context(), &nodepb.InviteColleagueRequest{})), "an officer was replaced")
+	a.wantTold("已被驳回，裁定人为 wang（杭州市）")
+}
+
+func TestAnOfficerDecidesThroughHerOwnNode(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	here, officer, accounts, now := all[0].node().services.Successors, all[0].as("wang"), all[1].node().accounts, time.Now()
+	fixture.Must(t, accounts.Replace(account.Replacement{By: "operator", Replaced: "registrar", Successor: "sun", At: now}, "孙丽", account.NewLinkSecret()))
+	fixture.Must(t, accounts.Object("registrar", "sun", account.FollowUp{}, now))
+
+	var listed []*nodepb.OfficerReplacement
+	await(t, "the objection", func() bool {
+		reply, err := here.ListObjections(officer, &nodepb.ListObjectionsRequest{})
+		fixture.Must(t, err)
+		listed = reply.GetObjections()
+		return len(listed) == 1 && listed[0].GetSuccessorName() == "孙丽"
+	})
+	fixture.Must(t, errorOf(here.Confirm(officer, &nodepb.UndoSuccessorRequest{Centre: listed[0].GetCentre(), Successor: listed[0].GetSuccessor()})))
+	if r := accounts.Replacements()[0]; r.DecidedBy != "wang@330000" || r.Undone || accounts.Contested("sun") {
+		t.Errorf("the replacement is %+v; want it confirmed by Wang", r)
+	}
+}
+
+func TestRescueDecidesAnObjectionAndReplacesTheKey(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t)
+	c, now := all[0], time.Now()
+	accounts := c.node().accounts
+	before, _ := accounts.Get("registrar")
+	fixture.Must(t, accounts.Replace(account.Replacement{By: "operator", Replaced: "registrar", Successor: "sun", At: now}, "孙丽", account.NewLinkSecret()))
+	fixture.Must(t, accounts.Object("registrar", "sun", account.FollowUp{}, now))
+	c.stop()
+
+	if _, err := RescueAccount(c.cfg, "registrar"); err == nil || !strings.Contains(err.Error(), "--objection") {
+		t.Errorf("a rescue before the decision: %v; want it refused", err)
+	}
+	fixture.Must(t, DecideObjection(c.cfg, "registrar", true))
+	fixture.Must(t, errorOf(RescueAccount(c.cfg, "registrar")))
+	c.start()
+
+	after, _ := c.node().accounts.Get("registrar")
+	if sun, _ := c.node().accounts.Get("sun"); !after.Active() || after.Key == before.Key || !sun.Closed {
+		t.Errorf("the rescued account is %+v, its successor %+v; want it open with another key than %s, and her closed", after, sun, before.Key)
+	}
+	await(t, "the alarm, and a credential for the new key", func() bool {
+		_, err := identity.Load(datadir.CredentialsDir(c.cfg), "registrar")
+		return err == nil && strings.Contains(fmt.Sprint(fixture.AlarmTexts(&c.node().alarms)), "decision of rescue")
+	})
 }

@@ -46,8 +46,13 @@ func TestPartnerOfOneRecoversTheFounder(t *testing.T) {
 	// The absent officer returns, and objects.
 	partner.factors[secondOfficer] = absent
 	n.sendSignIn(partner, secondOfficer)
-	n.b.sees("由孙丽接任").look("successor-undo")
-	n.submit(".main").sees("有人离岗").look("successor-undone")
+	n.b.sees("由孙丽接任").look("successor-replaced")
+	n.submit(".main").sees("请联系网络中的其他中心裁定").look("successor-objected")
+	n.await(founder, "due", `document.body.textContent.includes("提出异议")`)
+	n.as(founder.started, firstOfficer, "network")
+	n.follow("[href$='members/objections']").sees("孙丽").fill("[name=objection]", "sunli@"+partner.code, "[name=ruling]", "uphold").
+		press("[name=asked_director]").look("successor-decision")
+	n.submit("#job .main")
 	n.await(partner, "due", task)
 	n.await(founder, "due", `document.body.textContent.includes("已被撤销")`)
 }

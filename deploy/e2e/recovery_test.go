@@ -16,7 +16,7 @@ import (
 // recoveryJobs are the pages that [TestEveryNetworkRecovers], [TestFounderIsPutBack] and [TestPartnerOfOneRecoversTheFounder] use.
 var recoveryJobs = []string{
 	"members/lost", "members/withdraw-loss", "members/later-decisions", "members/put-back", "members/withheld", "members/restrict",
-	"members/certify-alone", "accounts/successor",
+	"members/certify-alone", "accounts/successor", "members/objections",
 }
 
 // TestTwoCentresRecoverInBrowser burns the founder of the smallest network: a county whose only partner is its city.

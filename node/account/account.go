@@ -55,7 +55,7 @@ type Account struct {
 	Suspended     bool      `json:"suspended,omitempty"`
 	Closed        bool      `json:"closed,omitempty"` // for good unless it is replaced; the name stays taken, for it stands in decisions
 
-	UndoUntil time.Time `json:"undo_until,omitzero"` // a successor has replaced it: although closed, it can sign in for [Store.UndoReplacement]
+	UndoUntil time.Time `json:"undo_until,omitzero"` // a successor has replaced it: although closed, it can sign in for [Store.Object]
 }
 
 // entry is an account as it is stored.

@@ -56,7 +56,7 @@ func (c *console) network(v *visit) error {
 	}
 	further := []string{"members/lost"} // also for the last member, whose partner waits to be recovered
 	if len(all.GetMembers()) > 1 {
-		further = []string{"members/connections", "members/lost"}
+		further = []string{"members/connections", "members/lost", "members/objections"}
 	}
 	for _, l := range c.jobLinks(v, "", further) {
 		p.Actions = append(p.Actions, routine.Link{Text: l.Text, Href: l.Href, Plain: true})

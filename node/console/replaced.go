@@ -16,8 +16,8 @@ func (c *console) replaced(v *visit) error {
 	at := "@" + c.me.GetCode()
 	c.me = nil // the node would refuse what the menu asks for
 
-	if name := v.r.PostForm.Get("undo_successor"); name != "" {
-		_, err := c.Successors.Undo(v.ctx, &nodepb.UndoSuccessorRequest{Successor: name})
+	if name := v.r.PostForm.Get("object_to"); name != "" {
+		_, err := c.Successors.Object(v.ctx, &nodepb.ObjectToSuccessorRequest{Successor: name})
 		return c.then(v, err, "people")
 	}
 

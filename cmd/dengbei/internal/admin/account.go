@@ -18,6 +18,7 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
 	"dengbei/node/access"
+	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -42,6 +43,7 @@ In a small archive ("staffing") a person may hold several roles, and "invite", "
 	}
 	cmd.AddCommand(accountLinkCommand(a), signInCommand(a), signOutCommand(a), sessionsCommand(a), revokeCommand(a), tokenCommand(a), renewCommand(a),
 		accountListCommand(a), accountAddCommand(a), accountResetCommand(a), accountLimitCommand(a), accountRescueCommand(a), rightsCommand(a),
+		accountObjectionsCommand(a),
 		accountStaffingCommand(a), accountRolesCommand(a), accountInviteCommand(a), accountLostCommand(a),
 		accountSuperiorCommand(a), accountAppointCommand(a),
 		accountChangeCommand(a, "suspend", "refuse an account from now on, at every centre", cli.AsSecurity, nodepb.AccountsClient.Suspend),
@@ -217,20 +219,28 @@ restores only the records that one of the lists names, and is refused what is ab
 }
 
 func accountRescueCommand(a *cli.App) *cobra.Command {
-	var file string
+	var file, objection string
 	cmd := &cobra.Command{
 		Use:   "rescue ACCOUNT --config FILE",
 		Short: "let an officer in again whom nobody else can help",
 		Long: `Put a one-time password and a credential for the account into the data directory of the stopped node, as its first start did. Have the auditor
 there: it stands in the logbook, and the account's holder finds his password gone. A centre with two people in each role never needs it.
 
-It also prints an enrolment link for the browser, which works without the network's CA. Using the link or the password ends the other.`,
+It also prints an enrolment link for the browser, which works without the network's CA. Using the link or the password ends the other.
+The credential has a new key, so copies of the earlier one no longer count.
+
+With --objection it only decides on the objection of the replaced officer ACCOUNT. To uphold it opens her account again and closes her
+successor's. To dismiss it closes hers for good.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			c, err := loadConfig(file)
 			if err != nil {
 				return err
 			}
+			if objection != "" {
+				return decideObjection(a, c, args[0], objection)
+			}
+
 			path, link, err := node.RescueAccountWithLink(c, args[0])
 			if err != nil {
 				return err
@@ -242,7 +252,20 @@ It also prints an enrolment link for the browser, which works without the networ
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "", "configuration `FILE` of the node (required)")
+	cmd.Flags().StringVar(&objection, "objection", "", "`DECISION` on the account's objection to its successor: uphold or dismiss")
 	return cmd
+}
+
+func decideObjection(a *cli.App, c config.Config, name, decision string) error {
+	if decision != "uphold" && decision != "dismiss" {
+		return term.Usagef("--objection %q: want uphold or dismiss", decision)
+	}
+	if err := node.DecideObjection(c, name, decision == "uphold"); err != nil {
+		return err
+	}
+	return a.Print(map[string]string{"account": name, "objection": decision}, func(w io.Writer) {
+		fmt.Fprintln(w, "the objection is decided; start the node, which tells every centre")
+	})
 }
 
 func rightsCommand(a *cli.App) *cobra.Command {

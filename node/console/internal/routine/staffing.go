@@ -13,6 +13,7 @@ func staffingJobs() []Job {
 		form("people/roles", "Staffing/SetRoles", "account roles ACCOUNT ROLE...", setRoles),
 		form("people/staffing", "Staffing/Change", "account staffing small|separate", changeStaffing),
 		form("accounts/successor", "Successors/Enrol", "account rescue ACCOUNT", someoneLeft),
+		form("members/objections", "Successors/Confirm", "account objections", decideOnObjection),
 	}
 }
 

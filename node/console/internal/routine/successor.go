@@ -20,6 +20,9 @@ func someoneLeft(r *Request) error {
 	for _, x := range state.GetOpen() {
 		s := r.section("")
 		s.Mood, s.Text = look, []string{r.Text("successor.open", name(x.GetSuccessor()), name(x.GetReplaced()), moment(x.GetUntilMillis()))}
+		if x.GetObjectedAtMillis() != 0 && x.GetDecidedBy() == "" {
+			s.Mood, s.Text = bad, []string{r.Text("successor.contested", name(x.GetReplaced()), name(x.GetSuccessor()))}
+		}
 	}
 
 	small := r.Me.GetStaffing() == string(account.Small)

@@ -112,8 +112,8 @@ func (s *Service) restrict(p profile) error {
 	}
 
 	failed := []error{once(datadir.Configuration, func() (bool, error) { return s.tightenSettings(p.Proposals), nil })}
-	if time.Now().Before(p.RestrictedUntil) {
-		failed = append(failed, once(datadir.Accounts, func() (bool, error) { return true, s.c.Accounts.RestrictAll(p.RestrictedUntil) }))
+	if time.Now().Before(p.RestrictedUntil) || len(p.Replacements) > 0 {
+		failed = append(failed, once(datadir.Accounts, func() (bool, error) { return true, s.restrictSuccessors(p) }))
 	}
 	for _, store := range slices.Sorted(maps.Keys(p.Decisions)) {
 		if d := s.c.Decisions[store]; d != nil {
@@ -121,6 +121,16 @@ func (s *Service) restrict(p profile) error {
 		}
 	}
 	return errors.Join(failed...)
+}
+
+func (s *Service) restrictSuccessors(p profile) error {
+	if err := s.c.Accounts.Inherit(p.Replacements); err != nil {
+		return err
+	}
+	if p.RestrictedUntil.After(s.c.Accounts.RestrictedUntil("")) { // release 0.6 kept only the date
+		return s.c.Accounts.RestrictAll(p.RestrictedUntil)
+	}
+	return nil
 }
 
 // formerProfile returns the profile from which this node takes what it lacks.

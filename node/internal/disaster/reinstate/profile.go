@@ -31,6 +31,8 @@ type profile struct {
 	Decisions map[datadir.Store]json.RawMessage `json:"decisions,omitempty"`
 
 	RestrictedUntil time.Time `json:"restricted_until,omitzero"` // the end of the last successor's restrictions
+
+	Replacements []account.Replacement `json:"replacements,omitempty"` // those that are open
 }
 
 // officers returns the accounts that were active.
@@ -115,6 +117,7 @@ func (s *Service) publish(ctx context.Context) error {
 		return err
 	}
 	s.last.People, s.last.RestrictedUntil = s.people(), s.c.Accounts.RestrictedUntil("")
+	s.last.Replacements = s.c.Accounts.OpenReplacements(time.Now())
 	var unexported error
 	s.last.Decisions, unexported = s.exportDecisions(s.last.Decisions)
 	text, err := json.Marshal(s.last)

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	"dengbei/node/account"
 	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/beijing"
+	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
@@ -16,7 +19,7 @@ import (
 	"dengbei/registry"
 )
 
-const notifyTimeout = 5 * time.Second
+const askTimeout = 5 * time.Second
 
 // Job notifies the centres that do not know of a replacement yet, and ends the replaced accounts whose time is over.
 func (s *Service) Job() job.Job {
@@ -29,6 +32,16 @@ func (s *Service) Job() job.Job {
 }
 
 func (s *Service) notifyAll(ctx context.Context) error {
+	if slices.ContainsFunc(s.c.Accounts.Replacements(), func(r account.Replacement) bool { return r.Unplanned }) {
+		next, err := s.followUp()
+		if err != nil {
+			return err
+		}
+		if err := s.c.Accounts.PlanFollowUps(next); err != nil {
+			return err
+		}
+	}
+
 	for _, r := range s.c.Accounts.Replacements() {
 		for _, code := range r.Unnotified {
 			if s.notify(ctx, code, view(r)) != nil { // it is away, or runs an earlier release
@@ -47,6 +60,14 @@ func (s *Service) notify(ctx context.Context, code string, r *nodepb.OfficerRepl
 		return s.raise(code, r)
 	}
 
+	return s.ask(ctx, code, func(ctx context.Context, there nodepb.SuccessorsClient) error {
+		_, err := there.Notify(ctx, r)
+		return err
+	})
+}
+
+// ask makes one call to another centre.
+func (s *Service) ask(ctx context.Context, code string, do func(context.Context, nodepb.SuccessorsClient) error) error {
 	m, err := s.c.Ledger.State().Member(code)
 	if err != nil {
 		return err
@@ -56,10 +77,9 @@ func (s *Service) notify(ctx context.Context, code string, r *nodepb.OfficerRepl
 		return err
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, askTimeout)
 	defer cancel()
-	_, err = nodepb.NewSuccessorsClient(conn).Notify(ctx, r)
-	return err
+	return do(ctx, nodepb.NewSuccessorsClient(conn))
 }
 
 // Notify implements [nodepb.SuccessorsServer].
@@ -78,9 +98,21 @@ func (s *Service) Notify(ctx context.Context, r *nodepb.OfficerReplacement) (*no
 // raise returns once the alarm is on disk, since it is not sent again.
 func (s *Service) raise(code string, r *nodepb.OfficerReplacement) error {
 	date := day(time.UnixMilli(r.GetAtMillis()))
-	what := message.New("successor.enrolled", "centre", code, "date", date, "by", r.GetBy(), "old", r.GetReplaced(), "new", r.GetSuccessor())
-	if r.GetUndone() {
-		what = message.New("successor.undone", "centre", code, "date", date, "by", r.GetBy(), "old", r.GetReplaced(), "new", r.GetSuccessor())
+	facts := []string{"centre", code, "date", date, "by", r.GetBy(), "old", r.GetReplaced(), "new", r.GetSuccessor()}
+	decision := append(slices.Clip(facts), "person", call.Clip(r.GetDecidedBy(), 80))
+
+	var what *message.Message
+	switch decided := r.GetDecidedBy() != ""; {
+	case decided && r.GetUndone():
+		what = message.New("successor.upheld", decision...)
+	case decided:
+		what = message.New("successor.dismissed", decision...)
+	case r.GetUndone(): // with an earlier replacement, or at a centre of release 0.6
+		what = message.New("successor.undone", facts...)
+	case r.GetObjectedAtMillis() != 0:
+		what = message.New("successor.objected", facts...)
+	default:
+		what = message.New("successor.enrolled", facts...)
 	}
 
 	s.c.Alarms.RaiseError(alarm.Successor, "", what, time.Now())

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"dengbei/node/access"
+	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/people/dualcontrol"
@@ -36,6 +37,7 @@ var restricted = []string{
 	nodepb.Accounts_Close_FullMethodName, nodepb.AccountRescue_Link_FullMethodName, nodepb.SingleSignOn_Link_FullMethodName,
 	nodepb.Staffing_Change_FullMethodName, nodepb.Staffing_SetRoles_FullMethodName, nodepb.Staffing_Invite_FullMethodName,
 	nodepb.Appointments_Appoint_FullMethodName, nodepb.Successors_Enrol_FullMethodName,
+	nodepb.Successors_Undo_FullMethodName, nodepb.Successors_Confirm_FullMethodName,
 }
 
 // Restrict refuses a call that a replacement rules out. It has to see every call: those that an approval runs too, and without their
@@ -47,11 +49,11 @@ func (s *Service) Restrict(c rpc.Call, now time.Time) error {
 	}
 
 	if who.Code == s.c.Centre {
-		if a, _ := s.c.Accounts.Get(who.Account); a.Closed && (!now.Before(a.UndoUntil) || !servesUndoing(c)) {
+		if a, _ := s.c.Accounts.Get(who.Account); a.Closed && (!now.Before(a.UndoUntil) || !servesObjecting(c)) {
 			return message.New("successor.replaced").Wrap(rpc.ErrDenied)
 		}
-		if until := s.c.Accounts.RestrictedUntil(who.Account); now.Before(until) && s.isRestricted(c, now) {
-			return message.New("successor.restricted", "date", day(until)).Wrap(rpc.ErrState)
+		if why := s.restriction(who.Account, now); why != nil && s.isRestricted(c, now) {
+			return why.Wrap(rpc.ErrState)
 		}
 	}
 
@@ -61,9 +63,25 @@ func (s *Service) Restrict(c rpc.Call, now time.Time) error {
 	return nil
 }
 
-func servesUndoing(c rpc.Call) bool {
+// restriction says why an account is restricted, or returns nil.
+func (s *Service) restriction(name string, now time.Time) *message.Message {
+	if s.c.Accounts.Contested(name) {
+		return message.New("successor.contested")
+	}
+	until := s.c.Accounts.RestrictedUntil(name)
+	if !now.Before(until) {
+		return nil
+	}
+
+	if slices.ContainsFunc(s.c.Accounts.Replacements(), func(r account.Replacement) bool { return r.Successor == name }) {
+		return message.New("successor.restricted", "date", day(until))
+	}
+	return message.New("successor.unknown_name", "date", day(until))
+}
+
+func servesObjecting(c rpc.Call) bool {
 	switch req := c.Request.(type) {
-	case *nodepb.MeRequest, *nodepb.ShowSuccessorsRequest, *nodepb.UndoSuccessorRequest:
+	case *nodepb.MeRequest, *nodepb.ShowSuccessorsRequest, *nodepb.ObjectToSuccessorRequest:
 		return true
 	case *nodepb.RevokeRequest:
 		return req.GetId() == "" // she signs out
@@ -90,7 +108,7 @@ func (s *Service) isRestricted(c rpc.Call, now time.Time) bool {
 func (s *Service) checkBlock(approver identity.Peer, number string, now time.Time) error {
 	var successors []string
 	for _, r := range s.c.Accounts.Replacements() {
-		if r.Open(now) || r.Undone && r.By+"@"+s.c.Centre == call.AccountOf(approver.Subject) {
+		if r.Open(now) || s.c.Accounts.Contested(r.Successor) || r.Undone && r.By+"@"+s.c.Centre == call.AccountOf(approver.Subject) {
 			successors = append(successors, r.Successor)
 		}
 	}

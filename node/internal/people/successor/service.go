@@ -1,7 +1,7 @@
 // Package successor lets the remaining officer of a small archive replace an absent one (接任), with her own share and the sealed envelope's.
 //
-// The node cannot tell whether the successor is a second person. So every centre is notified, and for 14 days the replaced officer can undo
-// it, and the successor takes no part in what could not be taken back. All state is in the accounts, so nothing here needs a quorum.
+// The node cannot tell whether the successor is a second person. So every centre is notified, and for 14 days the replaced officer can
+// object, and the successor takes no part in what could not be taken back. All state is in the accounts, so nothing here needs a quorum.
 package successor
 
 import (
@@ -75,6 +75,7 @@ func (s *Service) Show(ctx context.Context, _ *nodepb.ShowSuccessorsRequest) (_ 
 func view(r account.Replacement) *nodepb.OfficerReplacement {
 	return &nodepb.OfficerReplacement{
 		By: r.By, Replaced: r.Replaced, Successor: r.Successor, AtMillis: r.At.UnixMilli(), UntilMillis: r.Until().UnixMilli(), Undone: r.Undone,
+		ObjectedAtMillis: call.MillisOf(r.ObjectedAt), DecidedBy: r.DecidedBy,
 	}
 }
 
@@ -92,19 +93,6 @@ func (s *Service) Enrol(ctx context.Context, req *nodepb.EnrolSuccessorRequest) 
 		return nil, err
 	}
 	return s.c.Staffing.Replace(ctx, req, next)
-}
-
-// Undo implements [nodepb.SuccessorsServer].
-func (s *Service) Undo(ctx context.Context, req *nodepb.UndoSuccessorRequest) (*nodepb.UndoSuccessorReply, error) {
-	if err := call.RequireOwnCentre(ctx, s.c.Centre); err != nil {
-		return nil, err
-	}
-
-	next, err := s.followUp()
-	if err != nil {
-		return nil, err
-	}
-	return &nodepb.UndoSuccessorReply{}, s.c.Accounts.UndoReplacement(rpc.CallerOf(ctx).Subject.Account, req.GetSuccessor(), next, time.Now())
 }
 
 // followUp includes this centre, whose alarm reaches its own people, and lost centres, which are notified after their recovery.
@@ -136,7 +124,9 @@ func (s *Service) Due() ([]*nodepb.DueItem, error) {
 		return nil, err
 	}
 
-	i := slices.IndexFunc(all, func(r account.Replacement) bool { return r.KeysRetiredAtMillis == shares.GetKeysRetiredAtMillis() })
+	i := slices.IndexFunc(all, func(r account.Replacement) bool {
+		return !r.Recovered && r.KeysRetiredAtMillis == shares.GetKeysRetiredAtMillis()
+	})
 	if i < 0 {
 		return nil, nil
 	}
