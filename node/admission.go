@@ -24,14 +24,28 @@ func (n *Node) guard() rpc.ServerConfig {
 	}
 }
 
-// rolesOf is for [rpc.ServerConfig]. A visitor has only the role in the credential.
+// rolesOf is for [rpc.ServerConfig]. A visitor has the role in the credential, and may be the auditor, which only its centre knows.
 func (n *Node) rolesOf(p identity.Peer) []identity.Role {
 	if p.Subject.Officer() && p.Subject.ServerID() == n.serverID {
 		if a, err := n.accounts.Holder(p.Subject.Account, p.Subject.Roles[0], keyOf(p)); err == nil {
 			return a.Roles()
 		}
+	} else if p.Subject.Officer() {
+		return withAuditor(p.Subject.Roles)
 	}
 	return p.Subject.Roles
+}
+
+func withAuditor(roles []identity.Role) []identity.Role {
+	if slices.Contains(roles, identity.Auditor) {
+		return roles
+	}
+	return append(slices.Clip(roles), identity.Auditor)
+}
+
+// readsOwnLogbook reports whether a method gives a visitor nothing but the audit log of the visitor's own centre.
+func readsOwnLogbook(method string) bool {
+	return method == nodepb.Logbooks_List_FullMethodName || method == nodepb.Logbooks_Read_FullMethodName
 }
 
 // admit is for [rpc.ServerConfig]. Only an officer's own centre knows whether he still is one, so others ask there with every call.
@@ -124,6 +138,9 @@ func (n *Node) askHome(ctx context.Context, a rpc.Arrival, bare bool) (identity.
 		return p, fmt.Errorf("centre %s has to answer for %s (%v): %w", s.Code, s, err, rpc.ErrAway)
 	}
 	p.Session, p.Limits = reply.GetSession(), rpc.LimitsOf(reply.GetLimits())
+	if reply.GetAuditor() && readsOwnLogbook(a.Method) {
+		p.Subject.Roles = withAuditor(s.Roles)
+	}
 	return p, err
 }
 
@@ -141,5 +158,5 @@ func (s accountsService) Visitor(_ context.Context, req *nodepb.VisitorRequest) 
 	if err != nil {
 		return nil, err
 	}
-	return &nodepb.VisitorReply{Limits: rpc.LimitsMessage(p.Limits), Session: p.Session}, nil
+	return &nodepb.VisitorReply{Limits: rpc.LimitsMessage(p.Limits), Session: p.Session, Auditor: p.Subject.Has(identity.Auditor)}, nil
 }

@@ -98,6 +98,12 @@ func TestRemovedCentreIsClosedIntoASuccessor(t *testing.T) {
 	fixture.Must(t, err)
 
 	network := cluster.NetworkServer{Service: province.node().services.Cluster}
+	for code, want := range map[string]bool{province.cfg.Centre: true, county.cfg.Centre: false} {
+		stakes, err := network.PrepareRemoval(province.as("zhang"), &nodepb.PrepareRemovalRequest{Code: code})
+		if err != nil || len(stakes.GetCopies()) != 1 || stakes.GetCopies()[0].GetLastOffsite() != want {
+			t.Errorf("with %s go %v, %v; want one copy, the last off-site one: %t", code, stakes.GetCopies(), err, want)
+		}
+	}
 	prepared, err := network.PrepareRemoval(province.as("zhang"), &nodepb.PrepareRemovalRequest{Code: county.cfg.Centre, Reason: "机构撤并"})
 	fixture.Must(t, err)
 	_, err = network.Remove(province.as("li"), &nodepb.RemoveRequest{Code: county.cfg.Centre, Id: prepared.GetMember().GetMember().GetRemoval().GetId()})

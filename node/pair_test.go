@@ -2,6 +2,7 @@ package node
 
 import (
 	"net/http"
+	"path/filepath"
 	"regexp"
 	"strings"
 	"testing"
@@ -9,6 +10,7 @@ import (
 
 	"dengbei/node/account"
 	"dengbei/node/alarm"
+	"dengbei/node/config"
 	"dengbei/node/escrow"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
@@ -62,6 +64,8 @@ func TestAHealthyPairHasAnEmptyInbox(t *testing.T) {
 			o.says(o.page(who, "/copies"), `!class="count"`, "!mood look", "!mood bad", "未达到保护等级的要求。已由两人确认", "!验证过")
 		}
 	}
+	o.says(o.page("operator", "/copies"), "!mood good", "告警无人接收", `href="/recipients"`)
+	o.useNotifications(config.Notifications{Rules: []config.Rule{{Name: "值班室", File: filepath.Join(t.TempDir(), "alarms")}}})
 	wantCalm()
 
 	o.RegisteredRecords(t, "二")

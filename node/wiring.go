@@ -28,8 +28,9 @@ func (n *Node) parts() *wiring.Parts {
 		MayCertify: n.byGate((*witnessing.Service).MayCertify), MayAnnounce: n.byGate((*witnessing.Service).MayAnnounce),
 		CheckAuditHead: n.checkAuditHead, AskPosition: n.positionAsker(),
 
-		Notifies: func() bool { return len(n.notifier.Load().Outcomes()) > 0 },
-		Restart:  func() { n.restartWith(withConsoleChanges(n.configInForce())) },
+		Notifies:    func() bool { return len(n.notifier.Load().Outcomes()) > 0 },
+		AlarmsReach: func() bool { return n.notifier.Load().Reaches() },
+		Restart:     func() { n.restartWith(withConsoleChanges(n.configInForce())) },
 	}
 }
 

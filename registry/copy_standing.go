@@ -201,6 +201,7 @@ type Copy struct {
 	Repository string
 	Owner      string
 	Elsewhere  int // other members that are known to have all of it
+	OffSite    int // those of them that are not the owner
 }
 
 // CopiesAt returns the copies that a member has, whole or not, by repository. Each says how many others replace it.
@@ -227,6 +228,9 @@ func (r *Reader) CopiesAt(m *registrypb.Member) ([]Copy, error) {
 				has = has || x.Receipt == nil || x.Receipt.GetHolderSerial() == m.GetSerial()
 			} else if x.Replaces(head.GetSequence()) {
 				c.Elsewhere++
+				if x.Centre != p.GetOwner() {
+					c.OffSite++
+				}
 			}
 		}
 		if has {

@@ -55,8 +55,8 @@ func TestOwnersCopyReplacesAHoldersOnlyWhileItIsKnownWhole(t *testing.T) {
 	serial := func() uint64 { return must(l.s.Member(shangcheng))(t).GetSerial() }
 	want := func(when string, elsewhere int) {
 		t.Helper()
-		if copies := must(l.s.CopiesAt(must(l.s.Member(wenzhou))(t)))(t); copies[0].Elsewhere != elsewhere {
-			t.Errorf("%s: %+v; want %d elsewhere", when, copies, elsewhere)
+		if copies := must(l.s.CopiesAt(must(l.s.Member(wenzhou))(t)))(t); copies[0].Elsewhere != elsewhere || copies[0].OffSite != 0 {
+			t.Errorf("%s: %+v; want %d elsewhere, and none off-site", when, copies, elsewhere)
 		}
 	}
 

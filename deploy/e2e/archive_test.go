@@ -56,7 +56,7 @@ func TestArchiveWithoutAShell(t *testing.T) {
 	w.rescueOperator(city)
 	w.reload(city, identity.Custodian, "copies", `document.querySelectorAll("[id^=copies-] tbody tr").length == 2 && !document.querySelector("[id^=copies-] .bad")`)
 	for _, c := range []*started{county, city} {
-		w.reload(c, identity.Operator, "copies", `document.querySelector("#recoverable.good")`)
+		w.reload(c, identity.Operator, "copies", wouldComeBack)
 	}
 	w.b.sees("网络根密钥也凭这些文件取回").look("recoverable")
 	w.as(province, identity.Registrar, "centres").sees("能恢复").look("recoverable-centres")

@@ -126,12 +126,15 @@ func (n *consoleNetwork) wantRecords(c *consoleCentre) {
 	}
 }
 
+// wouldComeBack holds on the safety page of a centre that could be recovered, whether or not its alarms have a recipient.
+const wouldComeBack = `document.querySelector("#recoverable:is([data-state=ready], [data-state=unwatched])")`
+
 // wantGreen waits until every partner has each centre's newest record, and its safety page says that it would come back.
 func (n *consoleNetwork) wantGreen() {
 	n.t.Helper()
 	for _, c := range n.centres {
 		n.awaitCopies(c, c.records[len(c.records)-1])
-		n.await(c, "copies", `document.querySelector("#recoverable.good")`)
+		n.await(c, "copies", wouldComeBack)
 		n.shot("safety")
 	}
 }

@@ -50,7 +50,7 @@ func TestVerdictOnSafety(t *testing.T) {
 
 func TestOnlyARecoverableCentreIsGreen(t *testing.T) {
 	why := message.New("recoverable.departed", "names", "李明")
-	for state, mood := range map[string]string{"ready": "good", "at_risk": "look", "partial": "look", "blocked": "bad", "unknown": "bad", "later": "look"} {
+	for state, mood := range map[string]string{"ready": "good", "unwatched": "look", "at_risk": "look", "partial": "look", "blocked": "bad", "unknown": "bad", "later": "look"} {
 		answer := &nodepb.Recoverability{State: state, Problems: []*nodepb.RecoveryNote{{Text: why.Text, Parts: rpc.PartsOf(why), Topic: "escrow"}}}
 		n := nodeWithANearCopy(identity.Operator)
 		n.replies["Operation/Safety"] = &nodepb.SafetyReply{Recoverability: answer, Repositories: []*nodepb.RepositorySafety{{Copies: 2, Met: true}}}

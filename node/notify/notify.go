@@ -97,6 +97,23 @@ func (n *Notifier) Outcomes() []Outcome {
 	return slices.Clone(n.outcomes)
 }
 
+// Reaches reports whether each critical alarm has a rule that wants it, and whose last delivery has not failed.
+func (n *Notifier) Reaches() bool {
+	var working []config.Rule
+	for i, o := range n.Outcomes() {
+		if !o.undelivered() {
+			working = append(working, n.cfg.Rules[i])
+		}
+	}
+
+	for _, k := range alarm.Kinds() {
+		if k.Severity() == alarm.Critical && !slices.ContainsFunc(working, func(r config.Rule) bool { return wants(r, k) }) {
+			return false
+		}
+	}
+	return true
+}
+
 // Test has every rule deliver a message, whatever the hour.
 func (n *Notifier) Test(ctx context.Context, f Facts) []Outcome {
 	var all sync.WaitGroup

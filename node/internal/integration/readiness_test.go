@@ -80,6 +80,10 @@ func TestRecoverableFromAPartner(t *testing.T) {
 	c.wantRecoverable("ready", 0)
 	c.wantOnSheet("全部档案都能恢复", "档案从杭州市取回", "账户 jia", "两张纸条", "不需要别的文件", "请任一其他中心", "都须开机联网")
 
+	c.Readiness.AlarmsReach = func() bool { return false }
+	c.wantRecoverable("unwatched unwatched", 0)
+	c.Readiness.AlarmsReach = func() bool { return true }
+
 	online = nil
 	c.wantRecoverable("at_risk silent", 1)
 	online = []string{"330100-2"}
@@ -104,6 +108,47 @@ func TestRecoverableFromAPartner(t *testing.T) {
 	if r := c.Readiness.Assess(t.Context()); r.GetState() != "unknown" {
 		t.Errorf("with a damaged list of keys: %v", r)
 	}
+}
+
+func TestAWaitingSubmissionWouldNotComeBack(t *testing.T) {
+	t.Parallel()
+	centre := newTestCentre(t, func(c *config.Config) { c.AuditEvery = 0 })
+	c := withTwoHolders(t, centre.Centre)
+	c.RegisteredRecords(t, "one")
+	centre.copyHolder(t, "330100")
+	c.Readiness.Online = func() []string { return []string{"330100-2"} }
+	c.splitAndCollect()
+	c.wantRecoverable("ready", 0)
+
+	c.Accepted(t, "two")
+	c.wantRecoverable("partial quarantined", 0)
+}
+
+func TestNewKeysLeaveATaskForTheSetOfACentreWithAPartner(t *testing.T) {
+	t.Parallel()
+	v := newVault(t)
+	c := withTwoHolders(t, v.Centre)
+	c.splitAndCollect()
+	c.RegisteredRecords(t, "one")
+	c.Certify(t)
+	v.fill("a", 0)
+	partner := fixture.MemberOf(t, "330100")
+	partner.Voter = false
+	c.Enrol(t, partner)
+
+	want := func(when string, task bool) {
+		t.Helper()
+		asks := slices.ContainsFunc(c.Readiness.Due(t.Context()), func(x *nodepb.DueItem) bool { return strings.Contains(x.String(), "set_before_split") })
+		shares, err := c.Recovery.SharesWithAdvice(t.Context())
+		if keeps := len(shares.GetCentre().GetEarlierSets()) > 0; err != nil || asks != task || keeps != task {
+			t.Errorf("%s: a task %t, the old shares are kept %t, %v; want %t", when, asks, keeps, err, task)
+		}
+	}
+	want("at first", false)
+	c.splitAndCollect()
+	want("after a split", true)
+	v.fill("a", 0)
+	want("after adding to the set", false)
 }
 
 func TestRecoverableFromASet(t *testing.T) {

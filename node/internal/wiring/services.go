@@ -401,7 +401,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Readiness = &readiness.Service{
 		Centre: c.Config.Centre, Ledger: c.Ledger, Losses: p.Losses, Repositories: l.Repos, Cluster: s.Cluster, Offsite: s.Offsite,
-		Recovery: s.Recovery, Offline: s.Offline,
+		Recovery: s.Recovery, Offline: s.Offline, Quarantined: s.Pipeline.Waiting, AlarmsReach: p.AlarmsReach,
 		Online: func() []string { return slices.DeleteFunc(p.online(), s.Witnessing.HasOtherHistory) },
 	}
 	s.Setup, err = setup.Open(setup.Config{

@@ -110,6 +110,7 @@ type Parts struct {
 	ReadLogbookCopy  func(ctx context.Context, at, serverID string, after, last uint64, f func([]byte) error) error
 	DialPeer         func(serverID string) (grpc.ClientConnInterface, error) // for short calls
 	Notifies         func() bool                                             // whether any notification rule is in force
+	AlarmsReach      func() bool                                             // whether those that work cover every critical alarm
 	UseNotifications func(config.Notifications)
 	RestartWith      func(config.Config)
 	Restart          func() // with the present configuration

@@ -78,9 +78,10 @@ func removalOf(s *nodepb.MemberStatus) *removalView {
 }
 
 type memberCopyView struct {
-	Repository string `json:"repository"`
-	Owner      string `json:"owner"`
-	Elsewhere  uint32 `json:"elsewhere"`
+	Repository  string `json:"repository"`
+	Owner       string `json:"owner"`
+	Elsewhere   uint32 `json:"elsewhere"`
+	LastOffsite bool   `json:"last_offsite"`
 }
 
 func networkRemoveCommand(a *cli.App) *cobra.Command {
@@ -111,7 +112,7 @@ successor, it is recovered like a lost one.`,
 					Copies  []memberCopyView `json:"copies"`
 				}{memberOf(r.GetMember()), r.GetRecords(), []memberCopyView{}}
 				for _, x := range r.GetCopies() {
-					v.Copies = append(v.Copies, memberCopyView{x.GetRepository(), x.GetOwner(), x.GetElsewhere()})
+					v.Copies = append(v.Copies, memberCopyView{x.GetRepository(), x.GetOwner(), x.GetElsewhere(), x.GetLastOffsite()})
 				}
 				return a.Print(v, func(w io.Writer) {
 					fmt.Fprintf(w, "centre\t%s\n", v.Member.ServerID)
@@ -121,6 +122,9 @@ successor, it is recovered like a lost one.`,
 					fmt.Fprintf(w, "records\t%d, which stay registered\n", v.Records)
 					for _, x := range v.Copies {
 						fmt.Fprintf(w, "copy\t%s of %s; %d other centres have all of it\n", x.Repository, x.Owner, x.Elsewhere)
+						if x.LastOffsite {
+							fmt.Fprintf(w, "warning\tthe last off-site copy of %s goes with this centre: have another centre hold it first\n", x.Repository)
+						}
 					}
 					if v.Member.Removal == nil {
 						fmt.Fprintln(w, "removal\tnot prepared: give --reason")

@@ -82,7 +82,7 @@ func (w *world) loseUncopied() {
 func (w *world) isCalledSafe(r *record) bool {
 	safety := r.centre.safety()
 	elsewhere := slices.ContainsFunc(w.countedAt(r.show(), safety), func(c *centre) bool { return c != r.centre })
-	return elsewhere || slices.Contains([]string{"ready", "at_risk"}, safety.GetRecoverability().GetState())
+	return elsewhere || slices.Contains([]string{"ready", "unwatched", "at_risk"}, safety.GetRecoverability().GetState())
 }
 
 // loseInPurge loses the owner or a holder in the first moments of a purge.

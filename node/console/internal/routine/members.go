@@ -137,6 +137,9 @@ func dependencies(r *Request, s *Section) (only []Choice, err error) {
 		if r.fact(s, "copies.repository", name); c.GetElsewhere() == 0 {
 			only = append(only, Choice{Value: c.GetRepository(), Text: name})
 		}
+		if c.GetLastOffsite() {
+			s.Mood, s.Text = bad, append(s.Text, r.Text("removal.last_offsite", r.Name(c.GetRepository()), r.Centre(c.GetOwner())))
+		}
 	}
 	return only, err
 }

@@ -53,6 +53,9 @@ func (r *Request) split(heading, never string, x *nodepb.SplitStatus) *Section {
 	} else if s.Mood == look && x.GetEarlierHeld() {
 		s.Text = append(s.Text, r.Text("escrow.earlier_held"))
 	}
+	if sets := x.GetEarlierSets(); len(sets) > 0 {
+		s.Mood, s.Text = look, slices.Insert(s.Text, 0, r.Text("escrow.earlier_sets", strings.ToUpper(r.list(sets))))
+	}
 	return s
 }
 

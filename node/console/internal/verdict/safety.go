@@ -25,8 +25,9 @@ func SafetyOf(reply *nodepb.SafetyReply, alarms []*nodepb.Alarm) Safety {
 	}
 	grave := Alarms(alarms, alarm.Critical, alarm.Records, alarm.Copies)
 	recovery := recoveryMood(reply.GetRecoverability())
+	unwatched := reply.GetRecoverability().GetState() == "unwatched" // and recoverable
 	switch r, doubts := s.Weakest, Alarms(alarms, alarm.Warning, alarm.Records, alarm.Copies, alarm.Node); {
-	case r != nil && r.GetCopies() == 0 && recovery != "good": // else an offline set has everything
+	case r != nil && r.GetCopies() == 0 && recovery != "good" && !unwatched: // else an offline set has everything
 		s.Verdict = Verdict{"bad", "safe.alone", 0}
 	case grave > 0:
 		s.Verdict = Verdict{"bad", "safe.alarms", grave}
@@ -40,6 +41,8 @@ func SafetyOf(reply *nodepb.SafetyReply, alarms []*nodepb.Alarm) Safety {
 		s.Verdict = Verdict{"look", "safe.short", 0}
 	case doubts > 0:
 		s.Verdict = Verdict{"look", "safe.alarms", doubts}
+	case unwatched:
+		s.Verdict = Verdict{"look", "safe.unwatched", 0}
 	case recovery != "good":
 		s.Verdict = Verdict{"look", "safe.unrecoverable", 0}
 	case !r.GetMet():

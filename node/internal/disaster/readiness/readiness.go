@@ -35,6 +35,8 @@ type Service struct {
 	Recovery     *recovery.Service
 	Offline      *offline.Service
 	Online       func() []string // server IDs of the other members that are alive
+	Quarantined  func() int      // submissions that were received, and are neither registered nor closed
+	AlarmsReach  func() bool     // somebody is told of every critical alarm
 }
 
 // grade orders the states of [nodepb.Recoverability]. The highest that was found is the answer.
@@ -42,6 +44,7 @@ type grade int
 
 const (
 	ready grade = iota
+	unwatched
 	atRisk
 	partial
 	blocked
@@ -53,6 +56,8 @@ func (g grade) describe() (state string, answer *message.Message) {
 	switch g {
 	case ready:
 		return "ready", message.New("recoverable.ready")
+	case unwatched:
+		return "unwatched", message.New("recoverable.ready")
 	case atRisk:
 		return "at_risk", message.New("recoverable.at_risk")
 	case partial:
@@ -69,11 +74,13 @@ func (g grade) describe() (state string, answer *message.Message) {
 type topic string
 
 const (
-	noTopic      topic = ""
-	onEscrow     topic = "escrow"
-	onAgreements topic = "agreements"
-	onMedia      topic = "media"
-	onNetwork    topic = "network"
+	noTopic       topic = ""
+	onEscrow      topic = "escrow"
+	onAgreements  topic = "agreements"
+	onMedia       topic = "media"
+	onNetwork     topic = "network"
+	onSubmissions topic = "submissions"
+	onRecipients  topic = "recipients"
 )
 
 // assessment is one answer while it is worked out.
@@ -146,9 +153,11 @@ func (a *assessment) run(ctx context.Context) (err error) {
 	if len(a.Losses.Alarms()) > 0 {
 		a.problem(partial, noTopic, message.New("recoverable.lost_records"))
 	}
-	if err := errors.Join(a.checkKeys(), a.checkTrials(), a.checkRoute(), a.checkCA(ctx)); err != nil {
+	if err := errors.Join(a.checkKeys(), a.checkTrials(), a.checkRoute(), a.checkCA(ctx), a.checkGuardian()); err != nil {
 		return err
 	}
+	a.checkQuarantine()
+	a.checkAlarms()
 	if a.route.Way == replacement.WayFromSet {
 		return a.checkSet(ctx)
 	}
@@ -156,6 +165,7 @@ func (a *assessment) run(ctx context.Context) (err error) {
 	if recovery.KeepEarlier(a.shares) {
 		a.task(atRisk, onEscrow, message.New("recoverable.keep_earlier"))
 	}
+	a.checkEarlierSets()
 	a.findSilent()
 	if err := a.checkCopies(); err != nil {
 		return err
@@ -174,6 +184,10 @@ func (a *assessment) problem(g grade, t topic, what error) {
 // task notes a problem that nothing else reports.
 func (a *assessment) task(g grade, t topic, what error) {
 	a.problem(g, t, what)
+	a.remind(what)
+}
+
+func (a *assessment) remind(what error) {
 	a.tasks = append(a.tasks, call.Remind(&nodepb.DueItem{Kind: "recoverability", Subject: a.Centre}, what))
 }
 

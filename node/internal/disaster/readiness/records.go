@@ -42,6 +42,22 @@ func (a *assessment) readHeads() error {
 	return nil
 }
 
+// checkQuarantine counts what is on this server alone, because only a registration has it copied.
+func (a *assessment) checkQuarantine() {
+	if n := a.Quarantined(); n > 0 {
+		a.problem(partial, onSubmissions, message.New("recoverable.quarantined", "n", fmt.Sprint(n)))
+	}
+}
+
+// checkEarlierSets is for a centre with a partner. Its recovery needs no set, so the answer stays.
+func (a *assessment) checkEarlierSets() {
+	if sets := a.shares.GetCentre().GetEarlierSets(); len(sets) > 0 {
+		what := message.New("recoverable.set_before_split", "set", strings.ToUpper(strings.Join(sets, "、")))
+		a.cautions = append(a.cautions, noteOf(what, onMedia))
+		a.remind(what)
+	}
+}
+
 // checkCopies says which centres have the records, and how many backups have no copy.
 func (a *assessment) checkCopies() error {
 	var sources []string

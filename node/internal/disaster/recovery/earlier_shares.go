@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -35,6 +36,10 @@ func (s *Service) SharesWithAdvice(ctx context.Context) (*nodepb.SharesReply, er
 	if err != nil {
 		return nil, err
 	}
+	if split := reply.GetCentre(); split != nil {
+		split.EarlierSets = s.earlierSets()
+	}
+
 	waiting, err := s.unreplicated()
 	if err != nil || waiting == (newBundles{}) {
 		return reply, err
@@ -55,6 +60,23 @@ func (s *Service) SharesWithAdvice(ctx context.Context) (*nodepb.SharesReply, er
 		split.KeepEarlier = onSet < waiting.ca.sinceMillis
 	}
 	return reply, nil
+}
+
+// earlierSets names the offline sets that the present shares do not open. An unreadable inventory must not keep officers from their shares,
+// and the safety page reports it.
+func (s *Service) earlierSets() (names []string) {
+	all, err := s.offsite.AllCarriers()
+	if err != nil {
+		return nil
+	}
+
+	before, _ := s.offsite.SetsBeforeSplit(all)
+	for _, name := range slices.Sorted(maps.Keys(before)) {
+		if before[name] {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // KeepEarlier reports whether a reply of [Service.SharesWithAdvice] says to keep earlier shares of either kind.

@@ -227,7 +227,8 @@ func (s *Service) stakes(m *registrypb.Member) (*nodepb.PrepareRemovalReply, err
 	}
 	reply := &nodepb.PrepareRemovalReply{Member: status[0], Records: records}
 	for _, x := range copies {
-		reply.Copies = append(reply.Copies, &nodepb.HeldCopy{Repository: x.Repository, Owner: x.Owner, Elsewhere: uint32(x.Elsewhere)})
+		last := x.Owner != m.GetCode() && x.OffSite == 0
+		reply.Copies = append(reply.Copies, &nodepb.HeldCopy{Repository: x.Repository, Owner: x.Owner, Elsewhere: uint32(x.Elsewhere), LastOffsite: last})
 	}
 	return reply, nil
 }

@@ -1,0 +1,35 @@
+package notify
+
+import (
+	"log/slog"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"dengbei/node/alarm"
+	"dengbei/node/config"
+)
+
+func TestOnlyWorkingRulesForAllSubjectsReachSomebody(t *testing.T) {
+	dir := t.TempDir()
+	file := filepath.Join(dir, "alarms")
+	network := config.Rule{Name: "network", File: file, Subjects: []alarm.Subject{alarm.Network}}
+	others := config.Rule{Name: "others", File: file + "2", Subjects: []alarm.Subject{alarm.Records, alarm.Copies, alarm.Node, alarm.Security}}
+
+	for name, tt := range map[string]struct {
+		rules []config.Rule
+		want  bool
+	}{
+		"no rule":         {nil, false},
+		"one subject":     {[]config.Rule{network}, false},
+		"two that add up": {[]config.Rule{network, others}, true},
+		"critical only":   {[]config.Rule{{Name: "urgent", File: file, Severity: alarm.Critical}}, true},
+		"one that fails":  {[]config.Rule{{Name: "folder", File: dir}}, false},
+	} {
+		n := Open(config.Notifications{Rules: tt.rules}, filepath.Join(dir, "told"), slog.New(slog.DiscardHandler))
+		n.Test(t.Context(), Facts{At: time.Now()})
+		if got := n.Reaches(); got != tt.want {
+			t.Errorf("%s: Reaches = %t; want %t", name, got, tt.want)
+		}
+	}
+}
