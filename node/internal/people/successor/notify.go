@@ -98,21 +98,20 @@ func (s *Service) Notify(ctx context.Context, r *nodepb.OfficerReplacement) (*no
 // raise returns once the alarm is on disk, since it is not sent again.
 func (s *Service) raise(code string, r *nodepb.OfficerReplacement) error {
 	date := day(time.UnixMilli(r.GetAtMillis()))
-	facts := []string{"centre", code, "date", date, "by", r.GetBy(), "old", r.GetReplaced(), "new", r.GetSuccessor()}
-	decision := append(slices.Clip(facts), "person", call.Clip(r.GetDecidedBy(), 80))
+	by, old, successor, decider := r.GetBy(), r.GetReplaced(), r.GetSuccessor(), call.Clip(r.GetDecidedBy(), 80)
 
 	var what *message.Message
-	switch decided := r.GetDecidedBy() != ""; {
+	switch decided := decider != ""; {
 	case decided && r.GetUndone():
-		what = message.New("successor.upheld", decision...)
+		what = message.New("successor.upheld", "centre", code, "date", date, "by", by, "old", old, "new", successor, "person", decider)
 	case decided:
-		what = message.New("successor.dismissed", decision...)
+		what = message.New("successor.dismissed", "centre", code, "date", date, "by", by, "old", old, "new", successor, "person", decider)
 	case r.GetUndone(): // with an earlier replacement, or at a centre of release 0.6
-		what = message.New("successor.undone", facts...)
+		what = message.New("successor.undone", "centre", code, "date", date, "by", by, "old", old, "new", successor)
 	case r.GetObjectedAtMillis() != 0:
-		what = message.New("successor.objected", facts...)
+		what = message.New("successor.objected", "centre", code, "date", date, "by", by, "old", old, "new", successor)
 	default:
-		what = message.New("successor.enrolled", facts...)
+		what = message.New("successor.enrolled", "centre", code, "date", date, "by", by, "old", old, "new", successor)
 	}
 
 	s.c.Alarms.RaiseError(alarm.Successor, "", what, time.Now())
