@@ -104,7 +104,9 @@ func (c *usedCentre) lostWithTheMachine(lostID string) (all []allowance) {
 			{texts: regexp.MustCompile(`"split":\d+|"made_at":"[^"]*"`)},
 
 			// The new shares do not open the earlier offline set.
-			{names: "CopyStanding.obstacle OfflineSet.escrowed"},
+			{names: "CopyStanding.obstacle OfflineSet.escrowed SplitStatus.earlier_sets"},
+			{leaves: reminders("recoverability")},
+			{leaves: those(func(n *nodepb.RecoveryNote) bool { return n.GetTopic() == "media" })},
 			{texts: regexp.MustCompile(`能打开的离线备份 \d+ 套|can be opened: \d+`)},
 		},
 		"checks": {{names: "Holder.drilled_at_millis Holder.drill_seconds"}},
@@ -113,6 +115,12 @@ func (c *usedCentre) lostWithTheMachine(lostID string) (all []allowance) {
 			{names: "ReinstatementReply.receipts StatusReply.waiting_submissions QueueStatus.waiting QueueStatus.oldest_millis QueueStatus.registered"},
 			{names: "Submission.snapshot"}, // the quarantine had the one from before an item was destroyed
 			{leaves: reminders("decision", "receipt")},
+
+			// The safety page and the recovery sheet had said that the waiting one would not come back.
+			{leaves: those(withoutQuarantine)},
+			{texts: regexp.MustCompile(`only some of the records|the centre and all its records|只能恢复一部分档案|本中心和全部档案都能恢复`)},
+			{texts: regexp.MustCompile(`("Submissions that wait [^"]*",)?"Some or all of|("有 1 份移交件还在等待登记[^"]*",)?"本中心的紧急告警`)},
+
 			// The submissions of registered records come back, but not that of a blocked one, whose sealed values cannot be read.
 			{leaves: those(func(m withID) bool { return m.GetId() == c.undecided || m.GetId() == c.blocked })},
 		},
@@ -135,6 +143,16 @@ func (c *usedCentre) lostWithTheMachine(lostID string) (all []allowance) {
 		all = append(all, gone[name]...)
 	}
 	return all
+}
+
+// withoutQuarantine makes an answer what it would be with an empty quarantine, at a centre whose alarms reach nobody.
+func withoutQuarantine(r *nodepb.Recoverability) bool {
+	r.Problems = slices.DeleteFunc(r.Problems, func(n *nodepb.RecoveryNote) bool { return n.GetTopic() == "submissions" })
+	if r.GetState() == "partial" && len(r.GetProblems()) == 1 && r.GetProblems()[0].GetTopic() == "recipients" {
+		r.State = "unwatched"
+	}
+	r.Answer = nil // the state as a sentence
+	return false
 }
 
 type withID interface {
