@@ -57,3 +57,21 @@ func TestACertificateSaysWhatADumpMayLack(t *testing.T) {
 		}
 	}
 }
+
+func TestACaveatNamesNoFileOfACatalogue(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newTestCentre(t)
+	id := c.Submitted(t, intake.Record{Title: "脚本", Form: "table"}, map[string]string{
+		"目录.csv": "档号,题名,密级,文件名\nJ001-WS-0001,名册,内部,名册.sql\n", "名册.sql": "CREATE TABLE a (i int);\n",
+	})
+	c.inspectOnce(t, id)
+	fixture.Must(t, c.Pipeline.Decide(id, "accept", c.Officer("registrar"), nil))
+	c.Register(t)
+	rec := c.RecordsOf(t, id)[0]
+
+	shown, err := c.RecordsServer().Show(c.Caller(t, "registrar", identity.Registrar), &nodepb.ShowRecordRequest{Number: rec.GetNumber()})
+	if got := shown.GetCaveats(); err != nil || len(got) != 1 || got[0].GetCount() != 1 || len(got[0].GetNames()) > 0 {
+		t.Errorf("the caveats are %v, %v; want one without a name", got, err)
+	}
+}

@@ -7,7 +7,9 @@ import (
 	"slices"
 
 	"dengbei/registry/certificate"
+	"dengbei/registry/delivery"
 	"dengbei/registry/fournature"
+	"dengbei/registry/intake"
 )
 
 // Every centre keeps sealed values for good, and a registration is one command. So a caveat names only its first files or tables, and
@@ -18,7 +20,7 @@ const (
 )
 
 // caveatsIn returns, by record, what an inspection report says that dumps may lack. An officer who accepts them does not make them complete.
-func caveatsIn(text []byte, records int) (map[int][]certificate.Caveat, error) {
+func caveatsIn(text []byte, records []intake.Record) (map[int][]certificate.Caveat, error) {
 	codes := certificate.CaveatCodes()
 	if !slices.ContainsFunc(codes, func(code string) bool { return bytes.Contains(text, []byte(code)) }) { // spares parsing a large report
 		return nil, nil
@@ -41,10 +43,14 @@ func caveatsIn(text []byte, records int) (map[int][]certificate.Caveat, error) {
 				byRecord[f.Record] = append(byRecord[f.Record], certificate.Caveat{Code: f.Code})
 			}
 			c := &byRecord[f.Record][at]
-			if c.Count++; c.Count <= maxCaveatNames && records <= maxNamingRecords {
+			mayName := len(records) <= maxNamingRecords && f.Record >= 0 && !hasCatalogue(&records[f.Record])
+			if c.Count++; c.Count <= maxCaveatNames && mayName {
 				c.Names = append(c.Names, cmp.Or(f.Params["name"], path.Base(f.Path)))
 			}
 		}
 	}
 	return byRecord, nil
 }
+
+// hasCatalogue reports a record whose items may be closed to someone who sees the record, so that their files must not be named.
+func hasCatalogue(r *intake.Record) bool { return r.Form != "" && r.Form != delivery.FormStream }

@@ -78,7 +78,7 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 			return nil, err
 		}
 	}
-	caveats, err := caveatsIn(report, len(a.Sub.Records))
+	caveats, err := caveatsIn(report, a.Sub.Records)
 	if err != nil {
 		return nil, err
 	}
