@@ -91,7 +91,8 @@ func (w *world) putBackOnlyVoter() {
 	w.replacePutBack(lost, nil)
 }
 
-// putBackCutOff puts the only voter back where it reaches no witness. On an officer's word it may then repeat a number, but must stop at the first contact.
+// putBackCutOff puts the only voter back where it reaches no witness. Only on its officers' word may it then repeat a number.
+// It must stop at the first contact.
 func (w *world) putBackCutOff() {
 	c := w.pickWitnessed(w.isOnlyVoter)
 	lost := w.workPastImage(c)
@@ -105,6 +106,7 @@ func (w *world) putBackCutOff() {
 	if r.centre == c {
 		r.deliver(dir)
 		w.accept(r)
+		w.eventually(func() { c.registrar.do("network certify-alone") })
 		w.awaitNumber(r)
 		w.eventually(func() { r.code = r.printedCode() })
 		alone = append(alone, r)
