@@ -47,6 +47,12 @@ func (r *router) separate(centres ...*centre) {
 	r.changed.Broadcast()
 }
 
+func (r *router) isSeparated() bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.apart) > 0
+}
+
 func (r *router) awaitRoute(code, address string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -33,6 +33,7 @@ func (w *world) pass(d time.Duration) {
 		w.passed += part
 		clock.pass(part)
 		w.disconnect()
+		w.vouchWhereCutOff()
 		w.awaitJobs()
 	}
 	w.replaceExpired()
@@ -113,6 +114,7 @@ func (w *world) newYear() {
 	midnight := time.Date(today().Year()+1, time.January, 1, 0, 0, 0, 0, beijing)
 	w.pass((time.Until(midnight) - time.Hour).Truncate(day))
 	clock.step(max(0, time.Until(midnight)-time.Duration(w.random.IntN(600))*time.Millisecond))
+	w.vouchWhereCutOff()
 	w.handIn(r, dir)()
 }
 

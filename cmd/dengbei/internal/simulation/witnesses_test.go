@@ -124,6 +124,23 @@ func (w *world) putBackCutOff() {
 	}
 }
 
+// vouchWhereCutOff has the operator of a member that reaches no other say that it was not put back. To a node, a move of the clock is a resume.
+func (w *world) vouchWhereCutOff() {
+	running := filter(w.centres, func(c *centre) bool { return c.up() && c.Centre != nil && c.Running() })
+	if len(w.centres) < 2 || len(running) > 1 && !w.router.isSeparated() {
+		return
+	}
+
+	for _, c := range running {
+		// A machine that is being set up or has stopped refuses. If it mattered, the next question shows that.
+		_ = catch(func() {
+			if decode[struct{ Unconfirmed bool }](c.operator.do("node rollback")).Unconfirmed {
+				c.operator.do("node rollback --rule-out")
+			}
+		})
+	}
+}
+
 type rollbackShown struct {
 	ID       string
 	Complete bool

@@ -192,6 +192,9 @@ func (w *world) eventually(f func()) {
 		}
 		if pause >= 200*time.Millisecond {
 			clock.step(skip)
+			if skip >= time.Minute { // with the time since its last round, that can look like a resume
+				w.vouchWhereCutOff()
+			}
 			skip = min(2*skip, 4*time.Minute) // less than the tolerance between the voters' clocks
 		}
 		time.Sleep(pause)
@@ -213,6 +216,7 @@ func (w *world) eventuallyWith(moveClock func(), every time.Duration, f func()) 
 	w.eventually(func() {
 		if realTime()-last > every {
 			moveClock()
+			w.vouchWhereCutOff()
 			last = realTime()
 		}
 		f()

@@ -50,6 +50,8 @@ func (s *Service) Reclaim(ctx context.Context) (waits bool, err error) {
 	err = errors.Join(s.storage.CanIssue(), s.storage.Objection(s.cfg.Centre, nil), s.ledger.CheckDecisions(s.cfg.Centre))
 	if errors.Is(err, registry.ErrLevel) || errors.Is(err, rpc.ErrState) {
 		return false, nil
+	} else if errors.Is(err, registry.ErrRebuilding) || errors.Is(err, rpc.ErrRolledBack) { // this server may lack a hold
+		return true, nil
 	} else if err != nil {
 		return false, err
 	}

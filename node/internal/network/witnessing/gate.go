@@ -103,9 +103,12 @@ func (s *Service) catchUp(ctx context.Context) error {
 func (s *Service) AwaitOpen(ctx context.Context) {
 	for ctx.Err() == nil {
 		s.mu.Lock()
-		changed := s.changed
+		changed, hasAsked := s.changed, !s.askedAt.IsZero()
 		s.mu.Unlock()
 
+		if hasAsked { // after a resume every job is due at once, and must not overtake the witnesses
+			_ = s.refresh(ctx, pausedAfter) // Closed says the same
+		}
 		if s.Closed() == nil {
 			return
 		}
