@@ -124,7 +124,8 @@ func (w *world) putBackCutOff() {
 	}
 }
 
-// vouchWhereCutOff has the operator of a member that reaches no other say that it was not put back. To a node, a move of the clock is a resume.
+// vouchWhereCutOff has the officers of a member that reaches no other say that it was not put back, and let it certify alone.
+// To a node, a move of the clock is a resume, which ends both.
 func (w *world) vouchWhereCutOff() {
 	running := filter(w.centres, func(c *centre) bool { return c.up() && c.Centre != nil && c.Running() })
 	if len(w.centres) < 2 || len(running) > 1 && !w.router.isSeparated() {
@@ -136,6 +137,9 @@ func (w *world) vouchWhereCutOff() {
 		_ = catch(func() {
 			if decode[struct{ Unconfirmed bool }](c.operator.do("node rollback")).Unconfirmed {
 				c.operator.do("node rollback --rule-out")
+			}
+			if w.isOnlyVoter(c) {
+				c.registrar.do("network certify-alone") // refused unless a certificate waits
 			}
 		})
 	}
