@@ -32,6 +32,7 @@ func decideOnObjection(r *Request) error {
 	}
 
 	f := r.form()
+	f.Submit = r.Text("objection.decide")
 	successor := f.Select("objection", "", required, choices)
 	ruling := f.Select("ruling", "", required, []Choice{
 		{Value: "uphold", Text: r.Text("objection.uphold")}, {Value: "dismiss", Text: r.Text("objection.dismiss")},
