@@ -377,6 +377,7 @@ func TestEverySecondStepIsTested(t *testing.T) {
 		"Duties/Acknowledge":       "the auditor at the superior is no officer of the archive",
 		"Duties/Decide":            "Reviews/Decide for the stand-in, who prepares nothing",
 		"Guards/Decide":            "follows two officers of another centre",
+		"Successors/Confirm":       "one officer of another centre decides on an objection",
 		"Disposals/Release":        "follows Disposals/Approve, and is tried with it",
 		"Submissions/Confirm":      "one officer answers a check of what a unit has submitted",
 		"Submissions/Decide":       "one registrar decides on what a unit has submitted",
