@@ -386,6 +386,7 @@ func TestEverySecondStepIsTested(t *testing.T) {
 		"SuspectVersions/Confirm":  "one officer says that a version is sound",
 		"Uses/Confirm":             "the recipient confirms a restore",
 		"RecoverySheets/Confirm":   "one officer says that she has printed the sheet",
+		"Network/ConfirmDate":      "one officer reads the calendar, so that a partner has no veto",
 	}
 	second := regexp.MustCompile(`/(Accept|Acknowledge|Approve|Cancel|Confirm|Decide|Lift|Release|Remove)`)
 	for _, full := range access.Methods() {

@@ -83,7 +83,8 @@ func TestNoPolicyAcceptsWhatAnOldSenderOrAPipeMayHaveCut(t *testing.T) {
 		{"内部 as a source", "bagit", bag("档号,题名,文件来源", "A-1,配方,内部"), "", ""},
 		{"a flag in an unknown column", "bagit", bag("档号,题名,敏感标志", "A-1,配方,1"), "", "mapping_missing"},
 		{"a truncated dump in an export", "", map[string]string{"db": "-- MySQL dump 10.13\n", "log": "ok"}, "", "dump_cut"},
-		{"a whole dump in an export", "", map[string]string{"db": "-- MySQL dump 10.13\n-- Dump completed\n"}, "", ""},
+		{"a whole dump in an export", "", map[string]string{"db": "-- MySQL dump 10.13\nCREATE TABLE a (i int);\n-- Dump completed\n"}, "", ""},
+		{"a dump without a table", "", map[string]string{"db": "-- MySQL dump 10.13\n-- Dump completed\n"}, "", "dump_unproven"},
 		{"a script in a folder", "", map[string]string{"a.sql": "CREATE TABLE a (i int)"}, "", ""},
 		{"a dump without a closing mark", "stream", map[string]string{"a.sql": "INSERT INTO a VALUES (1);\n"}, "", "stream_unmarked"},
 	} {
