@@ -48,7 +48,8 @@ func (s *shift) jobs(t *testing.T) {
 		name string
 		do   func(*testing.T)
 	}{
-		{"Home", s.homes}, {"Agreements", s.agreementJobs}, {"Units", s.unitJobs}, {"Transfers", s.transferJobs}, {"Reports", s.reportJobs}, {"Accounts", s.accountJobs},
+		{"Home", s.homes}, {"Date", s.dateJob},
+		{"Agreements", s.agreementJobs}, {"Units", s.unitJobs}, {"Transfers", s.transferJobs}, {"Reports", s.reportJobs}, {"Accounts", s.accountJobs},
 		{"Disposal", s.disposalJobs}, {"Conversion", s.conversionJobs}, {"FullText", s.fullTextJobs},
 		{"Records", s.recordJobs}, {"Escrow", s.escrowJobs}, {"Settings", s.settingsJobs}, {"Administration", s.administrationJobs}, {"Media", s.mediaJobs}, {"Keys", s.keyJobs},
 		{"Divisions", s.divisionJobs}, {"Addresses", s.addressJobs}, {"Closure", s.closureJobs}, {"Members", s.memberJobs},
@@ -69,6 +70,16 @@ func (s *shift) jobs(t *testing.T) {
 			t.Errorf("nobody has submitted %s", path)
 		}
 	}
+}
+
+// dateJob confirms the date, which only the leader's centre can.
+func (s *shift) dateJob(t *testing.T) {
+	if leader := s.Leader(t); leader != s.home {
+		must(t, s.CLI(t.Context(), nil, "network", "transfer-leadership", "--to", s.home.Code, "--config", leader.File))
+	}
+
+	today := time.Now().In(time.FixedZone("UTC+8", 8*60*60)).Format(time.DateOnly)
+	s.done(identity.Registrar, "members/date", "today", today)
 }
 
 // fullTextJobs uses a centre without OCR, at which no item is withheld.
