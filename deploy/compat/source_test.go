@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -17,12 +18,22 @@ const envBuf = "DENGBEI_BUF"
 // changeableConstants are exported constants whose value is meant to change between releases.
 var changeableConstants = []string{"registry.BuildLevel"}
 
+// changedNames lie outside the packages for other programs, and were changed on purpose.
+var changedNames = []string{"(*node/account.Store).UndoReplacement"}
+
+// newMethod matches a further method of a gRPC client. Programs get their clients from package rpc, and implement none.
+var newMethod = regexp.MustCompile(`^interface\{.*grpc\.CallOption.*\}\.\w+: added$`)
+
 func TestGoNames(t *testing.T) {
 	t.Parallel()
 	changes := mustOutput(t, filepath.Join(current.src, ".ci", "tools"), "go", "run", "./apicheck", newest.src, current.src)
 	for change := range strings.Lines(changes) {
-		if name, _, ok := strings.Cut(change, ": value changed"); !ok || !slices.Contains(changeableConstants, name) {
-			t.Error(strings.TrimSpace(change))
+		change = strings.TrimSpace(change)
+		name, how, _ := strings.Cut(change, ": ")
+
+		newValue := strings.HasPrefix(how, "value changed") && slices.Contains(changeableConstants, name)
+		if !newValue && !slices.Contains(changedNames, name) && !newMethod.MatchString(change) {
+			t.Error(change)
 		}
 	}
 }
