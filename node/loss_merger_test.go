@@ -17,6 +17,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/intake"
@@ -167,6 +168,26 @@ func TestTakeoverWithoutALeaderRaisesNoAlarm(t *testing.T) {
 	}
 }
 
+func TestACentreConfirmsItsLaterDecisionsBeforeItCloses(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	province, successor, county := newMergerNetwork(t)
+	county.escrow()
+	county.mergeDivision(successor, province)
+	offer := func() error {
+		closures := recovery.ClosuresServer{Service: county.node().services.Recovery, Papers: county.node().services.Certificates}
+		_, err := closures.Offer(county.as("operator"), &nodepb.OfferClosureRequest{Successor: successor.cfg.Centre})
+		return err
+	}
+
+	gaps := county.node().ledger.Gaps()
+	fixture.Must(t, gaps.Note(ledger.Gap{Cause: "loss", SinceMillis: 1, UntilMillis: 2}))
+	wantRefusal(t, "the offer to close", offer(), "decisions.unconfirmed")
+
+	fixture.Must(t, gaps.Confirm())
+	fixture.Must(t, offer())
+}
+
 // newMergerNetwork returns a county, the centre that it can merge into, and the holder of the copies of both.
 func newMergerNetwork(t *testing.T) (holder, successor, county *liveCentre) {
 	centres, _ := newLiveNetwork(t, false)
@@ -256,8 +277,8 @@ func (c *liveCentre) escrow() []identity.Share {
 	return shares
 }
 
-// mergeInto has the province merge the centre's division, closes the centre, and waits until the successor has verified its records.
-func (c *liveCentre) mergeInto(successor, province *liveCentre, shares []identity.Share) (closure *nodepb.CentreClosure) {
+// mergeDivision has the province merge the centre's division, and the centre consent.
+func (c *liveCentre) mergeDivision(successor, province *liveCentre) {
 	t, code := c.t, c.cfg.Centre
 	division, err := province.node().ledger.State().Divisions().Of(code)
 	fixture.Must(t, err)
@@ -272,11 +293,17 @@ func (c *liveCentre) mergeInto(successor, province *liveCentre, shares []identit
 	fixture.Must(t, err)
 	_, err = divisions.Consent(c.as("operator"), &nodepb.ConsentDivisionsRequest{Sequence: waiting.GetSequence(), Place: waiting.GetMoves()[0].GetTo()})
 	fixture.Must(t, err)
+}
+
+// mergeInto has the province merge the centre's division, closes the centre, and waits until the successor has verified its records.
+func (c *liveCentre) mergeInto(successor, province *liveCentre, shares []identity.Share) (closure *nodepb.CentreClosure) {
+	t, code := c.t, c.cfg.Centre
+	c.mergeDivision(successor, province)
 
 	closures := func(c *liveCentre) recovery.ClosuresServer {
 		return recovery.ClosuresServer{Service: c.node().services.Recovery, Papers: c.node().services.Certificates}
 	}
-	_, err = closures(c).Offer(c.as("operator"), &nodepb.OfferClosureRequest{Successor: successor.cfg.Centre})
+	_, err := closures(c).Offer(c.as("operator"), &nodepb.OfferClosureRequest{Successor: successor.cfg.Centre})
 	fixture.Must(t, err)
 
 	fixture.Must(t, successor.node().ledger.Await(t.Context(), nodepb.ReadLevel_LINEARIZABLE)) // its replica may not have the merger yet
