@@ -121,6 +121,7 @@ func TestRemovedCentreIsClosedIntoASuccessor(t *testing.T) {
 	awaitWhole(t, province, successor, machine)
 	_, err = machine.node().Recover(t.Context(), &secret, nil, servicetest.Quiet)
 	fixture.Must(t, err)
+	fixture.Must(t, machine.node().ledger.Gaps().Confirm())
 	machine.mergeInto(successor, province, machine.escrow())
 	machine.stop()
 

@@ -236,7 +236,7 @@ func TestAnotherCentreDismissesAnObjection(t *testing.T) {
 	a.wantRefusal("a second decision", a.decideFrom("330200", true), "no such objection")
 	a.wantRefusal("his session", errorOf(a.li.client().Accounts.Me(t.Context(), &nodepb.MeRequest{})), "not signed in")
 	a.wantRefusal("the rest of her 14 days", errorOf(zhou.client().Staffing.Invite(t.Context(), &nodepb.InviteColleagueRequest{})), "an officer was replaced")
-	a.wantTold("已被驳回，裁定人为 wang（杭州市）")
+	a.wantTold("已裁定为不成立，裁定人为 wang（杭州市）")
 }
 
 func TestAnOfficerDecidesThroughHerOwnNode(t *testing.T) {
