@@ -162,7 +162,7 @@ func (t *tx) inviteMember(c *registrypb.InviteMember) Result {
 		return refuse(RejectSignature, "invitation for %s", c.GetCode())
 	}
 	if active {
-		t.revoke(replaced, "replaced")
+		t.revoke(replaced, replacedReason)
 	}
 	t.store(k, &registrypb.Invitation{Invite: c})
 	return Result{}
