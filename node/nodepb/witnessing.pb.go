@@ -144,6 +144,147 @@ func (*KeepPositionReply) Descriptor() ([]byte, []int) {
 	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{1}
 }
 
+// Heartbeat shows that a server has run. It is on that server's disk before any member gets it.
+type Heartbeat struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Run             uint64                 `protobuf:"varint,1,opt,name=run,proto3" json:"run,omitempty"`                                                // drawn at each start and resume
+	Count           uint64                 `protobuf:"varint,2,opt,name=count,proto3" json:"count,omitempty"`                                            // goes on across runs
+	WithdrawalsWait bool                   `protobuf:"varint,3,opt,name=withdrawals_wait,json=withdrawalsWait,proto3" json:"withdrawals_wait,omitempty"` // it has withdrawn approvals or openings that neither the registry nor a member has
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *Heartbeat) Reset() {
+	*x = Heartbeat{}
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Heartbeat) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Heartbeat) ProtoMessage() {}
+
+func (x *Heartbeat) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Heartbeat.ProtoReflect.Descriptor instead.
+func (*Heartbeat) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Heartbeat) GetRun() uint64 {
+	if x != nil {
+		return x.Run
+	}
+	return 0
+}
+
+func (x *Heartbeat) GetCount() uint64 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
+func (x *Heartbeat) GetWithdrawalsWait() bool {
+	if x != nil {
+		return x.WithdrawalsWait
+	}
+	return false
+}
+
+type PartRequest struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartRequest) Reset() {
+	*x = PartRequest{}
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartRequest) ProtoMessage() {}
+
+func (x *PartRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartRequest.ProtoReflect.Descriptor instead.
+func (*PartRequest) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{3}
+}
+
+type PartReply struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Heartbeat     *Heartbeat             `protobuf:"bytes,1,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PartReply) Reset() {
+	*x = PartReply{}
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PartReply) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PartReply) ProtoMessage() {}
+
+func (x *PartReply) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PartReply.ProtoReflect.Descriptor instead.
+func (*PartReply) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *PartReply) GetHeartbeat() *Heartbeat {
+	if x != nil {
+		return x.Heartbeat
+	}
+	return nil
+}
+
 // SignedRestriction is a file of a centre's outbox. Only that centre verifies and reads it.
 type SignedRestriction struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -156,7 +297,7 @@ type SignedRestriction struct {
 
 func (x *SignedRestriction) Reset() {
 	*x = SignedRestriction{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[2]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -168,7 +309,7 @@ func (x *SignedRestriction) String() string {
 func (*SignedRestriction) ProtoMessage() {}
 
 func (x *SignedRestriction) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[2]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -181,7 +322,7 @@ func (x *SignedRestriction) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SignedRestriction.ProtoReflect.Descriptor instead.
 func (*SignedRestriction) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{2}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *SignedRestriction) GetName() string {
@@ -215,7 +356,7 @@ type KeepRestrictionsRequest struct {
 
 func (x *KeepRestrictionsRequest) Reset() {
 	*x = KeepRestrictionsRequest{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[3]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -227,7 +368,7 @@ func (x *KeepRestrictionsRequest) String() string {
 func (*KeepRestrictionsRequest) ProtoMessage() {}
 
 func (x *KeepRestrictionsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[3]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -240,7 +381,7 @@ func (x *KeepRestrictionsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRestrictionsRequest.ProtoReflect.Descriptor instead.
 func (*KeepRestrictionsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{3}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *KeepRestrictionsRequest) GetAdd() []*SignedRestriction {
@@ -266,7 +407,7 @@ type KeepRestrictionsReply struct {
 
 func (x *KeepRestrictionsReply) Reset() {
 	*x = KeepRestrictionsReply{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -278,7 +419,7 @@ func (x *KeepRestrictionsReply) String() string {
 func (*KeepRestrictionsReply) ProtoMessage() {}
 
 func (x *KeepRestrictionsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[4]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -291,7 +432,7 @@ func (x *KeepRestrictionsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepRestrictionsReply.ProtoReflect.Descriptor instead.
 func (*KeepRestrictionsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{4}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *KeepRestrictionsReply) GetNames() []string {
@@ -311,7 +452,7 @@ type ServerEvidenceRequest struct {
 
 func (x *ServerEvidenceRequest) Reset() {
 	*x = ServerEvidenceRequest{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -323,7 +464,7 @@ func (x *ServerEvidenceRequest) String() string {
 func (*ServerEvidenceRequest) ProtoMessage() {}
 
 func (x *ServerEvidenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[5]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -336,7 +477,7 @@ func (x *ServerEvidenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerEvidenceRequest.ProtoReflect.Descriptor instead.
 func (*ServerEvidenceRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{5}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ServerEvidenceRequest) GetServerId() string {
@@ -362,13 +503,15 @@ type ServerEvidence struct {
 	Root             []byte                 `protobuf:"bytes,5,opt,name=root,proto3" json:"root,omitempty"`                                                 // at root_at; empty if this member's log is shorter
 	ForkedCheckpoint []byte                 `protobuf:"bytes,6,opt,name=forked_checkpoint,json=forkedCheckpoint,proto3" json:"forked_checkpoint,omitempty"` // that the server has published while it was put back, over records of its own
 	Witness          *WitnessState          `protobuf:"bytes,7,opt,name=witness,proto3" json:"witness,omitempty"`
+	Heartbeat        *Heartbeat             `protobuf:"bytes,8,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"` // the server's newest
+	Watched          bool                   `protobuf:"varint,9,opt,name=watched,proto3" json:"watched,omitempty"`    // this member has run, and heard that run, until just now
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
 
 func (x *ServerEvidence) Reset() {
 	*x = ServerEvidence{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -380,7 +523,7 @@ func (x *ServerEvidence) String() string {
 func (*ServerEvidence) ProtoMessage() {}
 
 func (x *ServerEvidence) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[6]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -393,7 +536,7 @@ func (x *ServerEvidence) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ServerEvidence.ProtoReflect.Descriptor instead.
 func (*ServerEvidence) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{6}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ServerEvidence) GetPositions() []*SignedPosition {
@@ -445,19 +588,34 @@ func (x *ServerEvidence) GetWitness() *WitnessState {
 	return nil
 }
 
+func (x *ServerEvidence) GetHeartbeat() *Heartbeat {
+	if x != nil {
+		return x.Heartbeat
+	}
+	return nil
+}
+
+func (x *ServerEvidence) GetWatched() bool {
+	if x != nil {
+		return x.Watched
+	}
+	return false
+}
+
 // WitnessState is what a member says of itself.
 type WitnessState struct {
 	state           protoimpl.MessageState `protogen:"open.v1"`
 	PeerAddress     string                 `protobuf:"bytes,1,opt,name=peer_address,json=peerAddress,proto3" json:"peer_address,omitempty"`
 	PutBack         bool                   `protobuf:"varint,2,opt,name=put_back,json=putBack,proto3" json:"put_back,omitempty"`                         // it has stopped for that reason
 	RegisteredAlone bool                   `protobuf:"varint,3,opt,name=registered_alone,json=registeredAlone,proto3" json:"registered_alone,omitempty"` // and has records that the network lacks
+	Heartbeat       *Heartbeat             `protobuf:"bytes,4,opt,name=heartbeat,proto3" json:"heartbeat,omitempty"`
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
 
 func (x *WitnessState) Reset() {
 	*x = WitnessState{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -469,7 +627,7 @@ func (x *WitnessState) String() string {
 func (*WitnessState) ProtoMessage() {}
 
 func (x *WitnessState) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[7]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -482,7 +640,7 @@ func (x *WitnessState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use WitnessState.ProtoReflect.Descriptor instead.
 func (*WitnessState) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{7}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *WitnessState) GetPeerAddress() string {
@@ -506,6 +664,13 @@ func (x *WitnessState) GetRegisteredAlone() bool {
 	return false
 }
 
+func (x *WitnessState) GetHeartbeat() *Heartbeat {
+	if x != nil {
+		return x.Heartbeat
+	}
+	return nil
+}
+
 type ExchangeEvidenceRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Evidence      *ServerEvidence        `protobuf:"bytes,1,opt,name=evidence,proto3" json:"evidence,omitempty"`         // about the callee
@@ -517,7 +682,7 @@ type ExchangeEvidenceRequest struct {
 
 func (x *ExchangeEvidenceRequest) Reset() {
 	*x = ExchangeEvidenceRequest{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[8]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -529,7 +694,7 @@ func (x *ExchangeEvidenceRequest) String() string {
 func (*ExchangeEvidenceRequest) ProtoMessage() {}
 
 func (x *ExchangeEvidenceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[8]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -542,7 +707,7 @@ func (x *ExchangeEvidenceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeEvidenceRequest.ProtoReflect.Descriptor instead.
 func (*ExchangeEvidenceRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{8}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *ExchangeEvidenceRequest) GetEvidence() *ServerEvidence {
@@ -577,7 +742,7 @@ type ExchangeEvidenceReply struct {
 
 func (x *ExchangeEvidenceReply) Reset() {
 	*x = ExchangeEvidenceReply{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[9]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -589,7 +754,7 @@ func (x *ExchangeEvidenceReply) String() string {
 func (*ExchangeEvidenceReply) ProtoMessage() {}
 
 func (x *ExchangeEvidenceReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[9]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -602,7 +767,7 @@ func (x *ExchangeEvidenceReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExchangeEvidenceReply.ProtoReflect.Descriptor instead.
 func (*ExchangeEvidenceReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{9}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *ExchangeEvidenceReply) GetEvidence() *ServerEvidence {
@@ -635,7 +800,7 @@ type DuplicateChallenge struct {
 
 func (x *DuplicateChallenge) Reset() {
 	*x = DuplicateChallenge{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[10]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -647,7 +812,7 @@ func (x *DuplicateChallenge) String() string {
 func (*DuplicateChallenge) ProtoMessage() {}
 
 func (x *DuplicateChallenge) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[10]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -660,7 +825,7 @@ func (x *DuplicateChallenge) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateChallenge.ProtoReflect.Descriptor instead.
 func (*DuplicateChallenge) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{10}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DuplicateChallenge) GetNonce() []byte {
@@ -679,7 +844,7 @@ type DuplicateProof struct {
 
 func (x *DuplicateProof) Reset() {
 	*x = DuplicateProof{}
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[11]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -691,7 +856,7 @@ func (x *DuplicateProof) String() string {
 func (*DuplicateProof) ProtoMessage() {}
 
 func (x *DuplicateProof) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_witnessing_proto_msgTypes[11]
+	mi := &file_node_nodepb_witnessing_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -704,7 +869,7 @@ func (x *DuplicateProof) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DuplicateProof.ProtoReflect.Descriptor instead.
 func (*DuplicateProof) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{11}
+	return file_node_nodepb_witnessing_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *DuplicateProof) GetSignature() []byte {
@@ -726,7 +891,14 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\x13recovered_at_millis\x18\x04 \x01(\x03R\x11recoveredAtMillis\x12\x10\n" +
 	"\x03key\x18\x05 \x01(\fR\x03key\x12\x1c\n" +
 	"\tsignature\x18\x06 \x01(\fR\tsignature\"\x13\n" +
-	"\x11KeepPositionReply\"_\n" +
+	"\x11KeepPositionReply\"^\n" +
+	"\tHeartbeat\x12\x10\n" +
+	"\x03run\x18\x01 \x01(\x04R\x03run\x12\x14\n" +
+	"\x05count\x18\x02 \x01(\x04R\x05count\x12)\n" +
+	"\x10withdrawals_wait\x18\x03 \x01(\bR\x0fwithdrawalsWait\"\r\n" +
+	"\vPartRequest\"E\n" +
+	"\tPartReply\x128\n" +
+	"\theartbeat\x18\x01 \x01(\v2\x1a.dengbei.node.v1.HeartbeatR\theartbeat\"_\n" +
 	"\x11SignedRestriction\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x18\n" +
 	"\acontent\x18\x02 \x01(\fR\acontent\x12\x1c\n" +
@@ -738,7 +910,7 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\x05names\x18\x01 \x03(\tR\x05names\"M\n" +
 	"\x15ServerEvidenceRequest\x12\x1b\n" +
 	"\tserver_id\x18\x01 \x01(\tR\bserverId\x12\x17\n" +
-	"\aroot_at\x18\x02 \x01(\x04R\x06rootAt\"\xcb\x02\n" +
+	"\aroot_at\x18\x02 \x01(\x04R\x06rootAt\"\x9f\x03\n" +
 	"\x0eServerEvidence\x12=\n" +
 	"\tpositions\x18\x01 \x03(\v2\x1f.dengbei.node.v1.SignedPositionR\tpositions\x12\x1e\n" +
 	"\n" +
@@ -748,11 +920,14 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\x11refused_as_leader\x18\x04 \x01(\bR\x0frefusedAsLeader\x12\x12\n" +
 	"\x04root\x18\x05 \x01(\fR\x04root\x12+\n" +
 	"\x11forked_checkpoint\x18\x06 \x01(\fR\x10forkedCheckpoint\x127\n" +
-	"\awitness\x18\a \x01(\v2\x1d.dengbei.node.v1.WitnessStateR\awitness\"w\n" +
+	"\awitness\x18\a \x01(\v2\x1d.dengbei.node.v1.WitnessStateR\awitness\x128\n" +
+	"\theartbeat\x18\b \x01(\v2\x1a.dengbei.node.v1.HeartbeatR\theartbeat\x12\x18\n" +
+	"\awatched\x18\t \x01(\bR\awatched\"\xb1\x01\n" +
 	"\fWitnessState\x12!\n" +
 	"\fpeer_address\x18\x01 \x01(\tR\vpeerAddress\x12\x19\n" +
 	"\bput_back\x18\x02 \x01(\bR\aputBack\x12)\n" +
-	"\x10registered_alone\x18\x03 \x01(\bR\x0fregisteredAlone\"\xb4\x01\n" +
+	"\x10registered_alone\x18\x03 \x01(\bR\x0fregisteredAlone\x128\n" +
+	"\theartbeat\x18\x04 \x01(\v2\x1a.dengbei.node.v1.HeartbeatR\theartbeat\"\xb4\x01\n" +
 	"\x17ExchangeEvidenceRequest\x12;\n" +
 	"\bevidence\x18\x01 \x01(\v2\x1f.dengbei.node.v1.ServerEvidenceR\bevidence\x12\x14\n" +
 	"\x05nonce\x18\x02 \x01(\fR\x05nonce\x12F\n" +
@@ -764,7 +939,7 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\x12DuplicateChallenge\x12\x14\n" +
 	"\x05nonce\x18\x01 \x01(\fR\x05nonce\".\n" +
 	"\x0eDuplicateProof\x12\x1c\n" +
-	"\tsignature\x18\x01 \x01(\fR\tsignature2\xfc\x03\n" +
+	"\tsignature\x18\x01 \x01(\fR\tsignature2\xc9\x04\n" +
 	"\n" +
 	"Witnessing\x12g\n" +
 	"\bExchange\x12(.dengbei.node.v1.ExchangeEvidenceRequest\x1a&.dengbei.node.v1.ExchangeEvidenceReply\"\t\u0083\x1c\x05\n" +
@@ -774,6 +949,8 @@ const file_node_nodepb_witnessing_proto_rawDesc = "" +
 	"\x04Keep\x12\x1f.dengbei.node.v1.SignedPosition\x1a\".dengbei.node.v1.KeepPositionReply\"\t\u0083\x1c\x05\n" +
 	"\x01\v\x18\x01\x12o\n" +
 	"\x10KeepRestrictions\x12(.dengbei.node.v1.KeepRestrictionsRequest\x1a&.dengbei.node.v1.KeepRestrictionsReply\"\t\u0083\x1c\x05\n" +
+	"\x01\v\x18\x01\x12K\n" +
+	"\x04Part\x12\x1c.dengbei.node.v1.PartRequest\x1a\x1a.dengbei.node.v1.PartReply\"\t\u0083\x1c\x05\n" +
 	"\x01\v\x18\x01\x12\\\n" +
 	"\tChallenge\x12#.dengbei.node.v1.DuplicateChallenge\x1a\x1f.dengbei.node.v1.DuplicateProof\"\t\u0083\x1c\x05\n" +
 	"\x01\v\x18\x01B\x15Z\x13dengbei/node/nodepbb\x06proto3"
@@ -790,47 +967,55 @@ func file_node_nodepb_witnessing_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_witnessing_proto_rawDescData
 }
 
-var file_node_nodepb_witnessing_proto_msgTypes = make([]protoimpl.MessageInfo, 12)
+var file_node_nodepb_witnessing_proto_msgTypes = make([]protoimpl.MessageInfo, 15)
 var file_node_nodepb_witnessing_proto_goTypes = []any{
 	(*SignedPosition)(nil),          // 0: dengbei.node.v1.SignedPosition
 	(*KeepPositionReply)(nil),       // 1: dengbei.node.v1.KeepPositionReply
-	(*SignedRestriction)(nil),       // 2: dengbei.node.v1.SignedRestriction
-	(*KeepRestrictionsRequest)(nil), // 3: dengbei.node.v1.KeepRestrictionsRequest
-	(*KeepRestrictionsReply)(nil),   // 4: dengbei.node.v1.KeepRestrictionsReply
-	(*ServerEvidenceRequest)(nil),   // 5: dengbei.node.v1.ServerEvidenceRequest
-	(*ServerEvidence)(nil),          // 6: dengbei.node.v1.ServerEvidence
-	(*WitnessState)(nil),            // 7: dengbei.node.v1.WitnessState
-	(*ExchangeEvidenceRequest)(nil), // 8: dengbei.node.v1.ExchangeEvidenceRequest
-	(*ExchangeEvidenceReply)(nil),   // 9: dengbei.node.v1.ExchangeEvidenceReply
-	(*DuplicateChallenge)(nil),      // 10: dengbei.node.v1.DuplicateChallenge
-	(*DuplicateProof)(nil),          // 11: dengbei.node.v1.DuplicateProof
-	(*LossNoticeReply)(nil),         // 12: dengbei.node.v1.LossNoticeReply
+	(*Heartbeat)(nil),               // 2: dengbei.node.v1.Heartbeat
+	(*PartRequest)(nil),             // 3: dengbei.node.v1.PartRequest
+	(*PartReply)(nil),               // 4: dengbei.node.v1.PartReply
+	(*SignedRestriction)(nil),       // 5: dengbei.node.v1.SignedRestriction
+	(*KeepRestrictionsRequest)(nil), // 6: dengbei.node.v1.KeepRestrictionsRequest
+	(*KeepRestrictionsReply)(nil),   // 7: dengbei.node.v1.KeepRestrictionsReply
+	(*ServerEvidenceRequest)(nil),   // 8: dengbei.node.v1.ServerEvidenceRequest
+	(*ServerEvidence)(nil),          // 9: dengbei.node.v1.ServerEvidence
+	(*WitnessState)(nil),            // 10: dengbei.node.v1.WitnessState
+	(*ExchangeEvidenceRequest)(nil), // 11: dengbei.node.v1.ExchangeEvidenceRequest
+	(*ExchangeEvidenceReply)(nil),   // 12: dengbei.node.v1.ExchangeEvidenceReply
+	(*DuplicateChallenge)(nil),      // 13: dengbei.node.v1.DuplicateChallenge
+	(*DuplicateProof)(nil),          // 14: dengbei.node.v1.DuplicateProof
+	(*LossNoticeReply)(nil),         // 15: dengbei.node.v1.LossNoticeReply
 }
 var file_node_nodepb_witnessing_proto_depIdxs = []int32{
-	2,  // 0: dengbei.node.v1.KeepRestrictionsRequest.add:type_name -> dengbei.node.v1.SignedRestriction
-	0,  // 1: dengbei.node.v1.ServerEvidence.positions:type_name -> dengbei.node.v1.SignedPosition
-	12, // 2: dengbei.node.v1.ServerEvidence.loss:type_name -> dengbei.node.v1.LossNoticeReply
-	7,  // 3: dengbei.node.v1.ServerEvidence.witness:type_name -> dengbei.node.v1.WitnessState
-	6,  // 4: dengbei.node.v1.ExchangeEvidenceRequest.evidence:type_name -> dengbei.node.v1.ServerEvidence
-	2,  // 5: dengbei.node.v1.ExchangeEvidenceRequest.restrictions:type_name -> dengbei.node.v1.SignedRestriction
-	6,  // 6: dengbei.node.v1.ExchangeEvidenceReply.evidence:type_name -> dengbei.node.v1.ServerEvidence
-	11, // 7: dengbei.node.v1.ExchangeEvidenceReply.duplicate:type_name -> dengbei.node.v1.DuplicateProof
-	2,  // 8: dengbei.node.v1.ExchangeEvidenceReply.restrictions:type_name -> dengbei.node.v1.SignedRestriction
-	8,  // 9: dengbei.node.v1.Witnessing.Exchange:input_type -> dengbei.node.v1.ExchangeEvidenceRequest
-	5,  // 10: dengbei.node.v1.Witnessing.Evidence:input_type -> dengbei.node.v1.ServerEvidenceRequest
-	0,  // 11: dengbei.node.v1.Witnessing.Keep:input_type -> dengbei.node.v1.SignedPosition
-	3,  // 12: dengbei.node.v1.Witnessing.KeepRestrictions:input_type -> dengbei.node.v1.KeepRestrictionsRequest
-	10, // 13: dengbei.node.v1.Witnessing.Challenge:input_type -> dengbei.node.v1.DuplicateChallenge
-	9,  // 14: dengbei.node.v1.Witnessing.Exchange:output_type -> dengbei.node.v1.ExchangeEvidenceReply
-	6,  // 15: dengbei.node.v1.Witnessing.Evidence:output_type -> dengbei.node.v1.ServerEvidence
-	1,  // 16: dengbei.node.v1.Witnessing.Keep:output_type -> dengbei.node.v1.KeepPositionReply
-	4,  // 17: dengbei.node.v1.Witnessing.KeepRestrictions:output_type -> dengbei.node.v1.KeepRestrictionsReply
-	11, // 18: dengbei.node.v1.Witnessing.Challenge:output_type -> dengbei.node.v1.DuplicateProof
-	14, // [14:19] is the sub-list for method output_type
-	9,  // [9:14] is the sub-list for method input_type
-	9,  // [9:9] is the sub-list for extension type_name
-	9,  // [9:9] is the sub-list for extension extendee
-	0,  // [0:9] is the sub-list for field type_name
+	2,  // 0: dengbei.node.v1.PartReply.heartbeat:type_name -> dengbei.node.v1.Heartbeat
+	5,  // 1: dengbei.node.v1.KeepRestrictionsRequest.add:type_name -> dengbei.node.v1.SignedRestriction
+	0,  // 2: dengbei.node.v1.ServerEvidence.positions:type_name -> dengbei.node.v1.SignedPosition
+	15, // 3: dengbei.node.v1.ServerEvidence.loss:type_name -> dengbei.node.v1.LossNoticeReply
+	10, // 4: dengbei.node.v1.ServerEvidence.witness:type_name -> dengbei.node.v1.WitnessState
+	2,  // 5: dengbei.node.v1.ServerEvidence.heartbeat:type_name -> dengbei.node.v1.Heartbeat
+	2,  // 6: dengbei.node.v1.WitnessState.heartbeat:type_name -> dengbei.node.v1.Heartbeat
+	9,  // 7: dengbei.node.v1.ExchangeEvidenceRequest.evidence:type_name -> dengbei.node.v1.ServerEvidence
+	5,  // 8: dengbei.node.v1.ExchangeEvidenceRequest.restrictions:type_name -> dengbei.node.v1.SignedRestriction
+	9,  // 9: dengbei.node.v1.ExchangeEvidenceReply.evidence:type_name -> dengbei.node.v1.ServerEvidence
+	14, // 10: dengbei.node.v1.ExchangeEvidenceReply.duplicate:type_name -> dengbei.node.v1.DuplicateProof
+	5,  // 11: dengbei.node.v1.ExchangeEvidenceReply.restrictions:type_name -> dengbei.node.v1.SignedRestriction
+	11, // 12: dengbei.node.v1.Witnessing.Exchange:input_type -> dengbei.node.v1.ExchangeEvidenceRequest
+	8,  // 13: dengbei.node.v1.Witnessing.Evidence:input_type -> dengbei.node.v1.ServerEvidenceRequest
+	0,  // 14: dengbei.node.v1.Witnessing.Keep:input_type -> dengbei.node.v1.SignedPosition
+	6,  // 15: dengbei.node.v1.Witnessing.KeepRestrictions:input_type -> dengbei.node.v1.KeepRestrictionsRequest
+	3,  // 16: dengbei.node.v1.Witnessing.Part:input_type -> dengbei.node.v1.PartRequest
+	13, // 17: dengbei.node.v1.Witnessing.Challenge:input_type -> dengbei.node.v1.DuplicateChallenge
+	12, // 18: dengbei.node.v1.Witnessing.Exchange:output_type -> dengbei.node.v1.ExchangeEvidenceReply
+	9,  // 19: dengbei.node.v1.Witnessing.Evidence:output_type -> dengbei.node.v1.ServerEvidence
+	1,  // 20: dengbei.node.v1.Witnessing.Keep:output_type -> dengbei.node.v1.KeepPositionReply
+	7,  // 21: dengbei.node.v1.Witnessing.KeepRestrictions:output_type -> dengbei.node.v1.KeepRestrictionsReply
+	4,  // 22: dengbei.node.v1.Witnessing.Part:output_type -> dengbei.node.v1.PartReply
+	14, // 23: dengbei.node.v1.Witnessing.Challenge:output_type -> dengbei.node.v1.DuplicateProof
+	18, // [18:24] is the sub-list for method output_type
+	12, // [12:18] is the sub-list for method input_type
+	12, // [12:12] is the sub-list for extension type_name
+	12, // [12:12] is the sub-list for extension extendee
+	0,  // [0:12] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_witnessing_proto_init() }
@@ -846,7 +1031,7 @@ func file_node_nodepb_witnessing_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_witnessing_proto_rawDesc), len(file_node_nodepb_witnessing_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   12,
+			NumMessages:   15,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

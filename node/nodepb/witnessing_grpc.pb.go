@@ -25,6 +25,7 @@ const (
 	Witnessing_Evidence_FullMethodName         = "/dengbei.node.v1.Witnessing/Evidence"
 	Witnessing_Keep_FullMethodName             = "/dengbei.node.v1.Witnessing/Keep"
 	Witnessing_KeepRestrictions_FullMethodName = "/dengbei.node.v1.Witnessing/KeepRestrictions"
+	Witnessing_Part_FullMethodName             = "/dengbei.node.v1.Witnessing/Part"
 	Witnessing_Challenge_FullMethodName        = "/dengbei.node.v1.Witnessing/Challenge"
 )
 
@@ -42,6 +43,8 @@ type WitnessingClient interface {
 	Keep(ctx context.Context, in *SignedPosition, opts ...grpc.CallOption) (*KeepPositionReply, error)
 	// KeepRestrictions stores restrictions that the caller's centre could not register, and drops those that it no longer needs.
 	KeepRestrictions(ctx context.Context, in *KeepRestrictionsRequest, opts ...grpc.CallOption) (*KeepRestrictionsReply, error)
+	// Part gives a member that is stopping a new heartbeat to keep.
+	Part(ctx context.Context, in *PartRequest, opts ...grpc.CallOption) (*PartReply, error)
 	// Challenge signs a nonce that another server with this identity has drawn.
 	Challenge(ctx context.Context, in *DuplicateChallenge, opts ...grpc.CallOption) (*DuplicateProof, error)
 }
@@ -94,6 +97,16 @@ func (c *witnessingClient) KeepRestrictions(ctx context.Context, in *KeepRestric
 	return out, nil
 }
 
+func (c *witnessingClient) Part(ctx context.Context, in *PartRequest, opts ...grpc.CallOption) (*PartReply, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PartReply)
+	err := c.cc.Invoke(ctx, Witnessing_Part_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *witnessingClient) Challenge(ctx context.Context, in *DuplicateChallenge, opts ...grpc.CallOption) (*DuplicateProof, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(DuplicateProof)
@@ -118,6 +131,8 @@ type WitnessingServer interface {
 	Keep(context.Context, *SignedPosition) (*KeepPositionReply, error)
 	// KeepRestrictions stores restrictions that the caller's centre could not register, and drops those that it no longer needs.
 	KeepRestrictions(context.Context, *KeepRestrictionsRequest) (*KeepRestrictionsReply, error)
+	// Part gives a member that is stopping a new heartbeat to keep.
+	Part(context.Context, *PartRequest) (*PartReply, error)
 	// Challenge signs a nonce that another server with this identity has drawn.
 	Challenge(context.Context, *DuplicateChallenge) (*DuplicateProof, error)
 	mustEmbedUnimplementedWitnessingServer()
@@ -141,6 +156,9 @@ func (UnimplementedWitnessingServer) Keep(context.Context, *SignedPosition) (*Ke
 }
 func (UnimplementedWitnessingServer) KeepRestrictions(context.Context, *KeepRestrictionsRequest) (*KeepRestrictionsReply, error) {
 	return nil, status.Error(codes.Unimplemented, "method KeepRestrictions not implemented")
+}
+func (UnimplementedWitnessingServer) Part(context.Context, *PartRequest) (*PartReply, error) {
+	return nil, status.Error(codes.Unimplemented, "method Part not implemented")
 }
 func (UnimplementedWitnessingServer) Challenge(context.Context, *DuplicateChallenge) (*DuplicateProof, error) {
 	return nil, status.Error(codes.Unimplemented, "method Challenge not implemented")
@@ -238,6 +256,24 @@ func _Witnessing_KeepRestrictions_Handler(srv interface{}, ctx context.Context, 
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Witnessing_Part_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PartRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(WitnessingServer).Part(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Witnessing_Part_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(WitnessingServer).Part(ctx, req.(*PartRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Witnessing_Challenge_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(DuplicateChallenge)
 	if err := dec(in); err != nil {
@@ -278,6 +314,10 @@ var Witnessing_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "KeepRestrictions",
 			Handler:    _Witnessing_KeepRestrictions_Handler,
+		},
+		{
+			MethodName: "Part",
+			Handler:    _Witnessing_Part_Handler,
 		},
 		{
 			MethodName: "Challenge",
