@@ -44,7 +44,7 @@ asked; --operator and --security name others.
 
 The centres that answer commit to this recovery, and the public log gets a new key. If the last registrations may be missing, the numbers
 jump, and each centre gives out and destroys nothing until it has entered later purges, blocks and holds again, and confirmed that.
-While a remaining member runs a release before 0.5, centres on 0.6 still wait for that confirmation, but nothing else of this happens: the
+While a remaining member runs a release before 0.5, centres on 0.6 or later still wait for that confirmation, but nothing else of this happens: the
 command then warns that numbers can repeat.
 
 Registrants may have certificates of records that only the lost voters had. Bring the newest ones (--certificate): if one proves that this

@@ -31,7 +31,7 @@ func nodeRunCommand(a *cli.App) *cobra.Command {
 		Use:   "run --config FILE",
 		Short: "run the node until it is told to stop",
 		Long: `Run the node of an archive centre until SIGINT or SIGTERM. A node that leads hands leadership over before it ends.
-A node that reaches no quorum starts all the same, receives submissions, and goes on by itself when the others are back.
+A node that reaches no quorum starts all the same. It receives submissions once any other centre has answered; see "node rollback".
 The log is JSON lines on standard error. With --json, one line with the addresses goes to standard output once the node serves.`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			c, err := loadConfig(file)

@@ -115,7 +115,7 @@ func openingDecideCommand(a *cli.App) *cobra.Command {
 }
 
 func openingWithdrawCommand(a *cli.App) *cobra.Command {
-	cmd := &cobra.Command{Use: "withdraw ITEM…", Short: "leave opened items out of the next catalogue", Args: cobra.MinimumNArgs(1)}
+	cmd := &cobra.Command{Use: "withdraw ITEM…", Short: "close opened items again, and leave them out of the next catalogue", Args: cobra.MinimumNArgs(1)}
 	reason := cmd.Flags().String("reason", "", "`WHY` (required)")
 	return a.WithClient(cli.AsRegistrar, cmd, func(ctx context.Context, c *rpc.Client, args []string) error {
 		r, err := c.Openings.Withdraw(ctx, &nodepb.WithdrawOpeningRequest{Ids: args, Reason: *reason})
