@@ -35,7 +35,7 @@ type liveCentre struct {
 	run  atomic.Pointer[Node] // the last one that came up
 	stop func()
 
-	callWait time.Duration // of its next start
+	callWait, aloneAfter time.Duration // of its next start
 }
 
 // liveHosts counts the loopback addresses in use. Each centre has its own, so that no other test takes its ports while it is stopped.
@@ -62,7 +62,7 @@ func newLiveCentre(t *testing.T, code string) *liveCentre {
 func (c *liveCentre) start() {
 	c.t.Helper()
 	n := newNode(c.cfg, slog.New(slog.DiscardHandler))
-	n.callWait = c.callWait
+	n.callWait, n.aloneAfter = c.callWait, c.aloneAfter
 
 	ctx, cancel := context.WithCancel(context.Background())
 	up, ended := make(chan struct{}), make(chan error, 1)

@@ -91,8 +91,9 @@ type Node struct {
 	ledger  *ledger.Ledger
 	gate    atomic.Pointer[witnessing.Service] // nil until the node is about to serve
 
-	dialPeer func(serverID string) (grpc.ClientConnInterface, error) // for short calls, which dial's files would delay
-	callWait time.Duration                                           // for a witness's call at the start; zero is the default
+	dialPeer   func(serverID string) (grpc.ClientConnInterface, error) // for short calls, which dial's files would delay
+	callWait   time.Duration                                           // for a witness's call at the start; zero is the default
+	aloneAfter time.Duration                                           // without a member's answer; zero is the default
 
 	// Damage to the state.
 	sound    context.Context // ends when damage is found, which is its cause
@@ -219,7 +220,7 @@ func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
 	if err := n.wire(ctx, onClose); err != nil {
 		return err
 	}
-	n.services.Witnessing.ExpectCalls(cmp.Or(n.callWait, witnessing.CallWait))
+	n.services.Witnessing.ExpectCalls(cmp.Or(n.callWait, witnessing.CallWait), cmp.Or(n.aloneAfter, witnessing.AloneAfter))
 	n.gate.Store(n.services.Witnessing)
 	n.scheduler.Follow(n.fsm.AppliedIndex)
 	server, err := n.rpcServer()

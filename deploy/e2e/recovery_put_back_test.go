@@ -82,6 +82,35 @@ func TestFounderIsPutBack(t *testing.T) {
 	n.wantErased(purged, forgotten, snapshot)
 }
 
+// TestFounderIsPutBackWithinAnOutage loses a block and a certified number that the partner has never had. The partner returns, and must not
+// end the wait.
+func TestFounderIsPutBackWithinAnOutage(t *testing.T) {
+	n := newConsoleNetwork(t, 1)
+	n.build(pingjiang, fenghuang)
+	founder, partner := n.centres[0], n.centres[1]
+	blocked := n.certifyText(founder, "误交的布防方案")
+	n.awaitCopies(founder, blocked)
+
+	snapshot := n.takeSnapshot(founder)
+	n.await(founder, "members/withheld", `document.body.innerText.includes("不在等待")`)
+	partner.kill()
+	n.as(founder.started, firstOfficer, "members/restrict")
+	n.b.fill("[name=restricted_number]", blocked.number, "[name=restriction]", "block", "[name=reason]", "保密局通知")
+	n.submit("#job .main")
+	n.certifyAlone(founder, n.registerText(founder, "停机期间的通知"))
+
+	n.putBack(founder, snapshot)
+	n.run(partner.started)
+	n.await(founder, "members/withheld", `document.body.innerText.includes("很可能被回滚过")`)
+	n.lookInBothLanguages("withheld-unwitnessed")
+	n.b.sees("不要确认")
+	n.wantRefused(blocked, "很可能被回滚过")
+
+	// The officers follow that page, and the recovery makes the numbers jump.
+	n.lose(founder, loss{at: partner, jumps: true})
+	n.certifyText(founder, "恢复之后的通知")
+}
+
 // takeSnapshot returns a copy of a centre's disk, as a power failure would leave it.
 func (n *consoleNetwork) takeSnapshot(c *consoleCentre) string {
 	snapshot := filepath.Join(n.t.TempDir(), "snapshot")

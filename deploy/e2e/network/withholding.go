@@ -35,11 +35,17 @@ func (c *Centre) AwaitGap(ctx context.Context) error {
 	})
 }
 
-// vouchIfAlone has the operator of a node that starts without any other say that it was not put back.
+// vouchIfAlone has the operator of a node that starts without any other, or has run so before, say that it was not put back.
 func (c *Centre) vouchIfAlone(ctx context.Context) {
 	others := slices.DeleteFunc(slices.Clone(c.network.Centres), func(other *Centre) bool { return other == c })
-	if len(others) == 0 || slices.ContainsFunc(others, (*Centre).Running) {
+	if len(others) == 0 {
 		return
+	}
+	if slices.ContainsFunc(others, (*Centre).Running) {
+		asked, _ := c.Operator.Rollbacks.Show(ctx, &nodepb.RollbackRequest{})
+		if ranAlone := asked.GetUnwitnessed() && asked.GetSeenLaterBy() == ""; !ranAlone {
+			return
+		}
 	}
 
 	// A release does not know the method, and a stopped server refuses it. What a test asks next shows any other failure.

@@ -29,7 +29,7 @@ func nodeRollbackCommand(a *cli.App) *cobra.Command {
 		}
 		return printRollback(a, r, r.GetId() != "")
 	})
-	cmd.Flags().BoolVar(&ruleOut, "rule-out", false, "say that no snapshot or machine backup was restored, while no other centre answers")
+	cmd.Flags().BoolVar(&ruleOut, "rule-out", false, "say that no restored snapshot has lost a restriction or a number, where no other centre can")
 	return cmd
 }
 
@@ -54,8 +54,10 @@ type rollbackView struct {
 	Changes    []lostEntryView `json:"changes"`
 	PutBack    *putBackView    `json:"put_back,omitempty"`
 
-	Unconfirmed bool `json:"unconfirmed,omitempty"` // it waits for a member, or for --rule-out
-	Diverged    bool `json:"diverged,omitempty"`
+	Unconfirmed bool   `json:"unconfirmed,omitempty"` // it waits for a member, or for --rule-out
+	Diverged    bool   `json:"diverged,omitempty"`
+	Unwitnessed bool   `json:"unwitnessed,omitempty"` // only --rule-out ends the wait
+	SeenLaterBy string `json:"seen_later_by,omitempty"`
 }
 
 type putBackView struct {
@@ -111,6 +113,13 @@ func (v rollbackView) printWithholding(w io.Writer) {
 	switch {
 	case v.Diverged:
 		fmt.Fprintln(w, "登记簿与表决成员的不一致，重建之前不提供档案 its registry has diverged, and it gives out nothing until that is rebuilt")
+	case v.Unwitnessed:
+		if v.SeenLaterBy != "" {
+			fmt.Fprintf(w, "中心 %s 见过本服务器更晚的状态，它很可能被回滚过 that centre has seen this server run later, so it was probably put back\n", term.Safe(v.SeenLaterBy))
+		}
+		fmt.Fprintln(w, "它在失去联系期间办的事，其他中心无从确认，暂不提供档案 no other centre can confirm what it did out of reach, so it gives out nothing")
+		fmt.Fprintln(w, "快照之后单独发过登记号的，请关机并恢复本中心 if it has issued numbers alone since a restored snapshot, switch it off and recover the centre")
+		fmt.Fprintln(w, "确知没有回滚，或已补办此后的封存的 if it was not put back, or its later blocks are entered again: dengbei node rollback --rule-out")
 	case v.Unconfirmed:
 		fmt.Fprintln(w, "尚无其他中心确认本服务器没有被回滚，暂不提供档案 it gives out nothing until another centre confirms that it was not put back")
 		fmt.Fprintln(w, "确知没有恢复过快照或整机备份的 if you know that no snapshot or machine backup was restored: dengbei node rollback --rule-out")
@@ -120,6 +129,7 @@ func (v rollbackView) printWithholding(w io.Writer) {
 func printRollback(a *cli.App, r *nodepb.RollbackReply, restricted bool) error {
 	v := rollbackView{Restricted: restricted, ID: r.GetId(), Complete: r.GetComplete(), Receipts: lostEntryViews(r.GetReceipts()), Changes: lostEntryViews(r.GetChanges())}
 	v.Unconfirmed, v.Diverged = r.GetUnconfirmed(), r.GetDiverged()
+	v.Unwitnessed, v.SeenLaterBy = r.GetUnwitnessed(), r.GetSeenLaterBy()
 	if r.GetDetectedAtMillis() != 0 {
 		v.Detected = term.Instant(r.GetDetectedAtMillis())
 	}

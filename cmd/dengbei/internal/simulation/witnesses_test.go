@@ -125,20 +125,22 @@ func (w *world) putBackCutOff() {
 }
 
 // vouchWhereCutOff has the officers of a member that reaches no other say that it was not put back, and let it certify alone.
-// To a node, a move of the clock is a resume, which ends both.
+// To a node, a move of the clock is a resume, which ends both. One that has run alone before its start asks even when the others are back.
 func (w *world) vouchWhereCutOff() {
 	running := filter(w.centres, func(c *centre) bool { return c.up() && c.Centre != nil && c.Running() })
-	if len(w.centres) < 2 || len(running) > 1 && !w.router.isSeparated() {
+	if len(w.centres) < 2 {
 		return
 	}
+	inReach := len(running) > 1 && !w.router.isSeparated()
 
 	for _, c := range running {
 		// A machine that is being set up or has stopped refuses. If it mattered, the next question shows that.
 		_ = catch(func() {
-			if decode[struct{ Unconfirmed bool }](c.operator.do("node rollback")).Unconfirmed {
+			asked := decode[struct{ Unconfirmed, Unwitnessed bool }](c.operator.do("node rollback"))
+			if asked.Unwitnessed || asked.Unconfirmed && !inReach {
 				c.operator.do("node rollback --rule-out")
 			}
-			if w.isOnlyVoter(c) {
+			if !inReach && w.isOnlyVoter(c) {
 				c.registrar.do("network certify-alone") // refused unless a certificate waits
 			}
 		})

@@ -27,7 +27,16 @@ func withheld(r *Request) error {
 
 	f := r.form()
 	f.Submit = r.Text("withheld.rule_out")
-	if f.Confirm("not_put_back"); !f.Accepted() {
+	word := "not_put_back"
+	if reply.GetUnwitnessed() {
+		s.Text = []string{r.Text("withheld.unwitnessed"), r.Text("withheld.find_out"), r.Text("withheld.numbers")}
+		f.Submit, word = r.Text("withheld.go_on"), "nothing_lost"
+	}
+	if witness := reply.GetSeenLaterBy(); witness != "" {
+		s.Mood, s.Text = bad, append([]string{r.Text("withheld.seen_later", r.Centre(witness))}, s.Text...)
+	}
+
+	if f.Confirm(word); !f.Accepted() {
 		return nil
 	}
 	r.page.Back = "due"

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -25,14 +24,11 @@ func (s Server) RuleOut(ctx context.Context, _ *nodepb.RuleOutRollbackRequest) (
 
 // Due says why this server gives nothing out, if it has diverged or waits for a member.
 func (s *Service) Due() []*nodepb.DueItem {
-	item := &nodepb.DueItem{Kind: "withheld", Subject: s.cfg.Centre}
-	switch w := s.cfg.Witnessing; {
-	case w.Diverged():
-		return []*nodepb.DueItem{call.Remind(item, message.New("registry.withheld"))}
-	case w.Unconfirmed():
-		return []*nodepb.DueItem{call.Remind(item, message.New("witness.unconfirmed"))}
+	why := s.cfg.Witnessing.Withholds()
+	if why == nil {
+		return nil
 	}
-	return nil
+	return []*nodepb.DueItem{call.Remind(&nodepb.DueItem{Kind: "withheld", Subject: s.cfg.Centre}, why)}
 }
 
 // Withholds returns why this server gives nothing out for fear of a rollback or of a wrong registry, or nil.

@@ -206,6 +206,7 @@ func (s Server) Show(ctx context.Context, _ *nodepb.RollbackRequest) (_ *nodepb.
 	reply := s.view(state)
 	if w := s.cfg.Witnessing; w.Stopped() == nil {
 		reply.Unconfirmed, reply.Diverged = w.Unconfirmed(), w.Diverged()
+		reply.Unwitnessed, reply.SeenLaterBy = w.Unwitnessed()
 	}
 	reply.PutBack, err = s.putBackView(ctx)
 	return reply, err
@@ -237,6 +238,7 @@ func (s Server) Release(ctx context.Context, req *nodepb.ReleaseNodeRequest) (*n
 	if err := s.cfg.Store.Release(state.ID); err != nil {
 		return nil, err
 	}
+	s.cfg.Witnessing.DropQuestion() // the gap asks it
 	s.dropRepairAlarms(state)
 	s.cfg.Pipeline.Poke()
 	return s.view(state), nil

@@ -439,7 +439,7 @@ func localStores() []Declaration {
 		Damage:   Damage{Effect: "the server stays stopped, with an alarm"},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {
-		Store: Positions, Name: "other servers' signed positions, loss notices and waiting restrictions", Kind: Local,
+		Store: Positions, Name: "heartbeats, and other servers' signed positions, loss notices and waiting restrictions", Kind: Local,
 		Damage:   Damage{Effect: "they are collected again, with an alarm"},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {

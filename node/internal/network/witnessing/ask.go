@@ -33,6 +33,9 @@ type witness struct {
 	keeps     kept          // the positions that it has shown
 	complaint error         // what it says against this server without proof
 
+	heardAt  time.Time // when it last showed a heartbeat of the run that is kept
+	hasAsked bool      // it has shown a heartbeat that this server does not know
+
 	contradicts  bool     // it refuses this server as its leader
 	restrictions []string // the names of those that it keeps for this centre
 
@@ -179,14 +182,14 @@ func (s *Service) ask(ctx context.Context, id string, options ...grpc.CallOption
 	}
 	if status.Code(err) == codes.Unimplemented {
 		if err = s.askOlderRelease(ctx, id); err == nil {
-			s.noteAnswer(id, false)
+			s.noteAnswer(id, nil)
 		}
 		return err
 	}
 
 	s.heed(id, evidence)
 	if exchanged { // an answer without a credential lacks the restrictions
-		s.noteAnswer(id, evidence.GetRefusedAsLeader())
+		s.noteAnswer(id, evidence)
 	}
 
 	switch {

@@ -19,6 +19,10 @@ const (
 
 	// pausedAfter is an age of the last round that only a suspended machine reaches.
 	pausedAfter = 2 * time.Minute
+
+	// AloneAfter is how long a server may run without an answer before its next start asks an officer. The centres of a network that
+	// is switched off never stop in the same instant.
+	AloneAfter = 2 * time.Minute
 )
 
 // expectation is one wait for a call. It is done when a member was heard, or its time is up.
@@ -29,12 +33,12 @@ type expectation struct {
 }
 
 // ExpectCalls has the first round, and the first after the machine was suspended, wait so long unless a member is heard. It is for a node
-// that is about to serve its peer port. One that has never run cannot have been put back.
-func (s *Service) ExpectCalls(wait time.Duration) {
+// that is about to serve its peer port. One that has never run cannot have been put back. aloneAfter is usually [AloneAfter].
+func (s *Service) ExpectCalls(wait, aloneAfter time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	s.callWait = wait
+	s.callWait, s.aloneAfter = wait, aloneAfter
 	if s.c.Ledger.State().Applied() > 0 {
 		s.expectCall()
 	}
@@ -44,6 +48,7 @@ func (s *Service) ExpectCalls(wait time.Duration) {
 func (s *Service) expectCall() {
 	s.expected.Context, s.expected.end = context.WithTimeout(s.running, s.callWait)
 	s.expected.after = s.askedAt
+	s.beginRun()
 	s.awaitConfirmation()
 }
 

@@ -23,7 +23,7 @@ func (s Server) Exchange(ctx context.Context, req *nodepb.ExchangeEvidenceReques
 	caller := rpc.CallerOf(ctx).Subject.ServerID()
 	s.heed(caller, req.GetEvidence())
 	s.takeBack(caller, req.GetRestrictions())
-	s.noteAnswer(caller, req.GetEvidence().GetRefusedAsLeader())
+	s.noteAnswer(caller, req.GetEvidence())
 	s.noteContact()
 
 	duplicate, _ := s.challenge(ctx, caller, req.GetNonce(), challengeWait) // silence proves nothing
@@ -86,9 +86,12 @@ func (s *Service) evidenceAbout(serverID string) (*nodepb.ServerEvidence, error)
 	k := s.kept.of(serverID)
 	loss, err := s.NoticeOf(serverID)
 	return &nodepb.ServerEvidence{
-		Witness:   &nodepb.WitnessState{PeerAddress: s.c.Node.Peer.Advertise, PutBack: s.PutBack() != nil, RegisteredAlone: len(alone) > 0},
+		Witness: &nodepb.WitnessState{
+			PeerAddress: s.c.Node.Peer.Advertise, PutBack: s.PutBack() != nil, RegisteredAlone: len(alone) > 0, Heartbeat: s.currentRun().heartbeat,
+		},
 		Positions: k.Positions, Checkpoint: published.GetNote(), ForkedCheckpoint: k.Forked, Loss: loss,
 		RefusedAsLeader: serverID != "" && serverID == s.c.Raft.RefusedLeader(),
+		Heartbeat:       k.Heartbeat, Watched: s.hasWatched(serverID),
 	}, err
 }
 

@@ -62,6 +62,7 @@ type Service struct {
 	stopped atomic.Pointer[error]
 	putBack atomic.Pointer[PutBack]
 	judging sync.Mutex // held while doubts are judged, and the verdict is written
+	storing sync.Mutex // held while the open question is written
 
 	lastRound  time.Time     // of the job alone
 	offered    atomic.Uint64 // the applied index at that round
@@ -76,6 +77,8 @@ type Service struct {
 	callWait  time.Duration // zero without a peer port
 	expected  expectation
 
+	thisRun      run
+	aloneAfter   time.Duration
 	confirmation confirmation
 }
 
@@ -98,6 +101,8 @@ func Open(c Config) (*Service, error) {
 
 // Close ends the open questions.
 func (s *Service) Close() error {
+	s.part()
+
 	s.mu.Lock()
 	s.end()
 	s.mu.Unlock()
@@ -118,8 +123,11 @@ func (s *Service) run(ctx context.Context) (next time.Duration, err error) {
 
 	s.watchConnections()
 	if s.isRoundDue() {
+		s.beatIfDue()
 		err = s.runRound(ctx)
 	}
+	s.storeQuestion()
+
 	if s.catchUp(ctx) != nil && s.Stopped() == nil {
 		next = 200 * time.Millisecond
 	}

@@ -26,6 +26,9 @@ type kept struct {
 	Notice    *nodepb.LossNoticeReply  `json:"notice,omitempty"`
 
 	Restrictions []*nodepb.SignedRestriction `json:"restrictions,omitempty"` // that it could not register
+
+	Heartbeat *nodepb.Heartbeat `json:"heartbeat,omitempty"` // the newest
+	Question  question          `json:"question,omitzero"`   // only of this server
 }
 
 // covers reports whether a position under the same key is kept that is as new.

@@ -3,6 +3,7 @@ package witnessing
 import (
 	"context"
 	"slices"
+	"time"
 
 	"dengbei/node/access"
 	"dengbei/node/internal/host/declaration"
@@ -13,15 +14,23 @@ import (
 
 // Without proof a server is not stopped. But while it may lack a restriction, it shows no record and takes none.
 
-// Both end by themselves or by an officer's step, so units and agents try again.
+// These end by themselves or by an officer's step, so units and agents try again.
 var (
 	errUnconfirmed = message.New("witness.unconfirmed").Wrap(registry.ErrRebuilding)
+	errUnwitnessed = message.New("witness.unwitnessed").Wrap(registry.ErrRebuilding)
 	errDiverged    = message.New("registry.withheld").Wrap(registry.ErrRebuilding)
 )
+
+// question is why no member's answer can rule a rollback out. It is stored, so that a restart or a snapshot keeps it.
+type question struct {
+	RanAlone    bool   `json:"ran_alone,omitempty"`     // no member was in reach at the last stored moment
+	SeenLaterBy string `json:"seen_later_by,omitempty"` // a member with a heartbeat that the disk does not know
+}
 
 // confirmation is what speaks for this server since its start or its last resume.
 type confirmation struct {
 	awaited  bool // it had other members then, and none has answered
+	question      // only an officer can answer it
 	ruledOut bool // an officer has said that it was not put back
 }
 
@@ -30,18 +39,49 @@ func (s *Service) awaitConfirmation() {
 	if s.callWait == 0 { // without a peer port nobody could answer
 		return
 	}
-
-	members, _ := s.memberIDs()
-	hasOthers := slices.ContainsFunc(members, func(id string) bool { return id != s.c.ServerID })
-	s.confirmation = confirmation{awaited: hasOthers}
+	s.confirmation = confirmation{awaited: s.hasOthers(), question: s.kept.of(s.c.ServerID).Question}
 }
 
-// noteAnswer comes after all that a member has about this server was taken in.
-func (s *Service) noteAnswer(id string, contradicts bool) {
+// hasOthers counts a centre whose new server has yet to enrol.
+func (s *Service) hasOthers() bool {
+	if members, _ := s.memberIDs(); slices.ContainsFunc(members, func(id string) bool { return id != s.c.ServerID }) {
+		return true
+	}
+
+	replaced, err := s.c.Ledger.State().BeingReplaced()
+	return err != nil || len(replaced) > 0
+}
+
+// noteAnswer comes after all else that a member has about this server was taken in.
+func (s *Service) noteAnswer(id string, e *nodepb.ServerEvidence) {
+	s.heedHeartbeat(id, e)
 	s.note(id, func(w *witness) {
-		w.contradicts = contradicts
-		s.confirmation.awaited = s.confirmation.awaited && contradicts
+		w.contradicts = e.GetRefusedAsLeader()
+		s.confirmation.awaited = s.confirmation.awaited && w.contradicts
+		s.thisRun.contactAt = time.Now()
 	})
+	s.keepHeartbeat(id, e.GetWitness().GetHeartbeat())
+}
+
+// storeQuestion writes down what the next start has to ask: what is unanswered now, and whether this server runs alone.
+func (s *Service) storeQuestion() {
+	s.storing.Lock()
+	defer s.storing.Unlock()
+	hasOthers := s.hasOthers()
+
+	s.mu.Lock()
+	s.noticeResume()
+	open := s.confirmation.question
+	open.RanAlone = open.RanAlone || hasOthers && time.Since(s.thisRun.contactAt) >= s.aloneAfter
+	serves := s.callWait > 0
+	s.mu.Unlock()
+
+	if !serves || open == s.kept.of(s.c.ServerID).Question {
+		return
+	}
+	if err := s.kept.change(s.c.ServerID, func(k *kept) { k.Question = open }); err != nil {
+		s.c.Log.Warn("the next start will not know whether this server has run alone", "err", err)
+	}
 }
 
 // Unconfirmed reports whether this server waits for a member's answer, or for an officer's word.
@@ -57,7 +97,16 @@ func (s *Service) Unconfirmed() bool {
 	s.noticeResume()
 
 	contradicted := slices.ContainsFunc(judges, func(id string) bool { return s.witnesses[id] != nil && s.witnesses[id].contradicts })
-	return (s.confirmation.awaited || contradicted) && !s.confirmation.ruledOut
+	return s.confirmation.question != question{} || (s.confirmation.awaited || contradicted) && !s.confirmation.ruledOut
+}
+
+// Unwitnessed reports whether only an officer's word ends the wait, and names a member that has seen this server run later, if any.
+func (s *Service) Unwitnessed() (is bool, seenLaterBy string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	s.noticeResume()
+	return s.confirmation.question != question{}, s.confirmation.SeenLaterBy
 }
 
 // RuleOutRollback takes an officer's word. It is not stored, since a snapshot would bring it back. Proof still stops the server.
@@ -67,8 +116,17 @@ func (s *Service) RuleOutRollback() {
 	}
 
 	s.mu.Lock()
-	defer s.mu.Unlock()
 	s.confirmation.ruledOut = true
+	s.mu.Unlock()
+	s.DropQuestion()
+}
+
+// DropQuestion is for when officers are asked for the lost decisions in another way.
+func (s *Service) DropQuestion() {
+	s.mu.Lock()
+	s.confirmation.question = question{}
+	s.mu.Unlock()
+	s.storeQuestion()
 }
 
 // Diverged reports whether a majority of the voters contradicts this server's registry.
@@ -78,6 +136,11 @@ func (s *Service) Diverged() bool { return s.c.Diverged() }
 func (s *Service) Withholds() error {
 	if s.Diverged() {
 		return errDiverged
+	}
+	if is, seenLaterBy := s.Unwitnessed(); seenLaterBy != "" {
+		return message.New("witness.seen_later", "centre", seenLaterBy).Wrap(errUnwitnessed)
+	} else if is {
+		return errUnwitnessed
 	}
 	if s.Unconfirmed() {
 		return errUnconfirmed

@@ -136,6 +136,22 @@ func (j *Outbox) KeepUse(u *registrypb.Use) error {
 	return nil
 }
 
+// HasWithdrawals reports whether a refused request or a decision about an opening waits for the registry. No member keeps those.
+func (j *Outbox) HasWithdrawals() bool {
+	entries, err := os.ReadDir(j.dir)
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+
+	return slices.ContainsFunc(entries, func(entry fs.DirEntry) bool {
+		prefix, _, _ := strings.Cut(entry.Name(), "-")
+		order, err := strconv.ParseInt(prefix, 10, 64)
+		isRefusal := strings.HasSuffix(entry.Name(), useSuffix) && order > int64(UseApproved)
+		isOpening := strings.Contains(entry.Name(), "."+string(life.OpeningDecided)+"-")
+		return err == nil && (isRefusal || isOpening)
+	})
+}
+
 // PendingUses returns the requests that were kept, by ID, and the restores that wait under any request, each as it was kept last.
 // The job reports damaged files.
 func (j *Outbox) PendingUses() (uses []*registrypb.Use, restores []*registrypb.Restore, _ error) {

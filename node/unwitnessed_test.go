@@ -1,0 +1,139 @@
+package node
+
+import (
+	"testing"
+	"time"
+
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/network/witnessing"
+	"dengbei/node/nodepb"
+	"dengbei/registry/registrypb"
+)
+
+// heartbeatAt returns the heartbeat that a member keeps of this centre's server.
+func (c *liveCentre) heartbeatAt(member *liveCentre) *nodepb.Heartbeat {
+	c.t.Helper()
+	req := &nodepb.ServerEvidenceRequest{ServerId: c.node().serverID}
+	evidence, err := witnessing.Server{Service: member.node().services.Witnessing}.Evidence(c.t.Context(), req)
+	fixture.Must(c.t, err)
+	return evidence.GetHeartbeat()
+}
+
+// awaitExchange returns when a member has shown this centre's server all that it has about it.
+func (c *liveCentre) awaitExchange(member *liveCentre) {
+	c.t.Helper()
+	await(c.t, "an exchange", func() bool {
+		return c.node().services.Witnessing.MayReplicate(c.t.Context(), member.node().serverID) == nil
+	})
+}
+
+func (c *liveCentre) isUnwitnessed() bool {
+	is, _ := c.node().services.Witnessing.Unwitnessed()
+	return is
+}
+
+// The county has no vote, so nothing is registered after its snapshot that could prove the rollback.
+func TestMemberThatWasOffDoesNotEndTheWaitAfterARollback(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	voter, county := all[0], all[1]
+	rec := county.newUnit()("classified")
+	settle(t, all...)
+
+	snapshot := county.snapshot()
+	await(t, "the voter's answer", func() bool { return county.givesOut() == nil })
+	voter.stop()
+	_, err := county.block(rec)
+	fixture.Must(t, err)
+	county.putBack(snapshot)
+
+	voter.start()
+	await(t, "the question", county.isUnwitnessed)
+	wantRefusal(t, "giving out", county.givesOut(), "witness.seen_later")
+	county.wantWithheld()
+
+	// A restart does not answer it, and an officer's word does so for good.
+	county.stop()
+	county.start()
+	wantRefusal(t, "giving out after a restart", county.givesOut(), "witness.seen_later")
+	county.ruleOutRollback()
+	county.stop()
+	county.start()
+	await(t, "the voter's answer", func() bool { return county.givesOut() == nil })
+}
+
+func TestNetworkThatWasOffAsksNobody(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	voter, county := all[0], all[1]
+
+	for _, order := range [][]*liveCentre{{voter, county}, {county, voter}} {
+		await(t, "the heartbeats", func() bool { return voter.heartbeatAt(county) != nil && county.heartbeatAt(voter) != nil })
+		for _, c := range order {
+			c.stop()
+		}
+		for _, c := range order {
+			c.start()
+		}
+		await(t, "both answers", func() bool { return voter.givesOut() == nil && county.givesOut() == nil })
+	}
+}
+
+// A snapshot from an outage differs in nothing from a crash in it.
+func TestServerThatRanAloneAsksAnOfficerAfterItsStart(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	founder, partner := all[0], all[1]
+	partner.stop()
+	founder.stop()
+	founder.aloneAfter = time.Nanosecond
+	founder.start()
+	founder.ruleOutRollback()
+	fixture.Must(t, founder.givesOut())
+
+	founder.stop()
+	founder.aloneAfter = 0
+	founder.start()
+	partner.start()
+	founder.awaitExchange(partner)
+	wantRefusal(t, "giving out", founder.givesOut(), "witness.unwitnessed")
+	founder.ruleOutRollback()
+	fixture.Must(t, founder.givesOut())
+}
+
+// Members keep no withdrawals, so even one that has watched cannot bring them back.
+func TestWithdrawalThatWasPutBackIsAskedFor(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false, false)
+	voter, county, neighbour := all[0], all[1], all[2]
+	settle(t, all...)
+
+	voter.stop()
+	snapshot := county.snapshot()
+	withdrawn := &registrypb.Use{Id: []byte{1}, Request: []byte{1}, Decision: &registrypb.DecideUse{}}
+	fixture.Must(t, county.node().base.Outbox.KeepUse(withdrawn))
+	await(t, "the heartbeat that says so", func() bool { return county.heartbeatAt(neighbour).GetWithdrawalsWait() })
+
+	county.putBack(snapshot)
+	await(t, "the question", county.isUnwitnessed)
+	wantRefusal(t, "giving out", county.givesOut(), "witness.seen_later")
+}
+
+// Invited again, the only partner is no member for a while.
+func TestPartnerThatIsBeingReplacedIsWaitedFor(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	founder, partner := all[0], all[1]
+	partner.stop()
+	_, err := founder.node().services.Cluster.InviteWith(t.Context(), &nodepb.InviteRequest{Code: partner.cfg.Centre, Replace: true}, nil)
+	fixture.Must(t, err)
+
+	founder.stop()
+	founder.start()
+	wantRefusal(t, "giving out", founder.givesOut(), "witness.unconfirmed")
+}
