@@ -5,10 +5,12 @@ import (
 	"errors"
 	"log/slog"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 
@@ -130,6 +132,40 @@ func TestRecoveryReportCoversEveryAttempt(t *testing.T) {
 	}
 	if seconds := r.GetSeconds(); seconds <= 0 || seconds > took.Seconds() {
 		t.Errorf("the recovery took %f s; want the time of the first attempt, at most %s", seconds, took)
+	}
+}
+
+func TestRecoveryIsFollowedPastAPassingFault(t *testing.T) {
+	t.Parallel()
+	c, _ := restartedRecovery(t)
+	repos, err := c.Ledger.State().Repositories(c.Config.Centre)
+	must(t, err)
+
+	// A folder that is not empty cannot be removed like the mark, so an attempt fails when all files are back.
+	mark := c.Repos.RecoveringMark(repos[0].GetId())
+	must(t, os.Remove(mark))
+	must(t, os.MkdirAll(filepath.Join(mark, "obstacle"), 0o700))
+
+	var running sync.WaitGroup
+	ctx, stop := context.WithCancel(t.Context())
+	defer running.Wait()
+	defer stop()
+	running.Go(func() { c.Scheduler.Run(ctx, c.Recovery.RecoveryJob()) })
+
+	var report *nodepb.RecoveryReport
+	take := func(r *nodepb.RecoveryReport) error { report = r; return nil }
+	if err := c.Recovery.Follow(ctx, servicetest.Quiet, take); !errors.Is(err, syscall.ENOTEMPTY) {
+		t.Fatalf("Follow = %v; want a fault that stays", err)
+	}
+
+	mendAfterAFailure := func(string, uint64, uint64) error {
+		if c.Offsite.RecoveryProgress().GetPhase() != "failed" {
+			return nil
+		}
+		return os.RemoveAll(filepath.Join(mark, "obstacle"))
+	}
+	if err := c.Recovery.Follow(ctx, mendAfterAFailure, take); err != nil || report.GetRecords() != 1 || len(report.GetSources()) == 0 {
+		t.Errorf("Follow = %v, report %v; want that of all attempts", err, report)
 	}
 }
 

@@ -10,6 +10,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"dengbei/node/durable"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
@@ -55,8 +58,14 @@ type jobState struct {
 	attempt *attempt   // one that is requested, runs or has succeeded; else nil
 }
 
-// followEvery is how often a follower looks at the progress.
-const followEvery = 100 * time.Millisecond
+const (
+	// followEvery is how often a follower looks at the progress.
+	followEvery = 100 * time.Millisecond
+
+	// maxFaults is how many attempts may end with a fault of the node before a follower is told. It could only ask again, and a fault
+	// that passes leaves nothing to decide. The job logs each.
+	maxFaults = 3
+)
 
 var (
 	errSuperseded = errors.New("the recovery goes on with other keys or holders")
@@ -170,7 +179,7 @@ func (s *Service) requestLocked() *attempt {
 // Follow waits for the recovery that has begun, and gives its report to deliver. Once that has succeeded, another recovery needs the shares
 // again. The errors are those of [Service.Recover]; neither they nor the end of ctx stop the job.
 func (s *Service) Follow(ctx context.Context, tell Progress, deliver func(*nodepb.RecoveryReport) error) error {
-	for {
+	for faults := 0; ; {
 		a, err := s.join()
 		if err != nil {
 			return err
@@ -185,8 +194,16 @@ func (s *Service) Follow(ctx context.Context, tell Progress, deliver func(*nodep
 			}
 			return s.removeTask(a)
 		}
-		if a.requested && !errors.Is(a.err, errSuperseded) { // any other has not waited for silent holders
+		if !a.requested || errors.Is(a.err, errSuperseded) { // it has not waited for silent holders
+			continue
+		}
+
+		isFault := status.Code(rpc.ToStatus(a.err)) == codes.Internal
+		if faults++; !isFault || faults == maxFaults {
 			return a.err
+		}
+		if err := tell("state", 0, 0); err != nil {
+			return err
 		}
 	}
 }
