@@ -90,8 +90,11 @@ func TestFounderIsPutBackWithinAnOutage(t *testing.T) {
 	founder, partner := n.centres[0], n.centres[1]
 	blocked := n.certifyText(founder, "误交的布防方案")
 	n.awaitCopies(founder, blocked)
+	founder.records = append(founder.records, blocked)
 
-	snapshot := n.takeSnapshot(founder)
+	// The partner goes off before the founder leads again, so nothing is registered that could prove the rollback.
+	snapshot := n.copyDisk(founder)
+	n.restart(founder)
 	n.await(founder, "members/withheld", `document.body.innerText.includes("不在等待")`)
 	partner.kill()
 	n.as(founder.started, firstOfficer, "members/restrict")
@@ -111,13 +114,19 @@ func TestFounderIsPutBackWithinAnOutage(t *testing.T) {
 	n.certifyText(founder, "恢复之后的通知")
 }
 
-// takeSnapshot returns a copy of a centre's disk, as a power failure would leave it.
+// takeSnapshot is copyDisk for a centre that goes on.
 func (n *consoleNetwork) takeSnapshot(c *consoleCentre) string {
+	snapshot := n.copyDisk(c)
+	n.restartWithQuorum(c)
+	return snapshot
+}
+
+// copyDisk switches a centre off, and returns a copy of its disk, as a power failure would leave it.
+func (n *consoleNetwork) copyDisk(c *consoleCentre) string {
 	snapshot := filepath.Join(n.t.TempDir(), "snapshot")
 
 	c.kill()
 	chunktest.Run(n.t, exec.Command("cp", "-a", c.dir, snapshot))
-	n.restartWithQuorum(c)
 	return snapshot
 }
 

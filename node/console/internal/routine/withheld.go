@@ -1,6 +1,10 @@
 package routine
 
-import "dengbei/node/nodepb"
+import (
+	"strings"
+
+	"dengbei/node/nodepb"
+)
 
 // withheld says why a server gives nothing out, and takes an officer's word that it was not put back.
 func withheld(r *Request) error {
@@ -32,7 +36,7 @@ func withheld(r *Request) error {
 		s.Text = []string{r.Text("withheld.unwitnessed"), r.Text("withheld.find_out"), r.Text("withheld.numbers")}
 		f.Submit, word = r.Text("withheld.go_on"), "nothing_lost"
 	}
-	if witness := reply.GetSeenLaterBy(); witness != "" {
+	if witness, _, _ := strings.Cut(reply.GetSeenLaterBy(), "-"); witness != "" {
 		s.Mood, s.Text = bad, append([]string{r.Text("withheld.seen_later", r.Centre(witness))}, s.Text...)
 	}
 
