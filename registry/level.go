@@ -24,6 +24,9 @@ func levelOf(c *registrypb.Command) uint32 {
 	if usesClockLevel(c) {
 		return clockLevel
 	}
+	if c.GetPrepareRemoval().GetReplaced() {
+		return replacedRemovalLevel
+	}
 	if c.GetReleaseRecords().GetTerms().GetRepeats() != 0 {
 		return repeatLevel
 	}

@@ -102,6 +102,9 @@ func (t *tx) drainMember(c *registrypb.DrainMember) Result {
 
 func (t *tx) prepareRemoval(c *registrypb.PrepareRemoval) Result {
 	m, refused := t.enrolled(c.GetCode(), c.GetSerial())
+	if c.GetReplaced() {
+		m, refused = t.beingReplaced(c.GetCode(), c.GetSerial())
+	}
 	if refused.Reject != RejectNone {
 		return refused
 	}
@@ -139,6 +142,9 @@ func (t *tx) removeMember(c *registrypb.RemoveMember) Result {
 	if !t.ordered(c.GetBy(), RemovalStatement(t.net.GetOrigin(), c), c.GetSignature()) {
 		return refuse(RejectSignature, "removal of %s decided by %q", MemberID(m), c.GetBy())
 	}
+	if !Active(m) {
+		return t.removeReplaced(m, c.GetOfficer())
+	}
 	m = proto.CloneOf(m)
 	m.RemovedBy = c.GetOfficer()
 	t.revoke(m, m.GetRemoval().GetReason())
@@ -152,7 +158,7 @@ func mayRemove(m *registrypb.Member, c *registrypb.RemoveMember, now int64) Resu
 	switch {
 	case this && !Active(m) && m.GetRemovedBy() != "": // a retry after a lost reply
 		return Result{Existing: true, Member: MemberID(m)}
-	case !Active(m):
+	case !Active(m) && !prepared.GetReplaced():
 		return refuse(RejectNotMember, "%s", MemberID(m))
 	case c.GetOfficer() == "":
 		return refuse(RejectMalformed, "removal of %s by nobody", MemberID(m))
@@ -187,7 +193,7 @@ func (s *State) enrolled(code string, serial uint64) (*registrypb.Member, error)
 // admitFewerVoters wants enough voters for a checkpoint when m is none any more.
 func (s *State) admitFewerVoters(m *registrypb.Member) error {
 	n, err := s.Network()
-	if err != nil || !m.GetVoter() {
+	if err != nil || !m.GetVoter() || !Active(m) {
 		return err
 	}
 	voters, err := s.Voters()
@@ -205,6 +211,9 @@ func (s *State) admitPrepareRemoval(c *registrypb.PrepareRemoval, now int64) err
 		return fmt.Errorf("removal of %s that waits for more than %d days: %w", c.GetCode(), maxPreparationMillis/(24*60*60*1000), ErrMalformed)
 	}
 	m, err := s.enrolled(c.GetCode(), c.GetSerial())
+	if c.GetReplaced() { // Apply checks that it is
+		m, err = s.MemberByServerID(ServerID(c.GetCode(), c.GetSerial()))
+	}
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ import (
 func TestCatalogueIsComplete(t *testing.T) {
 	asked := map[string]bool{}
 	for _, code := range []string{"result.PASS", "result.WARN", "result.FAIL", "result.SKIP", "result.MANUAL", "result.PENDING", "role.leader", "role.voter", "role.nonvoter",
-		"role.none", "scope.livelihood", "scope.gov-unit", "scope.major-project", "scope.voluntary", "review.waiting", "review.approved", "review.refused", "review.done",
+		"role.none", "role.replaced", "scope.livelihood", "scope.gov-unit", "scope.major-project", "scope.voluntary", "review.waiting", "review.approved", "review.refused", "review.done",
 		"review.expired", "review.running", "review.failed", "review.interrupted", "account.active", "account.new", "account.unused", "account.locked", "account.suspended", "account.closed"} {
 		asked[code] = true
 	}

@@ -38,6 +38,9 @@ func (m member) Role() string { return offered.MemberRole(m.MemberStatus) }
 // RemovalWaits reports whether an officer has prepared to remove it.
 func (m member) RemovalWaits() bool { return offered.RemovalWaits(m.MemberStatus) }
 
+// BeingReplaced reports whether the centre was invited again, and has no server yet.
+func (m member) BeingReplaced() bool { return m.GetMember().GetRevokedAtMillis() != 0 }
+
 // find returns the first that fits, or nil.
 func find[T any](all []*T, fits func(*T) bool) *T {
 	if i := slices.IndexFunc(all, fits); i >= 0 {
@@ -62,12 +65,14 @@ func (c *console) network(v *visit) error {
 		p.Actions = append(p.Actions, routine.Link{Text: l.Text, Href: l.Href, Plain: true})
 	}
 	centres := map[string]string{}
-	for _, status := range all.GetMembers() {
+	for _, status := range slices.Concat(all.GetMembers(), all.GetBeingReplaced()) {
 		code := status.GetMember().GetCode()
 		m := member{MemberStatus: status}
 		m.Health = find(p.Health.GetMembers(), func(h *nodepb.MemberHealth) bool { return h.GetServerId() == m.GetServerId() })
 		vote, removal := "members/promote", "members/remove"
-		if m.GetMember().GetVoter() {
+		if m.BeingReplaced() {
+			vote = ""
+		} else if m.GetMember().GetVoter() {
 			vote, p.Voters = "members/demote", p.Voters+1
 		}
 		if m.RemovalWaits() {

@@ -240,6 +240,9 @@ func networkMembersCommand(a *cli.App) *cobra.Command {
 							m.Removal.text(w)
 						}
 					}
+					for _, m := range r.GetBeingReplaced() {
+						a.Note("centre %s is being replaced, and counts until it enrols or is removed", m.GetMember().GetCode())
+					}
 					a.Note("the network's CA is at %s", v.CAHolder)
 				})
 			})

@@ -28,6 +28,7 @@ type guardView struct {
 	Centre    string   `json:"centre"`
 	On        bool     `json:"on"`
 	Guardian  string   `json:"guardian,omitempty"`
+	Absent    string   `json:"absent_guardian,omitempty"`
 	OffAsked  string   `json:"off_asked_at,omitempty"`
 	StoppedBy []string `json:"stopped_by,omitempty"`
 	Suspended bool     `json:"suspended,omitempty"`
@@ -65,7 +66,9 @@ type backupHourView struct {
 
 func guardsOf(r *nodepb.GuardsReply) (v guardsView) {
 	for _, g := range r.GetCentres() {
-		v.Centres = append(v.Centres, guardView{g.GetCentre(), g.GetOn(), g.GetGuardian(), term.Instant(g.GetOffAskedAtMillis()), g.GetStoppedBy(), g.GetSuspended()})
+		v.Centres = append(v.Centres, guardView{
+			g.GetCentre(), g.GetOn(), g.GetGuardian(), g.GetAbsentGuardian(), term.Instant(g.GetOffAskedAtMillis()), g.GetStoppedBy(), g.GetSuspended(),
+		})
 	}
 	for _, x := range r.GetRequests() {
 		v.Requests = append(v.Requests, deletionRequestView{
@@ -99,7 +102,8 @@ func (v guardsView) text(w io.Writer) {
 		}
 	}
 	for _, g := range v.Centres {
-		line("centre "+g.Centre, "guard "+cmp.Or(sayIf(g.On, "on"), "off")+"; guardian: "+cmp.Or(g.Guardian, "none, so nobody is asked"))
+		guardian := cmp.Or(g.Guardian, sayIf(g.Absent != "", g.Absent+" is gone, so disposals and purges wait"), "none, so nobody is asked")
+		line("centre "+g.Centre, "guard "+cmp.Or(sayIf(g.On, "on"), "off")+"; guardian: "+guardian)
 		line("  asks to turn it off", g.OffAsked)
 		line("  stopped by", strings.Join(g.StoppedBy, ", "))
 		line("  suspended", sayIf(g.Suspended, "any orders that waited when it was revoked"))

@@ -111,6 +111,8 @@ func KeptAt(rec *nodepb.Record, centre string) bool {
 // MemberRole follows the registry: Raft's role changes some seconds later.
 func MemberRole(m *nodepb.MemberStatus) string {
 	switch {
+	case m.GetMember().GetRevokedAtMillis() != 0:
+		return "replaced"
 	case !m.GetMember().GetVoter():
 		return "nonvoter"
 	case m.GetRaftRole() == "leader":
@@ -121,7 +123,9 @@ func MemberRole(m *nodepb.MemberStatus) string {
 
 // RemovalWaits reports whether a removal waits for the second officer.
 func RemovalWaits(m *nodepb.MemberStatus) bool {
-	return m.GetMember().GetRemoval().GetExpiresAtMillis() > time.Now().UnixMilli()
+	removal := m.GetMember().GetRemoval()
+	void := m.GetMember().GetRevokedAtMillis() != 0 && !removal.GetReplaced() // it was prepared before the revocation
+	return !void && removal.GetExpiresAtMillis() > time.Now().UnixMilli()
 }
 
 // ProposesVote leads to three voters. A county that joins second waits for the third centre, since two voters both have to be online.

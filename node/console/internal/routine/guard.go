@@ -40,6 +40,8 @@ func showGuards(r *Request) error {
 		guardian := Cell{Text: r.Text("guard.alone"), Mood: look}
 		if g.GetGuardian() != "" {
 			guardian = text(r.Centre(g.GetGuardian()))
+		} else if absent := g.GetAbsentGuardian(); absent != "" {
+			guardian.Text = r.Text("guard.absent", r.Centre(absent))
 		}
 		s.row(text(r.Centre(g.GetCentre())), r.guardState(g), guardian, Cell{Links: r.links(g.GetCentre(), offered.ForGuard(g, r.Me.GetCode())...)})
 	}

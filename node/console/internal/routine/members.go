@@ -44,7 +44,7 @@ func (r *Request) otherCentres() (choices []Choice, err error) {
 // member returns the one that the page is about, and names it there.
 func (r *Request) member() (*nodepb.MemberStatus, *Section, error) {
 	all, err := r.members()
-	m := first(all.GetMembers(), func(m *nodepb.MemberStatus) bool { return m.GetMember().GetCode() == r.id() })
+	m := first(slices.Concat(all.GetMembers(), all.GetBeingReplaced()), func(m *nodepb.MemberStatus) bool { return m.GetMember().GetCode() == r.id() })
 	if m == nil {
 		return nil, nil, r.failOrRefuse(err, "form.gone")
 	}

@@ -54,6 +54,12 @@ func (s *Service) orderAll(ctx context.Context) (next time.Duration, _ error) {
 			s.noteWait(rec.GetSeq(), err)
 			continue
 		}
+		if err := s.mayOrder(); err != nil {
+			delete(s.asked, idOf(p)) // a new guardian has not seen the request
+			s.noteWait(rec.GetSeq(), err)
+			next = lookAgain
+			continue
+		}
 		if err = busy[rec.GetRepository()]; err == nil {
 			err = s.orderUnlessAsked(ctx, p, rec)
 		}
@@ -68,6 +74,14 @@ func (s *Service) orderAll(ctx context.Context) (next time.Duration, _ error) {
 		return 0, err
 	}
 	return next, nil
+}
+
+// mayOrder returns what would refuse any order of a purge, before a repository is rewritten for it.
+func (s *Service) mayOrder() error {
+	if err := s.c.Ledger.CheckDestruction(); err != nil {
+		return err
+	}
+	return s.c.Storage.CheckGuardian()
 }
 
 // askAgain is how soon an unanswered request is repeated: it may be lost, or be the next guardian's turn.

@@ -19,6 +19,13 @@ func (a *assessment) checkGuardian() error {
 		return err
 	}
 
+	if absent, err := a.Ledger.AbsentGuardian(a.Centre); err != nil {
+		return err
+	} else if absent != nil {
+		a.cautions = append(a.cautions, noteOf(absent, onAgreements))
+		return nil
+	}
+
 	guardians, err := a.state.Guardians(a.Centre, nil, 0)
 	if err == nil && len(guardians) == 0 {
 		a.cautions = append(a.cautions, noteOf(message.New("recoverable.no_guardian"), onAgreements))

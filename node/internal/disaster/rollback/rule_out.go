@@ -33,8 +33,11 @@ func (s *Service) Due() []*nodepb.DueItem {
 
 // Withholds returns why this server gives nothing out for fear of a rollback or of a wrong registry, or nil.
 func (s *Service) Withholds() error {
+	if err := s.cfg.Witnessing.Withholds(); err != nil { // first, since it stops purges too
+		return err
+	}
 	if s.cfg.Store.Restricted() {
 		return fmt.Errorf("centre %s: %w", s.cfg.Centre, rpc.ErrRolledBack)
 	}
-	return s.cfg.Witnessing.Withholds()
+	return nil
 }

@@ -27,7 +27,15 @@ func (s NetworkServer) Members(ctx context.Context, req *nodepb.MembersRequest) 
 		members = slices.DeleteFunc(members, func(m *registrypb.Member) bool { return !registry.Active(m) })
 	}
 	reply := &nodepb.MembersReply{Leader: s.raft.Leader(), AppliedIndex: state.Applied(), CaHolder: s.CAHolder()}
-	reply.Members, err = s.memberStatus(members...)
+	if reply.Members, err = s.memberStatus(members...); err != nil {
+		return nil, err
+	}
+
+	awaited, err := state.BeingReplaced()
+	if err != nil {
+		return nil, err
+	}
+	reply.BeingReplaced, err = s.memberStatus(awaited...)
 	return reply, err
 }
 

@@ -23,6 +23,24 @@ import (
 
 // order lets the caller decide about the active member of a code, one decision at a time. done must be called after it.
 func (s *Service) order(ctx context.Context, code string) (m *registrypb.Member, done func(), err error) {
+	return s.orderAbout(ctx, code, func(code string) (*registrypb.Member, error) { return s.ledger.State().Member(code) })
+}
+
+// leaving returns the server that a removal of a centre is about: its member, or the revoked one while it is being replaced.
+func (s *Service) leaving(code string) (*registrypb.Member, error) {
+	awaited, err := s.ledger.State().BeingReplaced()
+	if err != nil {
+		return nil, err
+	}
+	if i := slices.IndexFunc(awaited, func(m *registrypb.Member) bool { return m.GetCode() == code }); i >= 0 {
+		return awaited[i], nil
+	}
+	return s.ledger.State().Member(code)
+}
+
+// orderAbout is [Service.order] for the server that find returns.
+func (s *Service) orderAbout(ctx context.Context, code string, find func(code string) (*registrypb.Member, error)) (
+	m *registrypb.Member, done func(), err error) {
 	if err := call.RequireOwnCentre(ctx, s.cfg.Centre); err != nil {
 		return nil, nil, err
 	}
@@ -31,7 +49,7 @@ func (s *Service) order(ctx context.Context, code string) (m *registrypb.Member,
 	}
 	s.orders.Lock()
 	if err = s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err == nil {
-		m, err = s.ledger.State().Member(code)
+		m, err = find(code)
 	}
 	if errors.Is(err, registry.ErrNotFound) {
 		err = fmt.Errorf("centre %.12q: %w", code, registry.ErrNotMember)
@@ -185,7 +203,7 @@ func holds(h *nodepb.HealthReply, m *registrypb.Member) error {
 
 // PrepareRemoval says what depends on a centre, and registers an officer's wish to remove it if he gives a reason.
 func (s NetworkServer) PrepareRemoval(ctx context.Context, req *nodepb.PrepareRemovalRequest) (*nodepb.PrepareRemovalReply, error) {
-	m, done, err := s.order(ctx, req.GetCode())
+	m, done, err := s.orderAbout(ctx, req.GetCode(), s.leaving)
 	if err != nil {
 		return nil, err
 	}
@@ -200,6 +218,7 @@ func (s NetworkServer) PrepareRemoval(ctx context.Context, req *nodepb.PrepareRe
 	c := &registrypb.PrepareRemoval{
 		Code: m.GetCode(), Serial: m.GetSerial(), Id: make([]byte, 16), Reason: strings.TrimSpace(req.GetReason()),
 		Officer: call.AccountOf(rpc.CallerOf(ctx).Subject), ExpiresAtMillis: s.ledger.Date().Add(s.cfg.CancellationValid).UnixMilli(), GivenUp: req.GetGiveUp(),
+		Replaced: !registry.Active(m),
 	}
 	rand.Read(c.Id)
 	c.By = s.cfg.Centre
@@ -236,6 +255,9 @@ func (s *Service) stakes(m *registrypb.Member) (*nodepb.PrepareRemovalReply, err
 // Removable refuses to remove a centre that has received what is not registered: nobody else has it. One that does not answer is asked in
 // vain; its receipts are with its registrants.
 func (s *Service) Removable(ctx context.Context, m *registrypb.Member) error {
+	if !registry.Active(m) { // it has neither a vote nor a server
+		return nil
+	}
 	if m.GetVoter() {
 		if err := s.VotersHold(ctx, m); err != nil {
 			return err
@@ -257,7 +279,7 @@ func (s *Service) Removable(ctx context.Context, m *registrypb.Member) error {
 
 // Remove takes the decision of another officer, and revokes the centre.
 func (s NetworkServer) Remove(ctx context.Context, req *nodepb.RemoveRequest) (*nodepb.MemberStatus, error) {
-	m, done, err := s.order(ctx, req.GetCode())
+	m, done, err := s.orderAbout(ctx, req.GetCode(), s.leaving)
 	if errors.Is(err, registry.ErrNotMember) {
 		return s.removed(req, err) // the reply to this very decision may have been lost
 	}
@@ -299,10 +321,17 @@ func (s *Service) DueRemovals(now, _ time.Time) ([]*nodepb.DueItem, error) {
 	if s.CAHolder() != s.serverID {
 		return nil, nil
 	}
-	members, err := s.ledger.State().Members()
-	if err != nil {
+	members, errMembers := s.ledger.State().Members()
+	awaited, err := s.ledger.State().BeingReplaced()
+	if err := errors.Join(errMembers, err); err != nil {
 		return nil, err
 	}
+	for _, m := range awaited {
+		if m.GetRemoval().GetReplaced() { // one from before its revocation is void
+			members = append(members, m)
+		}
+	}
+
 	var items []*nodepb.DueItem
 	for _, m := range members {
 		if o := m.GetRemoval(); o.GetExpiresAtMillis() > now.UnixMilli() {

@@ -35,8 +35,6 @@ const (
 // everything is the covered size where no second centre is needed.
 const everything = math.MaxUint64
 
-var errAlone = message.New("certificate.alone").Wrap(rpc.ErrNotPublished)
-
 // Config is what a [Service] works with.
 type Config struct {
 	Centre   string
@@ -63,25 +61,49 @@ type Service struct {
 // New returns the service.
 func New(c Config) *Service { return &Service{c: c} }
 
-// others returns the members of which one must have an entry. It is empty unless this server is the only voter: any other centre's
-// statement is committed by a second one.
-func (s *Service) others() ([]string, error) {
+// partners are the centres of which one must have an entry.
+type partners struct {
+	servers  []string // IDs of those that can be asked
+	replaced []string // codes of those that are being replaced: they count, and have no server
+}
+
+func (p partners) none() bool { return len(p.servers)+len(p.replaced) == 0 }
+
+// others returns no partners unless this server is the only voter: any other centre's statement is committed by a second one.
+func (s *Service) others() (others partners, _ error) {
 	members, err := s.c.State().Members()
 	if err != nil || s.c.Ask == nil {
-		return nil, err
+		return partners{}, err
 	}
 
-	var others []string
 	for _, m := range members {
 		switch {
 		case registry.MemberID(m) == s.c.ServerID:
 		case m.GetVoter():
-			return nil, nil
+			return partners{}, nil
 		default:
-			others = append(others, registry.MemberID(m))
+			others.servers = append(others.servers, registry.MemberID(m))
 		}
 	}
-	return others, nil
+
+	awaited, err := s.c.State().BeingReplaced()
+	for _, m := range awaited {
+		others.replaced = append(others.replaced, m.GetCode())
+	}
+	return others, err
+}
+
+// Refusal says why a number that is not covered gets no paper, and names the way on. It matches [rpc.ErrNotPublished].
+func (s *Service) Refusal() error {
+	return s.reason(message.New("certificate.alone")).Wrap(rpc.ErrNotPublished)
+}
+
+// reason returns the usual message, unless the only other centres are being replaced.
+func (s *Service) reason(usual *message.Message) *message.Message {
+	if others, err := s.others(); err == nil && len(others.servers) == 0 && len(others.replaced) > 0 {
+		return message.New("certificate.partner_replaced", "centre", others.replaced[0])
+	}
+	return usual
 }
 
 // Covered returns the size of the log up to which this centre may vouch for numbers.
@@ -93,7 +115,7 @@ func (s *Service) Covered() (uint64, error) {
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if len(others) == 0 || s.isWaived() {
+	if others.none() || s.isWaived() {
 		return everything, nil
 	}
 	return s.confirmed, nil
@@ -109,7 +131,7 @@ func (s *Service) Await(ctx context.Context, seq uint64) error {
 			return err
 		}
 		if time.Now().After(deadline) {
-			return errAlone
+			return s.Refusal()
 		}
 		job.Sleep(ctx, askOften)
 	}
@@ -135,17 +157,17 @@ func (s *Service) run(ctx context.Context) (next time.Duration, err error) {
 	}
 
 	s.mu.Lock()
-	if len(others) == 0 {
+	if others.none() {
 		s.behindSince, s.waivedAt = time.Time{}, time.Time{}
 	}
 	confirmed, waived := s.confirmed, s.isWaived()
 	s.mu.Unlock()
 
 	// A waiver needs watching also while nothing is registered, or it would outlast its outage.
-	if upToDate := confirmed >= published && !waived; upToDate || len(others) == 0 {
+	if upToDate := confirmed >= published && !waived; upToDate || others.none() {
 		return 0, nil
 	}
-	return s.note(s.longestShown(ctx, others, published), published), nil
+	return s.note(s.longestShown(ctx, others.servers, published), published), nil
 }
 
 func (s *Service) publishedSize() (uint64, error) {
@@ -230,5 +252,5 @@ func (s *Service) Alarms(now time.Time) ([]error, error) {
 	if err != nil || len(waiting) == 0 {
 		return nil, err
 	}
-	return []error{message.New("certificate.waits", "record", waiting[0].GetNumber())}, nil
+	return []error{s.reason(message.New("certificate.waits", "record", waiting[0].GetNumber()))}, nil
 }

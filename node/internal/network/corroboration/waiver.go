@@ -48,7 +48,7 @@ func (s *Service) checkWaive(ctx context.Context, _ *nodepb.WaiveCorroborationRe
 		return err
 	}
 
-	if len(others) == 0 || s.longestShown(ctx, others, published) >= published {
+	if others.none() || s.longestShown(ctx, others.servers, published) >= published {
 		return message.New("certificate.not_alone").Wrap(rpc.ErrState)
 	}
 	return ctx.Err()

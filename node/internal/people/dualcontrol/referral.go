@@ -147,8 +147,10 @@ func findSecondStep(ctx context.Context, c localConn, kind, id string) (secondSt
 		return secondStep{nodepb.Placement_Decide_FullMethodName, request, p.GetPrepared(), p.GetPrepared() != nil}, err
 	case "removal":
 		all, err := nodepb.NewNetworkClient(c).Members(ctx, &nodepb.MembersRequest{})
-		for _, x := range all.GetMembers() {
-			if m := x.GetMember(); m.GetRemoval() != nil && registry.Active(m) && (m.GetCode() == id || x.GetServerId() == id) {
+		for _, x := range append(all.GetMembers(), all.GetBeingReplaced()...) {
+			m := x.GetMember()
+			prepared := m.GetRemoval() != nil && registry.Active(m) || m.GetRemoval().GetReplaced()
+			if prepared && (m.GetCode() == id || x.GetServerId() == id) {
 				request := &nodepb.RemoveRequest{Code: m.GetCode(), Id: m.GetRemoval().GetId()}
 				return secondStep{nodepb.Network_Remove_FullMethodName, request, m.GetRemoval(), true}, nil
 			}

@@ -48,6 +48,12 @@ func (s Server) TurnOn(ctx context.Context, req *nodepb.GuardRequest) (*nodepb.G
 
 // TurnOff implements [nodepb.GuardsServer].
 func (s Server) TurnOff(ctx context.Context, req *nodepb.GuardRequest) (*nodepb.GuardsReply, error) {
+	// Without a guardian the step would take effect at once.
+	if own := s.c.Node.Centre; cmp.Or(req.GetCentre(), own) == own {
+		if err := s.c.Storage.CheckGuardian(); err != nil {
+			return nil, err
+		}
+	}
 	return s.step(ctx, &registrypb.GuardStep{Kind: registrypb.GuardStep_OFF, Centre: req.GetCentre()})
 }
 

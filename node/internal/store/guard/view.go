@@ -123,11 +123,15 @@ func (s *Service) guardOf(code string) (*nodepb.CentreGuard, error) {
 	if len(guardians) > 0 {
 		v.Guardian = guardians[0].GetCode()
 	}
+	former, errFormer := state.AbsentGuardian(code, s.c.Ledger.Date().UnixMilli())
+	if former != nil {
+		v.AbsentGuardian = former.Code
+	}
 	v.Below = v.GetGuardian() == own || code != own && state.Divisions().Supervises(own, code)
 	for _, stop := range g.GetStops() {
 		v.StoppedBy = append(v.StoppedBy, stop.GetBy())
 	}
-	return v, errors.Join(errGuard, err)
+	return v, errors.Join(errGuard, errFormer, err)
 }
 
 // Due lists what waits for a decision here.
@@ -209,7 +213,11 @@ func (s *Service) PurgeAlarms() (all []error, _ error) {
 		} else if told[centre] || !registry.Guarded(g) {
 			continue
 		}
-		if objection := s.c.Storage.Objection(centre, p.GetBlock().GetId()); objection != nil {
+		objection := s.c.Storage.Objection(centre, p.GetBlock().GetId())
+		if objection == nil && centre == own {
+			objection = s.c.Storage.CheckGuardian()
+		}
+		if objection != nil {
 			if told[centre] = centre == own; told[centre] {
 				all = append(all, objection)
 			}

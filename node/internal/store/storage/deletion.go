@@ -247,6 +247,10 @@ func (s *Service) deletionJob() job.Job {
 
 // FollowAll obeys every deletion order whose time has come here.
 func (s *Service) FollowAll(ctx context.Context) error {
+	if s.ledger.CheckDestruction() != nil { // which has its own task
+		return nil
+	}
+
 	state := s.ledger.State()
 	all, err := s.localCopies()
 	if err != nil {

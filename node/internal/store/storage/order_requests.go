@@ -54,6 +54,35 @@ func (s *Service) countersigners(c *registrypb.ReleaseRecords) (able []*registry
 	return able, true, err
 }
 
+// CheckGuardian returns an error matching [ErrAwaitsPerson] while this centre's disposals and purges wait because its guardian is gone.
+func (s *Service) CheckGuardian() error {
+	why, err := s.ledger.AbsentGuardian(s.cfg.Centre)
+	if why == nil {
+		return err
+	}
+	return why.Wrap(ErrAwaitsPerson)
+}
+
+// checkCountersigner refuses an order for which there is no countersigner only because that centre is being replaced.
+func (s *Service) checkCountersigner(reason registrypb.OrderReason) error {
+	state := s.ledger.State()
+	network, errNetwork := state.Network()
+	awaited, err := state.BeingReplaced()
+	if err := errors.Join(errNetwork, err); err != nil {
+		return err
+	}
+	if reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL && network.GetCountersignDisposalSinceMillis() == 0 {
+		return nil
+	}
+
+	for _, m := range awaited {
+		if m.GetVoter() || state.Divisions().Supervises(m.GetCode(), s.cfg.Centre) {
+			return message.New("deletion.guardian_replaced", "centre", m.GetCode()).Wrap(rpc.ErrState)
+		}
+	}
+	return nil
+}
+
 // Objection returns an error matching [rpc.ErrState] if a centre's orders are stopped, or the appraisal or block id, if any, was refused.
 func (s *Service) Objection(centre string, id []byte) error {
 	g, err := s.ledger.State().Guard(centre)

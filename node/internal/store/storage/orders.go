@@ -45,6 +45,9 @@ func orderCommand(c *registrypb.ReleaseRecords) *registrypb.Command {
 // Issue dates and signs a deletion order of this centre, has it countersigned, and registers it. Of its terms the caller sets the
 // reason, and the holder of a surplus copy.
 func (s *Service) Issue(ctx context.Context, c *registrypb.ReleaseRecords) (err error) {
+	if err := s.ledger.CheckDestruction(); err != nil {
+		return err
+	}
 	reason := c.GetTerms().GetReason()
 	if err := s.ledger.CheckDecisions(s.cfg.Centre); err != nil && reason != registrypb.OrderReason_ORDER_REASON_PURGE {
 		return err
@@ -126,9 +129,15 @@ func (s *Service) ableToKeep(r *registrypb.Repository, serverIDs []string, docum
 // countersign adds the countersignature to an order that needs one.
 func (s *Service) countersign(ctx context.Context, c *registrypb.ReleaseRecords) error {
 	able, person, err := s.countersigners(c)
-	if err != nil || len(able) == 0 {
+	switch {
+	case err != nil:
 		return err
+	case len(able) == 0 && person:
+		return s.CheckGuardian()
+	case len(able) == 0:
+		return s.checkCountersigner(c.GetTerms().GetReason())
 	}
+
 	req := &nodepb.CountersignRequest{}
 	if req.Order, err = proto.Marshal(c); err == nil && person {
 		req.Document, err = s.repos.Document(ctx, c.GetManifest().GetRepository(), c.GetManifest().GetDigest())
@@ -150,7 +159,11 @@ func (s *Service) countersign(ctx context.Context, c *registrypb.ReleaseRecords)
 		}
 	}
 	if len(deciding) > 0 {
-		return message.New("deletion.awaits_person", "centres", strings.Join(deciding, " or ")).Wrap(ErrAwaitsPerson)
+		centres := strings.Join(deciding, " or ")
+		if c.GetTerms().GetPurge() != nil {
+			return message.New("deletion.purge_awaits_person", "centres", centres).Wrap(ErrAwaitsPerson)
+		}
+		return message.New("deletion.awaits_person", "centres", centres).Wrap(ErrAwaitsPerson)
 	}
 	return errors.Join(failed...)
 }

@@ -62,6 +62,16 @@ func (u Unconfirmed) Registered() uint32 {
 // WithholdWhile has [Ledger.CheckDecisions] return what doubt returns, unless that is nil.
 func (l *Ledger) WithholdWhile(doubt func() error) { l.doubt.Store(&doubt) }
 
+// CheckDestruction returns an error while this server withholds its records, and so may lack a hold or a stop. Even a purge waits then.
+func (l *Ledger) CheckDestruction() error {
+	if doubt := l.doubt.Load(); doubt != nil {
+		if err := (*doubt)(); errors.Is(err, registry.ErrRebuilding) {
+			return err
+		}
+	}
+	return nil
+}
+
 // CheckDecisions returns an error while a centre may give out and destroy nothing. It matches [rpc.ErrState] where officers have to confirm.
 func (l *Ledger) CheckDecisions(centre string) error {
 	if doubt := l.doubt.Load(); doubt != nil {
