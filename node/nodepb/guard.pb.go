@@ -253,10 +253,11 @@ type CentreGuard struct {
 	On               bool                   `protobuf:"varint,2,opt,name=on,proto3" json:"on,omitempty"`
 	Guardian         string                 `protobuf:"bytes,3,opt,name=guardian,proto3" json:"guardian,omitempty"` // the centre at which a person has to agree; empty = there is none
 	OffAskedAtMillis int64                  `protobuf:"varint,4,opt,name=off_asked_at_millis,json=offAskedAtMillis,proto3" json:"off_asked_at_millis,omitempty"`
-	StoppedBy        []string               `protobuf:"bytes,5,rep,name=stopped_by,json=stoppedBy,proto3" json:"stopped_by,omitempty"` // codes
-	Revoked          bool                   `protobuf:"varint,6,opt,name=revoked,proto3" json:"revoked,omitempty"`                     // it has no member now
-	Suspended        bool                   `protobuf:"varint,7,opt,name=suspended,proto3" json:"suspended,omitempty"`                 // orders that waited at its last revocation are not obeyed
-	Below            bool                   `protobuf:"varint,8,opt,name=below,proto3" json:"below,omitempty"`                         // this centre is its guardian, or above it
+	StoppedBy        []string               `protobuf:"bytes,5,rep,name=stopped_by,json=stoppedBy,proto3" json:"stopped_by,omitempty"`                // codes
+	Revoked          bool                   `protobuf:"varint,6,opt,name=revoked,proto3" json:"revoked,omitempty"`                                    // it has no member now
+	Suspended        bool                   `protobuf:"varint,7,opt,name=suspended,proto3" json:"suspended,omitempty"`                                // orders that waited at its last revocation are not obeyed
+	Below            bool                   `protobuf:"varint,8,opt,name=below,proto3" json:"below,omitempty"`                                        // this centre is its guardian, or above it
+	AbsentGuardian   string                 `protobuf:"bytes,9,opt,name=absent_guardian,json=absentGuardian,proto3" json:"absent_guardian,omitempty"` // without a guardian: the former one, because of which its deletions still wait
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -345,6 +346,13 @@ func (x *CentreGuard) GetBelow() bool {
 		return x.Below
 	}
 	return false
+}
+
+func (x *CentreGuard) GetAbsentGuardian() string {
+	if x != nil {
+		return x.AbsentGuardian
+	}
+	return ""
 }
 
 // DeletionRequest is an order as the countersigning centre has measured it. It has no text of the records or of their centre.
@@ -708,7 +716,7 @@ const file_node_nodepb_guard_proto_rawDesc = "" +
 	"\x06orders\x18\x03 \x03(\v2\x1e.dengbei.node.v1.WaitingOrdersR\x06orders\x125\n" +
 	"\abackups\x18\x04 \x03(\v2\x1b.dengbei.node.v1.BackupHourR\abackups\x12 \n" +
 	"\faudit_log_at\x18\x05 \x03(\tR\n" +
-	"auditLogAt\"\xed\x01\n" +
+	"auditLogAt\"\x96\x02\n" +
 	"\vCentreGuard\x12\x16\n" +
 	"\x06centre\x18\x01 \x01(\tR\x06centre\x12\x0e\n" +
 	"\x02on\x18\x02 \x01(\bR\x02on\x12\x1a\n" +
@@ -718,7 +726,8 @@ const file_node_nodepb_guard_proto_rawDesc = "" +
 	"stopped_by\x18\x05 \x03(\tR\tstoppedBy\x12\x18\n" +
 	"\arevoked\x18\x06 \x01(\bR\arevoked\x12\x1c\n" +
 	"\tsuspended\x18\a \x01(\bR\tsuspended\x12\x14\n" +
-	"\x05below\x18\b \x01(\bR\x05below\"\xf7\x03\n" +
+	"\x05below\x18\b \x01(\bR\x05below\x12'\n" +
+	"\x0fabsent_guardian\x18\t \x01(\tR\x0eabsentGuardian\"\xf7\x03\n" +
 	"\x0fDeletionRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x16\n" +
 	"\x06centre\x18\x02 \x01(\tR\x06centre\x12\x14\n" +

@@ -749,7 +749,8 @@ type MembersReply struct {
 	Members       []*MemberStatus        `protobuf:"bytes,1,rep,name=members,proto3" json:"members,omitempty"`
 	Leader        string                 `protobuf:"bytes,2,opt,name=leader,proto3" json:"leader,omitempty"` // server ID, empty if unknown
 	AppliedIndex  uint64                 `protobuf:"varint,3,opt,name=applied_index,json=appliedIndex,proto3" json:"applied_index,omitempty"`
-	CaHolder      string                 `protobuf:"bytes,4,opt,name=ca_holder,json=caHolder,proto3" json:"ca_holder,omitempty"` // server ID of the member that has the network's CA
+	CaHolder      string                 `protobuf:"bytes,4,opt,name=ca_holder,json=caHolder,proto3" json:"ca_holder,omitempty"`                // server ID of the member that has the network's CA
+	BeingReplaced []*MemberStatus        `protobuf:"bytes,5,rep,name=being_replaced,json=beingReplaced,proto3" json:"being_replaced,omitempty"` // revoked servers of centres that were invited again, and have not enrolled yet
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -810,6 +811,13 @@ func (x *MembersReply) GetCaHolder() string {
 		return x.CaHolder
 	}
 	return ""
+}
+
+func (x *MembersReply) GetBeingReplaced() []*MemberStatus {
+	if x != nil {
+		return x.BeingReplaced
+	}
+	return nil
 }
 
 type MemberStatus struct {
@@ -5615,6 +5623,7 @@ type Record struct {
 	Caveats           []*Caveat              `protobuf:"bytes,192,rep,name=caveats,proto3" json:"caveats,omitempty"`                                              // what a dump in it may lack, if the caller may see its hidden fields
 	Conversions       []string               `protobuf:"bytes,71,rep,name=conversions,proto3" json:"conversions,omitempty"`                                       // numbers of those that have its content so, oldest first, at most 100; Show only, and at its own centre
 	Lost              bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                   // no centre is known to have all of its files, so it has no copies
+	Provisional       bool                   `protobuf:"varint,300,opt,name=provisional,proto3" json:"provisional,omitempty"`                                     // no second centre has its number yet, so that it may still change
 	CarrierSets       []string               `protobuf:"bytes,40,rep,name=carrier_sets,json=carrierSets,proto3" json:"carrier_sets,omitempty"`                    // sets of carriers that have it, all of them read back; Show only, and at its own centre
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
@@ -5779,6 +5788,13 @@ func (x *Record) GetConversions() []string {
 func (x *Record) GetLost() bool {
 	if x != nil {
 		return x.Lost
+	}
+	return false
+}
+
+func (x *Record) GetProvisional() bool {
+	if x != nil {
+		return x.Provisional
 	}
 	return false
 }
@@ -6410,6 +6426,7 @@ type RecordStatus struct {
 	Successor     string                 `protobuf:"bytes,5,opt,name=successor,proto3" json:"successor,omitempty"`
 	LogSize       uint64                 `protobuf:"varint,6,opt,name=log_size,json=logSize,proto3" json:"log_size,omitempty"` // of the log that this is read from
 	Changes       []*LaterEvent          `protobuf:"bytes,7,rep,name=changes,proto3" json:"changes,omitempty"`                 // why it is not as it was registered, the decisive reason first; none if it is
+	Provisional   bool                   `protobuf:"varint,8,opt,name=provisional,proto3" json:"provisional,omitempty"`        // no second centre has its number yet, so that it may still change
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -6491,6 +6508,13 @@ func (x *RecordStatus) GetChanges() []*LaterEvent {
 		return x.Changes
 	}
 	return nil
+}
+
+func (x *RecordStatus) GetProvisional() bool {
+	if x != nil {
+		return x.Provisional
+	}
+	return false
 }
 
 // Version is one record of a chain of amendments.
@@ -11902,12 +11926,13 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x11revoked_server_id\x18\x03 \x01(\tR\x0frevokedServerId\"T\n" +
 	"\x0eMembersRequest\x12\x10\n" +
 	"\x03all\x18\x01 \x01(\bR\x03all\x120\n" +
-	"\x05level\x18\x02 \x01(\x0e2\x1a.dengbei.node.v1.ReadLevelR\x05level\"\xa1\x01\n" +
+	"\x05level\x18\x02 \x01(\x0e2\x1a.dengbei.node.v1.ReadLevelR\x05level\"\xe7\x01\n" +
 	"\fMembersReply\x127\n" +
 	"\amembers\x18\x01 \x03(\v2\x1d.dengbei.node.v1.MemberStatusR\amembers\x12\x16\n" +
 	"\x06leader\x18\x02 \x01(\tR\x06leader\x12#\n" +
 	"\rapplied_index\x18\x03 \x01(\x04R\fappliedIndex\x12\x1b\n" +
-	"\tca_holder\x18\x04 \x01(\tR\bcaHolder\"\x93\x01\n" +
+	"\tca_holder\x18\x04 \x01(\tR\bcaHolder\x12D\n" +
+	"\x0ebeing_replaced\x18\x05 \x03(\v2\x1d.dengbei.node.v1.MemberStatusR\rbeingReplaced\"\x93\x01\n" +
 	"\fMemberStatus\x123\n" +
 	"\x06member\x18\x01 \x01(\v2\x1b.dengbei.registry.v1.MemberR\x06member\x12\x1b\n" +
 	"\tserver_id\x18\x02 \x01(\tR\bserverId\x12\x14\n" +
@@ -12343,7 +12368,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06events\x18\x18 \x01(\rR\x06events\x12\x16\n" +
 	"\x06settle\x18\x19 \x01(\tR\x06settle\x12#\n" +
 	"\revents_before\x18\x1b \x01(\tR\feventsBefore\x12!\n" +
-	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\x94\x06\n" +
+	"\ffor_printing\x18\x1a \x01(\bR\vforPrinting\"\xb7\x06\n" +
 	"\x06Record\x123\n" +
 	"\x06record\x18\x01 \x01(\v2\x1b.dengbei.registry.v1.RecordR\x06record\x12\x14\n" +
 	"\x05title\x18\x02 \x01(\tR\x05title\x12\x14\n" +
@@ -12365,6 +12390,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\acaveats\x18\xc0\x01 \x03(\v2\x17.dengbei.node.v1.CaveatR\acaveats\x12 \n" +
 	"\vconversions\x18G \x03(\tR\vconversions\x12\x13\n" +
 	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12!\n" +
+	"\vprovisional\x18\xac\x02 \x01(\bR\vprovisional\x12!\n" +
 	"\fcarrier_sets\x18( \x03(\tR\vcarrierSetsB\x11\n" +
 	"\x0f_earlier_events\"H\n" +
 	"\x06Caveat\x12\x12\n" +
@@ -12413,7 +12439,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\bCasePart\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x120\n" +
 	"\x14registered_at_millis\x18\x02 \x01(\x03R\x12registeredAtMillis\x12\x14\n" +
-	"\x05state\x18\x03 \x01(\tR\x05state\"\xe8\x01\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state\"\x8a\x02\n" +
 	"\fRecordStatus\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12\x12\n" +
@@ -12421,7 +12447,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x0fended_at_millis\x18\x04 \x01(\x03R\rendedAtMillis\x12\x1c\n" +
 	"\tsuccessor\x18\x05 \x01(\tR\tsuccessor\x12\x19\n" +
 	"\blog_size\x18\x06 \x01(\x04R\alogSize\x125\n" +
-	"\achanges\x18\a \x03(\v2\x1b.dengbei.node.v1.LaterEventR\achanges\"i\n" +
+	"\achanges\x18\a \x03(\v2\x1b.dengbei.node.v1.LaterEventR\achanges\x12 \n" +
+	"\vprovisional\x18\b \x01(\bR\vprovisional\"i\n" +
 	"\aVersion\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x120\n" +
 	"\x14registered_at_millis\x18\x02 \x01(\x03R\x12registeredAtMillis\x12\x14\n" +
@@ -13259,239 +13286,240 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	175, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
 	0,   // 6: dengbei.node.v1.MembersRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	13,  // 7: dengbei.node.v1.MembersReply.members:type_name -> dengbei.node.v1.MemberStatus
-	175, // 8: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
-	21,  // 9: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
-	17,  // 10: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
-	16,  // 11: dengbei.node.v1.StatusReply.jobs:type_name -> dengbei.node.v1.JobStatus
-	20,  // 12: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
-	176, // 13: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
-	177, // 14: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
-	177, // 15: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
-	0,   // 16: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	177, // 17: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
-	50,  // 18: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
-	51,  // 19: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
-	48,  // 20: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
-	54,  // 21: dengbei.node.v1.SubmitRequest.chunk_list:type_name -> dengbei.node.v1.ChunkList
-	49,  // 22: dengbei.node.v1.Continuation.carrier:type_name -> dengbei.node.v1.BroughtCarrier
-	59,  // 23: dengbei.node.v1.SubmitReply.receipt:type_name -> dengbei.node.v1.Receipt
-	60,  // 24: dengbei.node.v1.SubmitReply.submission:type_name -> dengbei.node.v1.Submission
-	58,  // 25: dengbei.node.v1.SubmitReply.wanted:type_name -> dengbei.node.v1.Wanted
-	56,  // 26: dengbei.node.v1.SubmitReply.lacking:type_name -> dengbei.node.v1.Lacking
-	53,  // 27: dengbei.node.v1.SubmitReply.chunking:type_name -> dengbei.node.v1.Chunking
-	55,  // 28: dengbei.node.v1.SubmitReply.chunks_wanted:type_name -> dengbei.node.v1.ChunksWanted
-	57,  // 29: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
-	176, // 30: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
-	61,  // 31: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
-	63,  // 32: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
-	62,  // 33: dengbei.node.v1.Submission.handover:type_name -> dengbei.node.v1.RegisteredHandover
-	178, // 34: dengbei.node.v1.Submission.contents:type_name -> dengbei.node.v1.Contents
-	70,  // 35: dengbei.node.v1.Submission.unsettled:type_name -> dengbei.node.v1.UnsettledCheck
-	57,  // 36: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
-	179, // 37: dengbei.node.v1.RegisteredHandover.later:type_name -> dengbei.node.v1.LaterEvent
-	63,  // 38: dengbei.node.v1.RegisteredHandover.packages:type_name -> dengbei.node.v1.SubmittedPackage
-	174, // 39: dengbei.node.v1.RegisteredHandover.checks:type_name -> dengbei.node.v1.RegisteredHandover.ChecksEntry
-	64,  // 40: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
-	178, // 41: dengbei.node.v1.SubmittedPackage.contents:type_name -> dengbei.node.v1.Contents
-	60,  // 42: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
-	0,   // 43: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	79,  // 44: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
-	77,  // 45: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
-	0,   // 46: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	180, // 47: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
-	92,  // 48: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
-	91,  // 49: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
-	82,  // 50: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
-	81,  // 51: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
-	80,  // 52: dengbei.node.v1.Record.caveats:type_name -> dengbei.node.v1.Caveat
-	0,   // 53: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	87,  // 54: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
-	88,  // 55: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
-	89,  // 56: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
-	179, // 57: dengbei.node.v1.RecordStatus.changes:type_name -> dengbei.node.v1.LaterEvent
-	181, // 58: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
-	182, // 59: dengbei.node.v1.Copy.standing:type_name -> dengbei.node.v1.CopyStanding
-	90,  // 60: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
-	178, // 61: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
-	183, // 62: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
-	80,  // 63: dengbei.node.v1.CertificateReply.caveats:type_name -> dengbei.node.v1.Caveat
-	96,  // 64: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
-	97,  // 65: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
-	79,  // 66: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
-	99,  // 67: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
-	0,   // 68: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	101, // 69: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
-	102, // 70: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
-	103, // 71: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
-	102, // 72: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
-	104, // 73: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
-	104, // 74: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
-	106, // 75: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
-	116, // 76: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
-	115, // 77: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	81,  // 78: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
-	126, // 79: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	127, // 80: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	117, // 81: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	132, // 82: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	133, // 83: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	134, // 84: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	132, // 85: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
-	184, // 86: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
-	137, // 87: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	138, // 88: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	139, // 89: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	140, // 90: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	140, // 91: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	144, // 92: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	145, // 93: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	152, // 94: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
-	13,  // 95: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	158, // 96: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	168, // 97: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
-	7,   // 98: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
-	9,   // 99: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
-	11,  // 100: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
-	14,  // 101: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
-	18,  // 102: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
-	22,  // 103: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
-	24,  // 104: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
-	26,  // 105: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
-	28,  // 106: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
-	35,  // 107: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
-	37,  // 108: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
-	39,  // 109: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	150, // 110: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	153, // 111: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	155, // 112: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	156, // 113: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	159, // 114: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	162, // 115: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	160, // 116: dengbei.node.v1.Network.ConfirmDate:input_type -> dengbei.node.v1.ConfirmDateRequest
-	41,  // 117: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
-	43,  // 118: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
-	45,  // 119: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
-	30,  // 120: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
-	31,  // 121: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
-	30,  // 122: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
-	33,  // 123: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	169, // 124: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
-	47,  // 125: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
-	47,  // 126: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
-	65,  // 127: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
-	67,  // 128: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	69,  // 129: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
-	71,  // 130: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
-	72,  // 131: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
-	67,  // 132: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
-	73,  // 133: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
-	78,  // 134: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
-	78,  // 135: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	94,  // 136: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	98,  // 137: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
-	78,  // 138: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	83,  // 139: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	84,  // 140: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
-	78,  // 141: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
-	75,  // 142: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	85,  // 143: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	105, // 144: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	107, // 145: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	109, // 146: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	110, // 147: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	111, // 148: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	113, // 149: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	118, // 150: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	120, // 151: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	122, // 152: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	124, // 153: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	128, // 154: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	130, // 155: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	135, // 156: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	141, // 157: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
-	1,   // 158: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
-	185, // 159: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	142, // 160: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	146, // 161: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	148, // 162: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
-	5,   // 163: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
-	3,   // 164: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	164, // 165: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	166, // 166: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
-	8,   // 167: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
-	10,  // 168: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
-	12,  // 169: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
-	15,  // 170: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
-	19,  // 171: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
-	23,  // 172: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
-	25,  // 173: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
-	27,  // 174: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
-	29,  // 175: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
-	36,  // 176: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
-	38,  // 177: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
-	40,  // 178: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	151, // 179: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	154, // 180: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
-	13,  // 181: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	157, // 182: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
-	13,  // 183: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	163, // 184: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	161, // 185: dengbei.node.v1.Network.ConfirmDate:output_type -> dengbei.node.v1.ConfirmDateReply
-	42,  // 186: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
-	44,  // 187: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
-	46,  // 188: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
-	32,  // 189: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
-	32,  // 190: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
-	32,  // 191: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
-	34,  // 192: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	170, // 193: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
-	52,  // 194: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
-	52,  // 195: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
-	66,  // 196: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
-	60,  // 197: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
-	60,  // 198: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
-	60,  // 199: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
-	60,  // 200: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
-	68,  // 201: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
-	74,  // 202: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
-	79,  // 203: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	93,  // 204: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	95,  // 205: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	100, // 206: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	90,  // 207: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
-	79,  // 208: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
-	79,  // 209: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
-	68,  // 210: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
-	76,  // 211: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	86,  // 212: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	106, // 213: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	108, // 214: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	106, // 215: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	106, // 216: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	112, // 217: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	114, // 218: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	119, // 219: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	121, // 220: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	123, // 221: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	125, // 222: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	129, // 223: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	131, // 224: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	136, // 225: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	132, // 226: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
-	2,   // 227: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
-	186, // 228: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	143, // 229: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	147, // 230: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	149, // 231: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
-	6,   // 232: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
-	4,   // 233: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	165, // 234: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	167, // 235: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
-	167, // [167:236] is the sub-list for method output_type
-	98,  // [98:167] is the sub-list for method input_type
-	98,  // [98:98] is the sub-list for extension type_name
-	98,  // [98:98] is the sub-list for extension extendee
-	0,   // [0:98] is the sub-list for field type_name
+	13,  // 8: dengbei.node.v1.MembersReply.being_replaced:type_name -> dengbei.node.v1.MemberStatus
+	175, // 9: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
+	21,  // 10: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
+	17,  // 11: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
+	16,  // 12: dengbei.node.v1.StatusReply.jobs:type_name -> dengbei.node.v1.JobStatus
+	20,  // 13: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
+	176, // 14: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
+	177, // 15: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
+	177, // 16: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
+	0,   // 17: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	177, // 18: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
+	50,  // 19: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
+	51,  // 20: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
+	48,  // 21: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
+	54,  // 22: dengbei.node.v1.SubmitRequest.chunk_list:type_name -> dengbei.node.v1.ChunkList
+	49,  // 23: dengbei.node.v1.Continuation.carrier:type_name -> dengbei.node.v1.BroughtCarrier
+	59,  // 24: dengbei.node.v1.SubmitReply.receipt:type_name -> dengbei.node.v1.Receipt
+	60,  // 25: dengbei.node.v1.SubmitReply.submission:type_name -> dengbei.node.v1.Submission
+	58,  // 26: dengbei.node.v1.SubmitReply.wanted:type_name -> dengbei.node.v1.Wanted
+	56,  // 27: dengbei.node.v1.SubmitReply.lacking:type_name -> dengbei.node.v1.Lacking
+	53,  // 28: dengbei.node.v1.SubmitReply.chunking:type_name -> dengbei.node.v1.Chunking
+	55,  // 29: dengbei.node.v1.SubmitReply.chunks_wanted:type_name -> dengbei.node.v1.ChunksWanted
+	57,  // 30: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
+	176, // 31: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
+	61,  // 32: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
+	63,  // 33: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
+	62,  // 34: dengbei.node.v1.Submission.handover:type_name -> dengbei.node.v1.RegisteredHandover
+	178, // 35: dengbei.node.v1.Submission.contents:type_name -> dengbei.node.v1.Contents
+	70,  // 36: dengbei.node.v1.Submission.unsettled:type_name -> dengbei.node.v1.UnsettledCheck
+	57,  // 37: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
+	179, // 38: dengbei.node.v1.RegisteredHandover.later:type_name -> dengbei.node.v1.LaterEvent
+	63,  // 39: dengbei.node.v1.RegisteredHandover.packages:type_name -> dengbei.node.v1.SubmittedPackage
+	174, // 40: dengbei.node.v1.RegisteredHandover.checks:type_name -> dengbei.node.v1.RegisteredHandover.ChecksEntry
+	64,  // 41: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
+	178, // 42: dengbei.node.v1.SubmittedPackage.contents:type_name -> dengbei.node.v1.Contents
+	60,  // 43: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
+	0,   // 44: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	79,  // 45: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
+	77,  // 46: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
+	0,   // 47: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	180, // 48: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
+	92,  // 49: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
+	91,  // 50: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
+	82,  // 51: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
+	81,  // 52: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
+	80,  // 53: dengbei.node.v1.Record.caveats:type_name -> dengbei.node.v1.Caveat
+	0,   // 54: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	87,  // 55: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
+	88,  // 56: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
+	89,  // 57: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
+	179, // 58: dengbei.node.v1.RecordStatus.changes:type_name -> dengbei.node.v1.LaterEvent
+	181, // 59: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
+	182, // 60: dengbei.node.v1.Copy.standing:type_name -> dengbei.node.v1.CopyStanding
+	90,  // 61: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
+	178, // 62: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
+	183, // 63: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
+	80,  // 64: dengbei.node.v1.CertificateReply.caveats:type_name -> dengbei.node.v1.Caveat
+	96,  // 65: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
+	97,  // 66: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
+	79,  // 67: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
+	99,  // 68: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
+	0,   // 69: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
+	101, // 70: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
+	102, // 71: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
+	103, // 72: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
+	102, // 73: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
+	104, // 74: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
+	104, // 75: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
+	106, // 76: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
+	116, // 77: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
+	115, // 78: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
+	81,  // 79: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
+	126, // 80: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	127, // 81: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	117, // 82: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	132, // 83: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	133, // 84: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	134, // 85: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	132, // 86: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
+	184, // 87: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
+	137, // 88: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	138, // 89: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	139, // 90: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	140, // 91: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	140, // 92: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	144, // 93: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	145, // 94: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	152, // 95: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	13,  // 96: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
+	158, // 97: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	168, // 98: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	7,   // 99: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
+	9,   // 100: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
+	11,  // 101: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
+	14,  // 102: dengbei.node.v1.Network.Status:input_type -> dengbei.node.v1.StatusRequest
+	18,  // 103: dengbei.node.v1.Network.Due:input_type -> dengbei.node.v1.DueRequest
+	22,  // 104: dengbei.node.v1.Network.PutAgreement:input_type -> dengbei.node.v1.PutAgreementRequest
+	24,  // 105: dengbei.node.v1.Network.Agreements:input_type -> dengbei.node.v1.AgreementsRequest
+	26,  // 106: dengbei.node.v1.Network.AddRegistrant:input_type -> dengbei.node.v1.AddRegistrantRequest
+	28,  // 107: dengbei.node.v1.Network.AutoApprove:input_type -> dengbei.node.v1.AutoApproveRequest
+	35,  // 108: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
+	37,  // 109: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
+	39,  // 110: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
+	150, // 111: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	153, // 112: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	155, // 113: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	156, // 114: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	159, // 115: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	162, // 116: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	160, // 117: dengbei.node.v1.Network.ConfirmDate:input_type -> dengbei.node.v1.ConfirmDateRequest
+	41,  // 118: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
+	43,  // 119: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
+	45,  // 120: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
+	30,  // 121: dengbei.node.v1.Network.RotateCredential:input_type -> dengbei.node.v1.RotateRequest
+	31,  // 122: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
+	30,  // 123: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
+	33,  // 124: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
+	169, // 125: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	47,  // 126: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
+	47,  // 127: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
+	65,  // 128: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
+	67,  // 129: dengbei.node.v1.Submissions.Show:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	69,  // 130: dengbei.node.v1.Submissions.Watch:input_type -> dengbei.node.v1.WatchSubmissionRequest
+	71,  // 131: dengbei.node.v1.Submissions.Decide:input_type -> dengbei.node.v1.DecideRequest
+	72,  // 132: dengbei.node.v1.Submissions.Confirm:input_type -> dengbei.node.v1.ConfirmRequest
+	67,  // 133: dengbei.node.v1.Submissions.Report:input_type -> dengbei.node.v1.ShowSubmissionRequest
+	73,  // 134: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
+	78,  // 135: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
+	78,  // 136: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
+	94,  // 137: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	98,  // 138: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	78,  // 139: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
+	83,  // 140: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	84,  // 141: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	78,  // 142: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
+	75,  // 143: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
+	85,  // 144: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	105, // 145: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	107, // 146: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	109, // 147: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	110, // 148: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	111, // 149: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	113, // 150: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	118, // 151: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	120, // 152: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	122, // 153: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	124, // 154: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	128, // 155: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	130, // 156: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	135, // 157: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	141, // 158: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	1,   // 159: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
+	185, // 160: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
+	142, // 161: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	146, // 162: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	148, // 163: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	5,   // 164: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
+	3,   // 165: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
+	164, // 166: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	166, // 167: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	8,   // 168: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
+	10,  // 169: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
+	12,  // 170: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
+	15,  // 171: dengbei.node.v1.Network.Status:output_type -> dengbei.node.v1.StatusReply
+	19,  // 172: dengbei.node.v1.Network.Due:output_type -> dengbei.node.v1.DueReply
+	23,  // 173: dengbei.node.v1.Network.PutAgreement:output_type -> dengbei.node.v1.PutAgreementReply
+	25,  // 174: dengbei.node.v1.Network.Agreements:output_type -> dengbei.node.v1.AgreementsReply
+	27,  // 175: dengbei.node.v1.Network.AddRegistrant:output_type -> dengbei.node.v1.AddRegistrantReply
+	29,  // 176: dengbei.node.v1.Network.AutoApprove:output_type -> dengbei.node.v1.AutoApproveReply
+	36,  // 177: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
+	38,  // 178: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
+	40,  // 179: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
+	151, // 180: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	154, // 181: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	13,  // 182: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
+	157, // 183: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	13,  // 184: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
+	163, // 185: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	161, // 186: dengbei.node.v1.Network.ConfirmDate:output_type -> dengbei.node.v1.ConfirmDateReply
+	42,  // 187: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
+	44,  // 188: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
+	46,  // 189: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
+	32,  // 190: dengbei.node.v1.Network.RotateCredential:output_type -> dengbei.node.v1.RotateReply
+	32,  // 191: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
+	32,  // 192: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
+	34,  // 193: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
+	170, // 194: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	52,  // 195: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
+	52,  // 196: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
+	66,  // 197: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
+	60,  // 198: dengbei.node.v1.Submissions.Show:output_type -> dengbei.node.v1.Submission
+	60,  // 199: dengbei.node.v1.Submissions.Watch:output_type -> dengbei.node.v1.Submission
+	60,  // 200: dengbei.node.v1.Submissions.Decide:output_type -> dengbei.node.v1.Submission
+	60,  // 201: dengbei.node.v1.Submissions.Confirm:output_type -> dengbei.node.v1.Submission
+	68,  // 202: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
+	74,  // 203: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
+	79,  // 204: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
+	93,  // 205: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	95,  // 206: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	100, // 207: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	90,  // 208: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	79,  // 209: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
+	79,  // 210: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
+	68,  // 211: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
+	76,  // 212: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
+	86,  // 213: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	106, // 214: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	108, // 215: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	106, // 216: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	106, // 217: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	112, // 218: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	114, // 219: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	119, // 220: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	121, // 221: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	123, // 222: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	125, // 223: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	129, // 224: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	131, // 225: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	136, // 226: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	132, // 227: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	2,   // 228: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
+	186, // 229: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
+	143, // 230: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	147, // 231: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	149, // 232: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	6,   // 233: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
+	4,   // 234: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
+	165, // 235: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	167, // 236: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	168, // [168:237] is the sub-list for method output_type
+	99,  // [99:168] is the sub-list for method input_type
+	99,  // [99:99] is the sub-list for extension type_name
+	99,  // [99:99] is the sub-list for extension extendee
+	0,   // [0:99] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_node_proto_init() }

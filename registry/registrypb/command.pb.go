@@ -2345,6 +2345,7 @@ type PrepareRemoval struct {
 	By               string                 `protobuf:"bytes,8,opt,name=by,proto3" json:"by,omitempty"`                                                         // code of the centre with the CA
 	Signature        string                 `protobuf:"bytes,9,opt,name=signature,proto3" json:"signature,omitempty"`                                           // base64 of its authority's signature over the member statement
 	PreparedAtMillis int64                  `protobuf:"varint,10,opt,name=prepared_at_millis,json=preparedAtMillis,proto3" json:"prepared_at_millis,omitempty"` // assigned by Apply
+	Replaced         bool                   `protobuf:"varint,11,opt,name=replaced,proto3" json:"replaced,omitempty"`                                           // an invitation has revoked the member, and no new server has come. Level 9
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -2447,6 +2448,13 @@ func (x *PrepareRemoval) GetPreparedAtMillis() int64 {
 		return x.PreparedAtMillis
 	}
 	return 0
+}
+
+func (x *PrepareRemoval) GetReplaced() bool {
+	if x != nil {
+		return x.Replaced
+	}
+	return false
 }
 
 // RemoveMember is the decision of another officer: the centre is revoked, and nobody takes its place.
@@ -7878,7 +7886,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vDrainMember\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x14\n" +
-	"\x05ended\x18\x03 \x01(\bR\x05ended\"\xa1\x02\n" +
+	"\x05ended\x18\x03 \x01(\bR\x05ended\"\xbd\x02\n" +
 	"\x0ePrepareRemoval\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x0e\n" +
@@ -7890,7 +7898,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x02by\x18\b \x01(\tR\x02by\x12\x1c\n" +
 	"\tsignature\x18\t \x01(\tR\tsignature\x12,\n" +
 	"\x12prepared_at_millis\x18\n" +
-	" \x01(\x03R\x10preparedAtMillis\"\x92\x01\n" +
+	" \x01(\x03R\x10preparedAtMillis\x12\x1a\n" +
+	"\breplaced\x18\v \x01(\bR\breplaced\"\x92\x01\n" +
 	"\fRemoveMember\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x0e\n" +
