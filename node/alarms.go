@@ -197,8 +197,15 @@ func (n *Node) alarmsJob() job.Job {
 // notificationsJob follows the rules of the notifications. A delivery that fails is an alarm of its own.
 func (n *Node) notificationsJob() job.Job {
 	const every = 10 * time.Second
-	return job.Job{Name: "notifications", Delay: every, Every: every, Run: job.Plain(func(ctx context.Context) error {
-		if notifier := n.notifier.Load(); len(notifier.Outcomes()) > 0 {
+	began := time.Now()
+	return job.Job{Name: "notifications", Every: every, Version: n.notifiers.Load, Run: job.Plain(func(ctx context.Context) error {
+		notifier := n.notifier.Load()
+		if len(notifier.Outcomes()) == 0 {
+			return nil
+		}
+
+		notifier.Greet(ctx, func() notify.Facts { return n.facts(ctx) })
+		if time.Since(began) >= every { // by then the alarms that were told before a restart are back
 			notifier.Round(ctx, n.facts(ctx))
 		}
 		return nil
@@ -207,6 +214,7 @@ func (n *Node) notificationsJob() job.Job {
 
 func (n *Node) useNotifications(c config.Notifications) {
 	n.notifier.Store(notify.Open(c, datadir.Notified.Path(n.cfg), n.log))
+	n.notifiers.Add(1)
 }
 
 func (n *Node) facts(ctx context.Context) notify.Facts {

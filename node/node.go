@@ -137,6 +137,7 @@ type Node struct {
 	incidents *incident.Reporter
 	scheduler *job.Scheduler
 	notifier  atomic.Pointer[notify.Notifier]
+	notifiers atomic.Uint64 // counts them, so that a new recipient is tried at once
 	metrics   *metrics.Metrics
 	tracer    tracing.Tracer
 

@@ -66,6 +66,9 @@ func TestAHealthyPairHasAnEmptyInbox(t *testing.T) {
 	}
 	o.says(o.page("operator", "/copies"), "!mood good", "告警无人接收", `href="/recipients"`)
 	o.useNotifications(config.Notifications{Rules: []config.Rule{{Name: "值班室", File: filepath.Join(t.TempDir(), "alarms")}}})
+	o.says(o.page("operator", "/copies"), "!mood good", "告警无人接收")
+	_, errGreeting := o.notificationsJob().Run(t.Context())
+	fixture.Must(t, errGreeting)
 	wantCalm()
 
 	o.RegisteredRecords(t, "二")

@@ -166,6 +166,7 @@ func (w *walk) readEveryPage(c *started) {
 	robot := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	w.t.Cleanup(robot.Close)
 	w.as(c, identity.Operator, "recipients/add").fill("[name=recipient]", "值班室", "[name=webhook]", robot.URL).click("#job .main")
+	w.reload(c, identity.Operator, "copies", `!document.body.innerText.includes("告警无人接收")`) // the node tries the recipient by itself
 	w.as(c, identity.Registrar, "").look("healthy")
 	w.as(c, identity.Registrar, "statistics").until(`document.querySelector("#holdings").innerText.endsWith("72")`).look("holdings")
 }

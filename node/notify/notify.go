@@ -44,6 +44,8 @@ type memory struct {
 	Told   map[string]time.Time     `json:"told"`   // when alarms that it has told of were last seen, by ID
 	Last   map[alarm.Kind]time.Time `json:"last"`   // when it told of a kind
 	Digest string                   `json:"digest"` // day of the last one
+
+	Reached string `json:"reached,omitempty"` // the [recipientOf] the last delivery, unless that has failed
 }
 
 // Outcome is what came of a rule's last delivery since the node has started.
@@ -55,7 +57,7 @@ type Outcome struct {
 
 func (o Outcome) undelivered() bool { return o.Err != nil && !errors.Is(o.Err, errSome) }
 
-// Notifier follows the rules of one centre. It is safe for concurrent use, but for [Notifier.Round].
+// Notifier follows the rules of one centre. It is safe for concurrent use, but for [Notifier.Round] and [Notifier.Greet].
 type Notifier struct {
 	cfg    config.Notifications
 	file   durable.JSONFile[map[string]memory]
@@ -66,8 +68,9 @@ type Notifier struct {
 	sending []stall.Guard // by rule
 	saving  stall.Guard
 
-	mu       sync.Mutex // guards outcomes
+	mu       sync.Mutex // guards the rest
 	outcomes []Outcome
+	reached  []string // by rule, see [memory]; saved with the next round
 }
 
 // Open returns a notifier that remembers in a file what it has told. Without that it tells everything once more.
@@ -79,7 +82,8 @@ func Open(cfg config.Notifications, path string, log *slog.Logger) *Notifier {
 	}
 	n := &Notifier{cfg: cfg, file: file, log: log, sending: make([]stall.Guard, len(cfg.Rules))}
 	for _, r := range cfg.Rules {
-		m := memory{map[string]time.Time{}, map[alarm.Kind]time.Time{}, kept[r.Name].Digest}
+		m := memory{map[string]time.Time{}, map[alarm.Kind]time.Time{}, kept[r.Name].Digest, kept[r.Name].Reached}
+		n.reached = append(n.reached, m.Reached)
 		maps.Copy(m.Told, kept[r.Name].Told)
 		maps.Copy(m.Last, kept[r.Name].Last)
 		n.memory, n.outcomes = append(n.memory, m), append(n.outcomes, Outcome{Rule: r.Name})
@@ -97,11 +101,11 @@ func (n *Notifier) Outcomes() []Outcome {
 	return slices.Clone(n.outcomes)
 }
 
-// Reaches reports whether each critical alarm has a rule that wants it, and whose last delivery has not failed.
+// Reaches reports whether each critical alarm has a rule that wants it, and whose last delivery has reached its present recipient.
 func (n *Notifier) Reaches() bool {
 	var working []config.Rule
-	for i, o := range n.Outcomes() {
-		if !o.undelivered() {
+	for i := range n.Outcomes() {
+		if n.hasReached(i) {
 			working = append(working, n.cfg.Rules[i])
 		}
 	}
@@ -133,13 +137,26 @@ func (n *Notifier) Round(ctx context.Context, f Facts) {
 			all.Go(func() { changed[i] = n.follow(ctx, i, f) })
 		}
 	}
-	if all.Wait(); !slices.Contains(changed, true) {
+	all.Wait()
+	n.remember(slices.Contains(changed, true))
+}
+
+// remember saves the memory if the caller has changed it, or a delivery has changed who is reached.
+func (n *Notifier) remember(changed bool) {
+	n.mu.Lock()
+	for i, reached := range n.reached {
+		changed = changed || n.memory[i].Reached != reached
+		n.memory[i].Reached = reached
+	}
+	n.mu.Unlock()
+	if !changed {
 		return
 	}
+
 	kept := map[string]memory{}
 	for i, r := range n.cfg.Rules {
 		m := n.memory[i]
-		kept[r.Name] = memory{maps.Clone(m.Told), maps.Clone(m.Last), m.Digest}
+		kept[r.Name] = memory{maps.Clone(m.Told), maps.Clone(m.Last), m.Digest, m.Reached}
 	}
 	if err := n.saving.Do(stall.After(timeout), func() error { return n.file.Save(kept) }); err != nil {
 		n.log.Warn("notifications may be repeated", "err", err)
@@ -213,5 +230,10 @@ func (n *Notifier) deliver(ctx context.Context, i int, m Message) (ok bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.outcomes[i].At, n.outcomes[i].Err = m.At, err
-	return !n.outcomes[i].undelivered()
+	if n.outcomes[i].undelivered() {
+		n.reached[i] = ""
+		return false
+	}
+	n.reached[i] = n.recipientOf(i)
+	return true
 }

@@ -33,3 +33,31 @@ func TestOnlyWorkingRulesForAllSubjectsReachSomebody(t *testing.T) {
 		}
 	}
 }
+
+func TestRecipientCountsOnceSomethingHasReachedIt(t *testing.T) {
+	dir := t.TempDir()
+	open := func(file string) *Notifier {
+		rules := []config.Rule{{Name: "duty", File: filepath.Join(dir, file)}}
+		return Open(config.Notifications{Rules: rules}, filepath.Join(dir, "told"), slog.New(slog.DiscardHandler))
+	}
+	greet := func(n *Notifier) (sent bool) {
+		n.Greet(t.Context(), func() Facts {
+			sent = true
+			return Facts{At: time.Now()}
+		})
+		return sent
+	}
+
+	if n := open("a"); n.Reaches() || !greet(n) || !n.Reaches() {
+		t.Error("want a new recipient to count only after its test message")
+	}
+	if n := open("a"); !n.Reaches() || greet(n) {
+		t.Error("want it to count after a restart, without another message")
+	}
+	if n := open("."); n.Reaches() || !greet(n) || n.Reaches() || greet(n) {
+		t.Error("want another recipient under the same name to be tried once, and not to count since that fails")
+	}
+	if open("a").Reaches() {
+		t.Error("the rule counts after a restart, although its last delivery has failed")
+	}
+}

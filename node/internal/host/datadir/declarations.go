@@ -358,7 +358,7 @@ func localStores() []Declaration {
 		Recovery: Gone, Merger: Ends, Purge: Erased, Gone: "alarms",
 	}, {
 		Store: Notified, Name: "notifications sent", Kind: Local,
-		Damage:   Damage{Effect: "they may be sent again", Unreported: Deletion},
+		Damage:   Damage{Effect: "they may be sent again, and each recipient is tested", Unreported: Deletion},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "alarms",
 	}, {
 		Store: Shares, Name: "who holds [shares](../operations/network.md#escrow-the-keys); no share", Kind: Local,
