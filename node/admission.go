@@ -106,6 +106,9 @@ func (n *Node) admitOwn(a rpc.Arrival, bare bool) (identity.Peer, error) {
 	if t := session.Token; t != nil && !opens(t, a.Method) {
 		return p, fmt.Errorf("the API token %s is not for %s: %w", t.Name, access.Short(a.Method), rpc.ErrDenied)
 	}
+	if session.Token != nil {
+		return p, n.services.Decisions.RestrictProgram(a.Method)
+	}
 	return p, nil
 }
 

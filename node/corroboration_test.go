@@ -2,6 +2,7 @@ package node
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
@@ -9,6 +10,7 @@ import (
 	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/holdings/certificates"
+	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/network/corroboration"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -49,6 +51,17 @@ func (c *liveCentre) wantUnvouched(rec *registrypb.Record) {
 	}
 	if err := c.certificate(rec); !errors.Is(err, rpc.ErrNotPublished) {
 		c.t.Errorf("certificate = %v; want none before a second centre has the entry", err)
+	}
+
+	byNumber := &nodepb.ShowRecordRequest{Number: rec.GetNumber()}
+	shown, errShown := records.RecordsServer{Service: sv.Records}.Show(c.asRegistrar(), byNumber)
+	status, err := sv.Certificates.Status(c.asRegistrar(), byNumber)
+	if !shown.GetProvisional() || !status.GetProvisional() {
+		c.t.Errorf("record %v, %v, and status %v, %v; want both provisional", shown, errShown, status, err)
+	}
+	_, err = sv.Certificates.Certificate(c.asRegistrar(), byNumber)
+	if !errors.Is(err, rpc.ErrNotPublished) || !strings.Contains(err.Error(), "no second centre") {
+		c.t.Errorf("Certificate = %v; want it to say that it waits for a second centre", err)
 	}
 
 	id, err := digest.FromBytes(digest.SHA256, rec.GetSubmission())

@@ -47,7 +47,11 @@ func (n *Node) reminders(ctx context.Context, req *nodepb.DueRequest) ([]*nodepb
 
 	switch caller, now := rpc.CallerOf(ctx), time.Now(); {
 	case caller.Subject.Has(identity.Registrant):
-		return n.unitReminders(ctx, now), ctx.Err()
+		items := n.unitReminders(ctx, now)
+		if n.ledger.CheckDecisions(n.cfg.Centre) != nil { // a block may be lost
+			items = withoutTitles(items)
+		}
+		return items, ctx.Err()
 	case !caller.Limits.None() || !access.Allowed(nodepb.Network_Due_FullMethodName, caller.Subject.Roles):
 		return n.ownReminders(ctx, now), ctx.Err()
 	default:

@@ -22,6 +22,14 @@ func (n *Node) byGate(check func(*witnessing.Service, context.Context) error) fu
 
 func (n *Node) ready(ctx context.Context) error { return n.byGate((*witnessing.Service).MayShow)(ctx) }
 
+// readyForPublic also waits for the later decisions of a recovery, which may have lost a block.
+func (n *Node) readyForPublic(ctx context.Context) error {
+	if err := n.ready(ctx); err != nil {
+		return err
+	}
+	return n.ledger.CheckDecisions(n.cfg.Centre)
+}
+
 func (n *Node) mayCall(ctx context.Context, method string) error {
 	if gate := n.gate.Load(); gate != nil {
 		return gate.MayCall(ctx, method)

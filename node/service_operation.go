@@ -135,6 +135,9 @@ func (n *Node) oversee(c rpc.Call, refused error) (rpc.End, error) {
 	if refused == nil {
 		refused = n.services.Decisions.Restrict(c.Method)
 	}
+	if refused == nil && c.Caller.Subject.Has(identity.Registrant) {
+		refused = n.services.Decisions.RestrictUnit(c.Method)
+	}
 	if refused == nil {
 		refused = n.dualControl.Restrict(c)
 	}

@@ -41,7 +41,7 @@ func (n *Node) webHandler() http.Handler {
 		mux.Handle("POST /witness/add-checkpoint", n.services.Checkpoint.Witness)
 	}
 	mux.HandleFunc("GET /verify", n.papers.ServeForm)
-	mux.HandleFunc("POST /verify", n.papers.Behind(n.ready))
+	mux.HandleFunc("POST /verify", n.papers.Behind(n.readyForPublic))
 	mux.Handle("/console/", http.StripPrefix("/console", pages(console.Door(n.dialInside, "/console/"))))
 	mux.Handle("/setup/", n.services.Setup.Pages())
 	mux.Handle(gateway.Prefix, gateway.New(n.dialInside))

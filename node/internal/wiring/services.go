@@ -252,10 +252,10 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Repositories: l.Repos, Quarantine: p.Quarantine,
 		Items: s.Lists,
 	})
-	s.Certificates = &certificates.Server{Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Info: s.Info}
+	s.Certificates = &certificates.Server{Node: c.Config, Keys: c.Keys, Ledger: c.Ledger, Info: s.Info, Corroboration: s.Corroboration}
 	s.Records = records.New(records.Config{
 		Node: c.Config, Keys: c.Keys, Peers: p.Peers, Ledger: c.Ledger, Repositories: l.Repos, Catalogue: s.Catalogue, Files: s.FileLists,
-		Offsite: s.Offsite, Info: s.Info, Losses: p.Losses,
+		Offsite: s.Offsite, Info: s.Info, Losses: p.Losses, Provisional: s.Corroboration.Provisional,
 	})
 	s.Units = units.New(units.Config{
 		Node: c.Config, ServerID: c.ServerID, Keys: c.Keys, Accounts: p.Accounts, Ledger: c.Ledger, Catalogue: s.Catalogue, Asks: s.asks,

@@ -100,6 +100,8 @@ type recordStatusView struct {
 	Proof     string `json:"proof,omitempty"`
 
 	Reasons []string `json:"reasons,omitempty"` // why it is not as it was registered, the decisive one first
+
+	Provisional bool `json:"provisional,omitempty"`
 }
 
 // changesOf says why a record is not as it was registered, or nothing.
@@ -123,7 +125,7 @@ Exit status 0: the node has answered, whatever the answer is.`,
 			return fmt.Errorf("status of %s: %w", args[0], err)
 		}
 		v := recordStatusView{Number: r.GetNumber(), State: r.GetState(), Ended: term.Instant(r.GetEndedAtMillis()), Successor: r.GetSuccessor(),
-			LogSize: r.GetLogSize(), Proof: string(r.GetFile())}
+			LogSize: r.GetLogSize(), Proof: string(r.GetFile()), Provisional: r.GetProvisional()}
 		for _, c := range r.GetChanges() {
 			v.Reasons = append(v.Reasons, c.GetKind())
 		}
@@ -134,7 +136,7 @@ Exit status 0: the node has answered, whatever the answer is.`,
 			v.File = out
 		}
 		return a.Print(v, func(w io.Writer) {
-			fmt.Fprintf(w, "%s\t%s\n", v.Number, standing(v.State, v.Ended, v.Successor))
+			fmt.Fprintf(w, "%s\t%s\n", cli.MarkNumber(v.Number, v.Provisional), standing(v.State, v.Ended, v.Successor))
 			if changes := changesOf(r); changes != "" {
 				fmt.Fprintf(w, "\t%s\n", changes)
 			}

@@ -36,33 +36,36 @@ func recordCommand(a *cli.App) *cobra.Command {
 }
 
 type recordView struct {
-	Number     string        `json:"number"`
-	Seq        uint64        `json:"seq"`
-	Authority  string        `json:"authority"`
-	Registrant string        `json:"registrant"`
-	Submission string        `json:"submission"`
-	Ordinal    uint32        `json:"ordinal"`
-	Title      string        `json:"title,omitempty"`
-	Registered string        `json:"registered_at"`
-	Received   string        `json:"received_at"`
-	Class      string        `json:"class"`
-	Files      total         `json:"files"`
-	Bytes      total         `json:"bytes"`
-	Repository string        `json:"repository"`
-	Snapshot   string        `json:"snapshot"`
-	Path       string        `json:"path"`
-	Published  bool          `json:"published"`
-	Copies     []copyView    `json:"copies"`
-	Carriers   []string      `json:"carrier_sets,omitempty"`
-	State      string        `json:"state"` // registered, certified, superseded, cancelled or destroyed
-	Amends     string        `json:"amends,omitempty"`
-	Converts   string        `json:"converts,omitempty"`    // number of the record whose content it has in other formats
-	Conversion []string      `json:"conversions,omitempty"` // numbers of those that have its content so
-	Differs    bool          `json:"conversion_differs,omitempty"`
-	Lost       bool          `json:"lost,omitempty"`
-	Ended      string        `json:"ended_at,omitempty"`
-	Successor  string        `json:"superseded_by,omitempty"`
-	Versions   []versionView `json:"versions,omitempty"` // oldest first, this one among them
+	Number     string     `json:"number"`
+	Seq        uint64     `json:"seq"`
+	Authority  string     `json:"authority"`
+	Registrant string     `json:"registrant"`
+	Submission string     `json:"submission"`
+	Ordinal    uint32     `json:"ordinal"`
+	Title      string     `json:"title,omitempty"`
+	Registered string     `json:"registered_at"`
+	Received   string     `json:"received_at"`
+	Class      string     `json:"class"`
+	Files      total      `json:"files"`
+	Bytes      total      `json:"bytes"`
+	Repository string     `json:"repository"`
+	Snapshot   string     `json:"snapshot"`
+	Path       string     `json:"path"`
+	Published  bool       `json:"published"`
+	Copies     []copyView `json:"copies"`
+	Carriers   []string   `json:"carrier_sets,omitempty"`
+	State      string     `json:"state"` // registered, certified, superseded, cancelled or destroyed
+	Amends     string     `json:"amends,omitempty"`
+	Converts   string     `json:"converts,omitempty"`    // number of the record whose content it has in other formats
+	Conversion []string   `json:"conversions,omitempty"` // numbers of those that have its content so
+	Differs    bool       `json:"conversion_differs,omitempty"`
+	Lost       bool       `json:"lost,omitempty"`
+
+	Provisional bool `json:"provisional,omitempty"` // no second centre has the number yet
+
+	Ended     string        `json:"ended_at,omitempty"`
+	Successor string        `json:"superseded_by,omitempty"`
+	Versions  []versionView `json:"versions,omitempty"` // oldest first, this one among them
 
 	AssignedTo  string `json:"assigned_to,omitempty"`    // who keeps it in the place of its ended unit
 	Transfer    string `json:"transfer,omitempty"`       // ID of the transfer to the archive that it is or was in
@@ -132,7 +135,7 @@ func recordOf(r *nodepb.Record) recordView {
 		Path: x.GetContent().GetPath(), Published: r.GetPublished(), Copies: []copyView{}, Carriers: r.GetCarrierSets(),
 		State: r.GetState(), Amends: x.GetContent().GetAmendment().GetNumber(), Ended: term.Instant(x.GetEnded().GetAtMillis()), Successor: x.GetEnded().GetSuccessor(),
 		Converts: r.GetConverts(), Conversion: r.GetConversions(), Differs: r.GetConversionDiffers(),
-		Cancellation: cancellationOf(r.GetCancellation()),
+		Cancellation: cancellationOf(r.GetCancellation()), Provisional: r.GetProvisional(),
 	}
 	v.Destroyed, v.Held, v.KeepUntil = term.Instant(x.GetDestroyedAtMillis()), registry.Held(x), keptUntil(x.GetKeepUntilMillis())
 	v.DestroyedItems = len(registry.DestroyedItems(x))
@@ -208,7 +211,7 @@ type eventView struct {
 }
 
 func (v recordView) text(w io.Writer) {
-	fmt.Fprintf(w, "number (登记号)\t%s\n", v.Number)
+	fmt.Fprintf(w, "number (登记号)\t%s\n", cli.MarkNumber(v.Number, v.Provisional))
 	if v.Expired {
 		fmt.Fprintf(w, "state\tits content expired (已到期) on %s by the unit's retention rule; number, certificate and history stay\n", v.Destroyed)
 	} else {

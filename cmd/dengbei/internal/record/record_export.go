@@ -76,6 +76,7 @@ record's certificate and events. A custodian does it, once a second officer has 
 type recordPager func(row func(recordView) error) error
 
 func pagesOf(ctx context.Context, c nodepb.RecordsClient, q *nodepb.ListRecordsRequest) recordPager {
+	q.ForExport = true
 	return func(row func(recordView) error) error {
 		for q.Limit = 1000; ; {
 			r, err := c.List(ctx, q)
@@ -127,7 +128,7 @@ func exportRow(r recordView) []any {
 	if r.Files.undisclosed {
 		files, sizeBytes = "未公开 not disclosed", "未公开 not disclosed"
 	}
-	return []any{r.Number, r.Registered, r.Authority, r.Registrant, rpc.MarkTitle(r.Title, r.Differs), r.Class, files, sizeBytes, r.offsite(), r.State, r.Submission}
+	return []any{cli.MarkNumber(r.Number, r.Provisional), r.Registered, r.Authority, r.Registrant, rpc.MarkTitle(r.Title, r.Differs), r.Class, files, sizeBytes, r.offsite(), r.State, r.Submission}
 }
 
 func (all recordPager) table() sheet.Table {

@@ -209,7 +209,7 @@ func (v *findView) writeProof(dir string) error {
 
 func (v *findView) text(w io.Writer) {
 	for _, r := range v.Records {
-		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", term.Safe(v.name()), r.State, r.Number, r.Registered, term.Safe(rpc.MarkTitle(r.Title, r.Differs)))
+		fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\n", term.Safe(v.name()), r.State, cli.MarkNumber(r.Number, r.Provisional), r.Registered, term.Safe(rpc.MarkTitle(r.Title, r.Differs)))
 	}
 	if v.More {
 		fmt.Fprintf(w, "%s\tand more\tin records that are not shown\n", term.Safe(v.name()))

@@ -85,7 +85,7 @@ meanwhile change nothing in what follows.`,
 				return a.Print(v, func(w io.Writer) {
 					fmt.Fprintln(w, "NUMBER\tSTATE\tREGISTERED\tREGISTRANT\tFILES\tBYTES\tOFF-SITE\tTITLE")
 					for _, x := range v.Records {
-						fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\n", x.Number, x.State, x.Registered, term.Safe(x.Registrant), x.Files, x.Bytes, x.offsite(), term.Safe(rpc.MarkTitle(x.Title, x.Differs)))
+						fmt.Fprintf(w, "%s\t%s\t%s\t%s\t%s\t%s\t%d\t%s\n", cli.MarkNumber(x.Number, x.Provisional), x.State, x.Registered, term.Safe(x.Registrant), x.Files, x.Bytes, x.offsite(), term.Safe(rpc.MarkTitle(x.Title, x.Differs)))
 					}
 					if v.Next != 0 {
 						fmt.Fprintf(w, "there may be more: --before %d\n", v.Next)

@@ -24,6 +24,7 @@ type seriesVersionView struct {
 	ReceivedAt   int64  `json:"received_at_millis"`
 	RegisteredAt int64  `json:"registered_at_millis"`
 	Suspect      string `json:"suspect,omitempty"`
+	Provisional  bool   `json:"provisional,omitempty"`
 }
 
 func recordSeriesCommand(a *cli.App) *cobra.Command {
@@ -77,7 +78,7 @@ func printVersions(a *cli.App, all []*nodepb.Record) error {
 	for _, x := range all {
 		r := x.GetRecord()
 		v.Versions = append(v.Versions, seriesVersionView{r.GetRegistrant(), r.GetSeries(), r.GetVersion(), r.GetNumber(), x.GetState(), x.GetTitle(),
-			x.GetSizeBytes(), r.GetReceivedAtMillis(), r.GetRegisteredAtMillis(), x.GetSuspect()})
+			x.GetSizeBytes(), r.GetReceivedAtMillis(), r.GetRegisteredAtMillis(), x.GetSuspect(), x.GetProvisional()})
 	}
 	return a.Print(v, func(w io.Writer) {
 		fmt.Fprintln(w, "REGISTRANT\tSERIES\tVERSION\tNUMBER\tSTATE\tSIZE\tRECEIVED\tTITLE")
@@ -85,7 +86,7 @@ func printVersions(a *cli.App, all []*nodepb.Record) error {
 			if x.Suspect != "" {
 				x.State += ", suspect: " + term.Safe(x.Suspect)
 			}
-			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", term.Safe(x.Registrant), term.Safe(x.Series), x.Version, x.Number, x.State,
+			fmt.Fprintf(w, "%s\t%s\t%d\t%s\t%s\t%s\t%s\t%s\n", term.Safe(x.Registrant), term.Safe(x.Series), x.Version, cli.MarkNumber(x.Number, x.Provisional), x.State,
 				term.ByteCount(x.Bytes), term.Instant(x.ReceivedAt), term.Safe(x.Title))
 		}
 	})

@@ -195,7 +195,7 @@ func listSubmissions(ctx context.Context, a *cli.App, c nodepb.SubmissionsClient
 				fmt.Fprintln(w, "SUBMISSION\tSTATE\tREGISTRANT\tSCOPE\tFILES\tBYTES\tRECEIVED\tNUMBERS\tTITLE")
 			}
 			for _, s := range v.Submissions {
-				fmt.Fprintf(w, "%.16s…\t%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\n", s.ID, s.State, term.Safe(s.Registrant), term.Safe(s.Scope), s.Files, s.Bytes, s.Received, strings.Join(s.Numbers, " "), term.Safe(s.Title))
+				fmt.Fprintf(w, "%.16s…\t%s\t%s\t%s\t%d\t%d\t%s\t%s\t%s\n", s.ID, s.State, term.Safe(s.Registrant), term.Safe(s.Scope), s.Files, s.Bytes, s.Received, cli.MarkNumber(strings.Join(s.Numbers, " "), s.Provisional), term.Safe(s.Title))
 			}
 		})
 		if err != nil {

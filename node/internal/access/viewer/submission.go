@@ -31,7 +31,7 @@ func (s *Server) submission(ctx context.Context, text string) (digest.Digest, *n
 
 // filesOf lists a submission from its inspection report, and until there is one from its description.
 func (s *Server) filesOf(ctx context.Context, id digest.Digest, sub *nodepb.Submission) (fileList, error) {
-	if err := s.c.Ingest.NotBlocked(id); err != nil {
+	if err := s.c.Ingest.MayDescribe(ctx, id); err != nil {
 		return nil, err
 	}
 	report, err := s.c.Quarantine.Report(id)

@@ -236,7 +236,7 @@ func (s *Service) shown(ctx context.Context, id digest.Digest) (*nodepb.Submissi
 		return nil, message.New("about.submission", "id", id.Hex()).Wrap(rpc.ErrNotFound)
 	}
 	var keeper string
-	v, err := s.view(id)
+	v, err := s.viewFor(ctx, id)
 	if err == nil {
 		keeper = s.keeperOf(id, v.GetRegistrant())
 		err = mayRead(s.ledger.State().Divisions(), rpc.CallerOf(ctx).Subject, &nodepb.Submission{Id: v.GetId(), Centre: v.GetCentre(), Registrant: keeper})
@@ -296,7 +296,7 @@ func (s SubmissionsServer) List(ctx context.Context, req *nodepb.ListSubmissions
 		if caller.Has(identity.Registrant) && keeper != filter.Registrant || !s.info.SubmissionWithin(ctx, all[i].ID, keeper) {
 			continue
 		}
-		v, err := s.view(all[i].ID)
+		v, err := s.viewFor(ctx, all[i].ID)
 		if err != nil {
 			return nil, err
 		}
@@ -347,6 +347,9 @@ func (s SubmissionsServer) Show(ctx context.Context, req *nodepb.ShowSubmissionR
 	}
 	v, err := s.shown(ctx, id)
 	if err != nil {
+		return nil, err
+	}
+	if err := s.checkLostBlock(ctx, id); err != nil && (req.GetPackages() || req.GetForPrinting()) {
 		return nil, err
 	}
 	if v.GetOutstanding() != nil {
@@ -449,7 +452,7 @@ func (s SubmissionsServer) Report(req *nodepb.ShowSubmissionRequest, stream node
 
 // checkedReport returns the report that a submission's state names. In place of a damaged or missing one it takes that of the backup.
 func (s *Service) checkedReport(ctx context.Context, id digest.Digest, v *nodepb.Submission) ([]byte, error) {
-	if err := s.NotBlocked(id); err != nil {
+	if err := s.MayDescribe(ctx, id); err != nil {
 		return nil, err
 	}
 	// A report is stored before the state that names it. Until then its secrecy questions restrict nobody, and cannot be answered.

@@ -136,10 +136,9 @@ func (s *Service) offer(ctx context.Context, req *nodepb.OfferClosureRequest) (*
 	if err := s.requireRecovered(); err != nil {
 		return nil, err
 	}
-	// Only this server knows of the question that its own recovery or release has left, so the successor would not be asked.
-	if u, err := s.ledger.Unconfirmed(c.Code); err != nil {
+	if open, err := s.hasOwnQuestion(); err != nil {
 		return nil, err
-	} else if u.Restricts && u.Registered() == 0 {
+	} else if open {
 		return nil, message.New("decisions.unconfirmed", "centre", c.Code).Wrap(rpc.ErrState)
 	}
 	if s.pipeline.Waiting() > 0 {

@@ -127,7 +127,7 @@ func New(c Config) *Service {
 
 // Jobs returns the background jobs of the service.
 func (s *Service) Jobs() []job.Job {
-	return []job.Job{s.RecoveryJob(), s.drillJob(), s.takeoverJob(), s.sharesJob(), s.BundleCopiesJob(s.positionsOf)}
+	return []job.Job{s.RecoveryJob(), s.drillJob(), s.takeoverJob(), s.sharesJob(), s.BundleCopiesJob(s.positionsOf), s.OfferJob()}
 }
 
 // EscrowServer answers the calls of the Backups service that split keys and recover with them.

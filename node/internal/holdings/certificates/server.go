@@ -8,6 +8,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/weburl"
+	"dengbei/node/internal/network/corroboration"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
@@ -23,6 +24,8 @@ type Server struct {
 	Keys   *keyring.Keys
 	Ledger *ledger.Ledger
 	Info   *recordinfo.Reader
+
+	Corroboration *corroboration.Service
 }
 
 // Certificate renders a record's certificate.
@@ -31,6 +34,15 @@ func (s *Server) Certificate(ctx context.Context, req *nodepb.ShowRecordRequest)
 	if err != nil {
 		return nil, err
 	}
+	if err := s.Ledger.CheckRecord(s.Node.Centre, rec); err != nil {
+		return nil, err
+	}
+	if provisional, err := s.Corroboration.Provisional(rec); err != nil {
+		return nil, err
+	} else if provisional {
+		return nil, s.Corroboration.Refusal()
+	}
+
 	keys := s.Info.Opener(rpc.CallerOf(ctx).Subject, rec)
 	b, _, err := CertificateOf(s.Ledger.State(), keys, rec)
 	if err != nil {

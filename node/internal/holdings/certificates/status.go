@@ -21,6 +21,9 @@ func (s *Server) Status(ctx context.Context, req *nodepb.ShowRecordRequest) (*no
 		return nil, err
 	}
 	out := s.statusFor(rec, s.Ledger.State().Published(rec.GetSeq()))
+	if out.Provisional, err = s.Corroboration.Provisional(rec); err != nil {
+		return nil, err
+	}
 	if rec.GetEnded() == nil {
 		return out, nil
 	}

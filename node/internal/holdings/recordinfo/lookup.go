@@ -93,6 +93,11 @@ func (s *Reader) FindRecord(ctx context.Context, req *nodepb.ShowRecordRequest) 
 	if !s.RecordWithin(ctx, rec) {
 		return nil, fmt.Errorf("record %s is outside the limits of this account: %w", req.GetNumber(), rpc.ErrDenied)
 	}
+	if rpc.CallerOf(ctx).Subject.Has(identity.Registrant) { // officers have to find the records whose blocks were lost
+		if err := s.c.Ledger.CheckRecord(s.c.Node.Centre, rec); err != nil {
+			return nil, err
+		}
+	}
 	return rec, nil
 }
 

@@ -121,6 +121,10 @@ func (s *Service) findHere(ctx context.Context, file digest.Digest, registrant s
 		if x.Record, err = s.recordView(ctx, rec); err != nil {
 			return nil, err
 		}
+		if s.c.Ledger.CheckRecord(s.c.Node.Centre, rec) != nil { // officers may find it, to block it
+			x.Manifest, x.ItemProof = nil, nil
+			continue
+		}
 		x.Certificate, _, err = certificates.CertificateOf(s.c.Ledger.State(), s.Opener(caller, rec), rec)
 		if err != nil && !errors.Is(err, rpc.ErrNotPublished) {
 			return nil, err

@@ -101,6 +101,11 @@ func (s *Service) readCatalogue(ctx context.Context, level nodepb.ReadLevel) err
 
 // List answers from the catalogue and says how far that is.
 func (s RecordsServer) List(ctx context.Context, req *nodepb.ListRecordsRequest) (*nodepb.ListRecordsReply, error) {
+	if req.GetForExport() {
+		if err := s.c.Ledger.CheckDecisions(s.c.Node.Centre); err != nil {
+			return nil, err
+		}
+	}
 	if err := s.readCatalogue(ctx, req.GetLevel()); err != nil {
 		return nil, err
 	}

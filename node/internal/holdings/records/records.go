@@ -138,6 +138,9 @@ func (s *Service) recordViewWith(ctx context.Context, rec *registrypb.Record, hi
 		}
 		v.Copies = append(v.Copies, x)
 	}
+	if v.Provisional, err = s.c.Provisional(rec); err != nil {
+		return nil, err
+	}
 	v.Published = state.Published(rec.GetSeq())
 	v.State = recordinfo.PhaseName(recordinfo.StateReached(rec, v.GetPublished()))
 	v.Cancellation = CancellationOf(s.Opener(rpc.CallerOf(ctx).Subject, rec), rec)

@@ -14,6 +14,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
+	"dengbei/registry/registrypb"
 	"sync"
 	"sync/atomic"
 )
@@ -30,6 +31,9 @@ type Config struct {
 	Files        *filelist.Lists
 	Offsite      *offsite.Service
 	Info         *recordinfo.Reader
+
+	// Provisional reports whether no second centre has the number of a record yet.
+	Provisional func(*registrypb.Record) (bool, error)
 }
 
 // Service queries and cancels records. It is safe for concurrent use.

@@ -17,6 +17,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
 const (
@@ -119,6 +120,15 @@ func (s *Service) Covered() (uint64, error) {
 		return everything, nil
 	}
 	return s.confirmed, nil
+}
+
+// Provisional reports whether the number of a record may still change, because this centre has registered it and no second one has it.
+func (s *Service) Provisional(rec *registrypb.Record) (bool, error) {
+	if rec.GetStatementSignature() != "" || rec.GetAuthority() != s.c.Centre {
+		return false, nil
+	}
+	covered, err := s.Covered()
+	return rec.GetSeq() >= covered, err
 }
 
 // Await returns nil once a position of the log is covered. It waits no longer than that usually takes, and then returns an error

@@ -8,6 +8,7 @@ import (
 	"dengbei/node/message"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
 // Unconfirmed is the time from which recoveries or rollbacks may have lost a centre's decisions. The zero value says that nothing is to be confirmed.
@@ -85,4 +86,17 @@ func (l *Ledger) CheckDecisions(centre string) error {
 		return message.New("decisions.unconfirmed", "centre", centre).Wrap(rpc.ErrState)
 	}
 	return err
+}
+
+// CheckRecord is [Ledger.CheckDecisions] for the description of one record. One that was registered after the recovery has lost no block.
+func (l *Ledger) CheckRecord(centre string, rec *registrypb.Record) error {
+	refusal := l.CheckDecisions(centre)
+	if !errors.Is(refusal, rpc.ErrState) || l.RegistryAhead() { // its dates would make an old record look new
+		return refusal
+	}
+
+	if u, err := l.Unconfirmed(centre); err == nil && rec.GetRegisteredAtMillis() > u.UntilMillis {
+		return nil
+	}
+	return refusal
 }
