@@ -1489,7 +1489,7 @@ const file_node_nodepb_custody_proto_rawDesc = "" +
 	"\x11ExportTransferEnd\x12\x16\n" +
 	"\x06sha256\x18\x01 \x01(\fR\x06sha256\x12\x14\n" +
 	"\x05items\x18\x02 \x01(\x04R\x05items\x12\x18\n" +
-	"\aomitted\x18\x03 \x03(\tR\aomitted2\x8f\t\n" +
+	"\aomitted\x18\x03 \x03(\tR\aomitted2\x90\t\n" +
 	"\aCustody\x12m\n" +
 	"\x03Due\x12&.dengbei.node.v1.DueForTransferRequest\x1a$.dengbei.node.v1.DueForTransferReply\"\x18\u0083\x1c\x11\n" +
 	"\x04\x06\a\t\n" +
@@ -1499,10 +1499,10 @@ const file_node_nodepb_custody_proto_rawDesc = "" +
 	"\x12\x01\x02\x18\x02\x90\x02\x01\x12f\n" +
 	"\x04Show\x12$.dengbei.node.v1.ShowTransferRequest\x1a .dengbei.node.v1.CustodyTransfer\"\x16\u0083\x1c\x0f\n" +
 	"\x04\x06\a\t\n" +
-	"\x12\x01\x02\x18\x02\"\x02id\x90\x02\x01\x12h\n" +
-	"\x04Form\x12$.dengbei.node.v1.TransferFormRequest\x1a\".dengbei.node.v1.TransferFormReply\"\x16\u0083\x1c\x0f\n" +
+	"\x12\x01\x02\x18\x02\"\x02id\x90\x02\x01\x12i\n" +
+	"\x04Form\x12$.dengbei.node.v1.TransferFormRequest\x1a\".dengbei.node.v1.TransferFormReply\"\x17\u0083\x1c\x10\n" +
 	"\x04\x06\a\t\n" +
-	"\x12\x01\x02\x18\x02\"\x02id\x90\x02\x01\x12`\n" +
+	"\x12\x02\x02\b\x18\x02\"\x02id\x90\x02\x01\x12`\n" +
 	"\x04Open\x12$.dengbei.node.v1.OpenTransferRequest\x1a .dengbei.node.v1.CustodyTransfer\"\x10\u0083\x1c\f\n" +
 	"\x02\x06\a\x18\x03\"\x04unit\x12b\n" +
 	"\aOpinion\x12&.dengbei.node.v1.OpeningOpinionRequest\x1a .dengbei.node.v1.CustodyTransfer\"\r\u0083\x1c\t\n" +

@@ -3684,7 +3684,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x04rows\x18\x03 \x03(\rR\x04rows\x12\x17\n" +
 	"\x06damage\x18\xca\x02 \x01(\tR\x06damage\"&\n" +
 	"\fImportReport\x12\x16\n" +
-	"\x06signed\x18\x01 \x01(\fR\x06signed2\x81\n" +
+	"\x06signed\x18\x01 \x01(\fR\x06signed2\x82\n" +
 	"\n" +
 	"\aImports\x12^\n" +
 	"\x06Browse\x12$.dengbei.node.v1.BrowseImportRequest\x1a\x1d.dengbei.node.v1.ImportFolder\"\x0f\u0083\x1c\b\n" +
@@ -3710,9 +3710,9 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x02\x06\a\x12\x01\x04\x18\x02\"\x02id\x12\xc3\x01\n" +
 	"\x06Answer\x12$.dengbei.node.v1.AnswerImportRequest\x1a\x1d.dengbei.node.v1.ImportStatus\"t\u0083\x1cp\n" +
 	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id2a\n" +
-	"\x02\x06\a\x10\x00\"\bkept_out2Oif it lets in an item that was purged, confirmed as classified or found damaged\x12Z\n" +
-	"\x06Report\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1d.dengbei.node.v1.ImportReport\"\x11\u0083\x1c\r\n" +
-	"\x02\x06\a\x12\x01\x04\x18\x03\"\x02id\x12`\n" +
+	"\x02\x06\a\x10\x00\"\bkept_out2Oif it lets in an item that was purged, confirmed as classified or found damaged\x12[\n" +
+	"\x06Report\x12\x1e.dengbei.node.v1.ImportRequest\x1a\x1d.dengbei.node.v1.ImportReport\"\x12\u0083\x1c\x0e\n" +
+	"\x02\x06\a\x12\x02\x04\b\x18\x03\"\x02id\x12`\n" +
 	"\aDiscard\x12\x1e.dengbei.node.v1.ImportRequest\x1a#.dengbei.node.v1.DiscardImportReply\"\x10\u0083\x1c\f\n" +
 	"\x01\a\x12\x01\x04\x18\x03\"\x02id2\x98\x03\n" +
 	"\fImportChecks\x12a\n" +

@@ -1506,14 +1506,14 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"size_bytes\x18\x03 \x01(\x04R\tsizeBytes\"L\n" +
 	"\tItemStart\x12)\n" +
 	"\x04item\x18\x01 \x01(\v2\x15.dengbei.node.v1.ItemR\x04item\x12\x14\n" +
-	"\x05proof\x18\x02 \x01(\fR\x05proof2\xd5\x02\n" +
+	"\x05proof\x18\x02 \x01(\fR\x05proof2\xd6\x02\n" +
 	"\x05Items\x12Y\n" +
 	"\x04Show\x12 .dengbei.node.v1.ShowItemRequest\x1a\x15.dengbei.node.v1.Item\"\x18\u0083\x1c\x11\n" +
 	"\x05\x06\a\t\n" +
-	"\v\x12\x02\x02\x03\x18\x02\"\x02id\x90\x02\x01\x12d\n" +
-	"\x05Proof\x12 .dengbei.node.v1.ShowItemRequest\x1a\x1f.dengbei.node.v1.ItemProofReply\"\x18\u0083\x1c\x11\n" +
+	"\v\x12\x02\x02\x03\x18\x02\"\x02id\x90\x02\x01\x12e\n" +
+	"\x05Proof\x12 .dengbei.node.v1.ShowItemRequest\x1a\x1f.dengbei.node.v1.ItemProofReply\"\x19\u0083\x1c\x12\n" +
 	"\x05\x06\a\t\n" +
-	"\v\x12\x02\x02\x03\x18\x02\"\x02id\x90\x02\x01\x12\x8a\x01\n" +
+	"\v\x12\x03\x02\x03\b\x18\x02\"\x02id\x90\x02\x01\x12\x8a\x01\n" +
 	"\x03Get\x12 .dengbei.node.v1.GetItemsRequest\x1a\x1e.dengbei.node.v1.GetItemsReply\"?\u0083\x1c;\n" +
 	"\x03\x06\a\n" +
 	"\x12\x02\x03\b\x18\x03\"\x03use2)\n" +

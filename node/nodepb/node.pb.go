@@ -5155,6 +5155,7 @@ type ListRecordsRequest struct {
 	Batch         string                 `protobuf:"bytes,91,opt,name=batch,proto3" json:"batch,omitempty"`                                 // records of this batch, likewise
 	FileFormat    string                 `protobuf:"bytes,70,opt,name=file_format,json=fileFormat,proto3" json:"file_format,omitempty"`     // records with a file of this format: a PUID, such as fmt/40, likewise
 	Form          string                 `protobuf:"bytes,92,opt,name=form,proto3" json:"form,omitempty"`                                   // records handed in as this form, likewise: folder, bagit, dat93, table, eep, case, document, stream
+	ForExport     bool                   `protobuf:"varint,93,opt,name=for_export,json=forExport,proto3" json:"for_export,omitempty"`       // the list leaves the centre as a file, so it waits for LaterDecisions/Confirm after a recovery
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -5292,6 +5293,13 @@ func (x *ListRecordsRequest) GetForm() string {
 		return x.Form
 	}
 	return ""
+}
+
+func (x *ListRecordsRequest) GetForExport() bool {
+	if x != nil {
+		return x.ForExport
+	}
+	return false
 }
 
 type ListRecordsReply struct {
@@ -12326,7 +12334,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x06result\x18\x03 \x01(\tR\x06result\x12\x16\n" +
 	"\x06reason\x18\x04 \x01(\tR\x06reason\x12!\n" +
 	"\fonly_routine\x18\x05 \x01(\bR\vonlyRoutine\x12\x1a\n" +
-	"\bfindings\x18\x06 \x03(\tR\bfindings\"\xb2\x03\n" +
+	"\bfindings\x18\x06 \x03(\tR\bfindings\"\xd1\x03\n" +
 	"\x12ListRecordsRequest\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x1e\n" +
 	"\n" +
@@ -12347,7 +12355,9 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x05batch\x18[ \x01(\tR\x05batch\x12\x1f\n" +
 	"\vfile_format\x18F \x01(\tR\n" +
 	"fileFormat\x12\x12\n" +
-	"\x04form\x18\\ \x01(\tR\x04form\"\x8b\x01\n" +
+	"\x04form\x18\\ \x01(\tR\x04form\x12\x1d\n" +
+	"\n" +
+	"for_export\x18] \x01(\bR\tforExport\"\x8b\x01\n" +
 	"\x10ListRecordsReply\x121\n" +
 	"\arecords\x18\x01 \x03(\v2\x17.dengbei.node.v1.RecordR\arecords\x12\x1c\n" +
 	"\twatermark\x18\x02 \x01(\x04R\twatermark\x12&\n" +
@@ -13016,19 +13026,19 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x04\x06\a\t\x03\x12\x01\x02\x18\x02\x90\x02\x01\x12R\n" +
 	"\x04Case\x12\x1c.dengbei.node.v1.CaseRequest\x1a\x1a.dengbei.node.v1.CaseReply\"\x10\u0083\x1c\f\n" +
 	"\x04\x06\a\t\n" +
-	"\x12\x02\x02\x05\x18\x022\xb6\x03\n" +
-	"\rVerifications\x12`\n" +
-	"\x03Ask\x12\x1b.dengbei.node.v1.AskRequest\x1a\x1d.dengbei.node.v1.Verification\"\x1d\u0083\x1c\x19\n" +
+	"\x12\x02\x02\x05\x18\x022\xbe\x03\n" +
+	"\rVerifications\x12c\n" +
+	"\x03Ask\x12\x1b.dengbei.node.v1.AskRequest\x1a\x1d.dengbei.node.v1.Verification\" \u0083\x1c\x1c\n" +
 	"\x04\x06\a\n" +
-	"\b\x18\x03\"\x0fquestion.number\x12v\n" +
-	"\x04List\x12).dengbei.node.v1.ListVerificationsRequest\x1a'.dengbei.node.v1.ListVerificationsReply\"\x1a\u0083\x1c\x13\n" +
+	"\b\x12\x01\b\x18\x03\"\x0fquestion.number\x12w\n" +
+	"\x04List\x12).dengbei.node.v1.ListVerificationsRequest\x1a'.dengbei.node.v1.ListVerificationsReply\"\x1b\u0083\x1c\x14\n" +
 	"\x04\x06\a\n" +
-	"\b\x12\x01\x02\x18\x02\"\x06number\x90\x02\x01\x12g\n" +
-	"\x04Show\x12(.dengbei.node.v1.ShowVerificationRequest\x1a\x1d.dengbei.node.v1.Verification\"\x16\u0083\x1c\x0f\n" +
+	"\b\x12\x02\x02\b\x18\x02\"\x06number\x90\x02\x01\x12h\n" +
+	"\x04Show\x12(.dengbei.node.v1.ShowVerificationRequest\x1a\x1d.dengbei.node.v1.Verification\"\x17\u0083\x1c\x10\n" +
 	"\x04\x06\a\n" +
-	"\b\x12\x01\x02\x18\x02\"\x02id\x90\x02\x01\x12b\n" +
-	"\x06Decide\x12*.dengbei.node.v1.DecideVerificationRequest\x1a\x1d.dengbei.node.v1.Verification\"\r\u0083\x1c\t\n" +
-	"\x01\x06\x18\x03\"\x02id2\xc6\x05\n" +
+	"\b\x12\x02\x02\b\x18\x02\"\x02id\x90\x02\x01\x12e\n" +
+	"\x06Decide\x12*.dengbei.node.v1.DecideVerificationRequest\x1a\x1d.dengbei.node.v1.Verification\"\x10\u0083\x1c\f\n" +
+	"\x01\x06\x12\x01\b\x18\x03\"\x02id2\xc6\x05\n" +
 	"\aBackups\x12b\n" +
 	"\x04List\x12#.dengbei.node.v1.ListBackupsRequest\x1a!.dengbei.node.v1.ListBackupsReply\"\x12\u0083\x1c\v\n" +
 	"\x03\x03\a\t\x12\x02\x02\x03\x18\x02\x90\x02\x01\x12e\n" +

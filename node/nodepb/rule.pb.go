@@ -112,7 +112,7 @@ const (
 	MethodRule_QUERY            MethodRule_Mark = 5  // read-only like NO_SIDE_EFFECTS, but a POST in the JSON API
 	MethodRule_AFTER_ROLLBACK   MethodRule_Mark = 6  // allowed, like reads, while the node is restricted after a rollback
 	MethodRule_ON_FULL_DISK     MethodRule_Mark = 7  // its audit entries may use the reserved space: it is needed to shut an account out
-	MethodRule_NEEDS_DECISIONS  MethodRule_Mark = 8  // it gives out or destroys content, and so waits for LaterDecisions/Confirm after a recovery
+	MethodRule_NEEDS_DECISIONS  MethodRule_Mark = 8  // it gives out a paper or content, or destroys content, and so waits for LaterDecisions/Confirm after a recovery
 	MethodRule_WHILE_BEHIND     MethodRule_Mark = 9  // allowed while the replica may lack what it once had: it is needed to find or replace a leader
 	MethodRule_RESTRICTS        MethodRule_Mark = 10 // it only restricts, and so goes on while this server may lack other restrictions
 )
