@@ -264,7 +264,7 @@ type ReviewedItem struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Id            string                 `protobuf:"bytes,1,opt,name=id,proto3" json:"id,omitempty"`
 	Title         string                 `protobuf:"bytes,2,opt,name=title,proto3" json:"title,omitempty"`                                 // its beginning
-	Warnings      []string               `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`                           // early, controlled, no_opinion, restricted, personal_catalogue, personal_text, text_unread, not_digitised, corrected or closed_before
+	Warnings      []string               `protobuf:"bytes,3,rep,name=warnings,proto3" json:"warnings,omitempty"`                           // early, controlled, no_opinion, restricted, personal_catalogue, personal_text, text_unread, not_digitised, corrected, closed_before, pages_unchecked or scan_ended
 	UnreadPages   uint64                 `protobuf:"varint,4,opt,name=unread_pages,json=unreadPages,proto3" json:"unread_pages,omitempty"` // that were not read in full, and so not searched for marks and personal numbers
 	Revisions     uint32                 `protobuf:"varint,60,opt,name=revisions,proto3" json:"revisions,omitempty"`                       // how often its description was corrected
 	unknownFields protoimpl.UnknownFields

@@ -394,6 +394,9 @@ type Use struct {
 	Pending           bool                   `protobuf:"varint,80,opt,name=pending,proto3" json:"pending,omitempty"`                                                                        // it was served without a quorum, and the registry does not have it yet
 	ItemCodes         []string               `protobuf:"bytes,81,rep,name=item_codes,json=itemCodes,proto3" json:"item_codes,omitempty"`                                                    // List with_codes only: the archival code of each item that it names, or else the item's ID
 	RestrictedNumbers []string               `protobuf:"bytes,82,rep,name=restricted_numbers,json=restrictedNumbers,proto3" json:"restricted_numbers,omitempty"`                            // like items, while open or approved: the records of which it names a restricted item, alone or with the record, or one that cannot be read
+	Unsearched        []string               `protobuf:"bytes,84,rep,name=unsearched,proto3" json:"unsearched,omitempty"`                                                                   // likewise, of an officer's request: imported items, or the first records, with pages that were not searched for secrecy marks
+	UncheckedItems    []string               `protobuf:"bytes,85,rep,name=unchecked_items,json=uncheckedItems,proto3" json:"unchecked_items,omitempty"`                                     // likewise: the items that may have a neighbour's pages
+	ScanEndedItems    []string               `protobuf:"bytes,86,rep,name=scan_ended_items,json=scanEndedItems,proto3" json:"scan_ended_items,omitempty"`                                   // likewise: the items of which a new scan was cancelled or purged, so that replaced files may be back
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -564,6 +567,27 @@ func (x *Use) GetItemCodes() []string {
 func (x *Use) GetRestrictedNumbers() []string {
 	if x != nil {
 		return x.RestrictedNumbers
+	}
+	return nil
+}
+
+func (x *Use) GetUnsearched() []string {
+	if x != nil {
+		return x.Unsearched
+	}
+	return nil
+}
+
+func (x *Use) GetUncheckedItems() []string {
+	if x != nil {
+		return x.UncheckedItems
+	}
+	return nil
+}
+
+func (x *Use) GetScanEndedItems() []string {
+	if x != nil {
+		return x.ScanEndedItems
 	}
 	return nil
 }
@@ -1208,6 +1232,7 @@ type RestoreRequest struct {
 	Payload       bool                   `protobuf:"varint,5,opt,name=payload,proto3" json:"payload,omitempty"`      // only what was handed in, without the files that make a record a bag
 	Restore       string                 `protobuf:"bytes,6,opt,name=restore,proto3" json:"restore,omitempty"`       // ID of a restore that goes on
 	Behind        *RestorePlace          `protobuf:"bytes,7,opt,name=behind,proto3" json:"behind,omitempty"`         // what the recipient of one that goes on had last
+	Manifests     bool                   `protobuf:"varint,8,opt,name=manifests,proto3" json:"manifests,omitempty"`  // the files that make a bag also where only a part of a record is given out; they name all its files. A unit always gets them
 	Catalogue     bool                   `protobuf:"varint,75,opt,name=catalogue,proto3" json:"catalogue,omitempty"` // only the files of the items in force, also from inside containers, and then a row for each item
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1290,6 +1315,13 @@ func (x *RestoreRequest) GetBehind() *RestorePlace {
 		return x.Behind
 	}
 	return nil
+}
+
+func (x *RestoreRequest) GetManifests() bool {
+	if x != nil {
+		return x.Manifests
+	}
+	return false
 }
 
 func (x *RestoreRequest) GetCatalogue() bool {
@@ -2111,7 +2143,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\trecipient\x18\x03 \x01(\tR\trecipient\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x14\n" +
 	"\x05basis\x18\x05 \x01(\tR\x05basis\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignature\"\x86\x06\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xf9\x06\n" +
 	"\x03Use\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x125\n" +
 	"\arequest\x18\x02 \x01(\v2\x1b.dengbei.node.v1.UseRequestR\arequest\x12\x0e\n" +
@@ -2135,7 +2167,12 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\apending\x18P \x01(\bR\apending\x12\x1d\n" +
 	"\n" +
 	"item_codes\x18Q \x03(\tR\titemCodes\x12-\n" +
-	"\x12restricted_numbers\x18R \x03(\tR\x11restrictedNumbers\x1a9\n" +
+	"\x12restricted_numbers\x18R \x03(\tR\x11restrictedNumbers\x12\x1e\n" +
+	"\n" +
+	"unsearched\x18T \x03(\tR\n" +
+	"unsearched\x12'\n" +
+	"\x0funchecked_items\x18U \x03(\tR\x0euncheckedItems\x12(\n" +
+	"\x10scan_ended_items\x18V \x03(\tR\x0escanEndedItems\x1a9\n" +
 	"\vTitlesEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"B\n" +
@@ -2189,7 +2226,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x11ListRestoresReply\x125\n" +
 	"\brestores\x18\x01 \x03(\v2\x19.dengbei.node.v1.RestoredR\brestores\x12\x1d\n" +
 	"\n" +
-	"next_after\x18\x02 \x01(\tR\tnextAfter\"\x93\x02\n" +
+	"next_after\x18\x02 \x01(\tR\tnextAfter\"\xb1\x02\n" +
 	"\x0eRestoreRequest\x12\x10\n" +
 	"\x03use\x18\x01 \x01(\tR\x03use\x128\n" +
 	"\tselection\x18\x02 \x01(\v2\x1a.dengbei.node.v1.SelectionR\tselection\x12\x14\n" +
@@ -2198,6 +2235,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\apayload\x18\x05 \x01(\bR\apayload\x12\x18\n" +
 	"\arestore\x18\x06 \x01(\tR\arestore\x125\n" +
 	"\x06behind\x18\a \x01(\v2\x1d.dengbei.node.v1.RestorePlaceR\x06behind\x12\x1c\n" +
+	"\tmanifests\x18\b \x01(\bR\tmanifests\x12\x1c\n" +
 	"\tcatalogue\x18K \x01(\bR\tcatalogue\"R\n" +
 	"\fRestorePlace\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
