@@ -29,7 +29,7 @@ func jobKeys(t *testing.T) (keys []string) {
 		"transfer_step": "opened inspecting failed inspected signed transferred withdrawn",
 		"direction":     "both out in media", "application": "none open approved refused", "accept": "PASS MANUAL WARN", "medium": "optical tape drive bd25 bd50 bd100 ltfs",
 		"catalogue_field": "code title author document_number date year fonds retention", "opening_decision": "opened closed", "opening_state": "due early opened closed",
-		"opening_warning": "early controlled no_opinion restricted personal_catalogue personal_text text_unread not_digitised corrected closed_before",
+		"opening_warning": "early controlled no_opinion restricted personal_catalogue personal_text text_unread not_digitised corrected closed_before pages_unchecked scan_ended",
 		"offline_run":     "writing reading done full damaged stopped failed", "omission": "blocked withheld trade_secret not_ready lost too_large destroyed",
 		"scans": "off paused outside_hours idle yielding reading", "mark_answer": "cleared confirmed", "scan_mode": "replace add",
 		"other_copy": "former_holder given_up_carrier given_out conversion untraced unlisted_packs volume unknown_media",

@@ -133,10 +133,11 @@ func TestOnlyOpenedItemsArePublished(t *testing.T) {
 	}
 	published("title", "=章程<b>")
 
-	// A corrected item stays opened, and is published as it was last reviewed.
+	// A corrected item stays opened, and is left out of a catalogue with the corrected field until its review.
 	first := due[0].GetId()
 	c.Corrected(t, first, "题名=条例")
-	published("title", "=章程<b>")
+	published("title")
+	published("author", "某甲****")
 	list("opened", 1)
 	seen := list("due", 1)
 	c.Corrected(t, first, "责任者=乙科")

@@ -8,14 +8,16 @@ import (
 	"slices"
 
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )
 
-// A corrected item stays opened. The public catalogue keeps the description that was reviewed, and the new one is due for review.
+// A corrected item stays opened, and its new description is due for review. Until then the public catalogue has it only if the
+// published fields are as they were reviewed.
 
-// reviewed is a record with the position of its newest corrections.
-type reviewed struct{ record, corrections uint64 }
+// reviewed is a record with the positions of its newest corrections, and of the newest notice that has ended one of its scans.
+type reviewed struct{ record, corrections, scansEnded uint64 }
 
 // reviewedDescription returns an item as it was described when it was decided on, or nil if that description is lost.
 func (d *decision) reviewedDescription(it *item.Item) *item.Item {
@@ -109,11 +111,16 @@ func (s *Service) dropClosedConversions(seq uint64, last map[int]*decision) erro
 	return err
 }
 
-// quietKey names what is noted about the due dates of a record's transfer. A correction of the record makes it another.
+// quietKey names what is noted about the due dates of a record's transfer. A correction of the record, or the end of a scan, makes it another.
 func (s *Service) quietKey(h held) string {
 	rec, _ := s.c.Ledger.State().RecordBySeq(h.GetSeq()) // reading its items reports the failure
 	if x := rec.GetScanOf(); x != nil {                  // scans have the dates of their items
 		rec, _ = s.c.Ledger.State().RecordBySeq(x.GetSeq())
+	}
+
+	// What releases up to 0.6 have noted of an import does not count, since its unchecked volumes are due again.
+	if ended, _ := recordinfo.EndedScans(s.c.Ledger.State(), rec); len(ended) > 0 || rec.GetImport() != nil {
+		return fmt.Sprintf("%x %d %d", h.transfer.GetId(), rec.GetCorrections(), newestOf(ended))
 	}
 	if rec.GetCorrections() == 0 {
 		return fmt.Sprintf("%x", h.transfer.GetId())

@@ -23,17 +23,20 @@ type decision struct {
 	Items  []int  `json:"items"` // ordinals
 	Reason string `json:"reason"`
 
-	Corrections uint64 `json:"corrections,omitempty"` // position of the record's newest ones that the officers have seen
-	Inherited   bool   `json:"inherited,omitempty"`   // they have seen what the items have from their volumes; releases up to 0.5 did not show it
+	Corrections uint64 `json:"corrections,omitempty"`  // position of the record's newest ones that the officers have seen
+	Inherited   bool   `json:"inherited,omitempty"`    // they have seen what the items have from their volumes; releases up to 0.5 did not show it
+	PagesWarned bool   `json:"pages_warned,omitempty"` // they were told of unchecked volumes; releases up to 0.6 did not tell
+	ScansEnded  uint64 `json:"scans_ended,omitempty"`  // position of the newest notice that had ended a scan of the record's items
 
 	atMillis int64
 }
 
-// decisions returns the last decision on each item of a record, unless a stricter label or opinion has ended it.
+// decisions returns the last decision on each item of a record, unless a stricter label or opinion, or a doubt about its pages, has ended it.
 func (s *Service) decisions(ctx context.Context, rec *registrypb.Record) (map[int]*decision, error) {
 	last, err := s.registeredDecisions(rec.GetSeq())
 	if err == nil {
-		err = errors.Join(s.dropControlledSince(ctx, rec, last), s.dropClosedByVolume(ctx, rec, last))
+		err = errors.Join(s.dropControlledSince(ctx, rec, last), s.dropClosedByVolume(ctx, rec, last),
+			s.dropUnchecked(ctx, rec, last), s.dropScanEndedSince(rec, last))
 	}
 	return last, err
 }
@@ -144,7 +147,7 @@ func (s Server) Decide(ctx context.Context, req *nodepb.DecideOpeningRequest) (*
 	var ids []item.ID
 	byRecord := map[reviewed][]int{}
 	for _, e := range found {
-		of := reviewed{e.GetSeq(), e.corrections}
+		of := reviewed{e.GetSeq(), e.corrections, e.scansEnded}
 		ids, byRecord[of] = append(ids, e.id), append(byRecord[of], e.id.Ordinal)
 	}
 
@@ -225,6 +228,7 @@ func (s *Service) eventsOf(ctx context.Context, byRecord map[reviewed][]int, sta
 			note = message.New("note.opening_opened", "n", strconv.Itoa(len(ordinals)))
 		}
 		d := decision{State: state, Items: ordinals, Reason: strings.TrimSpace(reason), Corrections: of.corrections, Inherited: state == stateOpened}
+		d.PagesWarned, d.ScansEnded = state == stateOpened, of.scansEnded
 		command, err := s.events.New(of.record, d, call.AccountOf(rpc.CallerOf(ctx).Subject), note.Text)
 		if err != nil {
 			return nil, err

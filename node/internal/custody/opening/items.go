@@ -13,6 +13,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/transfer"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/beijing"
@@ -98,6 +99,11 @@ type entry struct {
 	rendition     bool // of another item
 	imported      bool // it or its item came without a unit that could have given an opinion
 
+	record     *registrypb.Record
+	rescanned  bool   // a new scan has replaced its registered files
+	scanEnded  bool   // one of its new scans was cancelled or purged
+	scansEnded uint64 // position of the newest such notice for any item of its record
+
 	corrections uint64     // position of its record's newest ones
 	public      *item.Item // of an opened item: the description that was reviewed; nil if that is lost
 }
@@ -150,8 +156,14 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 	}
 	decided, err := s.decisions(ctx, rec)
 	if err != nil || len(decided) == 0 && (state == stateOpened || state == stateClosed) {
-		return cmp.Or(err, ctx.Err())
+		return cmp.Or(asUnavailable(err), ctx.Err())
 	}
+	ended, err := recordinfo.EndedScans(s.c.Ledger.State(), rec)
+	if err != nil {
+		return err
+	}
+	scansEnded := newestOf(ended)
+
 	hidden, err := s.c.Keys.OpenRecord(rec)
 	label := cmp.Or(hidden.Fields[keyring.SealedLabel], intake.SecrecyPublic)
 	var withheld search.Withheld
@@ -167,6 +179,8 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 
 			e := entry{held: h, id: id, it: it, due: DueAt(it, rec), state: stateEarly, restricted: it.Restricted || label != intake.SecrecyPublic}
 			e.corrections, e.rendition = rec.GetCorrections(), isRendition(c)
+			e.record, e.rescanned = rec, c.Renditions[0].Replaced
+			e.scanEnded, e.scansEnded = ended[id.Ordinal] != nil, scansEnded
 			e.imported = rec.GetImport() != nil || c.Of != nil && c.Of.Record.GetImport() != nil
 			if d := decided[id.Ordinal]; d != nil {
 				e.state, e.reason, e.public = d.State, d.Reason, d.reviewedDescription(it)
@@ -185,6 +199,11 @@ func (s *Service) each(ctx context.Context, h held, state string, visit func(ent
 			return nil
 		})
 	}
+	return asUnavailable(err)
+}
+
+// asUnavailable marks an error that may pass with [errUnavailable].
+func asUnavailable(err error) error {
 	if errors.Is(err, rpc.ErrLost) || errors.Is(err, rpc.ErrNotPublished) || errors.Is(err, identity.ErrSealed) || errors.Is(err, registry.ErrBlocked) {
 		return fmt.Errorf("%w: %w", errUnavailable, err)
 	}
@@ -246,13 +265,16 @@ func (s *Service) view(ctx context.Context, e entry) *nodepb.OpeningItem {
 	}
 	known, _ := s.c.Index.Item(ctx, e.GetSeq(), e.id.Ordinal) // the officers are told that it was not read
 	text := known.Text
+	unread := known.Partial || strings.TrimSpace(text) == "" && len(e.it.Files) > 0
+	unchecked := !e.rescanned && s.c.Lists.InUncheckedVolume(ctx, e.record, e.id.Ordinal)
+
 	v.Item.UnreadPages = uint64(known.UnreadPages)
 	v.Item.Revisions = uint32(len(e.it.Revisions()))
 	for warning, applies := range map[string]bool{
 		"early": e.due.After(time.Now()), "controlled": v.GetOpinion() == intake.OpeningControlled, "no_opinion": v.GetOpinion() == "" && e.expectsOpinion(), "restricted": e.restricted,
 		"personal_catalogue": describesPerson(e.it),
-		"personal_text":      hasPersonal(text), "text_unread": strings.TrimSpace(text) == "" && len(e.it.Files) > 0, "closed_before": e.wasClosed(),
-		"not_digitised": e.it.IsNotDigitised(), "corrected": e.hasUnreviewedText(),
+		"personal_text":      hasPersonal(text), "text_unread": unread, "closed_before": e.wasClosed(),
+		"not_digitised": e.it.IsNotDigitised(), "corrected": e.hasUnreviewedText(), "pages_unchecked": unchecked, "scan_ended": e.scanEnded,
 	} {
 		if applies {
 			v.Item.Warnings = append(v.Item.Warnings, warning)

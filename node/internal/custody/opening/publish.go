@@ -88,6 +88,17 @@ func (c *catalogue) value(it *item.Item, field string) (string, bool) {
 	return v, ok
 }
 
+// isAsReviewed reports whether no correction has changed an opened item's row. Nobody has reviewed the new text, and the old one may
+// have a name that the correction has taken out.
+func (c *catalogue) isAsReviewed(e entry) bool {
+	differs := func(field string) bool {
+		reviewed, _ := c.value(e.public, field)
+		present, _ := c.value(e.it, field)
+		return reviewed != present
+	}
+	return e.public == e.it || e.public != nil && !slices.ContainsFunc(c.Fields, differs)
+}
+
 // Publish implements [nodepb.OpeningsServer].
 func (s Server) Publish(req *nodepb.PublishCatalogueRequest, stream nodepb.Openings_PublishServer) error {
 	ctx := stream.Context()
@@ -130,7 +141,7 @@ func (s *Service) writeCatalogue(ctx context.Context, c *catalogue) error {
 		for _, h := range all {
 			var opened []*item.Item
 			err := s.each(ctx, h, stateOpened, func(e entry) {
-				if e.public != nil && !e.rendition {
+				if c.isAsReviewed(e) && !e.rendition {
 					opened = append(opened, e.public)
 				}
 			})

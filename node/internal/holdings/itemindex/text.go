@@ -173,6 +173,7 @@ type Known struct {
 	ID          item.ID // zero if it is not indexed
 	Item        item.Item
 	Text        string // nothing if there is none, or none yet
+	Partial     bool   // its files have more than Text
 	UnreadPages int
 }
 
@@ -183,9 +184,22 @@ func (x *Index) Item(ctx context.Context, seq uint64, ordinal int) (Known, error
 		if len(found) == 0 {
 			return k, err
 		}
-		k.ID, k.Item = found[0].id(), found[0].item
+		k.ID, k.Item, k.Partial = found[0].id(), found[0].item, found[0].partial
 		err = tx.QueryRow("SELECT ifnull((SELECT content FROM text WHERE id = ?1), ''), ifnull((SELECT unread FROM scanned WHERE id = ?1), 0)",
 			found[0].key).Scan(&k.Text, &k.UnreadPages)
 		return k, err
+	})
+}
+
+// Unsearched reports whether some of an item's text or pages were not searched for secrecy marks. Ordinal 0 means any item of the record.
+func (x *Index) Unsearched(ctx context.Context, record uint64, ordinal int) (bool, error) {
+	const query = `SELECT NOT EXISTS (SELECT 1 FROM item WHERE id BETWEEN ?1 AND ?2)
+		OR EXISTS (SELECT 1 FROM pending WHERE id BETWEEN ?1 AND ?2)
+		OR EXISTS (SELECT 1 FROM partial WHERE id BETWEEN ?1 AND ?2)
+		OR EXISTS (SELECT 1 FROM scanned WHERE id BETWEEN ?1 AND ?2 AND unread > 0)`
+
+	return view(ctx, x, func(tx *sql.Tx) (unsearched bool, _ error) {
+		err := tx.QueryRow(query, keyOf(record, ordinal), keyOf(record, cmp.Or(ordinal, maxOrdinal))).Scan(&unsearched)
+		return unsearched, err
 	})
 }

@@ -37,6 +37,12 @@ func (l *Lists) UncheckedVolumes(ctx context.Context, rec *registrypb.Record) ([
 	return unchecked, nil
 }
 
+// InUncheckedVolume reports whether [Lists.UncheckedVolumes] has an item, or cannot tell.
+func (l *Lists) InUncheckedVolume(ctx context.Context, rec *registrypb.Record, ordinal int) bool {
+	volumes, err := l.UncheckedVolumes(ctx, rec)
+	return err != nil || slices.ContainsFunc(volumes, func(ordinals []int) bool { return slices.Contains(ordinals, ordinal) })
+}
+
 // pagedItem is an item with a page number in its volume.
 type pagedItem struct {
 	Holder

@@ -81,6 +81,21 @@ func ScanRecords(state *registry.State, rec *registrypb.Record) (all []*registry
 	return all, nil
 }
 
+// EndedScans returns by ordinal the newest notice that has ended a new scan of an item. The files that this scan had replaced are in use
+// again, and they may be another person's. A purge leaves no word of whether it had replaced any.
+func EndedScans(state *registry.State, rec *registrypb.Record) (map[int]*registrypb.Notice, error) {
+	all, err := ScanRecords(state, rec)
+	newest := map[int]*registrypb.Notice{}
+	for _, scans := range all {
+		for _, ordinal := range scans.GetScanOf().GetOrdinals() {
+			if n := scans.GetEnded(); n.GetSeq() > newest[int(ordinal)].GetSeq() {
+				newest[int(ordinal)] = n
+			}
+		}
+	}
+	return newest, err
+}
+
 // HeldWithScans reports a hold on a record or on one that scans link it to: items and their scans are held together.
 func HeldWithScans(state *registry.State, rec *registrypb.Record) (_ bool, err error) {
 	if x := rec.GetScanOf(); x != nil {

@@ -76,6 +76,12 @@ func (s *Service) IndexText(ctx context.Context) (int, error) {
 	return done, files.putText(ctx, pending[:done])
 }
 
+// Unsearched is [itemindex.Index.Unsearched]. What the index cannot tell counts as not searched.
+func (s *Service) Unsearched(ctx context.Context, record uint64, ordinal int) bool {
+	unsearched, err := s.cfg.Index.Unsearched(ctx, record, ordinal)
+	return unsearched || err != nil
+}
+
 func isBacklog(pending []itemindex.Extraction) bool {
 	files, sizeBytes := 0, int64(0)
 	for _, e := range pending {

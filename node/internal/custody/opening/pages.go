@@ -1,0 +1,48 @@
+package opening
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"dengbei/node/internal/holdings/recordinfo"
+	"dengbei/registry/registrypb"
+)
+
+// An opened item goes to any reader without a further look. So its opening holds only if the officers were warned of each reason why it
+// may have another item's pages. Otherwise it is due for review again.
+
+// dropUnchecked ends the opening of the items of unchecked volumes that were reviewed without the warning.
+func (s *Service) dropUnchecked(ctx context.Context, rec *registrypb.Record, last map[int]*decision) error {
+	isUnwarned := func(d *decision) bool { return d != nil && d.State == stateOpened && !d.PagesWarned }
+	if !slices.ContainsFunc(slices.Collect(maps.Values(last)), isUnwarned) {
+		return nil
+	}
+
+	volumes, err := s.c.Lists.UncheckedVolumes(ctx, rec)
+	for _, ordinal := range slices.Concat(volumes...) {
+		if isUnwarned(last[ordinal]) {
+			delete(last, ordinal)
+		}
+	}
+	return err
+}
+
+// dropScanEndedSince ends the opening of the items of which a new scan was cancelled or purged after their review.
+func (s *Service) dropScanEndedSince(rec *registrypb.Record, last map[int]*decision) error {
+	ended, err := recordinfo.EndedScans(s.c.Ledger.State(), rec)
+	for ordinal, notice := range ended {
+		if d := last[ordinal]; d != nil && d.State == stateOpened && d.ScansEnded < notice.GetSeq() {
+			delete(last, ordinal)
+		}
+	}
+	return err
+}
+
+// newestOf returns the position of the last of some notices, or 0.
+func newestOf(notices map[int]*registrypb.Notice) (seq uint64) {
+	for _, n := range notices {
+		seq = max(seq, n.GetSeq())
+	}
+	return seq
+}
