@@ -36,6 +36,7 @@ func (c *console) chooseAgain(v *visit, err error, method string) error {
 func (v *visit) restoreRequest() *nodepb.RestoreRequest {
 	req := &nodepb.RestoreRequest{Use: v.value("use"), Selection: v.selection(), Reason: v.value("reason"), Catalogue: v.value("layout") == "catalogue"}
 	req.Payload = v.value("layout") == string(recipient.Files)
+	req.Manifests = v.value("manifests") != ""
 	return req
 }
 

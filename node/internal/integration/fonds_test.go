@@ -1,7 +1,10 @@
 package integration
 
 import (
+	"bytes"
+	"context"
 	"errors"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,6 +18,7 @@ import (
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/use"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -59,6 +63,31 @@ func TestARequestForAFondsCoversItsItemsAlone(t *testing.T) {
 	}
 	if got, err := c.getItems(unit, id, servicetest.ItemID(packed, 2)); err != nil || got != "B.txt=林权" {
 		t.Errorf("the item in the container: %s, %v; want its file", got, err)
+	}
+}
+
+func TestAPartOfARecordDoesNotNameItsOtherFiles(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	rec := c.Delivered(t, intake.Record{Title: "散件", Form: "table"}, twoFonds())
+	c.ListItems(t)
+	c.Catalogued(t)
+	officer, unit := c.Caller(t, "registrar", identity.Registrar), c.Caller(t, "unit", identity.Registrant)
+	namesOther := func(req *nodepb.RestoreRequest, caller context.Context) bool {
+		got := &servicetest.Received{Ctx: caller}
+		must(t, retrieval.UsesServer{Service: c.Retrieval}.Restore(req, got))
+		wantEqual(t, "the payload", got.Payload(), "B.txt=林权")
+		return slices.ContainsFunc(got.Content, func(b bytes.Buffer) bool { return strings.Contains(b.String(), "A.txt") })
+	}
+
+	custodian := c.Caller(t, "custodian", identity.Custodian)
+	for _, part := range []*nodepb.Selection{{Fonds: "J002"}, {Numbers: []string{rec.GetNumber()}, Files: []string{"B.txt"}}} {
+		for _, manifests := range []bool{false, true} {
+			id := c.Approved(t, officer, &nodepb.UseRequest{Id: use.NewID(time.Now()), Selection: part, Recipient: "某法院", Purpose: "审理", Basis: "调查函"})
+			wantEqual(t, "a court learns of A.txt", namesOther(&nodepb.RestoreRequest{Use: id, Manifests: manifests}, custodian), manifests)
+		}
+		id := c.Approved(t, unit, c.Asks("330000/unit", part))
+		wantEqual(t, "the unit gets its manifests", namesOther(&nodepb.RestoreRequest{Use: id}, unit), true)
 	}
 }
 

@@ -77,6 +77,9 @@ at once, and is named. What cannot be had is named too, with whom to ask; the re
 A request for use (利用申请) that the archive has approved says what may be restored: see "dengbei use". --use names it; numbers and the other flags take
 less than all of it. A custodian can do without, as after a disaster, once a second officer has approved ("dengbei review"): say why with --reason.
 
+Where an officer restores only some files or one fonds of a record, the bag's manifests are left out, since they name all its files.
+--policy or --layout records adds them.
+
 With --catalogue only the files of the items in force are written, with one catalogue, 目录.csv, that has their present descriptions and paths.
 "dengbei import" reads it back, at any centre.
 
@@ -103,6 +106,8 @@ also compared with its certificate here. With --drill (演练) all of this is do
 				}
 				r.layout = string(recipient.Files)
 			}
+			mayBePart := r.req.GetUse() != "" || len(s.Files) > 0 || s.Fonds != ""
+			r.req.Manifests = mayBePart && (r.policy != "" || r.layout == string(recipient.Records))
 			if r.layout == "" {
 				r.layout = string(recipient.Records)
 				if len(s.Files) > 0 && r.policy == "" { // the certificate proves files through the bag's manifests

@@ -50,6 +50,9 @@ type useView struct {
 
 	Items      []askedItemView `json:"items,omitempty"`
 	Restricted []string        `json:"restricted_numbers,omitempty"` // records in which it covers a restricted item, or one that cannot be read
+	Unsearched []string        `json:"unsearched,omitempty"`         // imported items or records with pages that were not searched for secrecy marks
+	Unchecked  []string        `json:"unchecked_items,omitempty"`
+	ScanEnded  []string        `json:"scan_ended_items,omitempty"`
 }
 
 // askedItemView is what the approver of a request has to know of an item.
@@ -108,6 +111,7 @@ func useOf(u *nodepb.Use) useView {
 		Reason: u.GetReason(),
 		Until:  term.Instant(u.GetUntilMillis()), Most: u.GetMostRestores(), Begun: u.GetBegun(), Approvers: u.GetApprovers(), Opened: u.GetOpened(),
 		Pending: u.GetPending(), Restricted: u.GetRestrictedNumbers(),
+		Unsearched: u.GetUnsearched(), Unchecked: u.GetUncheckedItems(), ScanEnded: u.GetScanEndedItems(),
 	}
 	for _, x := range u.GetItems() {
 		v.Items = append(v.Items, askedItemOf(x))
@@ -130,6 +134,15 @@ func (v useView) text(w io.Writer) {
 	}
 	if len(v.Restricted) > 0 {
 		fmt.Fprintf(w, "restricted\titems that are 内部, or whose label cannot be read now, in %s\n", term.Safe(strings.Join(v.Restricted, " ")))
+	}
+	if len(v.Unsearched) > 0 {
+		fmt.Fprintf(w, "look at\tpages that were not searched for secrecy marks, in %s\n", term.Safe(strings.Join(v.Unsearched, " ")))
+	}
+	if len(v.Unchecked) > 0 {
+		fmt.Fprintf(w, "look at\tpages that may be a neighbour's, in %s\n", term.Safe(strings.Join(v.Unchecked, " ")))
+	}
+	if len(v.ScanEnded) > 0 {
+		fmt.Fprintf(w, "look at\tfiles that a cancelled or purged scan may have replaced, in %s\n", term.Safe(strings.Join(v.ScanEnded, " ")))
 	}
 	switch {
 	case v.State == "open":

@@ -56,6 +56,8 @@ type grant struct {
 	by, note   string
 	check      func(records []uint64) error // has the last word, if it is set
 
+	manifests bool // also with a part of a record
+
 	catalogue bool   // the items in force, with a row for each
 	before    uint64 // with catalogue: scans from this position of the log on are no part of it
 }
@@ -66,6 +68,7 @@ func (s *Service) grant(ctx context.Context, req *nodepb.RestoreRequest) (grant,
 	if err == nil && g.namesItems() {
 		err = errItemsOnly
 	}
+	g.manifests = req.GetManifests() || g.use != nil && g.use.byUnit() // which knows the names of its own files
 	if g.catalogue = req.GetCatalogue(); err == nil && g.catalogue && g.partly() {
 		err = message.New("use.catalogue_of_files").Wrap(rpc.ErrInvalid)
 	}
@@ -679,6 +682,11 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 			yield(nil, message.New("about.record", "record", rec.GetNumber()).Wrap(err))
 			return
 		}
+
+		// The files that make a bag name all files of the record, and a name is often a title or a person.
+		isPart := g.partly() || !part.whole
+		onlyPayload := payload || isPart && !g.manifests
+
 		absent := fmt.Errorf("is not in the snapshot: %w", rpc.ErrLost)
 		err = restore.Walk(ctx, bag.Check.Repo, bag.Root, func(path string, node *repository.Node, err error) error {
 			name := strings.TrimPrefix(path, "/")
@@ -687,7 +695,7 @@ func (s *Service) outgoingFiles(ctx context.Context, rec *registrypb.Record, g *
 				absent = filestore.Unreadable(err)
 				return nil
 			}
-			if node.Type != repository.TypeFile || payload && !isPayload {
+			if node.Type != repository.TypeFile || onlyPayload && !isPayload {
 				return nil
 			}
 			f := &dispatch.File{Path: name, SizeBytes: int64(node.SizeBytes), Mode: uint32(node.Mode.Perm()), ModifiedAt: node.ModTime.UnixMilli()}

@@ -106,7 +106,7 @@ func (s *Service) presentParts(ctx context.Context, g *grant, items []*itemlist.
 	for _, c := range items {
 		e := c.Entry
 		if g.use != nil {
-			if err := checkNotReplaced(c); err != nil {
+			if err := errors.Join(checkNotReplaced(c), s.checkNoScanEnded(g.use, c)); err != nil {
 				return nil, err
 			}
 		}

@@ -253,6 +253,7 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 	if err == nil && v != nil {
 		s.describeItems(ctx, v)
 		s.describeLabels(ctx, v)
+		s.describePages(ctx, u, v)
 	}
 	return v, err
 }
@@ -395,6 +396,7 @@ func (s UsesServer) Show(ctx context.Context, req *nodepb.ShowUseRequest) (*node
 	s.describeItems(ctx, v)
 	s.describeRecords(ctx, v, use.MaxNumbers)
 	s.describeLabels(ctx, v)
+	s.describePages(ctx, u, v)
 	refunds, err := s.ledger.State().Refunds(u.Use)
 	if err != nil {
 		return nil, err

@@ -104,6 +104,11 @@ func (s *Service) prepareSecondStep(ctx context.Context, req *nodepb.ReferReques
 		if u, ok := step.prepared.(*nodepb.Use); ok && len(u.GetRestrictedNumbers()) > 0 { // a stand-in cannot open the request's page
 			text += w.texts["space"] + w.texts[r.Method+" restricted_numbers"]
 		}
+		if u, ok := step.prepared.(*nodepb.Use); ok {
+			for _, field := range pagesToLookAt(u) {
+				text += w.texts["space"] + w.texts[r.Method+" "+field]
+			}
+		}
 		return w.fill(text, step.prepared.ProtoReflect(), map[string]bool{})
 	}
 	r.Referral = review.Referral{SentenceZh: say("zh-CN"), SentenceEn: say("en")}
@@ -176,4 +181,18 @@ func (c localConn) Invoke(ctx context.Context, method string, request, reply any
 		proto.Merge(reply.(proto.Message), answer)
 	}
 	return err
+}
+
+// pagesToLookAt names those fields of a request that ask for a look at some pages.
+func pagesToLookAt(u *nodepb.Use) (fields []string) {
+	if len(u.GetUnsearched()) > 0 {
+		fields = append(fields, "unsearched")
+	}
+	if len(u.GetUncheckedItems()) > 0 {
+		fields = append(fields, "unchecked_items")
+	}
+	if len(u.GetScanEndedItems()) > 0 {
+		fields = append(fields, "scan_ended_items")
+	}
+	return fields
 }
