@@ -197,13 +197,34 @@ func accountResetCommand(a *cli.App) *cobra.Command {
 
 func accountLimitCommand(a *cli.App) *cobra.Command {
 	var l nodepb.Limits
-	cmd := a.WithClient(cli.AsSecurity, &cobra.Command{
+	var none bool
+	var cmd *cobra.Command
+	cmd = a.WithClient(cli.AsSecurity, &cobra.Command{
 		Use:   "limit ACCOUNT",
 		Short: "narrow an account down to some centres, units or fonds, or to public records",
-		Long: `Replace the limits of an account, once the operator has approved; without a flag it has none. An account with limits sees, decides on and
-restores only the records that one of the lists names, and is refused what is about all records: see "account rights".`,
+		Long: `Change the limits of an account, once the operator has approved. An account with limits sees, decides on and restores only the records
+that one of the lists names, and is refused what is about all records: see "account rights".
+
+--centre, --unit and --fonds together replace all three lists, which otherwise stay. --public-only stays until --public-only=false.
+--none ends every limit that is not given again.`,
 		Args: cobra.ExactArgs(1),
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
+		setsClearance := cmd.Flags().Changed("public-only")
+		if !none && !setsClearance && !hasLists(&l) {
+			return term.Usage(message.New("usage.account_limit"))
+		}
+		if !none {
+			all, err := c.Accounts.List(ctx, &nodepb.ListAccountsRequest{})
+			if err != nil {
+				return err
+			}
+			for _, x := range all.GetAccounts() {
+				if x.GetName() == args[0] {
+					keepLimits(&l, x.GetLimits(), setsClearance)
+				}
+			}
+		}
+
 		r, err := c.Accounts.Limit(ctx, &nodepb.LimitRequest{Account: args[0], Limits: &l})
 		if err != nil {
 			return err
@@ -215,7 +236,23 @@ restores only the records that one of the lists names, and is refused what is ab
 	f.StringSliceVar(&l.Units, "unit", nil, "`CODE/SHORT-NAME` of a unit; may be repeated")
 	f.StringSliceVar(&l.Fonds, "fonds", nil, "`CODE/NUMBER` of a fonds; may be repeated")
 	f.BoolVar(&l.PublicOnly, "public-only", false, "clearance for secrecy code GK alone: nothing restricted (XZ), no trade secret")
+	f.BoolVar(&none, "none", false, "end all limits that no other flag gives")
 	return cmd
+}
+
+func hasLists(l *nodepb.Limits) bool {
+	return len(l.GetCentres())+len(l.GetUnits())+len(l.GetFonds()) > 0
+}
+
+// keepLimits adds to l those of an account's limits that the command does not speak of. The three lists are one limit: an account sees
+// what any of them names, so an old list beside a new one would widen it.
+func keepLimits(l, old *nodepb.Limits, setsClearance bool) {
+	if !hasLists(l) {
+		l.Centres, l.Units, l.Fonds = old.GetCentres(), old.GetUnits(), old.GetFonds()
+	}
+	if !setsClearance {
+		l.PublicOnly = old.GetPublicOnly()
+	}
 }
 
 func accountRescueCommand(a *cli.App) *cobra.Command {
