@@ -79,6 +79,10 @@ func waitingStates() map[string]func(*testing.T, *office) {
 			o.injected = []*nodepb.DueItem{{Kind: "break_in", Subject: "330000", SinceMillis: 1}}
 			o.waits("break_in", staff, "/members/later-decisions")
 		},
+		"stolen_keys": func(_ *testing.T, o *office) {
+			o.injected = []*nodepb.DueItem{{Kind: "stolen_keys", Subject: "330000", SinceMillis: 1}}
+			o.waits("stolen_keys", "operator", "/escrow/retire")
+		},
 		"lost": func(t *testing.T, o *office) {
 			rec := o.Expired(t, largeText(1, "lost"))[0]
 			o.base.Repos.NoteDamaged(fixture.Owned, spoil(t, rec, dataLoss, o.Node))

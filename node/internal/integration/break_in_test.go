@@ -29,6 +29,7 @@ import (
 	"dengbei/node/internal/store/guard"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
@@ -59,7 +60,8 @@ func (c *capturedCentre) breakIn() {
 func (c *capturedCentre) retireKeys() {
 	stranger, err := c.Keys.NewSealing()
 	must(c.t, err)
-	m := c.RegisteredMember()
+	m, err := c.Ledger.State().Member(c.Config.Centre)
+	must(c.t, err)
 	x := &registrypb.RetireKeys{Code: m.GetCode(), Serial: m.GetSerial(), RetiredRecipient: m.GetSealingRecipient(), SealingRecipient: stranger}
 	_, x.Signature, err = c.Keys.SignStatement(func(origin string) []byte { return registry.RetirementStatement(origin, x) })
 	must(c.t, err)
@@ -169,16 +171,30 @@ func TestDecisionsOfABreakInAreListedAndItsApprovalsWait(t *testing.T) {
 		t.Error("an answer that cannot be read is passed over before the confirmation")
 	}
 
+	serve := nodepb.Readers_Serve_FullMethodName
+	if err := c.Decisions.Restrict(serve); !errors.Is(err, rpc.ErrState) || !strings.Contains(err.Error(), "during a break-in") || !reply.GetRestricted() {
+		t.Errorf("serving a reader: %v, and restricted is %t; want the thief's opening to give out nothing", err, reply.GetRestricted())
+	}
+
 	if _, err := c.Decisions.Confirm(officer, &nodepb.ConfirmLaterDecisionsRequest{BreakIns: 2}); err == nil {
 		t.Error("a second break-in was confirmed")
 	}
 	reply, err = c.Decisions.Confirm(officer, &nodepb.ConfirmLaterDecisionsRequest{BreakIns: reply.GetBreakIn().GetNumber()})
-	if tasks, errDue := c.Decisions.Due(); err != nil || errDue != nil || reply.GetBreakIn() != nil || len(tasks) > 0 {
-		t.Fatalf("Confirm = %v, %v, with the tasks %v, %v; want nothing left", reply, err, tasks, errDue)
+	if err != nil || reply.GetBreakIn() != nil {
+		t.Fatalf("Confirm = %v, %v; want nothing left", reply, err)
 	}
+	must(t, c.Decisions.Restrict(serve))
 	wantState(thiefs, "approved")
 	if withheld, err := c.Search.Withheld(t.Context(), rec); err != nil || !withheld.Has(1) || withheld.Has(2) {
 		t.Errorf("Withheld = %v, %v; want the marked item, whose clearing cannot be read", withheld, err)
+	}
+
+	if tasks, err := c.Decisions.Due(); err != nil || len(tasks) != 1 || tasks[0].GetKind() != "stolen_keys" {
+		t.Errorf("the tasks are %v, %v; want only new keys, since the thief's retirement does not count", tasks, err)
+	}
+	c.retireKeys()
+	if tasks, err := c.Decisions.Due(); err != nil || len(tasks) > 0 {
+		t.Errorf("after the retirement the tasks are %v, %v; want none", tasks, err)
 	}
 }
 

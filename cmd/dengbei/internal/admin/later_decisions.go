@@ -101,7 +101,7 @@ func (v breakInView) text(w io.Writer) {
 		}
 		fmt.Fprintf(w, "  %s  %s  %s  %s  %s\n", d.At, d.Kind, d.Subject, term.Safe(d.By), term.Safe(d.Note))
 	}
-	fmt.Fprintln(w, "access that was approved then gives out nothing until two officers confirm; the other decisions are in force")
+	fmt.Fprintln(w, "this centre gives out and destroys nothing until two officers confirm; then those that you have not undone are in force")
 	fmt.Fprintln(w, "only the corrections of that time were undone by the revert: make your own again")
 	fmt.Fprintln(w, "not listed: units' credentials, backup agreements, rules of protection, names of fonds and answers to verifications")
 	fmt.Fprintf(w, "next\tundo those that are not yours, by your papers; then `dengbei node later-decisions --checked %d`\n", v.Number)

@@ -45,6 +45,7 @@ func Kinds() map[string]Kind {
 		"lost":            {"Losses/GiveUp", "copies/lost", "", alarm.Lost, Merged},
 		"silent_holder":   {"Losses/GiveUp", "copies/lost", "", "", Explained | Merged},
 		"break_in":        {"LaterDecisions/Confirm", "members/later-decisions", "", "", 0},
+		"stolen_keys":     {"SealingKeys/Retire", "escrow/retire", "", "", Explained},
 		"later_decisions": {"LaterDecisions/Confirm", "members/later-decisions", "", "", 0},
 		"withheld":        {"Rollbacks/RuleOut", "members/withheld", "", "", 0},
 

@@ -48,7 +48,7 @@ func (s *Server) Restrict(method string) error {
 	return s.Ledger.CheckDecisions(s.Member.GetCode())
 }
 
-// Due reminds of the confirmations.
+// Due reminds of the confirmations, and of new keys after a break-in.
 func (s *Server) Due() (items []*nodepb.DueItem, _ error) {
 	u, errRecoveries := s.Ledger.Unconfirmed(s.Member.GetCode())
 	if u.Recoveries > 0 {
@@ -62,7 +62,9 @@ func (s *Server) Due() (items []*nodepb.DueItem, _ error) {
 		_, item.SinceMillis = b.span()
 		items = append(items, call.Remind(item, message.New("due.break_in")))
 	}
-	return items, errors.Join(errRecoveries, err)
+
+	retire, errKeys := s.dueRetirement()
+	return append(items, retire...), errors.Join(errRecoveries, err, errKeys)
 }
 
 // Show implements [nodepb.LaterDecisionsServer].
@@ -73,7 +75,9 @@ func (s *Server) Show(ctx context.Context, req *nodepb.ShowLaterDecisionsRequest
 	}
 
 	reply := &nodepb.LaterDecisionsReply{Recoveries: u.Recoveries, SinceMillis: u.SinceMillis, UntilMillis: u.UntilMillis, Restricted: u.Restricts}
-	if reply.BreakIn, err = s.showBreakIn(ctx, req.GetSkip()); err != nil || u.Recoveries == 0 {
+	reply.BreakIn, err = s.showBreakIn(ctx, req.GetSkip())
+	reply.Restricted = reply.GetRestricted() || reply.GetBreakIn() != nil
+	if err != nil || u.Recoveries == 0 {
 		return reply, err
 	}
 	reply.Logged, err = logged(ctx, s.AuditDir, time.UnixMilli(u.SinceMillis), time.UnixMilli(u.UntilMillis))

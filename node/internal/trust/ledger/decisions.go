@@ -85,7 +85,10 @@ func (l *Ledger) CheckDecisions(centre string) error {
 	if u.Restricts {
 		return message.New("decisions.unconfirmed", "centre", centre).Wrap(rpc.ErrState)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return l.checkBreakIns(centre)
 }
 
 // CheckRecord is [Ledger.CheckDecisions] for the description of one record. One that was registered after the recovery has lost no block.
