@@ -114,6 +114,7 @@ func TestMostVotersLost(t *testing.T) {
 	}
 	network.AwaitComparison(t, n.Centres...)
 	fresh := certificates(t, n, survivor, after)
+	must(t, n.CLI(t.Context(), nil, "node", "later-decisions", "--entered", "1", "--config", survivor.File)) // earlier records may have lost a block
 	for id, c := range certificates(t, n, survivor, before) {
 		if !bytes.Equal(c, old[id]) {
 			t.Errorf("the certificate of %s has changed", id)

@@ -18,6 +18,7 @@ import (
 
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/account"
+	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/launch"
 	"dengbei/node/staff"
@@ -134,13 +135,21 @@ func (s *shelf) recoverAll(t *testing.T, discs []string) {
 		want(0, "escrow present"+s.c.shareFlags("", role)+" --as "+string(role), "")
 	}
 	want(0, "recover --json", `"records": ?3`)
+	want(0, "node later-decisions", "may be missing")
+	cfg, err := config.Load(filepath.Join(dir, "node.yaml"))
+	must(t, err)
+	must(t, staff.ByTwo(t.Context(), cfg, func() error { // certificates wait for that
+		if out, err := command("node later-decisions --entered 1").CombinedOutput(); err != nil {
+			return fmt.Errorf("%w: %s", err, out)
+		}
+		return nil
+	}))
 	for _, number := range s.numbers {
 		want(0, "certificate get "+number+" -o "+number+".txt", "")
 		if textOf(t, filepath.Join(dir, number+".txt")) != textOf(t, filepath.Join(dir, "joined/certificates", number, "certificate.txt")) {
 			t.Errorf("the certificate of %s has changed", number)
 		}
 	}
-	want(0, "node later-decisions", "may be missing")
 	want(0, "carrier set check"+at(discs[3]), "done")
 	want(0, "carrier set list", `3/3\s+3\s+`+discs[0])
 }
