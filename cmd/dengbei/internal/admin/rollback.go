@@ -144,7 +144,9 @@ func printRollback(a *cli.App, r *nodepb.RollbackReply, restricted bool) error {
 	return a.Print(v, func(w io.Writer) {
 		v.printWithholding(w)
 		if v.ID == "" {
-			fmt.Fprintln(w, "no rollback restricts this node")
+			if !v.Unconfirmed && !v.Diverged {
+				fmt.Fprintln(w, "no rollback restricts this node")
+			}
 			return
 		}
 		fmt.Fprintf(w, "rollback %s, detected %s\n", term.Safe(v.ID), v.Detected)
