@@ -26,21 +26,23 @@ func withheld(r *Request) error {
 	}
 
 	s := r.section("")
-	s.Mood, s.Text = look, []string{r.Text("withheld.why"), r.Text("withheld.wait"), r.Text("withheld.ask")}
-	s.Actions = r.links("", "members/connections", "members/restrict")
+	s.Mood, s.Actions = look, r.links("", "members/connections", "members/restrict")
+	if witness, _, _ := strings.Cut(reply.GetSeenLaterBy(), "-"); witness != "" {
+		s.Mood, s.Text = bad, []string{r.Text("withheld.seen_later", r.Centre(witness))}
+	}
 
 	f := r.form()
-	f.Submit = r.Text("withheld.rule_out")
-	word := "not_put_back"
 	if reply.GetUnwitnessed() {
-		s.Text = []string{r.Text("withheld.unwitnessed"), r.Text("withheld.find_out"), r.Text("withheld.numbers")}
-		f.Submit, word = r.Text("withheld.go_on"), "nothing_lost"
-	}
-	if witness, _, _ := strings.Cut(reply.GetSeenLaterBy(), "-"); witness != "" {
-		s.Mood, s.Text = bad, append([]string{r.Text("withheld.seen_later", r.Centre(witness))}, s.Text...)
+		s.Text = append(s.Text, r.Text("withheld.unwitnessed"), r.Text("withheld.find_out"), r.Text("withheld.numbers"))
+		f.Submit = r.Text("withheld.go_on")
+		f.Confirm("nothing_lost")
+	} else {
+		s.Text = []string{r.Text("withheld.why"), r.Text("withheld.wait"), r.Text("withheld.ask")}
+		f.Submit = r.Text("withheld.rule_out")
+		f.Confirm("not_put_back")
 	}
 
-	if f.Confirm(word); !f.Accepted() {
+	if !f.Accepted() {
 		return nil
 	}
 	r.page.Back = "due"
