@@ -2131,12 +2131,14 @@ type ImportStatus struct {
 	Measured        bool                  `protobuf:"varint,19,opt,name=measured,proto3" json:"measured,omitempty"`                             // seconds_left is from this run's speed, and no estimate
 	Why             string                `protobuf:"bytes,20,opt,name=why,proto3" json:"why,omitempty"`                                        // it has failed or waits
 	WhyParts        []*MessagePart        `protobuf:"bytes,21,rep,name=why_parts,json=whyParts,proto3" json:"why_parts,omitempty"`
-	Rule            *ImportRule           `protobuf:"bytes,22,opt,name=rule,proto3" json:"rule,omitempty"`                             // absent in a plan of release 0.4
-	Readings        *ImportReadings       `protobuf:"bytes,40,opt,name=readings,proto3" json:"readings,omitempty"`                     // likewise
-	ToConfirm       []string              `protobuf:"bytes,41,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"`  // what lets rows in or opens them, as HEADING:VALUE=MEANS or VOLUME=LEAVES; the second officer confirms each
-	NeedsPlan       bool                  `protobuf:"varint,50,opt,name=needs_plan,json=needsPlan,proto3" json:"needs_plan,omitempty"` // an earlier release has made its plan, which cannot be started or run
-	Changes         *ImportChangeCounts   `protobuf:"bytes,330,opt,name=changes,proto3" json:"changes,omitempty"`                      // absent without changed items, and in a plan of release 0.5
-	TakeOver        *ImportTakeOver       `protobuf:"bytes,65,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`     // absent if there was none. While it runs, the state is planning
+	Rule            *ImportRule           `protobuf:"bytes,22,opt,name=rule,proto3" json:"rule,omitempty"`                                              // absent in a plan of release 0.4
+	Readings        *ImportReadings       `protobuf:"bytes,40,opt,name=readings,proto3" json:"readings,omitempty"`                                      // likewise
+	ToConfirm       []string              `protobuf:"bytes,41,rep,name=to_confirm,json=toConfirm,proto3" json:"to_confirm,omitempty"`                   // what lets rows in or opens them, as HEADING:VALUE=MEANS or VOLUME=LEAVES; the second officer confirms each
+	NeedsPlan       bool                  `protobuf:"varint,50,opt,name=needs_plan,json=needsPlan,proto3" json:"needs_plan,omitempty"`                  // an earlier release has made its plan, which cannot be started or run
+	Changes         *ImportChangeCounts   `protobuf:"bytes,330,opt,name=changes,proto3" json:"changes,omitempty"`                                       // absent without changed items, and in a plan of release 0.5
+	TakeOver        *ImportTakeOver       `protobuf:"bytes,65,opt,name=take_over,json=takeOver,proto3" json:"take_over,omitempty"`                      // absent if there was none. While it runs, the state is planning
+	OriginalsMayGo  bool                  `protobuf:"varint,66,opt,name=originals_may_go,json=originalsMayGo,proto3" json:"originals_may_go,omitempty"` // it is done, and this holds for its records as for those of a Submission; Show only
+	AwaitsShares    bool                  `protobuf:"varint,67,opt,name=awaits_shares,json=awaitsShares,proto3" json:"awaits_shares,omitempty"`         // likewise
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2358,6 +2360,20 @@ func (x *ImportStatus) GetTakeOver() *ImportTakeOver {
 		return x.TakeOver
 	}
 	return nil
+}
+
+func (x *ImportStatus) GetOriginalsMayGo() bool {
+	if x != nil {
+		return x.OriginalsMayGo
+	}
+	return false
+}
+
+func (x *ImportStatus) GetAwaitsShares() bool {
+	if x != nil {
+		return x.AwaitsShares
+	}
+	return false
 }
 
 // ImportRule says how a plan has found the files of all rows. The formats are image, tiff, pdf, document and text.
@@ -3565,7 +3581,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\fImportLimits\x12\x14\n" +
 	"\x05hours\x18\x01 \x01(\tR\x05hours\x12(\n" +
 	"\x10bytes_per_second\x18\x02 \x01(\x03R\x0ebytesPerSecond\x12\x16\n" +
-	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xe5\b\n" +
+	"\x06paused\x18\x03 \x01(\bR\x06paused\"\xb4\t\n" +
 	"\fImportStatus\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\tR\x05state\x12;\n" +
@@ -3598,7 +3614,9 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
 	"needs_plan\x182 \x01(\bR\tneedsPlan\x12>\n" +
 	"\achanges\x18\xca\x02 \x01(\v2#.dengbei.node.v1.ImportChangeCountsR\achanges\x12<\n" +
-	"\ttake_over\x18A \x01(\v2\x1f.dengbei.node.v1.ImportTakeOverR\btakeOver\"\xee\x01\n" +
+	"\ttake_over\x18A \x01(\v2\x1f.dengbei.node.v1.ImportTakeOverR\btakeOver\x12(\n" +
+	"\x10originals_may_go\x18B \x01(\bR\x0eoriginalsMayGo\x12#\n" +
+	"\rawaits_shares\x18C \x01(\bR\fawaitsShares\"\xee\x01\n" +
 	"\n" +
 	"ImportRule\x12\x14\n" +
 	"\x05match\x18\x01 \x01(\tR\x05match\x12!\n" +

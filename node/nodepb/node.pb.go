@@ -3942,7 +3942,8 @@ type Submission struct {
 	Published        bool                   `protobuf:"varint,18,opt,name=published,proto3" json:"published,omitempty"`                                    // every record is under a published checkpoint
 	Provisional      bool                   `protobuf:"varint,300,opt,name=provisional,proto3" json:"provisional,omitempty"`                               // no second centre has its numbers yet, so that they may still change
 	OffsiteCopies    uint32                 `protobuf:"varint,19,opt,name=offsite_copies,json=offsiteCopies,proto3" json:"offsite_copies,omitempty"`       // fewest off-site copies of any of its records
-	OriginalsMayGo   bool                   `protobuf:"varint,250,opt,name=originals_may_go,json=originalsMayGo,proto3" json:"originals_may_go,omitempty"` // every record is certified, stored and held by another centre, so the unit need not keep its files
+	OriginalsMayGo   bool                   `protobuf:"varint,250,opt,name=originals_may_go,json=originalsMayGo,proto3" json:"originals_may_go,omitempty"` // every record is certified, stored and held by another centre, and its key is escrowed, so the unit need not keep its files
+	AwaitsShares     bool                   `protobuf:"varint,251,opt,name=awaits_shares,json=awaitsShares,proto3" json:"awaits_shares,omitempty"`         // the files must be kept only because too few people hold shares that would open the copies
 	LastError        string                 `protobuf:"bytes,20,opt,name=last_error,json=lastError,proto3" json:"last_error,omitempty"`
 	LastErrorParts   []*MessagePart         `protobuf:"bytes,21,rep,name=last_error_parts,json=lastErrorParts,proto3" json:"last_error_parts,omitempty"`
 	Outstanding      *Outstanding           `protobuf:"bytes,60,opt,name=outstanding,proto3" json:"outstanding,omitempty"` // of an announced one
@@ -4139,6 +4140,13 @@ func (x *Submission) GetOffsiteCopies() uint32 {
 func (x *Submission) GetOriginalsMayGo() bool {
 	if x != nil {
 		return x.OriginalsMayGo
+	}
+	return false
+}
+
+func (x *Submission) GetAwaitsShares() bool {
+	if x != nil {
+		return x.AwaitsShares
 	}
 	return false
 }
@@ -5627,7 +5635,7 @@ type Record struct {
 	Undisclosed       bool                   `protobuf:"varint,28,opt,name=undisclosed,proto3" json:"undisclosed,omitempty"`                                      // files and size_bytes are left out: they are not for the caller, or this node cannot know them
 	Converts          string                 `protobuf:"bytes,70,opt,name=converts,proto3" json:"converts,omitempty"`                                             // number of the record whose content this one has in other formats, if this node may know it; Show only
 	ConversionDiffers bool                   `protobuf:"varint,72,opt,name=conversion_differs,json=conversionDiffers,proto3" json:"conversion_differs,omitempty"` // it is a conversion, and a later comparison found that it differs from its original
-	Suspect           string                 `protobuf:"bytes,190,opt,name=suspect,proto3" json:"suspect,omitempty"`                                              // why this version does not count for the retention rule: empty, collapsed or reload-failed; at its own centre
+	Suspect           string                 `protobuf:"bytes,190,opt,name=suspect,proto3" json:"suspect,omitempty"`                                              // why this version does not count for the retention rule: empty, collapsed, incomplete or reload-failed; at its own centre
 	Caveats           []*Caveat              `protobuf:"bytes,192,rep,name=caveats,proto3" json:"caveats,omitempty"`                                              // what a dump in it may lack, if the caller may see its hidden fields
 	Conversions       []string               `protobuf:"bytes,71,rep,name=conversions,proto3" json:"conversions,omitempty"`                                       // numbers of those that have its content so, oldest first, at most 100; Show only, and at its own centre
 	Lost              bool                   `protobuf:"varint,191,opt,name=lost,proto3" json:"lost,omitempty"`                                                   // no centre is known to have all of its files, so it has no copies
@@ -12204,7 +12212,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\n" +
 	"size_bytes\x18\x06 \x01(\x04R\tsizeBytes\x12,\n" +
 	"\x12received_at_millis\x18\a \x01(\x03R\x10receivedAtMillis\x12\x1c\n" +
-	"\tsignature\x18\b \x01(\fR\tsignature\"\x82\v\n" +
+	"\tsignature\x18\b \x01(\fR\tsignature\"\xa8\v\n" +
 	"\n" +
 	"Submission\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x1e\n" +
@@ -12236,7 +12244,8 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\tpublished\x18\x12 \x01(\bR\tpublished\x12!\n" +
 	"\vprovisional\x18\xac\x02 \x01(\bR\vprovisional\x12%\n" +
 	"\x0eoffsite_copies\x18\x13 \x01(\rR\roffsiteCopies\x12)\n" +
-	"\x10originals_may_go\x18\xfa\x01 \x01(\bR\x0eoriginalsMayGo\x12\x1d\n" +
+	"\x10originals_may_go\x18\xfa\x01 \x01(\bR\x0eoriginalsMayGo\x12$\n" +
+	"\rawaits_shares\x18\xfb\x01 \x01(\bR\fawaitsShares\x12\x1d\n" +
 	"\n" +
 	"last_error\x18\x14 \x01(\tR\tlastError\x12F\n" +
 	"\x10last_error_parts\x18\x15 \x03(\v2\x1c.dengbei.node.v1.MessagePartR\x0elastErrorParts\x12>\n" +
