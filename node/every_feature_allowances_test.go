@@ -87,6 +87,8 @@ func (c *usedCentre) lostWithTheMachine(lostID string) (all []allowance) {
 		datadir.NodeCredential: {{names: "Member.credential_sha256"}},
 		datadir.SigningKeys: {
 			{names: "Member.authority_vkey Member.cosigner_vkey Member.receipt_key Member.sealing_recipient"},
+			// No shares open the new sealing key before the next split.
+			{names: "Submission.originals_may_go Submission.awaits_shares ImportStatus.originals_may_go ImportStatus.awaits_shares"},
 
 			// The trust policy names the new keys, and is one more entry of the log.
 			{names: "PolicyReply.policy PolicyHistoryReply.data ItemProofReply.policy"},

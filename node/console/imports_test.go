@@ -87,6 +87,18 @@ func TestImportPagesOfferWhatFitsStateAndRole(t *testing.T) {
 	}
 }
 
+func TestAFinishedImportSaysWhetherItsSourceMayGo(t *testing.T) {
+	n := importNode(identity.Custodian, "done")
+	n.wantPage(t, "imports/a1", []string{"请保留来源"}, []string{"规定处置"})
+
+	s := n.replies["Imports/Show"].(*nodepb.ImportStatus)
+	s.AwaitsShares = true
+	n.wantPage(t, "imports/a1", []string{"请保留来源", "副本无法解密"}, []string{"规定处置"})
+
+	s.AwaitsShares, s.OriginalsMayGo = false, true
+	n.wantPage(t, "imports/a1", []string{"规定处置"}, []string{"请保留来源"})
+}
+
 func TestImportFormsMakeTheirCalls(t *testing.T) {
 	shown := importNode(identity.Custodian, "planned").replies["Imports/Show"].(*nodepb.ImportStatus)
 	heading := url.QueryEscape(url.QueryEscape("摘\n由"))

@@ -131,7 +131,10 @@ func TestAUnitIsToldWhenItsOriginalsMayGo(t *testing.T) {
 	n.replies["Submissions/Show"] = s
 	n.wantPage(t, "submissions/"+id, []string{"请勿删除原件"}, []string{"处置原件"})
 
-	s.OffsiteCopies, s.OriginalsMayGo = 1, true
+	s.OffsiteCopies, s.AwaitsShares = 1, true
+	n.wantPage(t, "submissions/"+id, []string{"请勿删除原件", "副本无法解密"}, []string{"处置原件"})
+
+	s.AwaitsShares, s.OriginalsMayGo = false, true
 	n.wantPage(t, "submissions/"+id, []string{"处置原件"}, []string{"请勿删除原件"})
 }
 

@@ -289,6 +289,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Keys: c.Keys, Ledger: c.Ledger, Losses: p.Losses,
 		Repositories: l.Repos, Quarantine: p.Quarantine, Pipeline: s.Pipeline, Info: s.Info, FreeBytes: p.FreeBytes,
 		NoteReceipt: p.noteReceipt, Corroborated: s.Corroboration.Covered,
+		SharesOpen: func(repository string) bool { return s.Recovery.SharesOpen(repository) },
 	})
 	s.Series = s.Ingest.SeriesServer(series.Server{Ledger: c.Ledger, Info: s.Info, Quarantine: p.Quarantine, Describe: s.Records.RecordPage})
 	s.Viewer = viewer.New(viewer.Config{

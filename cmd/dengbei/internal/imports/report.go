@@ -63,7 +63,9 @@ The exit status is 1 if the sums do not agree, and 3 if that could not be found 
 				return err
 			}
 		}
-		return printReport(a, r)
+
+		status, _ := c.Imports.Show(ctx, &nodepb.ImportRequest{Id: args[0]}) // without an answer, the advice is to keep the source
+		return printReport(a, r, statusOf(status).sourceAdvice())
 	})
 	cmd.Flags().StringArrayVarP(&outs, "output", "o", nil, "write the signed report to `FILE`, or its page if that ends with .html; repeatable")
 	addLanguage(cmd, &lang)
@@ -71,12 +73,12 @@ The exit status is 1 if the sums do not agree, and 3 if that could not be found 
 }
 
 // printReport returns an error unless the sums agree.
-func printReport(a *cli.App, r *reconciliation.Report) error {
+func printReport(a *cli.App, r *reconciliation.Report, advice string) error {
 	v := struct {
 		Verdict reconciliation.Verdict `json:"verdict"`
 		*reconciliation.Report
 	}{r.Verdict(), r}
-	err := a.Print(v, func(w io.Writer) { fmt.Fprintln(w, strings.Join(r.Summary("en"), "\n")) })
+	err := a.Print(v, func(w io.Writer) { fmt.Fprintln(w, strings.Join(append(r.Summary("en"), advice), "\n")) })
 	switch {
 	case err != nil || v.Verdict == reconciliation.Agrees:
 		return err

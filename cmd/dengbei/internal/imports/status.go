@@ -41,6 +41,8 @@ type statusView struct {
 	FreeBytes      int64                    `json:"free_bytes"` // -1 = not known
 	SecondsLeft    int64                    `json:"seconds_left"`
 	Measured       bool                     `json:"measured"`
+	MayGo          bool                     `json:"originals_may_go"`
+	AwaitsShares   bool                     `json:"awaits_shares,omitempty"`
 
 	Rule      *ruleView    `json:"rule,omitempty"`
 	Readings  readingsView `json:"readings"`
@@ -79,6 +81,7 @@ func statusOf(s *nodepb.ImportStatus) statusView {
 		WorkingBytes: s.GetWorkingBytes(), FreeBytes: s.GetFreeBytes(), SecondsLeft: s.GetSecondsLeft(), Measured: s.GetMeasured(),
 		Rule: ruleOf(s), Readings: readingsOf(s.GetReadings()), DueItems: s.GetReadings().GetDueItems(), ToConfirm: term.OrEmpty(s.GetToConfirm()),
 		TakeOver: takeOverOf(s.GetTakeOver()), Changes: changeCountsOf(s.GetChanges()),
+		MayGo: s.GetOriginalsMayGo(), AwaitsShares: s.GetAwaitsShares(),
 	}
 	for _, g := range s.GetGroups() {
 		v.Groups = append(v.Groups, groupView{g.GetFonds(), g.GetYear(), g.GetRetention(), g.GetRecords(), countOf(g.GetCount()), g.GetRegisteredItems()})
@@ -134,6 +137,20 @@ func (v statusView) text(w io.Writer) {
 	if v.WaitingRecords > 0 {
 		v.outlook(w)
 	}
+	if v.Records > 0 {
+		fmt.Fprintln(w, v.sourceAdvice())
+	}
+}
+
+// sourceAdvice says whether the source is still needed.
+func (v statusView) sourceAdvice() string {
+	switch {
+	case v.MayGo:
+		return "the imported files may go from the source (可以删除): another centre has a verified copy; keep what was set aside or has changed since"
+	case v.AwaitsShares:
+		return "keep the source (请保留来源): nobody could decrypt the copy until this centre's officers hold the shares of its keys (密钥份额)"
+	}
+	return "keep the source (请保留来源) until the import is done and another centre has a copy of every record: `dengbei import show` tells"
 }
 
 // outlook says what the waiting records need.

@@ -56,7 +56,8 @@ type View struct {
 	OpenChecks    []string `json:"open_checks,omitempty"`
 	OpenQuestions uint32   `json:"open_questions,omitempty"`
 
-	Provisional bool `json:"provisional,omitempty"` // no second centre has the numbers yet
+	Provisional  bool `json:"provisional,omitempty"`   // no second centre has the numbers yet
+	AwaitsShares bool `json:"awaits_shares,omitempty"` // nobody could decrypt the copies yet
 }
 
 // lackingView is what an announced submission lacks.
@@ -109,7 +110,7 @@ func ViewOf(s *nodepb.Submission) View {
 		Corrects: s.GetCorrects(), Repository: s.GetRepository(), Snapshot: s.GetSnapshot(), Paths: s.GetPaths(),
 		Published: s.GetPublished(), Copies: s.GetOffsiteCopies(), LastError: s.GetLastError(), Scope: s.GetScope(), Batch: s.GetBatch(),
 		Lacking: lackingOf(s.GetOutstanding()), ReceiptNumber: s.GetReceiptNumber(), OpenChecks: s.GetOpenChecks(),
-		OpenQuestions: s.GetOpenQuestions(), Provisional: s.GetProvisional(), MayGo: s.GetOriginalsMayGo(),
+		OpenQuestions: s.GetOpenQuestions(), Provisional: s.GetProvisional(), MayGo: s.GetOriginalsMayGo(), AwaitsShares: s.GetAwaitsShares(),
 	}
 }
 
@@ -150,6 +151,8 @@ func (v View) originals() string {
 	switch {
 	case v.MayGo:
 		return "may go (可以删除): another centre has a verified copy"
+	case v.AwaitsShares:
+		return "keep them (请勿删除): nobody could decrypt the copy until the centre's officers hold the shares of its keys (密钥份额)"
 	case v.State == "returned", v.State == "refused":
 		return "keep them (请勿删除): this is not registered"
 	}

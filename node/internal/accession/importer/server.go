@@ -152,7 +152,14 @@ func (s Server) Show(ctx context.Context, req *nodepb.ImportRequest) (*nodepb.Im
 	if err != nil {
 		return nil, err
 	}
-	return s.status(t), nil
+
+	v := s.status(t)
+	if v.GetState() == "done" {
+		if v.OriginalsMayGo, v.AwaitsShares, err = s.originalsMayGo(ctx, t, v.GetRecords()); err != nil {
+			s.c.Log.Warn("the copies of an import cannot be counted, so its source must stay", "import", t.id, "err", err)
+		}
+	}
+	return v, nil
 }
 
 // Problems implements [nodepb.ImportsServer].

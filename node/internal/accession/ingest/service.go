@@ -31,6 +31,7 @@ type Config struct {
 	FreeBytes    func() (int64, error)               // on the disk of the quarantine
 	NoteReceipt  func(submission, registrant string) // is told of each receipt; may be nil
 	Corroborated func() (size uint64, err error)     // of the log that a second centre has
+	SharesOpen   func(repository string) bool        // people could decrypt a copy without this server
 }
 
 // Service receives submissions and answers about them; its [Pipeline] moves them on. It is safe for concurrent use.
@@ -49,6 +50,7 @@ type Service struct {
 
 	noteReceipt  func(submission, registrant string)
 	corroborated func() (uint64, error)
+	sharesOpen   func(repository string) bool
 	admission    *Admission
 	uploads      job.Precedence // of the units alone: that of the repositories also counts the snapshots of an import
 	titles       memo[string]
@@ -61,6 +63,7 @@ func New(c Config) *Service {
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, keys: c.Keys, ledger: c.Ledger, losses: c.Losses,
 		repos: c.Repositories, quarantine: c.Quarantine, pipeline: c.Pipeline, info: c.Info, noteReceipt: c.NoteReceipt,
 		admission: NewAdmission(c.Node.ReserveBytes, c.FreeBytes, c.Quarantine.WaitingBytes), corroborated: c.Corroborated,
+		sharesOpen: c.SharesOpen,
 	}
 	s.admission.moved = func(sizeBytes int) {
 		s.repos.Urgent.Moved(sizeBytes)

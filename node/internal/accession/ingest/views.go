@@ -140,7 +140,6 @@ func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 	}
 
 	v.Published = true
-	stored := true
 	for i, rec := range records {
 		if registry.Blocked(rec) && i == 0 {
 			v.Title = ""
@@ -163,12 +162,9 @@ func (s *Service) promises(v *nodepb.Submission, id digest.Digest) error {
 		if rec.GetStatementSignature() == "" && rec.GetSeq() >= covered {
 			v.Provisional = true
 		}
-		if standing := recordinfo.StandingOf(rec); standing.Withheld() || standing.Gone() { // the copy of its backup lacks it, or will
-			stored = false
-		}
 	}
-	v.OriginalsMayGo = stored && v.GetPublished() && v.GetOffsiteCopies() > 0
-	return nil
+	v.OriginalsMayGo, v.AwaitsShares, err = s.OriginalsMayGo(records)
+	return err
 }
 
 // RegisteredView describes a submission that only the registry knows: after this centre was lost and came back.

@@ -142,13 +142,8 @@ func (s *Service) NotEscrowed() ([]error, error) {
 		return nil, err
 	}
 	var out []error
-	keys := escrow.Bundle{Sealing: s.keys.SealingSecretsOf(escrowed)}
 	for _, r := range repos {
-		if slices.Contains(escrowed, r.GetId()) {
-			continue
-		}
-		inUse, _ := identity.ReadPrivate(datadir.RepositoryPasswordPath(s.cfg, r.GetId())) // an unreadable one matches nothing
-		if _, ok := keys.Password(r.GetId(), func(p string) bool { return p == strings.TrimSpace(string(inUse)) }); ok {
+		if s.hasPassword(escrowed, r.GetId()) {
 			continue
 		}
 		lost, err := s.repos.KeyLost(r.GetId())
@@ -164,6 +159,18 @@ func (s *Service) NotEscrowed() ([]error, error) {
 		out = append(out, message.New("escrow.sealing_key_missing"))
 	}
 	return out, nil
+}
+
+// hasPassword reports whether the escrowed keys include or derive the password of a repository.
+func (s *Service) hasPassword(escrowed []string, repository string) bool {
+	if slices.Contains(escrowed, repository) {
+		return true
+	}
+
+	keys := escrow.Bundle{Sealing: s.keys.SealingSecretsOf(escrowed)}
+	inUse, _ := identity.ReadPrivate(datadir.RepositoryPasswordPath(s.cfg, repository)) // an unreadable one matches nothing
+	_, ok := keys.Password(repository, func(p string) bool { return p == strings.TrimSpace(string(inUse)) })
+	return ok
 }
 
 // Session rebuilds a lost centre on an empty disk: keys from escrow, files from the holders, then every record compared

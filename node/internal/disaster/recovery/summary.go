@@ -41,6 +41,24 @@ func (s *Service) EscrowState(ctx context.Context) string {
 	return state
 }
 
+// SharesOpen reports whether enough people hold shares that would open a copy of a repository if this server were lost. What cannot be
+// read counts as not held, and has its own alarm.
+func (s *Service) SharesOpen(repository string) bool {
+	newest, err := s.newestEscrow(false, "")
+	if err != nil {
+		return false
+	}
+	if split := s.statusOf(false, newest, s.handedOut(), nil); !Held(split) && !split.GetEarlierHeld() {
+		return false
+	}
+
+	var escrowed []string
+	if _, err := s.EscrowedFile().Load(&escrowed); err != nil {
+		return false
+	}
+	return slices.Contains(escrowed, s.keys.Own().Recipient().String()) && s.hasPassword(escrowed, repository)
+}
+
 // Unheld names the holders whose accounts are closed, and those who have not collected their share. Of a split that another server has
 // made, neither is known.
 func Unheld(split *nodepb.SplitStatus) (departed, waiting []string) {
