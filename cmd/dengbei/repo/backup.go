@@ -52,6 +52,7 @@ Files that cannot be read, or that change meanwhile, are named, the rest is stor
 
 Empty input leaves no snapshot, and the exit status is 1. A directory that holds no file, and held some in the last snapshot, is named
 and left out, and the exit status is 3: its disk may not be mounted. That goes on until it has files again, or --allow-empty confirms it.
+The same holds for a disk that was mounted below a directory in the last snapshot, and is not now.
 
 A backup that is cut off loses nothing it has stored. It leaves a snapshot with the tag "` + repository.PartialTag + `" of what was done, which the
 next backup of the same host and paths goes on from and removes once it is complete.`,
@@ -178,9 +179,23 @@ func (r *commands) backup(ctx context.Context, b *backing, args []string) (err e
 	if leftOut != nil && len(o.Roots) == 0 {
 		return leftOut
 	}
+
+	away, err := findUnmounted(ctx, repo.Repository, o)
+	if err != nil {
+		return err
+	}
+	if err := r.setApartUnmounted(&o, away, b.allowEmpty); errors.As(err, new(incomplete)) {
+		leftOut = err
+	} else if err != nil {
+		return err
+	}
 	if err := r.parents(ctx, repo.Repository, b, &o); err != nil {
 		return err
 	}
+	if len(away) > 0 && o.Parent.IsZero() && !b.force { // the new group need not read everything again
+		o.Parent = away[0].last.ID
+	}
+
 	o.Report, o.Progress = watch.problem, watch.progress
 	stop := watch.start(ctx, o, b.noScan)
 	started := time.Now()

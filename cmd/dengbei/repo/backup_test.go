@@ -6,6 +6,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"strings"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -51,6 +52,30 @@ func TestSourceThatIsSuddenlyEmpty(t *testing.T) {
 		t.Errorf("a directory that was always empty is named:\n%s", out)
 	}
 	o.wantSnapshots(4)
+}
+
+func TestDiskBelowASourceIsNotMounted(t *testing.T) {
+	o := newOffice(t)
+	o.write("src/a", "a", "src/spool/b", "b")
+	o.mountTmpfs("src/disk", 1<<20)
+	o.write("src/disk/scan", "page")
+	o.run(0, "backup src")
+	o.must(os.Remove(o.path("src/spool/b")))
+	o.run(0, "backup src") // an emptied directory is no disk
+
+	o.must(syscall.Unmount(o.path("src/disk"), 0))
+	defer func() { o.must(syscall.Mount("tmpfs", o.path("src/disk"), "tmpfs", 0, "")) }() // for the office to unmount
+	o.write("src/later", "c")
+	for range 2 {
+		o.run(3, "backup -q src", "disk holds no file")
+	}
+	o.run(0, "forget --keep-last 1", "")
+	o.wantSnapshots(2)
+	o.run(0, "find scan", "disk")
+	o.run(0, "find later", "src")
+
+	o.run(0, "backup -q --allow-empty src")
+	o.run(0, "backup -q src")
 }
 
 func TestFilesSavedOnWindows(t *testing.T) {

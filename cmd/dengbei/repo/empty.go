@@ -90,12 +90,7 @@ func treeHoldsFile(ctx context.Context, repo *repository.Repository, tree reposi
 // the retention rules, and push out one that has the files. It warns of the others for as long as such a snapshot is kept.
 func (r *commands) leaveOutEmptied(o *archive.Options, all []emptied, allowed bool) (result error) {
 	for _, e := range all {
-		err := fmt.Errorf("holds no file, and held some in snapshot %s of %s: is its disk mounted?", browse.Short(e.last.ID), shownTime(e.last.Time))
-		if r.JSON {
-			errorEvent(r.Err, "archival", e.source, err)
-		} else {
-			r.Note("warning: %s %v", term.Safe(e.source), err)
-		}
+		r.warnOfEmptied(e)
 		if !e.sudden || allowed {
 			continue
 		}
@@ -105,4 +100,13 @@ func (r *commands) leaveOutEmptied(o *archive.Options, all []emptied, allowed bo
 		result = incomplete{fmt.Errorf("%s is suddenly empty, and was not backed up; if it was emptied on purpose, give --allow-empty once", e.source)}
 	}
 	return result
+}
+
+func (r *commands) warnOfEmptied(e emptied) {
+	err := fmt.Errorf("holds no file, and held some in snapshot %s of %s: is its disk mounted?", browse.Short(e.last.ID), shownTime(e.last.Time))
+	if r.JSON {
+		errorEvent(r.Err, "archival", e.source, err)
+	} else {
+		r.Note("warning: %s %v", term.Safe(e.source), err)
+	}
 }
