@@ -156,9 +156,9 @@ func TestSheetWordForWord(t *testing.T) {
 	files, scans := awkwardFiles(), map[string]string{"扫描件.bin": string(scan)}
 	_, first := o.register(t, o.dir, files, nil)
 	o.splitKeys(t, o.dir, o.run)
-	o.run(t, 0, "carrier", "write", at("K1"), "--set", "a", "--config", o.config)
+	o.run(t, 0, "carrier", "write", at("K1"), "--set", "a", "--own-disk", "--config", o.config)
 	_, second := o.register(t, o.dir, scans, nil)
-	o.run(t, 0, "carrier", "write", at("K2"), "--set", "a", "--config", o.config)
+	o.run(t, 0, "carrier", "write", at("K2"), "--set", "a", "--own-disk", "--config", o.config)
 	if err := o.kill(); err != nil {
 		t.Fatal(err)
 	}

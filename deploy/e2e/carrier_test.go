@@ -69,13 +69,13 @@ func TestCarriers(t *testing.T) {
 		t.Helper()
 		number++
 		dir := filepath.Join(shelf, fmt.Sprintf("K-2026-%03d", number))
-		if err := n.CLI(t.Context(), &d, "carrier", "write", dir, "--medium", "optical", "--gb", "0.0014", "--place", "3号库房", "--config", c.File); err != nil {
+		if err := n.CLI(t.Context(), &d, "carrier", "write", "--own-disk", dir, "--medium", "optical", "--gb", "0.0014", "--place", "3号库房", "--config", c.File); err != nil {
 			t.Fatal(err)
 		}
 		return d
 	}
 	check := func(number string) (d disc, err error) {
-		err = n.CLI(t.Context(), &d, "carrier", "check", filepath.Join(shelf, number), "--config", c.File)
+		err = n.CLI(t.Context(), &d, "carrier", "check", "--own-disk", filepath.Join(shelf, number), "--config", c.File)
 		return d, err
 	}
 	for d := write(); d.Left > 0; d = write() {

@@ -504,7 +504,7 @@ func (s *shift) mediaJobs(t *testing.T) {
 	}
 	run(&offer, "shipment offer 黄山1号 --owner "+s.home.Code+" --holder 341000 --name 黄山市档案馆 --dir @holder -o @offer")
 	s.byTwo(identity.Operator, "media/offer", "offer", s.Path("offer"), "offer_key", offer.Key[:16])
-	run(nil, "carrier write --set at-341000 --gb 1 @K-1 --config "+s.home.File)
+	run(nil, "carrier write --own-disk --set at-341000 --gb 1 @K-1 --config "+s.home.File)
 	run(nil, "policy get -o @policy --config "+s.home.File)
 	s.submit(custodian, "media/send", "seal", "0047")
 	run(nil, "shipment receive "+filepath.Join(s.saved(t), s.repository+".list")+" @K-1 --policy @policy --seal 0047 --dir @holder -o @receipt")

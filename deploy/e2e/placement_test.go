@@ -188,7 +188,7 @@ func writeDiscs(t *testing.T, n *network.Network, c *network.Centre) (discs int)
 		var disc struct {
 			Left uint64 `json:"left_bytes"`
 		}
-		err := n.CLI(t.Context(), &disc, "carrier", "write", n.Path(fmt.Sprintf("K-2026-%03d", discs)), "--medium", "optical", "--gb", fmt.Sprint(discGB),
+		err := n.CLI(t.Context(), &disc, "carrier", "write", "--own-disk", n.Path(fmt.Sprintf("K-2026-%03d", discs)), "--medium", "optical", "--gb", fmt.Sprint(discGB),
 			"--place", "异地库房", "--config", c.File)
 		if err != nil {
 			t.Fatal(err)

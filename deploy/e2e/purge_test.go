@@ -206,7 +206,7 @@ func (p *purging) before(t *testing.T) {
 			return err
 		})
 	}
-	must(t, p.atOwner(ctx, nil, "carrier", "write", p.Path("disc"), "--medium", "optical", "--gb", "1"))
+	must(t, p.atOwner(ctx, nil, "carrier", "write", "--own-disk", p.Path("disc"), "--medium", "optical", "--gb", "1"))
 }
 
 // block wants a blocked record hidden at every centre at once, and found again when the block ends.

@@ -60,7 +60,7 @@ func TestShipment(t *testing.T) {
 			Left uint64 `json:"left_bytes"`
 		}
 		parts = append(parts, fmt.Sprint("@K-", len(parts)+1))
-		owner(&written, "carrier write --set at-341000 --gb 0.0014 "+parts[len(parts)-1])
+		owner(&written, "carrier write --own-disk --set at-341000 --gb 0.0014 "+parts[len(parts)-1])
 		return written.Left > 0 && len(parts) < 30
 	}
 	for write() {
@@ -90,7 +90,7 @@ func TestShipment(t *testing.T) {
 	// A carrier that takes the place of a lost one counts once it is there.
 	holder(receive+list+" --seal 0047 --lost K-2", "K-2 is missing")
 	owner(nil, "carrier give-up K-2 --reason 遗失")
-	owner(nil, "carrier check @K-2") // it has turned up, but here
+	owner(nil, "carrier check --own-disk @K-2") // it has turned up, but here
 	planned("1 of 3 copies")
 	owner(nil, "carrier give-up K-2 --reason 受潮")
 	write()

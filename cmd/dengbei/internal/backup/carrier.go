@@ -97,7 +97,9 @@ func carrierWriteCommand(a *cli.App) *cobra.Command {
 directory's name is the carrier's number, which is written on its label: /media/usb/K-2026-001. What does not fit goes to the next one.
 
 For a disc, write to a directory on this machine with --unread and its capacity in --gb, burn it, and run "dengbei carrier check" with the
-disc: only then does it count. Sets (套) are independent of each other, and each has everything: one sealed, one elsewhere, one for use.`,
+disc: only then does it count. Sets (套) are independent of each other, and each has everything: one sealed, one elsewhere, one for use.
+
+A directory on this machine's own disk is not offline. It stays unread, and does not count until it is copied to a medium and checked there.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			dir, err := filepath.Abs(args[0])
@@ -128,13 +130,14 @@ disc: only then does it count. Sets (套) are independent of each other, and eac
 	f.StringVar(&w.place, "place", "", "`WHERE` it will lie, such as 3号库房5柜")
 	f.Float64Var(&gigabytes, "gb", 0, "how many `GB` (10⁹ bytes) it takes (default: what is free there)")
 	f.BoolVar(&w.unread, "unread", false, "do not read it back now: it is burnt to a disc first")
+	f.BoolVar(&w.ownDisk, "own-disk", false, ownDiskUsage)
 	return cmd
 }
 
 type carrierWriteOptions struct {
 	medium, set, repository, place string
 	room                           uint64
-	unread                         bool
+	unread, ownDisk                bool
 }
 
 func writeCarrier(ctx context.Context, a *cli.App, c *rpc.Client, dir string, w carrierWriteOptions) error {
@@ -167,7 +170,7 @@ func writeCarrier(ctx context.Context, a *cli.App, c *rpc.Client, dir string, w 
 	if _, err := c.Carriers.Report(ctx, req); err != nil {
 		return fmt.Errorf("the carrier in %s is written, and that could not be registered: run \"dengbei carrier check\" with it: %w", dir, err)
 	}
-	return checkCarrier(ctx, a, c, dir, w.place, left)
+	return checkCarrier(ctx, a, c, dir, w.place, w.ownDisk, left)
 }
 
 // loadCarrier fills a directory with what the node sends, and returns how much was left over.
@@ -278,6 +281,7 @@ func (c *loadedContent) Read(b []byte) (int, error) {
 
 func carrierCheckCommand(a *cli.App) *cobra.Command {
 	var place string
+	var ownDisk bool
 	cmd := a.WithClient(cli.AsOperator, &cobra.Command{
 		Use:   "check DIR",
 		Short: "read every byte of a carrier and register what was found",
@@ -285,13 +289,14 @@ func carrierCheckCommand(a *cli.App) *cobra.Command {
 due": a sample of those that were written in one year, and all of them if one is damaged. The exit status is 1 if anything is damaged or missing.`,
 		Args: cobra.ExactArgs(1),
 	}, func(ctx context.Context, c *rpc.Client, args []string) error {
-		return checkCarrier(ctx, a, c, args[0], place, 0)
+		return checkCarrier(ctx, a, c, args[0], place, ownDisk, 0)
 	})
 	cmd.Flags().StringVar(&place, "place", "", "`WHERE` it lies from now on (default: where it was)")
+	cmd.Flags().BoolVar(&ownDisk, "own-disk", false, ownDiskUsage)
 	return cmd
 }
 
-func checkCarrier(ctx context.Context, a *cli.App, c *rpc.Client, dir, place string, left uint64) error {
+func checkCarrier(ctx context.Context, a *cli.App, c *rpc.Client, dir, place string, ownDisk bool, left uint64) error {
 	p := a.NewProgress("reading", 0, true)
 	r, err := carrier.Read(ctx, dir, func(n int) { p.Add(int64(n)) })
 	p.End()
@@ -305,7 +310,17 @@ func checkCarrier(ctx context.Context, a *cli.App, c *rpc.Client, dir, place str
 	if err != nil {
 		return err
 	}
-	return reportCarrier(ctx, a, c, &nodepb.ReportCarrierRequest{Description: description, Place: place, Read: true, Faults: r.Faults}, dir, left)
+	req := &nodepb.ReportCarrierRequest{Description: description, Place: place, Read: true, Faults: r.Faults}
+
+	online, err := onOwnDisk(a, dir)
+	if err != nil {
+		return err
+	}
+	if online && !ownDisk && len(r.Faults) == 0 {
+		req.Read = false
+		a.Note("warning: %v", message.New("offline.own_disk_carrier"))
+	}
+	return reportCarrier(ctx, a, c, req, dir, left)
 }
 
 func reportCarrier(ctx context.Context, a *cli.App, c *rpc.Client, req *nodepb.ReportCarrierRequest, dir string, left uint64) error {

@@ -72,8 +72,27 @@ func (t TargetFlags) resolveOpen(env func(string) string, def Role, choose func(
 	return target, err
 }
 
-// resolve has choose finish a target that uses the node's own credentials.
-func (t TargetFlags) resolve(env func(string) string, def Role, choose func(config.Config, *rpc.Target) error) (rpc.Target, error) {
+// NodeDirs returns where the node on this machine keeps its data, or nothing if its configuration is not named.
+func (t TargetFlags) NodeDirs(env func(string) string) ([]string, error) {
+	file := t.withEnvironment(env).Config
+	if file == "" {
+		return nil, nil
+	}
+	c, err := config.Load(file)
+	if err != nil {
+		return nil, err
+	}
+
+	dirs := []string{c.DataDir}
+	for _, v := range c.Volumes {
+		if v.Path != "" {
+			dirs = append(dirs, v.Path)
+		}
+	}
+	return dirs, nil
+}
+
+func (t TargetFlags) withEnvironment(env func(string) string) TargetFlags {
 	if t.Config == "" && t.Node == "" { // a flag of either kind beats the environment
 		t.Config, t.Node = env("DENGBEI_CONFIG"), env("DENGBEI_NODE")
 		if t.Node != "" && t.Credential != "" {
@@ -83,6 +102,12 @@ func (t TargetFlags) resolve(env func(string) string, def Role, choose func(conf
 	if t.Credential == "" && t.Config == "" {
 		t.Credential = env("DENGBEI_CREDENTIAL")
 	}
+	return t
+}
+
+// resolve has choose finish a target that uses the node's own credentials.
+func (t TargetFlags) resolve(env func(string) string, def Role, choose func(config.Config, *rpc.Target) error) (rpc.Target, error) {
+	t = t.withEnvironment(env)
 	if t.As != "" && !identity.ValidAccount(t.As) {
 		return rpc.Target{}, term.Usage(message.New("usage.account", "value", fmt.Sprintf("%q", t.As)))
 	}

@@ -71,13 +71,13 @@ func (w *world) plainCarrier() {
 	c := pick(w, w.records, (*record).usable).centre
 	for _, k := range c.carriers {
 		if k.set == "" {
-			c.custodian.do("carrier check", k.dir)
+			c.custodian.do("carrier check --own-disk", k.dir)
 		} else {
 			c.custodian.do("carrier set check", k.dir)
 		}
 	}
 	dir := w.path("K")
-	c.custodian.do("carrier write", dir, "--set", w.name("set"))
+	c.custodian.do("carrier write --own-disk", dir, "--set", w.name("set"))
 	w.addCarrier(c, dir, "")
 }
 
