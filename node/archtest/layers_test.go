@@ -23,7 +23,7 @@ func nodeGroups() []group {
 		{"trust", []string{"signer", "keyring", "approval", "ledger", "chain", "replica"}},
 		{"store", []string{"volumes", "objectstore", "filestore", "fetch", "snapshotpath", "storedbag", "earlyread", "orderhandoff", "storage", "loss", "payload", "guard"}},
 		{"network", []string{"reach", "corroboration", "checkpoint", "cluster", "witnessing", "integrity", "offsite"}},
-		{"holdings", []string{"inspection", "suspect", "scheduling", "visibility", "recordinfo", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
+		{"holdings", []string{"inspection", "scheduling", "visibility", "recordinfo", "suspect", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "successor", "settings"}},
 		{"accession", []string{"importfolder", "importplan", "importreport", "exclusion", "amendment", "series", "ingest", "conversion", "rescan", "importer"}},
 		{"access", []string{"verification", "papercheck", "retrieval", "viewer"}},

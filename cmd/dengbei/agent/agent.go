@@ -40,6 +40,7 @@ type Request struct {
 	Corrects string // ID of the returned submission that it replaces, or ""
 	Amends   string // number of the record whose place it takes, or ""
 	Series   string // that it is a version of, if the centre knows series; or ""
+	Agent    string // tells this job's versions from those of a job with the same series on another machine
 }
 
 // Parcel is a submission as it was described.
@@ -297,6 +298,9 @@ func (a *Agent) deliver(ctx context.Context, log *slog.Logger, job *Job, j *jour
 	}
 	if r.Series != "" {
 		r.Amends = "" // it is the next version, and the earlier ones stay in force
+		if r.Agent, err = j.agentName(); err != nil {
+			return err
+		}
 	}
 	p, err := a.centre.Pack(ctx, r)
 	if err != nil {

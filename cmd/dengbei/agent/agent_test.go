@@ -98,6 +98,7 @@ type centre struct {
 	nameless bool                // it calls records registered without a number
 	lost     bool                // it was recovered, and has no receipts
 	refuse   func(*Parcel) error // of what is sent; may be nil
+	agents   []string            // named in what was packed
 }
 
 var errLost = errors.New("the line broke")
@@ -111,6 +112,7 @@ func (c *centre) lose() error {
 }
 
 func (c *centre) Pack(_ context.Context, r Request) (*Parcel, error) {
+	c.agents = append(c.agents, r.Agent)
 	h := sha256.New()
 	err := filepath.WalkDir(r.Folder, func(path string, e fs.DirEntry, err error) error {
 		if err != nil || e.IsDir() {
@@ -522,5 +524,20 @@ func TestStatusShowsASuspectVersionUntilItIsConfirmed(t *testing.T) {
 		if s, err := a.config.Statuses(now); err != nil || s[0].Suspect != c.suspect || s[0].OK != (c.suspect == "") {
 			t.Errorf("status %+v, %v; want suspect %q", s, err, c.suspect)
 		}
+	}
+}
+
+func TestTwoAgentsWithOneJobNameDiffer(t *testing.T) {
+	c := &centre{have: map[string]string{}, decision: registered}
+	for range 2 {
+		folder := t.TempDir()
+		put(t, filepath.Join(folder, "Monday", "a.txt"), "a")
+		put(t, filepath.Join(folder, "Tuesday", "a.txt"), "b")
+		if err := newAgent(t, c, Job{Name: "j", Folder: folder, Series: "db", Every: time.Minute}).Once(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := c.agents; len(got) != 4 || got[0] != got[1] || got[2] != got[3] || got[0] == got[2] {
+		t.Errorf("the versions name the agents %q; want one name for each agent", got)
 	}
 }

@@ -2,6 +2,7 @@ package agent
 
 import (
 	"cmp"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +17,7 @@ import (
 // journal is what one job remembers, below <state>/<job>:
 //
 //	job.json                      when it ran, and what was wrong
+//	agent.json                    a random part of the name that its versions carry
 //	deliveries/<ID>/              one delivery: delivery.json, which makes it count, and beside it
 //	    submission.json             the description, before anything was sent
 //	    receipt.json <number>.cert  what the centre gave for it
@@ -28,6 +30,7 @@ type journal struct {
 // Names in a journal.
 const (
 	jobFile         = "job.json"
+	agentFile       = "agent.json"
 	deliveriesName  = "deliveries"
 	deliveryFile    = "delivery.json"
 	descriptionFile = "submission.json"
@@ -121,6 +124,22 @@ func (j *journal) job(now time.Time) (jobState, error) {
 }
 
 func (j *journal) setJob(s jobState) error { return writeJSON(filepath.Join(j.dir, jobFile), s) }
+
+// agentName returns the name of this job on this machine. Neither part would do alone: many machines keep a default host name, and a
+// cloned one has the journal of its original.
+func (j *journal) agentName() (string, error) {
+	host, err := os.Hostname()
+	if err != nil {
+		return "", fmt.Errorf("name of this machine: %w", err)
+	}
+
+	path, random := filepath.Join(j.dir, agentFile), rand.Text()[:8]
+	there, err := readJSON(path, &random)
+	if err == nil && !there {
+		err = writeJSON(path, random)
+	}
+	return host + " " + random, err
+}
 
 // begin writes a delivery down, before a byte of it is sent.
 func (j *journal) begin(d *Delivery, p *Parcel) error {

@@ -116,7 +116,7 @@ func jobText(w io.Writer, s agent.Status) {
 	}
 	fmt.Fprintf(w, "\t%d received, %d with certificates, %d without a receipt yet\n", s.Received, s.Certified, s.Unsent)
 	if s.Kept > 0 {
-		fmt.Fprintf(w, "\t%d dumps stay on this machine until another centre has them, or a later one\n", s.Kept)
+		fmt.Fprintf(w, "\t%d dumps stay on this machine until another centre has them and their key is escrowed, or until a later one replaces them\n", s.Kept)
 	}
 	if s.Trouble != "" {
 		fmt.Fprintf(w, "\t%s\n", term.Safe(s.Trouble))
@@ -249,6 +249,9 @@ func (c *agentCentre) Pack(ctx context.Context, r agent.Request) (*agent.Parcel,
 	}
 	for _, name := range slices.Sorted(maps.Keys(r.Job.Metadata)) {
 		d.Metadata = append(d.Metadata, intake.Element{Name: name, Value: r.Job.Metadata[name]})
+	}
+	if r.Agent != "" {
+		d.Metadata = append(d.Metadata, intake.Element{Name: intake.AgentElement, Value: r.Agent})
 	}
 	if d.Columns, err = ReadColumns(r.Job.Columns); err != nil {
 		return nil, err

@@ -208,6 +208,7 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 	if err := a.sealPackage(rec, contents, hidden); err != nil {
 		return nil, bag, err
 	}
+	recordinfo.SealAgent(hidden, rec)
 	if err := recordinfo.SealCaveats(hidden, caveats); err != nil {
 		return nil, bag, err
 	}

@@ -48,6 +48,8 @@ func describeSuspect(v suspect.Version) *message.Message {
 		return message.New("version.empty", "record", record, "name", series)
 	case suspect.Collapsed:
 		return message.New("version.collapsed", "record", record, "name", series)
+	case suspect.Incomplete:
+		return message.New("version.incomplete", "record", record, "name", series)
 	default:
 		return message.New("version.reload_failed", "record", record, "name", series)
 	}

@@ -7,6 +7,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/registry"
@@ -109,11 +110,24 @@ func (f *Finder) read(unit, name string) (History, error) {
 		}
 		// Without a size, as after a purge, a version neither counts nor expires.
 		if hidden, err := f.keys.OpenHidden(rec.GetContent().GetSealed()); err == nil {
-			_, h[i].sizeBytes = hidden.Payload()
-			h[i].measured = true
+			h[i].measure(hidden)
 		}
 	}
 	return h, nil
+}
+
+// measure takes from the sealed fields what a version is judged by.
+func (v *Version) measure(hidden keyring.Hidden) {
+	caveats, err := recordinfo.CaveatsOf(hidden)
+	if err != nil {
+		return
+	}
+
+	for _, c := range caveats {
+		v.caveats = append(v.caveats, c.GetCode())
+	}
+	_, v.sizeBytes = hidden.Payload()
+	v.agent, v.measured = hidden.Fields[recordinfo.SealedAgent], true
 }
 
 // Mark returns the newest confirmation or failed reload of a version, or nil.

@@ -16,7 +16,8 @@ type Reason string
 // The reasons.
 const (
 	Empty        Reason = "empty"
-	Collapsed    Reason = "collapsed" // less than half of the largest version since the last confirmation
+	Collapsed    Reason = "collapsed"  // less than half of the largest version since the last confirmation
+	Incomplete   Reason = "incomplete" // its inspection has found that a dump lacks data
 	ReloadFailed Reason = "reload-failed"
 )
 
@@ -31,11 +32,27 @@ type Version struct {
 
 	measured  bool // sizeBytes is known
 	sizeBytes uint64
+	caveats   []string   // codes of what its dumps may lack
+	agent     string     // the agent that made it, if it says
 	mark      life.Event // the newer of ReloadFailed and VersionConfirmed, if any
 	restart   bool       // see restartFactor
 }
 
 func (v Version) good() bool { return v.measured && v.Reason == "" && !registry.Blocked(v.Record) }
+
+// lacksData reports a caveat that comes from a failed run. The others can come with every dump of a database, and are no reason for an alarm.
+func (v Version) lacksData() bool {
+	return slices.ContainsFunc(v.caveats, func(code string) bool {
+		return code == "dump_cut" || code == "dump_failed" || code == "dump_unproven" || code == "dump_rows"
+	})
+}
+
+// standsFor reports whether v can take the place of another version. Two agents with one job name dump different databases into one
+// series, and a version with a further caveat may lack what the other has.
+func (v Version) standsFor(other Version) bool {
+	furtherCaveat := slices.ContainsFunc(v.caveats, func(code string) bool { return !slices.Contains(other.caveats, code) })
+	return v.agent == other.agent && !furtherCaveat
+}
 
 func (v Version) inForce() bool {
 	return registry.StateOf(v.Record) == life.Registered && !registry.Blocked(v.Record)
@@ -59,6 +76,8 @@ func (h History) judge() {
 			v.Reason = Empty
 		case 2*v.sizeBytes < largest:
 			v.Reason = Collapsed
+		case v.lacksData():
+			v.Reason = Incomplete
 		}
 		v.restart = v.sizeBytes > restartFactor*largest
 		largest = max(largest, v.sizeBytes)
@@ -85,32 +104,40 @@ func (h History) open() (open []Version, lastGood *registrypb.Record) {
 // cannot be restored. The registry's own conditions apply in addition.
 func (h History) Expirable(rule *registrypb.RetentionRule, nowMillis int64, lost func(numbers ...string) bool) map[uint64]bool {
 	out := map[uint64]bool{}
-	replaced := false // a later good version is as old as the rule's days
-	needed := false   // the next good version is the last before a failed reload
+	var successors []Version    // later good versions that are as old as the rule's days
+	needed := map[string]bool{} // by agent: its next good version is the last before a failed reload
 	for _, v := range slices.Backward(h) {
+		replaced := slices.ContainsFunc(successors, func(later Version) bool {
+			return later.standsFor(v) || v.Reason != "" && later.agent == v.agent
+		})
 		goes := replaced && v.measured && !registry.Blocked(v.Record)
 		switch {
 		case !v.inForce():
 		case v.Reason == ReloadFailed:
-			goes, needed = false, true
+			goes, needed[v.agent] = false, true
 		case v.good() && !lost(v.Record.GetNumber()):
-			goes, needed = goes && !needed, false
-			replaced = replaced || registry.KeptUntil(&registrypb.RetentionRule{Daily: rule.GetDaily()}, v.Record, nil) <= nowMillis
+			goes, needed[v.agent] = goes && !needed[v.agent], false
+			if !replaced && registry.KeptUntil(&registrypb.RetentionRule{Daily: rule.GetDaily()}, v.Record, nil) <= nowMillis {
+				successors = append(successors, v)
+			}
 		}
 		out[v.Record.GetVersion()] = goes
 	}
-	var previous *registrypb.Record // the first good version of a week, month or year is kept for that period
-	for _, v := range h {
-		if v.restart {
-			previous = nil
-		}
-		if !v.good() {
-			continue
-		}
-		if registry.KeptUntil(rule, v.Record, previous) > nowMillis {
+
+	for i, v := range h { // the first good version of a week, month or year is kept for that period
+		if v.good() && registry.KeptUntil(rule, v.Record, h.previous(i)) > nowMillis {
 			delete(out, v.Record.GetVersion())
 		}
-		previous = v.Record
 	}
 	return out
+}
+
+// previous returns the last good version before h[i] that stands for it, or nil if there is none since a restart.
+func (h History) previous(i int) *registrypb.Record {
+	for at := i; at > 0 && !h[at].restart; at-- {
+		if earlier := h[at-1]; earlier.good() && earlier.standsFor(h[i]) {
+			return earlier.Record
+		}
+	}
+	return nil
 }

@@ -12,7 +12,7 @@ import (
 )
 
 // Each row has a version a day from Monday, 1 January, and is judged a day after the last. A letter after a size says that the version
-// is confirmed, failed its reload, or is blocked, purged or lost.
+// is confirmed, failed its reload, or is blocked, purged or lost; or that it lacks a table, may be rounded, or is another agent's.
 func TestHistory(t *testing.T) {
 	daily := &registrypb.RetentionRule{Daily: 1}
 	for _, tt := range []struct {
@@ -37,18 +37,31 @@ func TestHistory(t *testing.T) {
 		{"a bad Monday", "9 9 9 9 9 9 9 1 9 9 9", &registrypb.RetentionRule{Daily: 1, Weekly: 1}, "9b", ""},
 		{"an empty first of the month", "0 900 900 900", &registrypb.RetentionRule{Daily: 1, Monthly: 1}, "24", ""},
 		{"error text as the first version", "37 900 900 900", &registrypb.RetentionRule{Daily: 1, Yearly: 1}, "124", ""},
+		{"a table is missing", "900 900 900t 900t", daily, "234", "34"},
+		{"the table is back", "900 900t 900", daily, "3", ""},
+		{"a lasting caveat", "900r 900r 900r", daily, "3", ""},
+		{"a new caveat", "900 900 900r 900r 900r", daily, "25", ""},
+		{"the first of the month has a caveat", "900r 900 900 900", &registrypb.RetentionRule{Daily: 1, Monthly: 1}, "124", ""},
+		{"two agents", "900 800a 900 800a 800a", daily, "35", ""},
+		{"the month of two agents", "900 800a 900 800a 900 800a", &registrypb.RetentionRule{Daily: 1, Monthly: 1}, "1256", ""},
+		{"the smaller database of another agent", "900 37a 900", daily, "23", ""},
 	} {
 		var h History
 		at := time.Date(2029, 1, 1, 4, 0, 0, 0, time.UTC)
 		for i, word := range strings.Fields(tt.sizes) {
-			size, _ := strconv.ParseUint(strings.TrimRight(word, "cfbpl"), 10, 64)
+			size, _ := strconv.ParseUint(strings.TrimRight(word, "cfbpltra"), 10, 64)
 			letter := word[len(word)-1]
 			rec := &registrypb.Record{Number: string(letter), Version: uint64(i + 1), RegisteredAtMillis: at.UnixMilli()}
 			if letter == 'b' || letter == 'p' {
 				rec.BlockedAtMillis = 1
 			}
 			mark := map[byte]life.Event{'c': life.VersionConfirmed, 'f': life.ReloadFailed}[letter]
-			h, at = append(h, Version{Record: rec, measured: letter != 'p', sizeBytes: size, mark: mark}), at.AddDate(0, 0, 1)
+			v := Version{Record: rec, measured: letter != 'p', sizeBytes: size, mark: mark}
+			v.caveats = map[byte][]string{'t': {"dump_rows"}, 'r': {"dump_rounded"}}[letter]
+			if letter == 'a' {
+				v.agent = "another"
+			}
+			h, at = append(h, v), at.AddDate(0, 0, 1)
 		}
 		h.judge()
 		var kept, open string
