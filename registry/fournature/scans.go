@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"dengbei/registry/structure"
 )
 
 // Codes of the notes in which X-2 says how far scans were searched. They are no questions, so they hold up no officer.
@@ -22,7 +24,13 @@ func (e *examined) mayBeScan() bool {
 
 // noteUnsearched counts a file if it may be a scan, and OCR has not read the head of each page.
 func (in *inspection) noteUnsearched(e *examined) {
-	if !e.mayBeScan() || in.p.ScanSearched != nil && in.p.ScanSearched(e.record, e.file.Path) {
+	if !e.mayBeScan() {
+		return
+	}
+
+	// Decoders pass over damaged data without a word, so what OCR has read may not be what the page said.
+	isDamaged := slices.ContainsFunc(e.problems, func(p problem) bool { return p.code == string(structure.Damaged) })
+	if !isDamaged && in.p.ScanSearched != nil && in.p.ScanSearched(e.record, e.file.Path) {
 		return
 	}
 	if in.unsearchedScans++; in.unsearchedScans == 1 {

@@ -27,13 +27,15 @@ func TestMarkInTheSubjectOfAnOutlookMessage(t *testing.T) {
 func TestScansAreFoundInArchivesAndMail(t *testing.T) {
 	scan := string(structuretest.ScannedTIFF())
 	b := zipped(t, "a.txt", "text", "b.zip", string(zipped(t, "c.tif", scan)), "d.eml", "Content-Type: image/tiff; name=e.tif\n\n"+scan,
-		"f.docx", string(zipped(t, "word/document.xml", "<a/>", "word/media/1.tif", scan)), "g.docx", string(zipped(t, "word/document.xml", "<a/>")))
+		"f.docx", string(zipped(t, "word/document.xml", "<a/>", "word/media/1.tif", scan)), "g.docx", string(zipped(t, "word/document.xml", "<a/>")),
+		"h.ofd", string(zipped(t, "OFD.xml", "<a/>", "Page.xml", "<PathObject><AbbreviatedData/></PathObject>")),
+		"i.ofd", string(zipped(t, "OFD.xml", "<a/>", "Page.xml", "<TextObject/>")), "j.jpg", "\x00\x00\x00\x18ftypheic")
 	var got []Location
 	err := Scans(t.Context(), File{Content: bytes.NewReader(b), Size: int64(len(b))}, func(at Location, _ *io.SectionReader) error {
 		got = append(got, at)
 		return nil
 	})
-	if want := []Location{{"b.zip/c.tif", ""}, {"d.eml", "e.tif"}, {"f.docx", ""}}; err != nil || !slices.Equal(got, want) {
+	if want := []Location{{"b.zip/c.tif", ""}, {"d.eml", "e.tif"}, {"f.docx", ""}, {"h.ofd", ""}, {"j.jpg", ""}}; err != nil || !slices.Equal(got, want) {
 		t.Errorf("Scans visits %v, %v; want %v", got, err, want)
 	}
 }

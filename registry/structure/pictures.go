@@ -16,8 +16,13 @@ func isForeignPicture(name string) bool {
 	return slices.Contains(foreignPictures, strings.ToLower(path.Ext(name)))
 }
 
-func isWebP(head []byte) bool {
-	return hasPrefix(head, "RIFF") && hasPrefix(head[min(len(head), 8):], "WEBP")
+// IsForeignPhotograph reports a file that begins as WebP, HEIF or AVIF. Telephones and browsers save pages so, and nothing here decodes them.
+func IsForeignPhotograph(head []byte) bool {
+	if len(head) < 12 {
+		return false
+	}
+	isHEIF := hasPrefix(head[4:], "ftyp") && hasPrefix(head[8:], "heic", "heix", "heim", "heis", "hevc", "mif1", "msf1", "avif", "avis")
+	return isHEIF || hasPrefix(head, "RIFF") && hasPrefix(head[8:], "WEBP")
 }
 
 // compoundPictures show a picture in a compound file: its own signature, or the header of an OfficeArt record that holds a DIB, TIFF, EMF or WMF.
@@ -39,7 +44,7 @@ func (x *examiner) mayShowScan(f File, head []byte) bool {
 	switch {
 	case isPreview, litter.Is(f.Name, f.Size):
 		return false
-	case isImage(head), isWebP(head), isForeignPicture(name):
+	case isImage(head), IsForeignPhotograph(head), isForeignPicture(name):
 		return true
 	case hasPrefix(head, oleMagic):
 		return contains(compoundPictures...)

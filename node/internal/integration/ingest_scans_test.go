@@ -113,6 +113,11 @@ func TestEveryPageIsReadForAPolicy(t *testing.T) {
 		t.Errorf("a package: %s", got)
 	}
 
+	id = c.Received(t, string(structuretest.ScannedTIFF()[:1000])+"text:通知")
+	if got := c.scanFindings(t, id); got != "MANUAL, pages_read 1 1, scans_unsearched" || c.State(t, id).Phase != intake.Inspected {
+		t.Errorf("a damaged picture that OCR has read without complaint: %s, %s", got, c.State(t, id).Phase)
+	}
+
 	c.Pipeline.OCR = func(context.Context, string, io.ReaderAt, int64, render.HeadQuery) (render.Heads, error) {
 		return render.Heads{}, nil // as for a format that it does not take
 	}

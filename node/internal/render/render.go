@@ -188,6 +188,8 @@ func (r *Renderer) ReadHeads(ctx context.Context, name string, content io.Reader
 	}
 	kind, err := document.Detect(name, content, size)
 	switch {
+	case err == nil && kind == document.Unknown && document.IsForeignPhotograph(content): // a scan that cannot be read, and not a file without scans
+		return Heads{}, document.ErrUnsupported
 	case err != nil, kind == document.Unknown, kind == document.Plain, kind == document.Delimited, kind == document.Workbook:
 		return Heads{}, err
 	case q.Later && !q.Every && (kind == document.Image || kind == document.JPEG2000):

@@ -1,11 +1,15 @@
 package document
 
-import "errors"
+import (
+	"errors"
+	"image"
+	"strings"
+)
 
 // HeadQuery says which pages of a file are searched for a secrecy mark. The zero value means the first two.
 type HeadQuery struct {
 	Later bool // the file follows the first two images of its item: none, if it is one more single image
-	Every bool // all, a few at a time
+	Every bool // all, a few at a time, and also pages of text with a small picture, outlines or a stamp
 	From  int  // with Every: [Heads.Next] of the call before
 }
 
@@ -21,7 +25,7 @@ type Heads struct {
 type Head struct {
 	Page    int    // from 1; 0 for a picture in an Office file
 	Text    string // the lines that may hold a mark, some in several readings
-	Failure string // why it was not read
+	Failure string // why it was not read, or not all of it
 }
 
 const firstPages, pagesAtOnce = 2, 16
@@ -53,9 +57,9 @@ func (e *Engine) ReadHeads(f File, q HeadQuery) (h Heads, err error) {
 	}
 	for page := q.From; page < min(end, h.Pages); page++ {
 		e.cfg.Step(e.cfg.Timeout)
-		switch text, scanned, err := e.readHead(doc, page); {
+		switch text, scanned, err := e.readHead(doc, page, q.Every); {
 		case err != nil:
-			h.Heads = append(h.Heads, Head{Page: page + 1, Failure: err.Error()})
+			h.Heads = append(h.Heads, Head{Page: page + 1, Text: text, Failure: err.Error()})
 		case scanned:
 			h.Heads = append(h.Heads, Head{Page: page + 1, Text: text})
 		default:
@@ -68,22 +72,33 @@ func (e *Engine) ReadHeads(f File, q HeadQuery) (h Heads, err error) {
 	return h, nil
 }
 
-func (e *Engine) readHead(doc document, page int) (_ string, scanned bool, err error) {
+func (e *Engine) readHead(doc document, page int, every bool) (_ string, scanned bool, err error) {
 	defer blame(&err)
 	text, errText := doc.text(page)
 	graphics, err := graphicsOf(doc, page)
-	if err := errors.Join(errText, err); err != nil || !graphics.scanned(text) {
+	if err := errors.Join(errText, err); err != nil {
 		return "", false, err
 	}
+	if isRead := graphics.scanned(text) || every && (graphics.pictures > 0 || graphics.segments > 0 || isStamped(doc, page)); !isRead {
+		return "", false, nil
+	}
+
 	var notes Notes
-	inks, err := drawInks(doc, page, &notes)
+	inks, beneath, err := drawInks(doc, page, &notes)
 	if err == nil && lacksPicture(doc, page, inks[0].Pix) {
 		err = errUndecoded
 	}
-	if err == nil {
-		text, err = e.markLines(inks)
+	if err != nil {
+		return "", true, err
 	}
-	if err == nil && text == "" && notes.Incomplete {
+
+	text, err = e.markLines(inks)
+	if err == nil && beneath != nil { // by itself: it repeats most characters, which would use up the readings of the others
+		var more string
+		more, err = e.markLines([]*image.Gray{beneath})
+		text = strings.TrimSpace(text + "\n" + more)
+	}
+	if err == nil && notes.Incomplete {
 		err = ErrUnsupported
 	}
 	return text, true, err
@@ -101,6 +116,9 @@ func (e *Engine) pastedHeads(f File, q HeadQuery) (h Heads, _ error) {
 			break
 		}
 		if !p.Kind.IsImage() {
+			if q.Every && p.Kind == Unknown { // a metafile, which counts as a page that was not read
+				h.Pages++
+			}
 			continue
 		}
 		wanted := large < firstPages

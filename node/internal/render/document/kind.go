@@ -12,6 +12,7 @@ import (
 	"dengbei/node/internal/render/office"
 	"dengbei/node/internal/render/tiff"
 	"dengbei/registry/delivery"
+	"dengbei/registry/structure"
 )
 
 // Kind is how a file is read.
@@ -77,6 +78,13 @@ func Detect(name string, content io.ReaderAt, size int64) (Kind, error) {
 		return Delimited, nil
 	}
 	return Plain, nil
+}
+
+// IsForeignPhotograph is [structure.IsForeignPhotograph] for a file.
+func IsForeignPhotograph(content io.ReaderAt) bool {
+	head := make([]byte, 12)
+	n, _ := content.ReadAt(head, 0) // a shorter file is none
+	return structure.IsForeignPhotograph(head[:n])
 }
 
 func readHead(content io.ReaderAt, size, maxBytes int64) ([]byte, error) {

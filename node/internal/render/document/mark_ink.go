@@ -7,20 +7,21 @@ import (
 
 const white = 255
 
-// drawInks returns a page as [inksOf] does. A grey image that needs no change is spared the way through colour, a quarter of its cost.
-func drawInks(doc document, page int, notes *Notes) ([]*image.Gray, error) {
+// drawInks returns a page as [inksOf] and [beneathRed] do. A grey image that needs no change is spared the way through colour, a quarter
+// of its cost.
+func drawInks(doc document, page int, notes *Notes) (inks []*image.Gray, beneath *image.Gray, _ error) {
 	const pixels = ocrPixels * 2 / 3 // 150 to 300 dpi on A4
 	p, isPicture := doc.(picture)
 	if !isPicture {
 		img, err := doc.draw(page, pixels, notes)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
-		return inksOf(grey(img), img), nil
+		return inksOf(grey(img), img), beneathRed(img), nil
 	}
 	img, err := decodeImage(p.content)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	h, size := readImageHeader(p.content), img.Bounds().Size()
 	if g, ok := img.(*image.Gray); ok && max(size.X, size.Y) < ocrPixels && h.orientation <= 1 && (h.aspect == 0 || h.aspect == 1) {
@@ -28,10 +29,10 @@ func drawInks(doc document, page int, notes *Notes) ([]*image.Gray, error) {
 		for y := range size.Y {
 			copy(ink.Pix[y*size.X:][:size.X], g.Pix[y*g.Stride:])
 		}
-		return inksOf(ink, nil), nil
+		return inksOf(ink, nil), nil, nil
 	}
 	colour := h.apply(img, pixels)
-	return inksOf(grey(colour), colour), nil
+	return inksOf(grey(colour), colour), beneathRed(colour), nil
 }
 
 // inksOf returns a page with white paper. A stamp may lie across print, so red ink comes again by itself, and a dark page also as a negative.
@@ -61,6 +62,27 @@ func inksOf(page *image.Gray, colour *image.RGBA) []*image.Gray {
 		}
 	}
 	return inks
+}
+
+// beneathRed returns the red channel of a page, in which a red stamp is nearly as light as paper and the print under it stays dark.
+// It returns nil for a page without red ink.
+func beneathRed(colour *image.RGBA) *image.Gray {
+	const minRedPixels = 100 // fewer are a scanner's colour fringes
+	channel, red := image.NewGray(colour.Rect), 0
+	for i := range channel.Pix {
+		r, g := int(colour.Pix[4*i]), int(colour.Pix[4*i+1])
+		if r-g >= redness {
+			red++
+			r = min(r+(r-g), white) // dark red ink would still pass for print
+		}
+		channel.Pix[i] = uint8(r)
+	}
+	if red < minRedPixels {
+		return nil
+	}
+
+	whiten(channel)
+	return channel
 }
 
 // inkShade is the threshold of [eachComponent] on white paper.

@@ -57,3 +57,29 @@ func (d *pdfDocument) annotationMissing(page, index int) bool {
 	}
 	return !has("AP")
 }
+
+// isStamped reports a PDF page with a stamp or a signature, whose picture is not among the page's objects.
+func isStamped(doc document, page int) bool {
+	d, isPDF := doc.(*pdfDocument)
+	if !isPDF {
+		return false
+	}
+
+	pdf := d.engine.pdf
+	annotations, err := pdf.FPDFPage_GetAnnotCount(&requests.FPDFPage_GetAnnotCount{Page: d.page(page)})
+	if err != nil {
+		return true
+	}
+	for i := range annotations.Count {
+		a, err := pdf.FPDFPage_GetAnnot(&requests.FPDFPage_GetAnnot{Page: d.page(page), Index: i})
+		if err != nil {
+			continue // a deleted annotation leaves a null
+		}
+		kind, err := pdf.FPDFAnnot_GetSubtype(&requests.FPDFAnnot_GetSubtype{Annotation: a.Annotation})
+		_, _ = pdf.FPDFPage_CloseAnnot(&requests.FPDFPage_CloseAnnot{Annotation: a.Annotation}) // it was only read
+		if err != nil || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_STAMP || kind.Subtype == enums.FPDF_ANNOT_SUBTYPE_WIDGET {
+			return true
+		}
+	}
+	return false
+}
