@@ -101,6 +101,21 @@ func TestDeliveryInParts(t *testing.T) {
 		t.Errorf("handed in whole it is %+v", whole)
 	}
 
+	// A catalogue that is announced without its files shows no mark, so the part is searched.
+	marked, markedPackage := filepath.Join(o.dir, "marked"), filepath.Join(o.dir, "marked package")
+	clitest.WriteFile(t, filepath.Join(marked, "通知.txt"), []byte("机密★10年\n通知\n"))
+	o.run(t, 0, "pack", marked, "--disc-gb", "0.01", "--unit", "某单位", "-o", markedPackage)
+	catalogue := filepath.Join(markedPackage, "marked package-目录")
+	s = submit(0, append(unit, catalogue)...)
+	submit(1, append(unit, "--continue", s.ID, filepath.Join(markedPackage, "盘01"))...)
+	if again := submit(0, append(unit, catalogue)...); again.Submission.Lacking.Files != 1 {
+		t.Errorf("after a part with a mark it is %+v", again)
+	}
+	s = submit(0, append(unit, catalogue, "--statement", "已解密")...)
+	if whole := submit(0, append(unit, "--continue", s.ID, filepath.Join(markedPackage, "盘01"))...); whole.Receipt.Submission != s.ID {
+		t.Errorf("with a statement it is %+v", whole)
+	}
+
 	// A machine without a network makes the package. Its catalogue is carried to another one, and the disc to the centre.
 	packed := filepath.Join(o.dir, "package")
 	o.run(t, 0, "pack", folder, "--disc-gb", "0.01", "--unit", "某单位", "-o", packed)

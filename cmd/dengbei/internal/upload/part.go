@@ -359,9 +359,14 @@ func SendPart(ctx context.Context, con *term.Console, c *rpc.Client, id, carrier
 			sizeBytes += int64(f.GetSizeBytes()) - int64(f.GetOffset())
 		}
 	}
+	part := newPart(id, lacking, here, nil)
+	if err := part.checkSecrecy(ctx, con, c.Submissions); err != nil {
+		return nil, err
+	}
+
 	sending := con.NewProgress("sending", sizeBytes, true)
 	defer sending.End()
-	part := newPart(id, lacking, here, func(n int) { sending.Add(int64(n)) })
+	part.sent = func(n int) { sending.Add(int64(n)) }
 	if carrier != "" {
 		part.carrier = &search.seen
 	}
