@@ -884,6 +884,7 @@ type ItemProofReply struct {
 	AuthorityName     string                 `protobuf:"bytes,6,opt,name=authority_name,json=authorityName,proto3" json:"authority_name,omitempty"` // as in CertificateReply
 	UnitName          string                 `protobuf:"bytes,7,opt,name=unit_name,json=unitName,proto3" json:"unit_name,omitempty"`                // at the registration
 	Changes           []*LaterEvent          `protobuf:"bytes,8,rep,name=changes,proto3" json:"changes,omitempty"`                                  // of this item, as in RecordStatus
+	Caveats           []*Caveat              `protobuf:"bytes,68,rep,name=caveats,proto3" json:"caveats,omitempty"`                                 // of its record, without names
 	unknownFields     protoimpl.UnknownFields
 	sizeCache         protoimpl.SizeCache
 }
@@ -977,6 +978,13 @@ func (x *ItemProofReply) GetUnitName() string {
 func (x *ItemProofReply) GetChanges() []*LaterEvent {
 	if x != nil {
 		return x.Changes
+	}
+	return nil
+}
+
+func (x *ItemProofReply) GetCaveats() []*Caveat {
+	if x != nil {
+		return x.Caveats
 	}
 	return nil
 }
@@ -1469,7 +1477,7 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x0fShowItemRequest\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12'\n" +
 	"\x0fwith_correction\x18< \x01(\bR\x0ewithCorrection\x12#\n" +
-	"\ras_registered\x18= \x01(\bR\fasRegistered\"\xda\x02\n" +
+	"\ras_registered\x18= \x01(\bR\fasRegistered\"\x8d\x03\n" +
 	"\x0eItemProofReply\x12-\n" +
 	"\x12conversion_differs\x18C \x01(\bR\x11conversionDiffers\x12\x14\n" +
 	"\x05proof\x18\x01 \x01(\fR\x05proof\x12\x16\n" +
@@ -1479,7 +1487,8 @@ const file_node_nodepb_item_proto_rawDesc = "" +
 	"\x05check\x18\x05 \x01(\v2\x1b.dengbei.node.v1.PaperCheckR\x05check\x12%\n" +
 	"\x0eauthority_name\x18\x06 \x01(\tR\rauthorityName\x12\x1b\n" +
 	"\tunit_name\x18\a \x01(\tR\bunitName\x125\n" +
-	"\achanges\x18\b \x03(\v2\x1b.dengbei.node.v1.LaterEventR\achanges\"*\n" +
+	"\achanges\x18\b \x03(\v2\x1b.dengbei.node.v1.LaterEventR\achanges\x121\n" +
+	"\acaveats\x18D \x03(\v2\x17.dengbei.node.v1.CaveatR\acaveats\"*\n" +
 	"\x10ItemOrderRequest\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\"<\n" +
 	"\x0eItemOrderReply\x12\x14\n" +
@@ -1555,6 +1564,7 @@ var file_node_nodepb_item_proto_goTypes = []any{
 	(*ItemStart)(nil),        // 14: dengbei.node.v1.ItemStart
 	(*PaperCheck)(nil),       // 15: dengbei.node.v1.PaperCheck
 	(*LaterEvent)(nil),       // 16: dengbei.node.v1.LaterEvent
+	(*Caveat)(nil),           // 17: dengbei.node.v1.Caveat
 }
 var file_node_nodepb_item_proto_depIdxs = []int32{
 	3,  // 0: dengbei.node.v1.Item.files:type_name -> dengbei.node.v1.ItemFile
@@ -1566,23 +1576,24 @@ var file_node_nodepb_item_proto_depIdxs = []int32{
 	6,  // 6: dengbei.node.v1.ItemRevision.changes:type_name -> dengbei.node.v1.ElementChange
 	15, // 7: dengbei.node.v1.ItemProofReply.check:type_name -> dengbei.node.v1.PaperCheck
 	16, // 8: dengbei.node.v1.ItemProofReply.changes:type_name -> dengbei.node.v1.LaterEvent
-	13, // 9: dengbei.node.v1.GetItemsReply.start:type_name -> dengbei.node.v1.ItemsStart
-	14, // 10: dengbei.node.v1.GetItemsReply.item:type_name -> dengbei.node.v1.ItemStart
-	3,  // 11: dengbei.node.v1.GetItemsReply.file:type_name -> dengbei.node.v1.ItemFile
-	0,  // 12: dengbei.node.v1.ItemStart.item:type_name -> dengbei.node.v1.Item
-	7,  // 13: dengbei.node.v1.Items.Show:input_type -> dengbei.node.v1.ShowItemRequest
-	7,  // 14: dengbei.node.v1.Items.Proof:input_type -> dengbei.node.v1.ShowItemRequest
-	11, // 15: dengbei.node.v1.Items.Get:input_type -> dengbei.node.v1.GetItemsRequest
-	9,  // 16: dengbei.node.v1.ItemOrders.Order:input_type -> dengbei.node.v1.ItemOrderRequest
-	0,  // 17: dengbei.node.v1.Items.Show:output_type -> dengbei.node.v1.Item
-	8,  // 18: dengbei.node.v1.Items.Proof:output_type -> dengbei.node.v1.ItemProofReply
-	12, // 19: dengbei.node.v1.Items.Get:output_type -> dengbei.node.v1.GetItemsReply
-	10, // 20: dengbei.node.v1.ItemOrders.Order:output_type -> dengbei.node.v1.ItemOrderReply
-	17, // [17:21] is the sub-list for method output_type
-	13, // [13:17] is the sub-list for method input_type
-	13, // [13:13] is the sub-list for extension type_name
-	13, // [13:13] is the sub-list for extension extendee
-	0,  // [0:13] is the sub-list for field type_name
+	17, // 9: dengbei.node.v1.ItemProofReply.caveats:type_name -> dengbei.node.v1.Caveat
+	13, // 10: dengbei.node.v1.GetItemsReply.start:type_name -> dengbei.node.v1.ItemsStart
+	14, // 11: dengbei.node.v1.GetItemsReply.item:type_name -> dengbei.node.v1.ItemStart
+	3,  // 12: dengbei.node.v1.GetItemsReply.file:type_name -> dengbei.node.v1.ItemFile
+	0,  // 13: dengbei.node.v1.ItemStart.item:type_name -> dengbei.node.v1.Item
+	7,  // 14: dengbei.node.v1.Items.Show:input_type -> dengbei.node.v1.ShowItemRequest
+	7,  // 15: dengbei.node.v1.Items.Proof:input_type -> dengbei.node.v1.ShowItemRequest
+	11, // 16: dengbei.node.v1.Items.Get:input_type -> dengbei.node.v1.GetItemsRequest
+	9,  // 17: dengbei.node.v1.ItemOrders.Order:input_type -> dengbei.node.v1.ItemOrderRequest
+	0,  // 18: dengbei.node.v1.Items.Show:output_type -> dengbei.node.v1.Item
+	8,  // 19: dengbei.node.v1.Items.Proof:output_type -> dengbei.node.v1.ItemProofReply
+	12, // 20: dengbei.node.v1.Items.Get:output_type -> dengbei.node.v1.GetItemsReply
+	10, // 21: dengbei.node.v1.ItemOrders.Order:output_type -> dengbei.node.v1.ItemOrderReply
+	18, // [18:22] is the sub-list for method output_type
+	14, // [14:18] is the sub-list for method input_type
+	14, // [14:14] is the sub-list for extension type_name
+	14, // [14:14] is the sub-list for extension extendee
+	0,  // [0:14] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_item_proto_init() }

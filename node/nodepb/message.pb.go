@@ -153,6 +153,67 @@ func (x *LaterEvent) GetDetail() string {
 	return ""
 }
 
+// Caveat is one way in which a database dump may be incomplete, as its inspection has found.
+type Caveat struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`    // of the finding of item 2-7, such as dump_cut
+	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`  // the first files, tables or columns concerned; the report has the others
+	Count         uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"` // of all of them
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Caveat) Reset() {
+	*x = Caveat{}
+	mi := &file_node_nodepb_message_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Caveat) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Caveat) ProtoMessage() {}
+
+func (x *Caveat) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_message_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Caveat.ProtoReflect.Descriptor instead.
+func (*Caveat) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_message_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Caveat) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *Caveat) GetNames() []string {
+	if x != nil {
+		return x.Names
+	}
+	return nil
+}
+
+func (x *Caveat) GetCount() uint32 {
+	if x != nil {
+		return x.Count
+	}
+	return 0
+}
+
 var File_node_nodepb_message_proto protoreflect.FileDescriptor
 
 const file_node_nodepb_message_proto_rawDesc = "" +
@@ -170,7 +231,11 @@ const file_node_nodepb_message_proto_rawDesc = "" +
 	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x18\n" +
 	"\asubject\x18\x03 \x01(\tR\asubject\x12\x16\n" +
-	"\x06detail\x18\x04 \x01(\tR\x06detailB\x15Z\x13dengbei/node/nodepbb\x06proto3"
+	"\x06detail\x18\x04 \x01(\tR\x06detail\"H\n" +
+	"\x06Caveat\x12\x12\n" +
+	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
+	"\x05names\x18\x02 \x03(\tR\x05names\x12\x14\n" +
+	"\x05count\x18\x03 \x01(\rR\x05countB\x15Z\x13dengbei/node/nodepbb\x06proto3"
 
 var (
 	file_node_nodepb_message_proto_rawDescOnce sync.Once
@@ -184,14 +249,15 @@ func file_node_nodepb_message_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_message_proto_rawDescData
 }
 
-var file_node_nodepb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 3)
+var file_node_nodepb_message_proto_msgTypes = make([]protoimpl.MessageInfo, 4)
 var file_node_nodepb_message_proto_goTypes = []any{
 	(*MessagePart)(nil), // 0: dengbei.node.v1.MessagePart
 	(*LaterEvent)(nil),  // 1: dengbei.node.v1.LaterEvent
-	nil,                 // 2: dengbei.node.v1.MessagePart.ParamsEntry
+	(*Caveat)(nil),      // 2: dengbei.node.v1.Caveat
+	nil,                 // 3: dengbei.node.v1.MessagePart.ParamsEntry
 }
 var file_node_nodepb_message_proto_depIdxs = []int32{
-	2, // 0: dengbei.node.v1.MessagePart.params:type_name -> dengbei.node.v1.MessagePart.ParamsEntry
+	3, // 0: dengbei.node.v1.MessagePart.params:type_name -> dengbei.node.v1.MessagePart.ParamsEntry
 	1, // [1:1] is the sub-list for method output_type
 	1, // [1:1] is the sub-list for method input_type
 	1, // [1:1] is the sub-list for extension type_name
@@ -210,7 +276,7 @@ func file_node_nodepb_message_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_message_proto_rawDesc), len(file_node_nodepb_message_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   3,
+			NumMessages:   4,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -5822,67 +5822,6 @@ func (x *Record) GetCarrierSets() []string {
 	return nil
 }
 
-// Caveat is one way in which a database dump may be incomplete, as its inspection has found.
-type Caveat struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`    // of the finding of item 2-7, such as dump_cut
-	Names         []string               `protobuf:"bytes,2,rep,name=names,proto3" json:"names,omitempty"`  // the first files, tables or columns concerned; the report has the others
-	Count         uint32                 `protobuf:"varint,3,opt,name=count,proto3" json:"count,omitempty"` // of all of them
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
-}
-
-func (x *Caveat) Reset() {
-	*x = Caveat{}
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
-	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-	ms.StoreMessageInfo(mi)
-}
-
-func (x *Caveat) String() string {
-	return protoimpl.X.MessageStringOf(x)
-}
-
-func (*Caveat) ProtoMessage() {}
-
-func (x *Caveat) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[79]
-	if x != nil {
-		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
-		if ms.LoadMessageInfo() == nil {
-			ms.StoreMessageInfo(mi)
-		}
-		return ms
-	}
-	return mi.MessageOf(x)
-}
-
-// Deprecated: Use Caveat.ProtoReflect.Descriptor instead.
-func (*Caveat) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
-}
-
-func (x *Caveat) GetCode() string {
-	if x != nil {
-		return x.Code
-	}
-	return ""
-}
-
-func (x *Caveat) GetNames() []string {
-	if x != nil {
-		return x.Names
-	}
-	return nil
-}
-
-func (x *Caveat) GetCount() uint32 {
-	if x != nil {
-		return x.Count
-	}
-	return 0
-}
-
 // RecordEvent is something that happened to the record and changed no state.
 type RecordEvent struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -5900,7 +5839,7 @@ type RecordEvent struct {
 
 func (x *RecordEvent) Reset() {
 	*x = RecordEvent{}
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -5912,7 +5851,7 @@ func (x *RecordEvent) String() string {
 func (*RecordEvent) ProtoMessage() {}
 
 func (x *RecordEvent) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[80]
+	mi := &file_node_nodepb_node_proto_msgTypes[79]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -5925,7 +5864,7 @@ func (x *RecordEvent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordEvent.ProtoReflect.Descriptor instead.
 func (*RecordEvent) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{79}
 }
 
 func (x *RecordEvent) GetKind() string {
@@ -5998,7 +5937,7 @@ type Cancellation struct {
 
 func (x *Cancellation) Reset() {
 	*x = Cancellation{}
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6010,7 +5949,7 @@ func (x *Cancellation) String() string {
 func (*Cancellation) ProtoMessage() {}
 
 func (x *Cancellation) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[81]
+	mi := &file_node_nodepb_node_proto_msgTypes[80]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6023,7 +5962,7 @@ func (x *Cancellation) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Cancellation.ProtoReflect.Descriptor instead.
 func (*Cancellation) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{80}
 }
 
 func (x *Cancellation) GetReason() string {
@@ -6071,7 +6010,7 @@ type PrepareCancellationRequest struct {
 
 func (x *PrepareCancellationRequest) Reset() {
 	*x = PrepareCancellationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6083,7 +6022,7 @@ func (x *PrepareCancellationRequest) String() string {
 func (*PrepareCancellationRequest) ProtoMessage() {}
 
 func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[82]
+	mi := &file_node_nodepb_node_proto_msgTypes[81]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6096,7 +6035,7 @@ func (x *PrepareCancellationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareCancellationRequest.ProtoReflect.Descriptor instead.
 func (*PrepareCancellationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{81}
 }
 
 func (x *PrepareCancellationRequest) GetNumber() string {
@@ -6123,7 +6062,7 @@ type CancelRequest struct {
 
 func (x *CancelRequest) Reset() {
 	*x = CancelRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6135,7 +6074,7 @@ func (x *CancelRequest) String() string {
 func (*CancelRequest) ProtoMessage() {}
 
 func (x *CancelRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[83]
+	mi := &file_node_nodepb_node_proto_msgTypes[82]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6148,7 +6087,7 @@ func (x *CancelRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CancelRequest.ProtoReflect.Descriptor instead.
 func (*CancelRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{82}
 }
 
 func (x *CancelRequest) GetNumber() string {
@@ -6175,7 +6114,7 @@ type CaseRequest struct {
 
 func (x *CaseRequest) Reset() {
 	*x = CaseRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6187,7 +6126,7 @@ func (x *CaseRequest) String() string {
 func (*CaseRequest) ProtoMessage() {}
 
 func (x *CaseRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[84]
+	mi := &file_node_nodepb_node_proto_msgTypes[83]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6200,7 +6139,7 @@ func (x *CaseRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseRequest.ProtoReflect.Descriptor instead.
 func (*CaseRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{83}
 }
 
 func (x *CaseRequest) GetId() string {
@@ -6226,7 +6165,7 @@ type CaseReply struct {
 
 func (x *CaseReply) Reset() {
 	*x = CaseReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6238,7 +6177,7 @@ func (x *CaseReply) String() string {
 func (*CaseReply) ProtoMessage() {}
 
 func (x *CaseReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[85]
+	mi := &file_node_nodepb_node_proto_msgTypes[84]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6251,7 +6190,7 @@ func (x *CaseReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CaseReply.ProtoReflect.Descriptor instead.
 func (*CaseReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{84}
 }
 
 func (x *CaseReply) GetCases() []*JointCase {
@@ -6270,7 +6209,7 @@ type JointCase struct {
 
 func (x *JointCase) Reset() {
 	*x = JointCase{}
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6282,7 +6221,7 @@ func (x *JointCase) String() string {
 func (*JointCase) ProtoMessage() {}
 
 func (x *JointCase) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[86]
+	mi := &file_node_nodepb_node_proto_msgTypes[85]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6295,7 +6234,7 @@ func (x *JointCase) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JointCase.ProtoReflect.Descriptor instead.
 func (*JointCase) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{85}
 }
 
 func (x *JointCase) GetAgencies() []*Agency {
@@ -6317,7 +6256,7 @@ type Agency struct {
 
 func (x *Agency) Reset() {
 	*x = Agency{}
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6329,7 +6268,7 @@ func (x *Agency) String() string {
 func (*Agency) ProtoMessage() {}
 
 func (x *Agency) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[87]
+	mi := &file_node_nodepb_node_proto_msgTypes[86]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6342,7 +6281,7 @@ func (x *Agency) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Agency.ProtoReflect.Descriptor instead.
 func (*Agency) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{86}
 }
 
 func (x *Agency) GetRegistrant() string {
@@ -6384,7 +6323,7 @@ type CasePart struct {
 
 func (x *CasePart) Reset() {
 	*x = CasePart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6396,7 +6335,7 @@ func (x *CasePart) String() string {
 func (*CasePart) ProtoMessage() {}
 
 func (x *CasePart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[88]
+	mi := &file_node_nodepb_node_proto_msgTypes[87]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6409,7 +6348,7 @@ func (x *CasePart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CasePart.ProtoReflect.Descriptor instead.
 func (*CasePart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{87}
 }
 
 func (x *CasePart) GetNumber() string {
@@ -6449,7 +6388,7 @@ type RecordStatus struct {
 
 func (x *RecordStatus) Reset() {
 	*x = RecordStatus{}
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6461,7 +6400,7 @@ func (x *RecordStatus) String() string {
 func (*RecordStatus) ProtoMessage() {}
 
 func (x *RecordStatus) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[89]
+	mi := &file_node_nodepb_node_proto_msgTypes[88]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6474,7 +6413,7 @@ func (x *RecordStatus) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecordStatus.ProtoReflect.Descriptor instead.
 func (*RecordStatus) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{88}
 }
 
 func (x *RecordStatus) GetNumber() string {
@@ -6545,7 +6484,7 @@ type Version struct {
 
 func (x *Version) Reset() {
 	*x = Version{}
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6557,7 +6496,7 @@ func (x *Version) String() string {
 func (*Version) ProtoMessage() {}
 
 func (x *Version) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[90]
+	mi := &file_node_nodepb_node_proto_msgTypes[89]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6570,7 +6509,7 @@ func (x *Version) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Version.ProtoReflect.Descriptor instead.
 func (*Version) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{89}
 }
 
 func (x *Version) GetNumber() string {
@@ -6608,7 +6547,7 @@ type Copy struct {
 
 func (x *Copy) Reset() {
 	*x = Copy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6620,7 +6559,7 @@ func (x *Copy) String() string {
 func (*Copy) ProtoMessage() {}
 
 func (x *Copy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[91]
+	mi := &file_node_nodepb_node_proto_msgTypes[90]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6633,7 +6572,7 @@ func (x *Copy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Copy.ProtoReflect.Descriptor instead.
 func (*Copy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{90}
 }
 
 func (x *Copy) GetCentre() string {
@@ -6699,7 +6638,7 @@ type CertificateReply struct {
 
 func (x *CertificateReply) Reset() {
 	*x = CertificateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6711,7 +6650,7 @@ func (x *CertificateReply) String() string {
 func (*CertificateReply) ProtoMessage() {}
 
 func (x *CertificateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[92]
+	mi := &file_node_nodepb_node_proto_msgTypes[91]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6724,7 +6663,7 @@ func (x *CertificateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CertificateReply.ProtoReflect.Descriptor instead.
 func (*CertificateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{91}
 }
 
 func (x *CertificateReply) GetCertificate() []byte {
@@ -6828,7 +6767,7 @@ type FindRecordsRequest struct {
 
 func (x *FindRecordsRequest) Reset() {
 	*x = FindRecordsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6840,7 +6779,7 @@ func (x *FindRecordsRequest) String() string {
 func (*FindRecordsRequest) ProtoMessage() {}
 
 func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[93]
+	mi := &file_node_nodepb_node_proto_msgTypes[92]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6853,7 +6792,7 @@ func (x *FindRecordsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsRequest.ProtoReflect.Descriptor instead.
 func (*FindRecordsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{92}
 }
 
 func (x *FindRecordsRequest) GetDigest() string {
@@ -6881,7 +6820,7 @@ type FindRecordsReply struct {
 
 func (x *FindRecordsReply) Reset() {
 	*x = FindRecordsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6893,7 +6832,7 @@ func (x *FindRecordsReply) String() string {
 func (*FindRecordsReply) ProtoMessage() {}
 
 func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[94]
+	mi := &file_node_nodepb_node_proto_msgTypes[93]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6906,7 +6845,7 @@ func (x *FindRecordsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FindRecordsReply.ProtoReflect.Descriptor instead.
 func (*FindRecordsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{93}
 }
 
 func (x *FindRecordsReply) GetFound() []*FoundRecord {
@@ -6945,7 +6884,7 @@ type FoundRecord struct {
 
 func (x *FoundRecord) Reset() {
 	*x = FoundRecord{}
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -6957,7 +6896,7 @@ func (x *FoundRecord) String() string {
 func (*FoundRecord) ProtoMessage() {}
 
 func (x *FoundRecord) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[95]
+	mi := &file_node_nodepb_node_proto_msgTypes[94]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -6970,7 +6909,7 @@ func (x *FoundRecord) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FoundRecord.ProtoReflect.Descriptor instead.
 func (*FoundRecord) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{94}
 }
 
 func (x *FoundRecord) GetRecord() *Record {
@@ -7033,7 +6972,7 @@ type SearchedCentre struct {
 
 func (x *SearchedCentre) Reset() {
 	*x = SearchedCentre{}
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7045,7 +6984,7 @@ func (x *SearchedCentre) String() string {
 func (*SearchedCentre) ProtoMessage() {}
 
 func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[96]
+	mi := &file_node_nodepb_node_proto_msgTypes[95]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7058,7 +6997,7 @@ func (x *SearchedCentre) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SearchedCentre.ProtoReflect.Descriptor instead.
 func (*SearchedCentre) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{95}
 }
 
 func (x *SearchedCentre) GetCentre() string {
@@ -7095,7 +7034,7 @@ type StatisticsRequest struct {
 
 func (x *StatisticsRequest) Reset() {
 	*x = StatisticsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7107,7 +7046,7 @@ func (x *StatisticsRequest) String() string {
 func (*StatisticsRequest) ProtoMessage() {}
 
 func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[97]
+	mi := &file_node_nodepb_node_proto_msgTypes[96]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7120,7 +7059,7 @@ func (x *StatisticsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsRequest.ProtoReflect.Descriptor instead.
 func (*StatisticsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{96}
 }
 
 func (x *StatisticsRequest) GetArea() string {
@@ -7168,7 +7107,7 @@ type CoverageQuestion struct {
 
 func (x *CoverageQuestion) Reset() {
 	*x = CoverageQuestion{}
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7180,7 +7119,7 @@ func (x *CoverageQuestion) String() string {
 func (*CoverageQuestion) ProtoMessage() {}
 
 func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[98]
+	mi := &file_node_nodepb_node_proto_msgTypes[97]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7193,7 +7132,7 @@ func (x *CoverageQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CoverageQuestion.ProtoReflect.Descriptor instead.
 func (*CoverageQuestion) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{97}
 }
 
 func (x *CoverageQuestion) GetArea() string {
@@ -7223,7 +7162,7 @@ type StatisticsReply struct {
 
 func (x *StatisticsReply) Reset() {
 	*x = StatisticsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7235,7 +7174,7 @@ func (x *StatisticsReply) String() string {
 func (*StatisticsReply) ProtoMessage() {}
 
 func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[99]
+	mi := &file_node_nodepb_node_proto_msgTypes[98]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7248,7 +7187,7 @@ func (x *StatisticsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StatisticsReply.ProtoReflect.Descriptor instead.
 func (*StatisticsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{98}
 }
 
 func (x *StatisticsReply) GetTallies() []*Tally {
@@ -7303,7 +7242,7 @@ type Tally struct {
 
 func (x *Tally) Reset() {
 	*x = Tally{}
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7315,7 +7254,7 @@ func (x *Tally) String() string {
 func (*Tally) ProtoMessage() {}
 
 func (x *Tally) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[100]
+	mi := &file_node_nodepb_node_proto_msgTypes[99]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7328,7 +7267,7 @@ func (x *Tally) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Tally.ProtoReflect.Descriptor instead.
 func (*Tally) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{99}
 }
 
 func (x *Tally) GetCode() string {
@@ -7405,7 +7344,7 @@ type Coverage struct {
 
 func (x *Coverage) Reset() {
 	*x = Coverage{}
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7417,7 +7356,7 @@ func (x *Coverage) String() string {
 func (*Coverage) ProtoMessage() {}
 
 func (x *Coverage) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[101]
+	mi := &file_node_nodepb_node_proto_msgTypes[100]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7430,7 +7369,7 @@ func (x *Coverage) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Coverage.ProtoReflect.Descriptor instead.
 func (*Coverage) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{100}
 }
 
 func (x *Coverage) GetUnits() uint64 {
@@ -7470,7 +7409,7 @@ type Target struct {
 
 func (x *Target) Reset() {
 	*x = Target{}
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7482,7 +7421,7 @@ func (x *Target) String() string {
 func (*Target) ProtoMessage() {}
 
 func (x *Target) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[102]
+	mi := &file_node_nodepb_node_proto_msgTypes[101]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7495,7 +7434,7 @@ func (x *Target) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Target.ProtoReflect.Descriptor instead.
 func (*Target) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{101}
 }
 
 func (x *Target) GetName() string {
@@ -7563,7 +7502,7 @@ type Question struct {
 
 func (x *Question) Reset() {
 	*x = Question{}
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7575,7 +7514,7 @@ func (x *Question) String() string {
 func (*Question) ProtoMessage() {}
 
 func (x *Question) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[103]
+	mi := &file_node_nodepb_node_proto_msgTypes[102]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7588,7 +7527,7 @@ func (x *Question) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Question.ProtoReflect.Descriptor instead.
 func (*Question) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{102}
 }
 
 func (x *Question) GetAsker() string {
@@ -7650,7 +7589,7 @@ type AskRequest struct {
 
 func (x *AskRequest) Reset() {
 	*x = AskRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7662,7 +7601,7 @@ func (x *AskRequest) String() string {
 func (*AskRequest) ProtoMessage() {}
 
 func (x *AskRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[104]
+	mi := &file_node_nodepb_node_proto_msgTypes[103]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7675,7 +7614,7 @@ func (x *AskRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AskRequest.ProtoReflect.Descriptor instead.
 func (*AskRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{103}
 }
 
 func (x *AskRequest) GetQuestion() *Question {
@@ -7709,7 +7648,7 @@ type Verification struct {
 
 func (x *Verification) Reset() {
 	*x = Verification{}
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7721,7 +7660,7 @@ func (x *Verification) String() string {
 func (*Verification) ProtoMessage() {}
 
 func (x *Verification) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[105]
+	mi := &file_node_nodepb_node_proto_msgTypes[104]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7734,7 +7673,7 @@ func (x *Verification) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Verification.ProtoReflect.Descriptor instead.
 func (*Verification) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{104}
 }
 
 func (x *Verification) GetId() string {
@@ -7813,7 +7752,7 @@ type ListVerificationsRequest struct {
 
 func (x *ListVerificationsRequest) Reset() {
 	*x = ListVerificationsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7825,7 +7764,7 @@ func (x *ListVerificationsRequest) String() string {
 func (*ListVerificationsRequest) ProtoMessage() {}
 
 func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[106]
+	mi := &file_node_nodepb_node_proto_msgTypes[105]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7838,7 +7777,7 @@ func (x *ListVerificationsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsRequest.ProtoReflect.Descriptor instead.
 func (*ListVerificationsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{105}
 }
 
 func (x *ListVerificationsRequest) GetWaiting() bool {
@@ -7886,7 +7825,7 @@ type ListVerificationsReply struct {
 
 func (x *ListVerificationsReply) Reset() {
 	*x = ListVerificationsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7898,7 +7837,7 @@ func (x *ListVerificationsReply) String() string {
 func (*ListVerificationsReply) ProtoMessage() {}
 
 func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[107]
+	mi := &file_node_nodepb_node_proto_msgTypes[106]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7911,7 +7850,7 @@ func (x *ListVerificationsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListVerificationsReply.ProtoReflect.Descriptor instead.
 func (*ListVerificationsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{106}
 }
 
 func (x *ListVerificationsReply) GetVerifications() []*Verification {
@@ -7937,7 +7876,7 @@ type ShowVerificationRequest struct {
 
 func (x *ShowVerificationRequest) Reset() {
 	*x = ShowVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7949,7 +7888,7 @@ func (x *ShowVerificationRequest) String() string {
 func (*ShowVerificationRequest) ProtoMessage() {}
 
 func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[108]
+	mi := &file_node_nodepb_node_proto_msgTypes[107]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -7962,7 +7901,7 @@ func (x *ShowVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShowVerificationRequest.ProtoReflect.Descriptor instead.
 func (*ShowVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{107}
 }
 
 func (x *ShowVerificationRequest) GetId() string {
@@ -7982,7 +7921,7 @@ type DecideVerificationRequest struct {
 
 func (x *DecideVerificationRequest) Reset() {
 	*x = DecideVerificationRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -7994,7 +7933,7 @@ func (x *DecideVerificationRequest) String() string {
 func (*DecideVerificationRequest) ProtoMessage() {}
 
 func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[109]
+	mi := &file_node_nodepb_node_proto_msgTypes[108]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8007,7 +7946,7 @@ func (x *DecideVerificationRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DecideVerificationRequest.ProtoReflect.Descriptor instead.
 func (*DecideVerificationRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{108}
 }
 
 func (x *DecideVerificationRequest) GetId() string {
@@ -8033,7 +7972,7 @@ type ListBackupsRequest struct {
 
 func (x *ListBackupsRequest) Reset() {
 	*x = ListBackupsRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8045,7 +7984,7 @@ func (x *ListBackupsRequest) String() string {
 func (*ListBackupsRequest) ProtoMessage() {}
 
 func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[110]
+	mi := &file_node_nodepb_node_proto_msgTypes[109]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8058,7 +7997,7 @@ func (x *ListBackupsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsRequest.ProtoReflect.Descriptor instead.
 func (*ListBackupsRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{109}
 }
 
 func (x *ListBackupsRequest) GetRegistered() bool {
@@ -8077,7 +8016,7 @@ type ListBackupsReply struct {
 
 func (x *ListBackupsReply) Reset() {
 	*x = ListBackupsReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8089,7 +8028,7 @@ func (x *ListBackupsReply) String() string {
 func (*ListBackupsReply) ProtoMessage() {}
 
 func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[111]
+	mi := &file_node_nodepb_node_proto_msgTypes[110]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8102,7 +8041,7 @@ func (x *ListBackupsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListBackupsReply.ProtoReflect.Descriptor instead.
 func (*ListBackupsReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{110}
 }
 
 func (x *ListBackupsReply) GetRepositories() []*Repository {
@@ -8120,7 +8059,7 @@ type ListHoldersRequest struct {
 
 func (x *ListHoldersRequest) Reset() {
 	*x = ListHoldersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8132,7 +8071,7 @@ func (x *ListHoldersRequest) String() string {
 func (*ListHoldersRequest) ProtoMessage() {}
 
 func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[112]
+	mi := &file_node_nodepb_node_proto_msgTypes[111]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8145,7 +8084,7 @@ func (x *ListHoldersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersRequest.ProtoReflect.Descriptor instead.
 func (*ListHoldersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{111}
 }
 
 type ListHoldersReply struct {
@@ -8157,7 +8096,7 @@ type ListHoldersReply struct {
 
 func (x *ListHoldersReply) Reset() {
 	*x = ListHoldersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8169,7 +8108,7 @@ func (x *ListHoldersReply) String() string {
 func (*ListHoldersReply) ProtoMessage() {}
 
 func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[113]
+	mi := &file_node_nodepb_node_proto_msgTypes[112]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8182,7 +8121,7 @@ func (x *ListHoldersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListHoldersReply.ProtoReflect.Descriptor instead.
 func (*ListHoldersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{112}
 }
 
 func (x *ListHoldersReply) GetHolders() []*Holder {
@@ -8211,7 +8150,7 @@ type Holder struct {
 
 func (x *Holder) Reset() {
 	*x = Holder{}
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8223,7 +8162,7 @@ func (x *Holder) String() string {
 func (*Holder) ProtoMessage() {}
 
 func (x *Holder) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[114]
+	mi := &file_node_nodepb_node_proto_msgTypes[113]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8236,7 +8175,7 @@ func (x *Holder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Holder.ProtoReflect.Descriptor instead.
 func (*Holder) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{113}
 }
 
 func (x *Holder) GetRepository() string {
@@ -8331,7 +8270,7 @@ type Repository struct {
 
 func (x *Repository) Reset() {
 	*x = Repository{}
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8343,7 +8282,7 @@ func (x *Repository) String() string {
 func (*Repository) ProtoMessage() {}
 
 func (x *Repository) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[115]
+	mi := &file_node_nodepb_node_proto_msgTypes[114]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8356,7 +8295,7 @@ func (x *Repository) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Repository.ProtoReflect.Descriptor instead.
 func (*Repository) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{114}
 }
 
 func (x *Repository) GetId() string {
@@ -8467,7 +8406,7 @@ type Healed struct {
 
 func (x *Healed) Reset() {
 	*x = Healed{}
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8479,7 +8418,7 @@ func (x *Healed) String() string {
 func (*Healed) ProtoMessage() {}
 
 func (x *Healed) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[116]
+	mi := &file_node_nodepb_node_proto_msgTypes[115]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8492,7 +8431,7 @@ func (x *Healed) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Healed.ProtoReflect.Descriptor instead.
 func (*Healed) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{115}
 }
 
 func (x *Healed) GetFile() string {
@@ -8519,7 +8458,7 @@ type SplitRequest struct {
 
 func (x *SplitRequest) Reset() {
 	*x = SplitRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8531,7 +8470,7 @@ func (x *SplitRequest) String() string {
 func (*SplitRequest) ProtoMessage() {}
 
 func (x *SplitRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[117]
+	mi := &file_node_nodepb_node_proto_msgTypes[116]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8544,7 +8483,7 @@ func (x *SplitRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitRequest.ProtoReflect.Descriptor instead.
 func (*SplitRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{116}
 }
 
 func (x *SplitRequest) GetThreshold() uint32 {
@@ -8571,7 +8510,7 @@ type SplitReply struct {
 
 func (x *SplitReply) Reset() {
 	*x = SplitReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8583,7 +8522,7 @@ func (x *SplitReply) String() string {
 func (*SplitReply) ProtoMessage() {}
 
 func (x *SplitReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[118]
+	mi := &file_node_nodepb_node_proto_msgTypes[117]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8596,7 +8535,7 @@ func (x *SplitReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SplitReply.ProtoReflect.Descriptor instead.
 func (*SplitReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{117}
 }
 
 func (x *SplitReply) GetSplit() string {
@@ -8622,7 +8561,7 @@ type EscrowRequest struct {
 
 func (x *EscrowRequest) Reset() {
 	*x = EscrowRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8634,7 +8573,7 @@ func (x *EscrowRequest) String() string {
 func (*EscrowRequest) ProtoMessage() {}
 
 func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[119]
+	mi := &file_node_nodepb_node_proto_msgTypes[118]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8647,7 +8586,7 @@ func (x *EscrowRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowRequest.ProtoReflect.Descriptor instead.
 func (*EscrowRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{118}
 }
 
 func (x *EscrowRequest) GetSplit() string {
@@ -8667,7 +8606,7 @@ type EscrowReply struct {
 
 func (x *EscrowReply) Reset() {
 	*x = EscrowReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8679,7 +8618,7 @@ func (x *EscrowReply) String() string {
 func (*EscrowReply) ProtoMessage() {}
 
 func (x *EscrowReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[120]
+	mi := &file_node_nodepb_node_proto_msgTypes[119]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8692,7 +8631,7 @@ func (x *EscrowReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EscrowReply.ProtoReflect.Descriptor instead.
 func (*EscrowReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{119}
 }
 
 func (x *EscrowReply) GetNetwork() string {
@@ -8718,7 +8657,7 @@ type PresentRequest struct {
 
 func (x *PresentRequest) Reset() {
 	*x = PresentRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8730,7 +8669,7 @@ func (x *PresentRequest) String() string {
 func (*PresentRequest) ProtoMessage() {}
 
 func (x *PresentRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[121]
+	mi := &file_node_nodepb_node_proto_msgTypes[120]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8743,7 +8682,7 @@ func (x *PresentRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentRequest.ProtoReflect.Descriptor instead.
 func (*PresentRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{120}
 }
 
 func (x *PresentRequest) GetShare() []byte {
@@ -8763,7 +8702,7 @@ type PresentReply struct {
 
 func (x *PresentReply) Reset() {
 	*x = PresentReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8775,7 +8714,7 @@ func (x *PresentReply) String() string {
 func (*PresentReply) ProtoMessage() {}
 
 func (x *PresentReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[122]
+	mi := &file_node_nodepb_node_proto_msgTypes[121]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8788,7 +8727,7 @@ func (x *PresentReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PresentReply.ProtoReflect.Descriptor instead.
 func (*PresentReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{121}
 }
 
 func (x *PresentReply) GetAccounts() []string {
@@ -8815,7 +8754,7 @@ type RecoverRequest struct {
 
 func (x *RecoverRequest) Reset() {
 	*x = RecoverRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8827,7 +8766,7 @@ func (x *RecoverRequest) String() string {
 func (*RecoverRequest) ProtoMessage() {}
 
 func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[123]
+	mi := &file_node_nodepb_node_proto_msgTypes[122]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8840,7 +8779,7 @@ func (x *RecoverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverRequest.ProtoReflect.Descriptor instead.
 func (*RecoverRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{122}
 }
 
 func (x *RecoverRequest) GetWithout() []string {
@@ -8869,7 +8808,7 @@ type RecoverReply struct {
 
 func (x *RecoverReply) Reset() {
 	*x = RecoverReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8881,7 +8820,7 @@ func (x *RecoverReply) String() string {
 func (*RecoverReply) ProtoMessage() {}
 
 func (x *RecoverReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[124]
+	mi := &file_node_nodepb_node_proto_msgTypes[123]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8894,7 +8833,7 @@ func (x *RecoverReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverReply.ProtoReflect.Descriptor instead.
 func (*RecoverReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{123}
 }
 
 func (x *RecoverReply) GetPhase() string {
@@ -8949,7 +8888,7 @@ type RecoveryReport struct {
 
 func (x *RecoveryReport) Reset() {
 	*x = RecoveryReport{}
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -8961,7 +8900,7 @@ func (x *RecoveryReport) String() string {
 func (*RecoveryReport) ProtoMessage() {}
 
 func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[125]
+	mi := &file_node_nodepb_node_proto_msgTypes[124]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -8974,7 +8913,7 @@ func (x *RecoveryReport) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoveryReport.ProtoReflect.Descriptor instead.
 func (*RecoveryReport) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{124}
 }
 
 func (x *RecoveryReport) GetFiles() uint64 {
@@ -9100,7 +9039,7 @@ type RecoverySource struct {
 
 func (x *RecoverySource) Reset() {
 	*x = RecoverySource{}
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9112,7 +9051,7 @@ func (x *RecoverySource) String() string {
 func (*RecoverySource) ProtoMessage() {}
 
 func (x *RecoverySource) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[126]
+	mi := &file_node_nodepb_node_proto_msgTypes[125]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9125,7 +9064,7 @@ func (x *RecoverySource) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RecoverySource.ProtoReflect.Descriptor instead.
 func (*RecoverySource) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{125}
 }
 
 func (x *RecoverySource) GetServerId() string {
@@ -9158,7 +9097,7 @@ type CheckRequest struct {
 
 func (x *CheckRequest) Reset() {
 	*x = CheckRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9170,7 +9109,7 @@ func (x *CheckRequest) String() string {
 func (*CheckRequest) ProtoMessage() {}
 
 func (x *CheckRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[127]
+	mi := &file_node_nodepb_node_proto_msgTypes[126]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9183,7 +9122,7 @@ func (x *CheckRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckRequest.ProtoReflect.Descriptor instead.
 func (*CheckRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{126}
 }
 
 func (x *CheckRequest) GetReadData() bool {
@@ -9205,7 +9144,7 @@ type CheckReply struct {
 
 func (x *CheckReply) Reset() {
 	*x = CheckReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9217,7 +9156,7 @@ func (x *CheckReply) String() string {
 func (*CheckReply) ProtoMessage() {}
 
 func (x *CheckReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[128]
+	mi := &file_node_nodepb_node_proto_msgTypes[127]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9230,7 +9169,7 @@ func (x *CheckReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckReply.ProtoReflect.Descriptor instead.
 func (*CheckReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{127}
 }
 
 func (x *CheckReply) GetRepository() string {
@@ -9269,7 +9208,7 @@ type ListCarriersRequest struct {
 
 func (x *ListCarriersRequest) Reset() {
 	*x = ListCarriersRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9281,7 +9220,7 @@ func (x *ListCarriersRequest) String() string {
 func (*ListCarriersRequest) ProtoMessage() {}
 
 func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[129]
+	mi := &file_node_nodepb_node_proto_msgTypes[128]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9294,7 +9233,7 @@ func (x *ListCarriersRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersRequest.ProtoReflect.Descriptor instead.
 func (*ListCarriersRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{128}
 }
 
 type ListCarriersReply struct {
@@ -9309,7 +9248,7 @@ type ListCarriersReply struct {
 
 func (x *ListCarriersReply) Reset() {
 	*x = ListCarriersReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9321,7 +9260,7 @@ func (x *ListCarriersReply) String() string {
 func (*ListCarriersReply) ProtoMessage() {}
 
 func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[130]
+	mi := &file_node_nodepb_node_proto_msgTypes[129]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9334,7 +9273,7 @@ func (x *ListCarriersReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListCarriersReply.ProtoReflect.Descriptor instead.
 func (*ListCarriersReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{129}
 }
 
 func (x *ListCarriersReply) GetCarriers() []*Carrier {
@@ -9388,7 +9327,7 @@ type Carrier struct {
 
 func (x *Carrier) Reset() {
 	*x = Carrier{}
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9400,7 +9339,7 @@ func (x *Carrier) String() string {
 func (*Carrier) ProtoMessage() {}
 
 func (x *Carrier) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[131]
+	mi := &file_node_nodepb_node_proto_msgTypes[130]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9413,7 +9352,7 @@ func (x *Carrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Carrier.ProtoReflect.Descriptor instead.
 func (*Carrier) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{130}
 }
 
 func (x *Carrier) GetDescription() []byte {
@@ -9526,7 +9465,7 @@ type Unwritten struct {
 
 func (x *Unwritten) Reset() {
 	*x = Unwritten{}
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9538,7 +9477,7 @@ func (x *Unwritten) String() string {
 func (*Unwritten) ProtoMessage() {}
 
 func (x *Unwritten) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[132]
+	mi := &file_node_nodepb_node_proto_msgTypes[131]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9551,7 +9490,7 @@ func (x *Unwritten) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Unwritten.ProtoReflect.Descriptor instead.
 func (*Unwritten) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{131}
 }
 
 func (x *Unwritten) GetRepository() string {
@@ -9590,7 +9529,7 @@ type Sampling struct {
 
 func (x *Sampling) Reset() {
 	*x = Sampling{}
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9602,7 +9541,7 @@ func (x *Sampling) String() string {
 func (*Sampling) ProtoMessage() {}
 
 func (x *Sampling) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[133]
+	mi := &file_node_nodepb_node_proto_msgTypes[132]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9615,7 +9554,7 @@ func (x *Sampling) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sampling.ProtoReflect.Descriptor instead.
 func (*Sampling) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{132}
 }
 
 func (x *Sampling) GetMedium() string {
@@ -9673,7 +9612,7 @@ type LoadRequest struct {
 
 func (x *LoadRequest) Reset() {
 	*x = LoadRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9685,7 +9624,7 @@ func (x *LoadRequest) String() string {
 func (*LoadRequest) ProtoMessage() {}
 
 func (x *LoadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[134]
+	mi := &file_node_nodepb_node_proto_msgTypes[133]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9698,7 +9637,7 @@ func (x *LoadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadRequest.ProtoReflect.Descriptor instead.
 func (*LoadRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{133}
 }
 
 func (x *LoadRequest) GetSet() string {
@@ -9751,7 +9690,7 @@ type LoadReply struct {
 
 func (x *LoadReply) Reset() {
 	*x = LoadReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9763,7 +9702,7 @@ func (x *LoadReply) String() string {
 func (*LoadReply) ProtoMessage() {}
 
 func (x *LoadReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[135]
+	mi := &file_node_nodepb_node_proto_msgTypes[134]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9776,7 +9715,7 @@ func (x *LoadReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadReply.ProtoReflect.Descriptor instead.
 func (*LoadReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{134}
 }
 
 func (x *LoadReply) GetPart() isLoadReply_Part {
@@ -9861,7 +9800,7 @@ type LoadStart struct {
 
 func (x *LoadStart) Reset() {
 	*x = LoadStart{}
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9873,7 +9812,7 @@ func (x *LoadStart) String() string {
 func (*LoadStart) ProtoMessage() {}
 
 func (x *LoadStart) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[136]
+	mi := &file_node_nodepb_node_proto_msgTypes[135]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9886,7 +9825,7 @@ func (x *LoadStart) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadStart.ProtoReflect.Descriptor instead.
 func (*LoadStart) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{135}
 }
 
 func (x *LoadStart) GetRepository() string {
@@ -9922,7 +9861,7 @@ type LoadedFile struct {
 
 func (x *LoadedFile) Reset() {
 	*x = LoadedFile{}
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -9934,7 +9873,7 @@ func (x *LoadedFile) String() string {
 func (*LoadedFile) ProtoMessage() {}
 
 func (x *LoadedFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[137]
+	mi := &file_node_nodepb_node_proto_msgTypes[136]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -9947,7 +9886,7 @@ func (x *LoadedFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadedFile.ProtoReflect.Descriptor instead.
 func (*LoadedFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{136}
 }
 
 func (x *LoadedFile) GetName() string {
@@ -9989,7 +9928,7 @@ type LoadEnd struct {
 
 func (x *LoadEnd) Reset() {
 	*x = LoadEnd{}
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10001,7 +9940,7 @@ func (x *LoadEnd) String() string {
 func (*LoadEnd) ProtoMessage() {}
 
 func (x *LoadEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[138]
+	mi := &file_node_nodepb_node_proto_msgTypes[137]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10014,7 +9953,7 @@ func (x *LoadEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadEnd.ProtoReflect.Descriptor instead.
 func (*LoadEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{137}
 }
 
 func (x *LoadEnd) GetFrom() *Mark {
@@ -10049,7 +9988,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10061,7 +10000,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[139]
+	mi := &file_node_nodepb_node_proto_msgTypes[138]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10074,7 +10013,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{138}
 }
 
 func (x *Mark) GetManifest() uint64 {
@@ -10105,7 +10044,7 @@ type ReportCarrierRequest struct {
 
 func (x *ReportCarrierRequest) Reset() {
 	*x = ReportCarrierRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10117,7 +10056,7 @@ func (x *ReportCarrierRequest) String() string {
 func (*ReportCarrierRequest) ProtoMessage() {}
 
 func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[140]
+	mi := &file_node_nodepb_node_proto_msgTypes[139]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10130,7 +10069,7 @@ func (x *ReportCarrierRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportCarrierRequest.ProtoReflect.Descriptor instead.
 func (*ReportCarrierRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{139}
 }
 
 func (x *ReportCarrierRequest) GetDescription() []byte {
@@ -10184,7 +10123,7 @@ type ProposeRequest struct {
 
 func (x *ProposeRequest) Reset() {
 	*x = ProposeRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10196,7 +10135,7 @@ func (x *ProposeRequest) String() string {
 func (*ProposeRequest) ProtoMessage() {}
 
 func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[141]
+	mi := &file_node_nodepb_node_proto_msgTypes[140]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10209,7 +10148,7 @@ func (x *ProposeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeRequest.ProtoReflect.Descriptor instead.
 func (*ProposeRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{140}
 }
 
 func (x *ProposeRequest) GetCommands() [][]byte {
@@ -10230,7 +10169,7 @@ type ProposeReply struct {
 
 func (x *ProposeReply) Reset() {
 	*x = ProposeReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10242,7 +10181,7 @@ func (x *ProposeReply) String() string {
 func (*ProposeReply) ProtoMessage() {}
 
 func (x *ProposeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[142]
+	mi := &file_node_nodepb_node_proto_msgTypes[141]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10255,7 +10194,7 @@ func (x *ProposeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ProposeReply.ProtoReflect.Descriptor instead.
 func (*ProposeReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{141}
 }
 
 func (x *ProposeReply) GetOutcomes() []*Outcome {
@@ -10294,7 +10233,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10306,7 +10245,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[143]
+	mi := &file_node_nodepb_node_proto_msgTypes[142]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10319,7 +10258,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{142}
 }
 
 func (x *Outcome) GetReason() string {
@@ -10374,7 +10313,7 @@ type Registered struct {
 
 func (x *Registered) Reset() {
 	*x = Registered{}
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10386,7 +10325,7 @@ func (x *Registered) String() string {
 func (*Registered) ProtoMessage() {}
 
 func (x *Registered) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[144]
+	mi := &file_node_nodepb_node_proto_msgTypes[143]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10399,7 +10338,7 @@ func (x *Registered) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Registered.ProtoReflect.Descriptor instead.
 func (*Registered) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{143}
 }
 
 func (x *Registered) GetSeq() uint64 {
@@ -10424,7 +10363,7 @@ type ReadIndexRequest struct {
 
 func (x *ReadIndexRequest) Reset() {
 	*x = ReadIndexRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10436,7 +10375,7 @@ func (x *ReadIndexRequest) String() string {
 func (*ReadIndexRequest) ProtoMessage() {}
 
 func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[145]
+	mi := &file_node_nodepb_node_proto_msgTypes[144]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10449,7 +10388,7 @@ func (x *ReadIndexRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexRequest.ProtoReflect.Descriptor instead.
 func (*ReadIndexRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{144}
 }
 
 type ReadIndexReply struct {
@@ -10462,7 +10401,7 @@ type ReadIndexReply struct {
 
 func (x *ReadIndexReply) Reset() {
 	*x = ReadIndexReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10474,7 +10413,7 @@ func (x *ReadIndexReply) String() string {
 func (*ReadIndexReply) ProtoMessage() {}
 
 func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[146]
+	mi := &file_node_nodepb_node_proto_msgTypes[145]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10487,7 +10426,7 @@ func (x *ReadIndexReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadIndexReply.ProtoReflect.Descriptor instead.
 func (*ReadIndexReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{145}
 }
 
 func (x *ReadIndexReply) GetIndex() uint64 {
@@ -10517,7 +10456,7 @@ type CosignRequest struct {
 
 func (x *CosignRequest) Reset() {
 	*x = CosignRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10529,7 +10468,7 @@ func (x *CosignRequest) String() string {
 func (*CosignRequest) ProtoMessage() {}
 
 func (x *CosignRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[147]
+	mi := &file_node_nodepb_node_proto_msgTypes[146]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10542,7 +10481,7 @@ func (x *CosignRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignRequest.ProtoReflect.Descriptor instead.
 func (*CosignRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{146}
 }
 
 func (x *CosignRequest) GetSize() uint64 {
@@ -10589,7 +10528,7 @@ type CosignReply struct {
 
 func (x *CosignReply) Reset() {
 	*x = CosignReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10601,7 +10540,7 @@ func (x *CosignReply) String() string {
 func (*CosignReply) ProtoMessage() {}
 
 func (x *CosignReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[148]
+	mi := &file_node_nodepb_node_proto_msgTypes[147]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10614,7 +10553,7 @@ func (x *CosignReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CosignReply.ProtoReflect.Descriptor instead.
 func (*CosignReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{147}
 }
 
 func (x *CosignReply) GetLine() string {
@@ -10632,7 +10571,7 @@ type HealthRequest struct {
 
 func (x *HealthRequest) Reset() {
 	*x = HealthRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10644,7 +10583,7 @@ func (x *HealthRequest) String() string {
 func (*HealthRequest) ProtoMessage() {}
 
 func (x *HealthRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[149]
+	mi := &file_node_nodepb_node_proto_msgTypes[148]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10657,7 +10596,7 @@ func (x *HealthRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthRequest.ProtoReflect.Descriptor instead.
 func (*HealthRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{148}
 }
 
 type HealthReply struct {
@@ -10672,7 +10611,7 @@ type HealthReply struct {
 
 func (x *HealthReply) Reset() {
 	*x = HealthReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10684,7 +10623,7 @@ func (x *HealthReply) String() string {
 func (*HealthReply) ProtoMessage() {}
 
 func (x *HealthReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[150]
+	mi := &file_node_nodepb_node_proto_msgTypes[149]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10697,7 +10636,7 @@ func (x *HealthReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HealthReply.ProtoReflect.Descriptor instead.
 func (*HealthReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{149}
 }
 
 func (x *HealthReply) GetLeader() string {
@@ -10745,7 +10684,7 @@ type MemberHealth struct {
 
 func (x *MemberHealth) Reset() {
 	*x = MemberHealth{}
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10757,7 +10696,7 @@ func (x *MemberHealth) String() string {
 func (*MemberHealth) ProtoMessage() {}
 
 func (x *MemberHealth) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[151]
+	mi := &file_node_nodepb_node_proto_msgTypes[150]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10770,7 +10709,7 @@ func (x *MemberHealth) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MemberHealth.ProtoReflect.Descriptor instead.
 func (*MemberHealth) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{150}
 }
 
 func (x *MemberHealth) GetServerId() string {
@@ -10845,7 +10784,7 @@ type TransferLeadershipRequest struct {
 
 func (x *TransferLeadershipRequest) Reset() {
 	*x = TransferLeadershipRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10857,7 +10796,7 @@ func (x *TransferLeadershipRequest) String() string {
 func (*TransferLeadershipRequest) ProtoMessage() {}
 
 func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[152]
+	mi := &file_node_nodepb_node_proto_msgTypes[151]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10870,7 +10809,7 @@ func (x *TransferLeadershipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipRequest.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{151}
 }
 
 func (x *TransferLeadershipRequest) GetCode() string {
@@ -10889,7 +10828,7 @@ type TransferLeadershipReply struct {
 
 func (x *TransferLeadershipReply) Reset() {
 	*x = TransferLeadershipReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10901,7 +10840,7 @@ func (x *TransferLeadershipReply) String() string {
 func (*TransferLeadershipReply) ProtoMessage() {}
 
 func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[153]
+	mi := &file_node_nodepb_node_proto_msgTypes[152]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10914,7 +10853,7 @@ func (x *TransferLeadershipReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TransferLeadershipReply.ProtoReflect.Descriptor instead.
 func (*TransferLeadershipReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{152}
 }
 
 func (x *TransferLeadershipReply) GetLeader() string {
@@ -10934,7 +10873,7 @@ type ChangeVoteRequest struct {
 
 func (x *ChangeVoteRequest) Reset() {
 	*x = ChangeVoteRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10946,7 +10885,7 @@ func (x *ChangeVoteRequest) String() string {
 func (*ChangeVoteRequest) ProtoMessage() {}
 
 func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[154]
+	mi := &file_node_nodepb_node_proto_msgTypes[153]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -10959,7 +10898,7 @@ func (x *ChangeVoteRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeVoteRequest.ProtoReflect.Descriptor instead.
 func (*ChangeVoteRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{153}
 }
 
 func (x *ChangeVoteRequest) GetCode() string {
@@ -10987,7 +10926,7 @@ type PrepareRemovalRequest struct {
 
 func (x *PrepareRemovalRequest) Reset() {
 	*x = PrepareRemovalRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -10999,7 +10938,7 @@ func (x *PrepareRemovalRequest) String() string {
 func (*PrepareRemovalRequest) ProtoMessage() {}
 
 func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[155]
+	mi := &file_node_nodepb_node_proto_msgTypes[154]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11012,7 +10951,7 @@ func (x *PrepareRemovalRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalRequest.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{154}
 }
 
 func (x *PrepareRemovalRequest) GetCode() string {
@@ -11047,7 +10986,7 @@ type PrepareRemovalReply struct {
 
 func (x *PrepareRemovalReply) Reset() {
 	*x = PrepareRemovalReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11059,7 +10998,7 @@ func (x *PrepareRemovalReply) String() string {
 func (*PrepareRemovalReply) ProtoMessage() {}
 
 func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[156]
+	mi := &file_node_nodepb_node_proto_msgTypes[155]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11072,7 +11011,7 @@ func (x *PrepareRemovalReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PrepareRemovalReply.ProtoReflect.Descriptor instead.
 func (*PrepareRemovalReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{155}
 }
 
 func (x *PrepareRemovalReply) GetMember() *MemberStatus {
@@ -11108,7 +11047,7 @@ type HeldCopy struct {
 
 func (x *HeldCopy) Reset() {
 	*x = HeldCopy{}
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11120,7 +11059,7 @@ func (x *HeldCopy) String() string {
 func (*HeldCopy) ProtoMessage() {}
 
 func (x *HeldCopy) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[157]
+	mi := &file_node_nodepb_node_proto_msgTypes[156]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11133,7 +11072,7 @@ func (x *HeldCopy) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HeldCopy.ProtoReflect.Descriptor instead.
 func (*HeldCopy) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{156}
 }
 
 func (x *HeldCopy) GetRepository() string {
@@ -11174,7 +11113,7 @@ type RemoveRequest struct {
 
 func (x *RemoveRequest) Reset() {
 	*x = RemoveRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11186,7 +11125,7 @@ func (x *RemoveRequest) String() string {
 func (*RemoveRequest) ProtoMessage() {}
 
 func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[158]
+	mi := &file_node_nodepb_node_proto_msgTypes[157]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11199,7 +11138,7 @@ func (x *RemoveRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemoveRequest.ProtoReflect.Descriptor instead.
 func (*RemoveRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{157}
 }
 
 func (x *RemoveRequest) GetCode() string {
@@ -11225,7 +11164,7 @@ type ConfirmDateRequest struct {
 
 func (x *ConfirmDateRequest) Reset() {
 	*x = ConfirmDateRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11237,7 +11176,7 @@ func (x *ConfirmDateRequest) String() string {
 func (*ConfirmDateRequest) ProtoMessage() {}
 
 func (x *ConfirmDateRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[159]
+	mi := &file_node_nodepb_node_proto_msgTypes[158]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11250,7 +11189,7 @@ func (x *ConfirmDateRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmDateRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmDateRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{158}
 }
 
 func (x *ConfirmDateRequest) GetDay() string {
@@ -11269,7 +11208,7 @@ type ConfirmDateReply struct {
 
 func (x *ConfirmDateReply) Reset() {
 	*x = ConfirmDateReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11281,7 +11220,7 @@ func (x *ConfirmDateReply) String() string {
 func (*ConfirmDateReply) ProtoMessage() {}
 
 func (x *ConfirmDateReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[160]
+	mi := &file_node_nodepb_node_proto_msgTypes[159]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11294,7 +11233,7 @@ func (x *ConfirmDateReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmDateReply.ProtoReflect.Descriptor instead.
 func (*ConfirmDateReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{159}
 }
 
 func (x *ConfirmDateReply) GetRegistryMillis() int64 {
@@ -11314,7 +11253,7 @@ type DrainRequest struct {
 
 func (x *DrainRequest) Reset() {
 	*x = DrainRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[161]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11326,7 +11265,7 @@ func (x *DrainRequest) String() string {
 func (*DrainRequest) ProtoMessage() {}
 
 func (x *DrainRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[161]
+	mi := &file_node_nodepb_node_proto_msgTypes[160]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11339,7 +11278,7 @@ func (x *DrainRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainRequest.ProtoReflect.Descriptor instead.
 func (*DrainRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{161}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{160}
 }
 
 func (x *DrainRequest) GetCode() string {
@@ -11367,7 +11306,7 @@ type DrainReply struct {
 
 func (x *DrainReply) Reset() {
 	*x = DrainReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[162]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11379,7 +11318,7 @@ func (x *DrainReply) String() string {
 func (*DrainReply) ProtoMessage() {}
 
 func (x *DrainReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[162]
+	mi := &file_node_nodepb_node_proto_msgTypes[161]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11392,7 +11331,7 @@ func (x *DrainReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DrainReply.ProtoReflect.Descriptor instead.
 func (*DrainReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{162}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{161}
 }
 
 func (x *DrainReply) GetSinceMillis() int64 {
@@ -11424,7 +11363,7 @@ type PositionRequest struct {
 
 func (x *PositionRequest) Reset() {
 	*x = PositionRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[163]
+	mi := &file_node_nodepb_node_proto_msgTypes[162]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11436,7 +11375,7 @@ func (x *PositionRequest) String() string {
 func (*PositionRequest) ProtoMessage() {}
 
 func (x *PositionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[163]
+	mi := &file_node_nodepb_node_proto_msgTypes[162]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11449,7 +11388,7 @@ func (x *PositionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionRequest.ProtoReflect.Descriptor instead.
 func (*PositionRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{163}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{162}
 }
 
 type PositionReply struct {
@@ -11474,7 +11413,7 @@ type PositionReply struct {
 
 func (x *PositionReply) Reset() {
 	*x = PositionReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[164]
+	mi := &file_node_nodepb_node_proto_msgTypes[163]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11486,7 +11425,7 @@ func (x *PositionReply) String() string {
 func (*PositionReply) ProtoMessage() {}
 
 func (x *PositionReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[164]
+	mi := &file_node_nodepb_node_proto_msgTypes[163]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11499,7 +11438,7 @@ func (x *PositionReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PositionReply.ProtoReflect.Descriptor instead.
 func (*PositionReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{164}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{163}
 }
 
 func (x *PositionReply) GetNowMillis() int64 {
@@ -11610,7 +11549,7 @@ type EntriesRequest struct {
 
 func (x *EntriesRequest) Reset() {
 	*x = EntriesRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[165]
+	mi := &file_node_nodepb_node_proto_msgTypes[164]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11622,7 +11561,7 @@ func (x *EntriesRequest) String() string {
 func (*EntriesRequest) ProtoMessage() {}
 
 func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[165]
+	mi := &file_node_nodepb_node_proto_msgTypes[164]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11635,7 +11574,7 @@ func (x *EntriesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesRequest.ProtoReflect.Descriptor instead.
 func (*EntriesRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{165}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{164}
 }
 
 func (x *EntriesRequest) GetAfterIndex() uint64 {
@@ -11661,7 +11600,7 @@ type EntriesReply struct {
 
 func (x *EntriesReply) Reset() {
 	*x = EntriesReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[166]
+	mi := &file_node_nodepb_node_proto_msgTypes[165]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11673,7 +11612,7 @@ func (x *EntriesReply) String() string {
 func (*EntriesReply) ProtoMessage() {}
 
 func (x *EntriesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[166]
+	mi := &file_node_nodepb_node_proto_msgTypes[165]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11686,7 +11625,7 @@ func (x *EntriesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use EntriesReply.ProtoReflect.Descriptor instead.
 func (*EntriesReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{166}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{165}
 }
 
 func (x *EntriesReply) GetEntries() []*LogEntry {
@@ -11708,7 +11647,7 @@ type LogEntry struct {
 
 func (x *LogEntry) Reset() {
 	*x = LogEntry{}
-	mi := &file_node_nodepb_node_proto_msgTypes[167]
+	mi := &file_node_nodepb_node_proto_msgTypes[166]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11720,7 +11659,7 @@ func (x *LogEntry) String() string {
 func (*LogEntry) ProtoMessage() {}
 
 func (x *LogEntry) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[167]
+	mi := &file_node_nodepb_node_proto_msgTypes[166]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11733,7 +11672,7 @@ func (x *LogEntry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LogEntry.ProtoReflect.Descriptor instead.
 func (*LogEntry) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{167}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{166}
 }
 
 func (x *LogEntry) GetIndex() uint64 {
@@ -11772,7 +11711,7 @@ type ExportRequest struct {
 
 func (x *ExportRequest) Reset() {
 	*x = ExportRequest{}
-	mi := &file_node_nodepb_node_proto_msgTypes[168]
+	mi := &file_node_nodepb_node_proto_msgTypes[167]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11784,7 +11723,7 @@ func (x *ExportRequest) String() string {
 func (*ExportRequest) ProtoMessage() {}
 
 func (x *ExportRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[168]
+	mi := &file_node_nodepb_node_proto_msgTypes[167]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11797,7 +11736,7 @@ func (x *ExportRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportRequest.ProtoReflect.Descriptor instead.
 func (*ExportRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{168}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{167}
 }
 
 type ExportReply struct {
@@ -11813,7 +11752,7 @@ type ExportReply struct {
 
 func (x *ExportReply) Reset() {
 	*x = ExportReply{}
-	mi := &file_node_nodepb_node_proto_msgTypes[169]
+	mi := &file_node_nodepb_node_proto_msgTypes[168]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -11825,7 +11764,7 @@ func (x *ExportReply) String() string {
 func (*ExportReply) ProtoMessage() {}
 
 func (x *ExportReply) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_node_proto_msgTypes[169]
+	mi := &file_node_nodepb_node_proto_msgTypes[168]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -11838,7 +11777,7 @@ func (x *ExportReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ExportReply.ProtoReflect.Descriptor instead.
 func (*ExportReply) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_node_proto_rawDescGZIP(), []int{169}
+	return file_node_nodepb_node_proto_rawDescGZIP(), []int{168}
 }
 
 func (x *ExportReply) GetDescription() []byte {
@@ -12411,11 +12350,7 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"\x04lost\x18\xbf\x01 \x01(\bR\x04lost\x12!\n" +
 	"\vprovisional\x18\xac\x02 \x01(\bR\vprovisional\x12!\n" +
 	"\fcarrier_sets\x18( \x03(\tR\vcarrierSetsB\x11\n" +
-	"\x0f_earlier_events\"H\n" +
-	"\x06Caveat\x12\x12\n" +
-	"\x04code\x18\x01 \x01(\tR\x04code\x12\x14\n" +
-	"\x05names\x18\x02 \x03(\tR\x05names\x12\x14\n" +
-	"\x05count\x18\x03 \x01(\rR\x05count\"\xd6\x01\n" +
+	"\x0f_earlier_events\"\xd6\x01\n" +
 	"\vRecordEvent\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x1b\n" +
 	"\tat_millis\x18\x02 \x01(\x03R\batMillis\x12\x16\n" +
@@ -13106,7 +13041,7 @@ func file_node_nodepb_node_proto_rawDescGZIP() []byte {
 }
 
 var file_node_nodepb_node_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 174)
+var file_node_nodepb_node_proto_msgTypes = make([]protoimpl.MessageInfo, 173)
 var file_node_nodepb_node_proto_goTypes = []any{
 	(ReadLevel)(0),                     // 0: dengbei.node.v1.ReadLevel
 	(*ShipRequest)(nil),                // 1: dengbei.node.v1.ShipRequest
@@ -13188,107 +13123,107 @@ var file_node_nodepb_node_proto_goTypes = []any{
 	(*StoredFormat)(nil),               // 77: dengbei.node.v1.StoredFormat
 	(*ShowRecordRequest)(nil),          // 78: dengbei.node.v1.ShowRecordRequest
 	(*Record)(nil),                     // 79: dengbei.node.v1.Record
-	(*Caveat)(nil),                     // 80: dengbei.node.v1.Caveat
-	(*RecordEvent)(nil),                // 81: dengbei.node.v1.RecordEvent
-	(*Cancellation)(nil),               // 82: dengbei.node.v1.Cancellation
-	(*PrepareCancellationRequest)(nil), // 83: dengbei.node.v1.PrepareCancellationRequest
-	(*CancelRequest)(nil),              // 84: dengbei.node.v1.CancelRequest
-	(*CaseRequest)(nil),                // 85: dengbei.node.v1.CaseRequest
-	(*CaseReply)(nil),                  // 86: dengbei.node.v1.CaseReply
-	(*JointCase)(nil),                  // 87: dengbei.node.v1.JointCase
-	(*Agency)(nil),                     // 88: dengbei.node.v1.Agency
-	(*CasePart)(nil),                   // 89: dengbei.node.v1.CasePart
-	(*RecordStatus)(nil),               // 90: dengbei.node.v1.RecordStatus
-	(*Version)(nil),                    // 91: dengbei.node.v1.Version
-	(*Copy)(nil),                       // 92: dengbei.node.v1.Copy
-	(*CertificateReply)(nil),           // 93: dengbei.node.v1.CertificateReply
-	(*FindRecordsRequest)(nil),         // 94: dengbei.node.v1.FindRecordsRequest
-	(*FindRecordsReply)(nil),           // 95: dengbei.node.v1.FindRecordsReply
-	(*FoundRecord)(nil),                // 96: dengbei.node.v1.FoundRecord
-	(*SearchedCentre)(nil),             // 97: dengbei.node.v1.SearchedCentre
-	(*StatisticsRequest)(nil),          // 98: dengbei.node.v1.StatisticsRequest
-	(*CoverageQuestion)(nil),           // 99: dengbei.node.v1.CoverageQuestion
-	(*StatisticsReply)(nil),            // 100: dengbei.node.v1.StatisticsReply
-	(*Tally)(nil),                      // 101: dengbei.node.v1.Tally
-	(*Coverage)(nil),                   // 102: dengbei.node.v1.Coverage
-	(*Target)(nil),                     // 103: dengbei.node.v1.Target
-	(*Question)(nil),                   // 104: dengbei.node.v1.Question
-	(*AskRequest)(nil),                 // 105: dengbei.node.v1.AskRequest
-	(*Verification)(nil),               // 106: dengbei.node.v1.Verification
-	(*ListVerificationsRequest)(nil),   // 107: dengbei.node.v1.ListVerificationsRequest
-	(*ListVerificationsReply)(nil),     // 108: dengbei.node.v1.ListVerificationsReply
-	(*ShowVerificationRequest)(nil),    // 109: dengbei.node.v1.ShowVerificationRequest
-	(*DecideVerificationRequest)(nil),  // 110: dengbei.node.v1.DecideVerificationRequest
-	(*ListBackupsRequest)(nil),         // 111: dengbei.node.v1.ListBackupsRequest
-	(*ListBackupsReply)(nil),           // 112: dengbei.node.v1.ListBackupsReply
-	(*ListHoldersRequest)(nil),         // 113: dengbei.node.v1.ListHoldersRequest
-	(*ListHoldersReply)(nil),           // 114: dengbei.node.v1.ListHoldersReply
-	(*Holder)(nil),                     // 115: dengbei.node.v1.Holder
-	(*Repository)(nil),                 // 116: dengbei.node.v1.Repository
-	(*Healed)(nil),                     // 117: dengbei.node.v1.Healed
-	(*SplitRequest)(nil),               // 118: dengbei.node.v1.SplitRequest
-	(*SplitReply)(nil),                 // 119: dengbei.node.v1.SplitReply
-	(*EscrowRequest)(nil),              // 120: dengbei.node.v1.EscrowRequest
-	(*EscrowReply)(nil),                // 121: dengbei.node.v1.EscrowReply
-	(*PresentRequest)(nil),             // 122: dengbei.node.v1.PresentRequest
-	(*PresentReply)(nil),               // 123: dengbei.node.v1.PresentReply
-	(*RecoverRequest)(nil),             // 124: dengbei.node.v1.RecoverRequest
-	(*RecoverReply)(nil),               // 125: dengbei.node.v1.RecoverReply
-	(*RecoveryReport)(nil),             // 126: dengbei.node.v1.RecoveryReport
-	(*RecoverySource)(nil),             // 127: dengbei.node.v1.RecoverySource
-	(*CheckRequest)(nil),               // 128: dengbei.node.v1.CheckRequest
-	(*CheckReply)(nil),                 // 129: dengbei.node.v1.CheckReply
-	(*ListCarriersRequest)(nil),        // 130: dengbei.node.v1.ListCarriersRequest
-	(*ListCarriersReply)(nil),          // 131: dengbei.node.v1.ListCarriersReply
-	(*Carrier)(nil),                    // 132: dengbei.node.v1.Carrier
-	(*Unwritten)(nil),                  // 133: dengbei.node.v1.Unwritten
-	(*Sampling)(nil),                   // 134: dengbei.node.v1.Sampling
-	(*LoadRequest)(nil),                // 135: dengbei.node.v1.LoadRequest
-	(*LoadReply)(nil),                  // 136: dengbei.node.v1.LoadReply
-	(*LoadStart)(nil),                  // 137: dengbei.node.v1.LoadStart
-	(*LoadedFile)(nil),                 // 138: dengbei.node.v1.LoadedFile
-	(*LoadEnd)(nil),                    // 139: dengbei.node.v1.LoadEnd
-	(*Mark)(nil),                       // 140: dengbei.node.v1.Mark
-	(*ReportCarrierRequest)(nil),       // 141: dengbei.node.v1.ReportCarrierRequest
-	(*ProposeRequest)(nil),             // 142: dengbei.node.v1.ProposeRequest
-	(*ProposeReply)(nil),               // 143: dengbei.node.v1.ProposeReply
-	(*Outcome)(nil),                    // 144: dengbei.node.v1.Outcome
-	(*Registered)(nil),                 // 145: dengbei.node.v1.Registered
-	(*ReadIndexRequest)(nil),           // 146: dengbei.node.v1.ReadIndexRequest
-	(*ReadIndexReply)(nil),             // 147: dengbei.node.v1.ReadIndexReply
-	(*CosignRequest)(nil),              // 148: dengbei.node.v1.CosignRequest
-	(*CosignReply)(nil),                // 149: dengbei.node.v1.CosignReply
-	(*HealthRequest)(nil),              // 150: dengbei.node.v1.HealthRequest
-	(*HealthReply)(nil),                // 151: dengbei.node.v1.HealthReply
-	(*MemberHealth)(nil),               // 152: dengbei.node.v1.MemberHealth
-	(*TransferLeadershipRequest)(nil),  // 153: dengbei.node.v1.TransferLeadershipRequest
-	(*TransferLeadershipReply)(nil),    // 154: dengbei.node.v1.TransferLeadershipReply
-	(*ChangeVoteRequest)(nil),          // 155: dengbei.node.v1.ChangeVoteRequest
-	(*PrepareRemovalRequest)(nil),      // 156: dengbei.node.v1.PrepareRemovalRequest
-	(*PrepareRemovalReply)(nil),        // 157: dengbei.node.v1.PrepareRemovalReply
-	(*HeldCopy)(nil),                   // 158: dengbei.node.v1.HeldCopy
-	(*RemoveRequest)(nil),              // 159: dengbei.node.v1.RemoveRequest
-	(*ConfirmDateRequest)(nil),         // 160: dengbei.node.v1.ConfirmDateRequest
-	(*ConfirmDateReply)(nil),           // 161: dengbei.node.v1.ConfirmDateReply
-	(*DrainRequest)(nil),               // 162: dengbei.node.v1.DrainRequest
-	(*DrainReply)(nil),                 // 163: dengbei.node.v1.DrainReply
-	(*PositionRequest)(nil),            // 164: dengbei.node.v1.PositionRequest
-	(*PositionReply)(nil),              // 165: dengbei.node.v1.PositionReply
-	(*EntriesRequest)(nil),             // 166: dengbei.node.v1.EntriesRequest
-	(*EntriesReply)(nil),               // 167: dengbei.node.v1.EntriesReply
-	(*LogEntry)(nil),                   // 168: dengbei.node.v1.LogEntry
-	(*ExportRequest)(nil),              // 169: dengbei.node.v1.ExportRequest
-	(*ExportReply)(nil),                // 170: dengbei.node.v1.ExportReply
-	nil,                                // 171: dengbei.node.v1.ShipReply.ListsEntry
-	nil,                                // 172: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	nil,                                // 173: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	nil,                                // 174: dengbei.node.v1.RegisteredHandover.ChecksEntry
-	(*registrypb.Member)(nil),          // 175: dengbei.registry.v1.Member
-	(*MessagePart)(nil),                // 176: dengbei.node.v1.MessagePart
-	(*registrypb.Agreement)(nil),       // 177: dengbei.registry.v1.Agreement
-	(*Contents)(nil),                   // 178: dengbei.node.v1.Contents
-	(*LaterEvent)(nil),                 // 179: dengbei.node.v1.LaterEvent
-	(*registrypb.Record)(nil),          // 180: dengbei.registry.v1.Record
+	(*RecordEvent)(nil),                // 80: dengbei.node.v1.RecordEvent
+	(*Cancellation)(nil),               // 81: dengbei.node.v1.Cancellation
+	(*PrepareCancellationRequest)(nil), // 82: dengbei.node.v1.PrepareCancellationRequest
+	(*CancelRequest)(nil),              // 83: dengbei.node.v1.CancelRequest
+	(*CaseRequest)(nil),                // 84: dengbei.node.v1.CaseRequest
+	(*CaseReply)(nil),                  // 85: dengbei.node.v1.CaseReply
+	(*JointCase)(nil),                  // 86: dengbei.node.v1.JointCase
+	(*Agency)(nil),                     // 87: dengbei.node.v1.Agency
+	(*CasePart)(nil),                   // 88: dengbei.node.v1.CasePart
+	(*RecordStatus)(nil),               // 89: dengbei.node.v1.RecordStatus
+	(*Version)(nil),                    // 90: dengbei.node.v1.Version
+	(*Copy)(nil),                       // 91: dengbei.node.v1.Copy
+	(*CertificateReply)(nil),           // 92: dengbei.node.v1.CertificateReply
+	(*FindRecordsRequest)(nil),         // 93: dengbei.node.v1.FindRecordsRequest
+	(*FindRecordsReply)(nil),           // 94: dengbei.node.v1.FindRecordsReply
+	(*FoundRecord)(nil),                // 95: dengbei.node.v1.FoundRecord
+	(*SearchedCentre)(nil),             // 96: dengbei.node.v1.SearchedCentre
+	(*StatisticsRequest)(nil),          // 97: dengbei.node.v1.StatisticsRequest
+	(*CoverageQuestion)(nil),           // 98: dengbei.node.v1.CoverageQuestion
+	(*StatisticsReply)(nil),            // 99: dengbei.node.v1.StatisticsReply
+	(*Tally)(nil),                      // 100: dengbei.node.v1.Tally
+	(*Coverage)(nil),                   // 101: dengbei.node.v1.Coverage
+	(*Target)(nil),                     // 102: dengbei.node.v1.Target
+	(*Question)(nil),                   // 103: dengbei.node.v1.Question
+	(*AskRequest)(nil),                 // 104: dengbei.node.v1.AskRequest
+	(*Verification)(nil),               // 105: dengbei.node.v1.Verification
+	(*ListVerificationsRequest)(nil),   // 106: dengbei.node.v1.ListVerificationsRequest
+	(*ListVerificationsReply)(nil),     // 107: dengbei.node.v1.ListVerificationsReply
+	(*ShowVerificationRequest)(nil),    // 108: dengbei.node.v1.ShowVerificationRequest
+	(*DecideVerificationRequest)(nil),  // 109: dengbei.node.v1.DecideVerificationRequest
+	(*ListBackupsRequest)(nil),         // 110: dengbei.node.v1.ListBackupsRequest
+	(*ListBackupsReply)(nil),           // 111: dengbei.node.v1.ListBackupsReply
+	(*ListHoldersRequest)(nil),         // 112: dengbei.node.v1.ListHoldersRequest
+	(*ListHoldersReply)(nil),           // 113: dengbei.node.v1.ListHoldersReply
+	(*Holder)(nil),                     // 114: dengbei.node.v1.Holder
+	(*Repository)(nil),                 // 115: dengbei.node.v1.Repository
+	(*Healed)(nil),                     // 116: dengbei.node.v1.Healed
+	(*SplitRequest)(nil),               // 117: dengbei.node.v1.SplitRequest
+	(*SplitReply)(nil),                 // 118: dengbei.node.v1.SplitReply
+	(*EscrowRequest)(nil),              // 119: dengbei.node.v1.EscrowRequest
+	(*EscrowReply)(nil),                // 120: dengbei.node.v1.EscrowReply
+	(*PresentRequest)(nil),             // 121: dengbei.node.v1.PresentRequest
+	(*PresentReply)(nil),               // 122: dengbei.node.v1.PresentReply
+	(*RecoverRequest)(nil),             // 123: dengbei.node.v1.RecoverRequest
+	(*RecoverReply)(nil),               // 124: dengbei.node.v1.RecoverReply
+	(*RecoveryReport)(nil),             // 125: dengbei.node.v1.RecoveryReport
+	(*RecoverySource)(nil),             // 126: dengbei.node.v1.RecoverySource
+	(*CheckRequest)(nil),               // 127: dengbei.node.v1.CheckRequest
+	(*CheckReply)(nil),                 // 128: dengbei.node.v1.CheckReply
+	(*ListCarriersRequest)(nil),        // 129: dengbei.node.v1.ListCarriersRequest
+	(*ListCarriersReply)(nil),          // 130: dengbei.node.v1.ListCarriersReply
+	(*Carrier)(nil),                    // 131: dengbei.node.v1.Carrier
+	(*Unwritten)(nil),                  // 132: dengbei.node.v1.Unwritten
+	(*Sampling)(nil),                   // 133: dengbei.node.v1.Sampling
+	(*LoadRequest)(nil),                // 134: dengbei.node.v1.LoadRequest
+	(*LoadReply)(nil),                  // 135: dengbei.node.v1.LoadReply
+	(*LoadStart)(nil),                  // 136: dengbei.node.v1.LoadStart
+	(*LoadedFile)(nil),                 // 137: dengbei.node.v1.LoadedFile
+	(*LoadEnd)(nil),                    // 138: dengbei.node.v1.LoadEnd
+	(*Mark)(nil),                       // 139: dengbei.node.v1.Mark
+	(*ReportCarrierRequest)(nil),       // 140: dengbei.node.v1.ReportCarrierRequest
+	(*ProposeRequest)(nil),             // 141: dengbei.node.v1.ProposeRequest
+	(*ProposeReply)(nil),               // 142: dengbei.node.v1.ProposeReply
+	(*Outcome)(nil),                    // 143: dengbei.node.v1.Outcome
+	(*Registered)(nil),                 // 144: dengbei.node.v1.Registered
+	(*ReadIndexRequest)(nil),           // 145: dengbei.node.v1.ReadIndexRequest
+	(*ReadIndexReply)(nil),             // 146: dengbei.node.v1.ReadIndexReply
+	(*CosignRequest)(nil),              // 147: dengbei.node.v1.CosignRequest
+	(*CosignReply)(nil),                // 148: dengbei.node.v1.CosignReply
+	(*HealthRequest)(nil),              // 149: dengbei.node.v1.HealthRequest
+	(*HealthReply)(nil),                // 150: dengbei.node.v1.HealthReply
+	(*MemberHealth)(nil),               // 151: dengbei.node.v1.MemberHealth
+	(*TransferLeadershipRequest)(nil),  // 152: dengbei.node.v1.TransferLeadershipRequest
+	(*TransferLeadershipReply)(nil),    // 153: dengbei.node.v1.TransferLeadershipReply
+	(*ChangeVoteRequest)(nil),          // 154: dengbei.node.v1.ChangeVoteRequest
+	(*PrepareRemovalRequest)(nil),      // 155: dengbei.node.v1.PrepareRemovalRequest
+	(*PrepareRemovalReply)(nil),        // 156: dengbei.node.v1.PrepareRemovalReply
+	(*HeldCopy)(nil),                   // 157: dengbei.node.v1.HeldCopy
+	(*RemoveRequest)(nil),              // 158: dengbei.node.v1.RemoveRequest
+	(*ConfirmDateRequest)(nil),         // 159: dengbei.node.v1.ConfirmDateRequest
+	(*ConfirmDateReply)(nil),           // 160: dengbei.node.v1.ConfirmDateReply
+	(*DrainRequest)(nil),               // 161: dengbei.node.v1.DrainRequest
+	(*DrainReply)(nil),                 // 162: dengbei.node.v1.DrainReply
+	(*PositionRequest)(nil),            // 163: dengbei.node.v1.PositionRequest
+	(*PositionReply)(nil),              // 164: dengbei.node.v1.PositionReply
+	(*EntriesRequest)(nil),             // 165: dengbei.node.v1.EntriesRequest
+	(*EntriesReply)(nil),               // 166: dengbei.node.v1.EntriesReply
+	(*LogEntry)(nil),                   // 167: dengbei.node.v1.LogEntry
+	(*ExportRequest)(nil),              // 168: dengbei.node.v1.ExportRequest
+	(*ExportReply)(nil),                // 169: dengbei.node.v1.ExportReply
+	nil,                                // 170: dengbei.node.v1.ShipReply.ListsEntry
+	nil,                                // 171: dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	nil,                                // 172: dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	nil,                                // 173: dengbei.node.v1.RegisteredHandover.ChecksEntry
+	(*registrypb.Member)(nil),          // 174: dengbei.registry.v1.Member
+	(*MessagePart)(nil),                // 175: dengbei.node.v1.MessagePart
+	(*registrypb.Agreement)(nil),       // 176: dengbei.registry.v1.Agreement
+	(*Contents)(nil),                   // 177: dengbei.node.v1.Contents
+	(*LaterEvent)(nil),                 // 178: dengbei.node.v1.LaterEvent
+	(*registrypb.Record)(nil),          // 179: dengbei.registry.v1.Record
+	(*Caveat)(nil),                     // 180: dengbei.node.v1.Caveat
 	(*registrypb.FailureDomain)(nil),   // 181: dengbei.registry.v1.FailureDomain
 	(*CopyStanding)(nil),               // 182: dengbei.node.v1.CopyStanding
 	(*PaperCheck)(nil),                 // 183: dengbei.node.v1.PaperCheck
@@ -13297,25 +13232,25 @@ var file_node_nodepb_node_proto_goTypes = []any{
 	(*registrypb.Receipt)(nil),         // 186: dengbei.registry.v1.Receipt
 }
 var file_node_nodepb_node_proto_depIdxs = []int32{
-	171, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
-	175, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
-	172, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
-	175, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
-	173, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
-	175, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
+	170, // 0: dengbei.node.v1.ShipReply.lists:type_name -> dengbei.node.v1.ShipReply.ListsEntry
+	174, // 1: dengbei.node.v1.EnrolRequest.member:type_name -> dengbei.registry.v1.Member
+	171, // 2: dengbei.node.v1.EnrolRequest.officer_csrs:type_name -> dengbei.node.v1.EnrolRequest.OfficerCsrsEntry
+	174, // 3: dengbei.node.v1.EnrolReply.member:type_name -> dengbei.registry.v1.Member
+	172, // 4: dengbei.node.v1.EnrolReply.officer_certificates:type_name -> dengbei.node.v1.EnrolReply.OfficerCertificatesEntry
+	174, // 5: dengbei.node.v1.EnrolReply.members:type_name -> dengbei.registry.v1.Member
 	0,   // 6: dengbei.node.v1.MembersRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	13,  // 7: dengbei.node.v1.MembersReply.members:type_name -> dengbei.node.v1.MemberStatus
 	13,  // 8: dengbei.node.v1.MembersReply.being_replaced:type_name -> dengbei.node.v1.MemberStatus
-	175, // 9: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
+	174, // 9: dengbei.node.v1.MemberStatus.member:type_name -> dengbei.registry.v1.Member
 	21,  // 10: dengbei.node.v1.StatusReply.holdings:type_name -> dengbei.node.v1.HoldingStatus
 	17,  // 11: dengbei.node.v1.StatusReply.queues:type_name -> dengbei.node.v1.QueueStatus
 	16,  // 12: dengbei.node.v1.StatusReply.jobs:type_name -> dengbei.node.v1.JobStatus
 	20,  // 13: dengbei.node.v1.DueReply.items:type_name -> dengbei.node.v1.DueItem
-	176, // 14: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
-	177, // 15: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
-	177, // 16: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
+	175, // 14: dengbei.node.v1.DueItem.parts:type_name -> dengbei.node.v1.MessagePart
+	176, // 15: dengbei.node.v1.PutAgreementRequest.agreement:type_name -> dengbei.registry.v1.Agreement
+	176, // 16: dengbei.node.v1.PutAgreementReply.agreement:type_name -> dengbei.registry.v1.Agreement
 	0,   // 17: dengbei.node.v1.AgreementsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	177, // 18: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
+	176, // 18: dengbei.node.v1.AgreementsReply.agreements:type_name -> dengbei.registry.v1.Agreement
 	50,  // 19: dengbei.node.v1.SubmitRequest.announcement:type_name -> dengbei.node.v1.Announcement
 	51,  // 20: dengbei.node.v1.SubmitRequest.file:type_name -> dengbei.node.v1.FileData
 	48,  // 21: dengbei.node.v1.SubmitRequest.continuation:type_name -> dengbei.node.v1.Continuation
@@ -13328,74 +13263,74 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	53,  // 28: dengbei.node.v1.SubmitReply.chunking:type_name -> dengbei.node.v1.Chunking
 	55,  // 29: dengbei.node.v1.SubmitReply.chunks_wanted:type_name -> dengbei.node.v1.ChunksWanted
 	57,  // 30: dengbei.node.v1.Lacking.files:type_name -> dengbei.node.v1.LackingFile
-	176, // 31: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
+	175, // 31: dengbei.node.v1.Submission.last_error_parts:type_name -> dengbei.node.v1.MessagePart
 	61,  // 32: dengbei.node.v1.Submission.outstanding:type_name -> dengbei.node.v1.Outstanding
 	63,  // 33: dengbei.node.v1.Submission.packages:type_name -> dengbei.node.v1.SubmittedPackage
 	62,  // 34: dengbei.node.v1.Submission.handover:type_name -> dengbei.node.v1.RegisteredHandover
-	178, // 35: dengbei.node.v1.Submission.contents:type_name -> dengbei.node.v1.Contents
+	177, // 35: dengbei.node.v1.Submission.contents:type_name -> dengbei.node.v1.Contents
 	70,  // 36: dengbei.node.v1.Submission.unsettled:type_name -> dengbei.node.v1.UnsettledCheck
 	57,  // 37: dengbei.node.v1.Outstanding.first:type_name -> dengbei.node.v1.LackingFile
-	179, // 38: dengbei.node.v1.RegisteredHandover.later:type_name -> dengbei.node.v1.LaterEvent
+	178, // 38: dengbei.node.v1.RegisteredHandover.later:type_name -> dengbei.node.v1.LaterEvent
 	63,  // 39: dengbei.node.v1.RegisteredHandover.packages:type_name -> dengbei.node.v1.SubmittedPackage
-	174, // 40: dengbei.node.v1.RegisteredHandover.checks:type_name -> dengbei.node.v1.RegisteredHandover.ChecksEntry
+	173, // 40: dengbei.node.v1.RegisteredHandover.checks:type_name -> dengbei.node.v1.RegisteredHandover.ChecksEntry
 	64,  // 41: dengbei.node.v1.SubmittedPackage.metadata:type_name -> dengbei.node.v1.MetadataElement
-	178, // 42: dengbei.node.v1.SubmittedPackage.contents:type_name -> dengbei.node.v1.Contents
+	177, // 42: dengbei.node.v1.SubmittedPackage.contents:type_name -> dengbei.node.v1.Contents
 	60,  // 43: dengbei.node.v1.ListSubmissionsReply.submissions:type_name -> dengbei.node.v1.Submission
 	0,   // 44: dengbei.node.v1.ListRecordsRequest.level:type_name -> dengbei.node.v1.ReadLevel
 	79,  // 45: dengbei.node.v1.ListRecordsReply.records:type_name -> dengbei.node.v1.Record
 	77,  // 46: dengbei.node.v1.FormatsReply.formats:type_name -> dengbei.node.v1.StoredFormat
 	0,   // 47: dengbei.node.v1.ShowRecordRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	180, // 48: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
-	92,  // 49: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
-	91,  // 50: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
-	82,  // 51: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
-	81,  // 52: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
-	80,  // 53: dengbei.node.v1.Record.caveats:type_name -> dengbei.node.v1.Caveat
+	179, // 48: dengbei.node.v1.Record.record:type_name -> dengbei.registry.v1.Record
+	91,  // 49: dengbei.node.v1.Record.copies:type_name -> dengbei.node.v1.Copy
+	90,  // 50: dengbei.node.v1.Record.versions:type_name -> dengbei.node.v1.Version
+	81,  // 51: dengbei.node.v1.Record.cancellation:type_name -> dengbei.node.v1.Cancellation
+	80,  // 52: dengbei.node.v1.Record.events:type_name -> dengbei.node.v1.RecordEvent
+	180, // 53: dengbei.node.v1.Record.caveats:type_name -> dengbei.node.v1.Caveat
 	0,   // 54: dengbei.node.v1.CaseRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	87,  // 55: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
-	88,  // 56: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
-	89,  // 57: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
-	179, // 58: dengbei.node.v1.RecordStatus.changes:type_name -> dengbei.node.v1.LaterEvent
+	86,  // 55: dengbei.node.v1.CaseReply.cases:type_name -> dengbei.node.v1.JointCase
+	87,  // 56: dengbei.node.v1.JointCase.agencies:type_name -> dengbei.node.v1.Agency
+	88,  // 57: dengbei.node.v1.Agency.parts:type_name -> dengbei.node.v1.CasePart
+	178, // 58: dengbei.node.v1.RecordStatus.changes:type_name -> dengbei.node.v1.LaterEvent
 	181, // 59: dengbei.node.v1.Copy.domain:type_name -> dengbei.registry.v1.FailureDomain
 	182, // 60: dengbei.node.v1.Copy.standing:type_name -> dengbei.node.v1.CopyStanding
-	90,  // 61: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
-	178, // 62: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
+	89,  // 61: dengbei.node.v1.CertificateReply.status:type_name -> dengbei.node.v1.RecordStatus
+	177, // 62: dengbei.node.v1.CertificateReply.contents:type_name -> dengbei.node.v1.Contents
 	183, // 63: dengbei.node.v1.CertificateReply.check:type_name -> dengbei.node.v1.PaperCheck
-	80,  // 64: dengbei.node.v1.CertificateReply.caveats:type_name -> dengbei.node.v1.Caveat
-	96,  // 65: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
-	97,  // 66: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
+	180, // 64: dengbei.node.v1.CertificateReply.caveats:type_name -> dengbei.node.v1.Caveat
+	95,  // 65: dengbei.node.v1.FindRecordsReply.found:type_name -> dengbei.node.v1.FoundRecord
+	96,  // 66: dengbei.node.v1.FindRecordsReply.searched:type_name -> dengbei.node.v1.SearchedCentre
 	79,  // 67: dengbei.node.v1.FoundRecord.record:type_name -> dengbei.node.v1.Record
-	99,  // 68: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
+	98,  // 68: dengbei.node.v1.StatisticsRequest.coverage:type_name -> dengbei.node.v1.CoverageQuestion
 	0,   // 69: dengbei.node.v1.StatisticsRequest.level:type_name -> dengbei.node.v1.ReadLevel
-	101, // 70: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
-	102, // 71: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
-	103, // 72: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
-	102, // 73: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
-	104, // 74: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
-	104, // 75: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
-	106, // 76: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
-	116, // 77: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
-	115, // 78: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
-	81,  // 79: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
-	126, // 80: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
-	127, // 81: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
-	117, // 82: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
-	132, // 83: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
-	133, // 84: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
-	134, // 85: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
-	132, // 86: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
+	100, // 70: dengbei.node.v1.StatisticsReply.tallies:type_name -> dengbei.node.v1.Tally
+	101, // 71: dengbei.node.v1.StatisticsReply.coverage:type_name -> dengbei.node.v1.Coverage
+	102, // 72: dengbei.node.v1.StatisticsReply.targets:type_name -> dengbei.node.v1.Target
+	101, // 73: dengbei.node.v1.Target.coverage:type_name -> dengbei.node.v1.Coverage
+	103, // 74: dengbei.node.v1.AskRequest.question:type_name -> dengbei.node.v1.Question
+	103, // 75: dengbei.node.v1.Verification.question:type_name -> dengbei.node.v1.Question
+	105, // 76: dengbei.node.v1.ListVerificationsReply.verifications:type_name -> dengbei.node.v1.Verification
+	115, // 77: dengbei.node.v1.ListBackupsReply.repositories:type_name -> dengbei.node.v1.Repository
+	114, // 78: dengbei.node.v1.ListHoldersReply.holders:type_name -> dengbei.node.v1.Holder
+	80,  // 79: dengbei.node.v1.Repository.history:type_name -> dengbei.node.v1.RecordEvent
+	125, // 80: dengbei.node.v1.RecoverReply.report:type_name -> dengbei.node.v1.RecoveryReport
+	126, // 81: dengbei.node.v1.RecoveryReport.sources:type_name -> dengbei.node.v1.RecoverySource
+	116, // 82: dengbei.node.v1.RecoveryReport.damaged:type_name -> dengbei.node.v1.Healed
+	131, // 83: dengbei.node.v1.ListCarriersReply.carriers:type_name -> dengbei.node.v1.Carrier
+	132, // 84: dengbei.node.v1.ListCarriersReply.unwritten:type_name -> dengbei.node.v1.Unwritten
+	133, // 85: dengbei.node.v1.ListCarriersReply.samplings:type_name -> dengbei.node.v1.Sampling
+	131, // 86: dengbei.node.v1.ListCarriersReply.media:type_name -> dengbei.node.v1.Carrier
 	184, // 87: dengbei.node.v1.Carrier.destruction:type_name -> dengbei.node.v1.CarrierDestruction
-	137, // 88: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
-	138, // 89: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
-	139, // 90: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
-	140, // 91: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
-	140, // 92: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
-	144, // 93: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
-	145, // 94: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
-	152, // 95: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
+	136, // 88: dengbei.node.v1.LoadReply.start:type_name -> dengbei.node.v1.LoadStart
+	137, // 89: dengbei.node.v1.LoadReply.file:type_name -> dengbei.node.v1.LoadedFile
+	138, // 90: dengbei.node.v1.LoadReply.end:type_name -> dengbei.node.v1.LoadEnd
+	139, // 91: dengbei.node.v1.LoadEnd.from:type_name -> dengbei.node.v1.Mark
+	139, // 92: dengbei.node.v1.LoadEnd.to:type_name -> dengbei.node.v1.Mark
+	143, // 93: dengbei.node.v1.ProposeReply.outcomes:type_name -> dengbei.node.v1.Outcome
+	144, // 94: dengbei.node.v1.Outcome.registered:type_name -> dengbei.node.v1.Registered
+	151, // 95: dengbei.node.v1.HealthReply.members:type_name -> dengbei.node.v1.MemberHealth
 	13,  // 96: dengbei.node.v1.PrepareRemovalReply.member:type_name -> dengbei.node.v1.MemberStatus
-	158, // 97: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
-	168, // 98: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
+	157, // 97: dengbei.node.v1.PrepareRemovalReply.copies:type_name -> dengbei.node.v1.HeldCopy
+	167, // 98: dengbei.node.v1.EntriesReply.entries:type_name -> dengbei.node.v1.LogEntry
 	7,   // 99: dengbei.node.v1.Enrolment.Enrol:input_type -> dengbei.node.v1.EnrolRequest
 	9,   // 100: dengbei.node.v1.Network.Invite:input_type -> dengbei.node.v1.InviteRequest
 	11,  // 101: dengbei.node.v1.Network.Members:input_type -> dengbei.node.v1.MembersRequest
@@ -13408,13 +13343,13 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	35,  // 108: dengbei.node.v1.Network.Issue:input_type -> dengbei.node.v1.IssueRequest
 	37,  // 109: dengbei.node.v1.Network.Renew:input_type -> dengbei.node.v1.RenewRequest
 	39,  // 110: dengbei.node.v1.Network.Policy:input_type -> dengbei.node.v1.PolicyRequest
-	150, // 111: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
-	153, // 112: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
-	155, // 113: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
-	156, // 114: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
-	159, // 115: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
-	162, // 116: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
-	160, // 117: dengbei.node.v1.Network.ConfirmDate:input_type -> dengbei.node.v1.ConfirmDateRequest
+	149, // 111: dengbei.node.v1.Network.Health:input_type -> dengbei.node.v1.HealthRequest
+	152, // 112: dengbei.node.v1.Network.TransferLeadership:input_type -> dengbei.node.v1.TransferLeadershipRequest
+	154, // 113: dengbei.node.v1.Network.ChangeVote:input_type -> dengbei.node.v1.ChangeVoteRequest
+	155, // 114: dengbei.node.v1.Network.PrepareRemoval:input_type -> dengbei.node.v1.PrepareRemovalRequest
+	158, // 115: dengbei.node.v1.Network.Remove:input_type -> dengbei.node.v1.RemoveRequest
+	161, // 116: dengbei.node.v1.Network.Drain:input_type -> dengbei.node.v1.DrainRequest
+	159, // 117: dengbei.node.v1.Network.ConfirmDate:input_type -> dengbei.node.v1.ConfirmDateRequest
 	41,  // 118: dengbei.node.v1.Network.PolicyHistory:input_type -> dengbei.node.v1.PolicyHistoryRequest
 	43,  // 119: dengbei.node.v1.Network.RotateKeys:input_type -> dengbei.node.v1.RotateKeysRequest
 	45,  // 120: dengbei.node.v1.Network.RotateLogKey:input_type -> dengbei.node.v1.RotateLogKeyRequest
@@ -13422,7 +13357,7 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	31,  // 122: dengbei.node.v1.Network.RotateCA:input_type -> dengbei.node.v1.RotateCARequest
 	30,  // 123: dengbei.node.v1.Network.RotateGossipKey:input_type -> dengbei.node.v1.RotateRequest
 	33,  // 124: dengbei.node.v1.Network.GossipKey:input_type -> dengbei.node.v1.GossipKeyRequest
-	169, // 125: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
+	168, // 125: dengbei.node.v1.Network.Export:input_type -> dengbei.node.v1.ExportRequest
 	47,  // 126: dengbei.node.v1.Submissions.Submit:input_type -> dengbei.node.v1.SubmitRequest
 	47,  // 127: dengbei.node.v1.Submissions.Supply:input_type -> dengbei.node.v1.SubmitRequest
 	65,  // 128: dengbei.node.v1.Submissions.List:input_type -> dengbei.node.v1.ListSubmissionsRequest
@@ -13434,37 +13369,37 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	73,  // 134: dengbei.node.v1.Records.List:input_type -> dengbei.node.v1.ListRecordsRequest
 	78,  // 135: dengbei.node.v1.Records.Show:input_type -> dengbei.node.v1.ShowRecordRequest
 	78,  // 136: dengbei.node.v1.Records.Certificate:input_type -> dengbei.node.v1.ShowRecordRequest
-	94,  // 137: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
-	98,  // 138: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
+	93,  // 137: dengbei.node.v1.Records.Find:input_type -> dengbei.node.v1.FindRecordsRequest
+	97,  // 138: dengbei.node.v1.Records.Statistics:input_type -> dengbei.node.v1.StatisticsRequest
 	78,  // 139: dengbei.node.v1.Records.Status:input_type -> dengbei.node.v1.ShowRecordRequest
-	83,  // 140: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
-	84,  // 141: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
+	82,  // 140: dengbei.node.v1.Records.PrepareCancellation:input_type -> dengbei.node.v1.PrepareCancellationRequest
+	83,  // 141: dengbei.node.v1.Records.Cancel:input_type -> dengbei.node.v1.CancelRequest
 	78,  // 142: dengbei.node.v1.Records.Inspect:input_type -> dengbei.node.v1.ShowRecordRequest
 	75,  // 143: dengbei.node.v1.Records.Formats:input_type -> dengbei.node.v1.FormatsRequest
-	85,  // 144: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
-	105, // 145: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
-	107, // 146: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
-	109, // 147: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
-	110, // 148: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
-	111, // 149: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
-	113, // 150: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
-	118, // 151: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
-	120, // 152: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
-	122, // 153: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
-	124, // 154: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
-	128, // 155: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
-	130, // 156: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
-	135, // 157: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
-	141, // 158: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
+	84,  // 144: dengbei.node.v1.Records.Case:input_type -> dengbei.node.v1.CaseRequest
+	104, // 145: dengbei.node.v1.Verifications.Ask:input_type -> dengbei.node.v1.AskRequest
+	106, // 146: dengbei.node.v1.Verifications.List:input_type -> dengbei.node.v1.ListVerificationsRequest
+	108, // 147: dengbei.node.v1.Verifications.Show:input_type -> dengbei.node.v1.ShowVerificationRequest
+	109, // 148: dengbei.node.v1.Verifications.Decide:input_type -> dengbei.node.v1.DecideVerificationRequest
+	110, // 149: dengbei.node.v1.Backups.List:input_type -> dengbei.node.v1.ListBackupsRequest
+	112, // 150: dengbei.node.v1.Backups.Holders:input_type -> dengbei.node.v1.ListHoldersRequest
+	117, // 151: dengbei.node.v1.Backups.Split:input_type -> dengbei.node.v1.SplitRequest
+	119, // 152: dengbei.node.v1.Backups.Escrow:input_type -> dengbei.node.v1.EscrowRequest
+	121, // 153: dengbei.node.v1.Backups.Present:input_type -> dengbei.node.v1.PresentRequest
+	123, // 154: dengbei.node.v1.Backups.Recover:input_type -> dengbei.node.v1.RecoverRequest
+	127, // 155: dengbei.node.v1.Backups.Check:input_type -> dengbei.node.v1.CheckRequest
+	129, // 156: dengbei.node.v1.Carriers.List:input_type -> dengbei.node.v1.ListCarriersRequest
+	134, // 157: dengbei.node.v1.Carriers.Load:input_type -> dengbei.node.v1.LoadRequest
+	140, // 158: dengbei.node.v1.Carriers.Report:input_type -> dengbei.node.v1.ReportCarrierRequest
 	1,   // 159: dengbei.node.v1.Carriers.Ship:input_type -> dengbei.node.v1.ShipRequest
 	185, // 160: dengbei.node.v1.Carriers.Arrived:input_type -> dengbei.registry.v1.PutArrival
-	142, // 161: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
-	146, // 162: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
-	148, // 163: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
+	141, // 161: dengbei.node.v1.Peering.Propose:input_type -> dengbei.node.v1.ProposeRequest
+	145, // 162: dengbei.node.v1.Peering.ReadIndex:input_type -> dengbei.node.v1.ReadIndexRequest
+	147, // 163: dengbei.node.v1.Peering.Cosign:input_type -> dengbei.node.v1.CosignRequest
 	5,   // 164: dengbei.node.v1.Peering.Clock:input_type -> dengbei.node.v1.ClockRequest
 	3,   // 165: dengbei.node.v1.Peering.Condition:input_type -> dengbei.node.v1.ConditionRequest
-	164, // 166: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
-	166, // 167: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
+	163, // 166: dengbei.node.v1.Peering.Position:input_type -> dengbei.node.v1.PositionRequest
+	165, // 167: dengbei.node.v1.Peering.Entries:input_type -> dengbei.node.v1.EntriesRequest
 	8,   // 168: dengbei.node.v1.Enrolment.Enrol:output_type -> dengbei.node.v1.EnrolReply
 	10,  // 169: dengbei.node.v1.Network.Invite:output_type -> dengbei.node.v1.InviteReply
 	12,  // 170: dengbei.node.v1.Network.Members:output_type -> dengbei.node.v1.MembersReply
@@ -13477,13 +13412,13 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	36,  // 177: dengbei.node.v1.Network.Issue:output_type -> dengbei.node.v1.IssueReply
 	38,  // 178: dengbei.node.v1.Network.Renew:output_type -> dengbei.node.v1.RenewReply
 	40,  // 179: dengbei.node.v1.Network.Policy:output_type -> dengbei.node.v1.PolicyReply
-	151, // 180: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
-	154, // 181: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
+	150, // 180: dengbei.node.v1.Network.Health:output_type -> dengbei.node.v1.HealthReply
+	153, // 181: dengbei.node.v1.Network.TransferLeadership:output_type -> dengbei.node.v1.TransferLeadershipReply
 	13,  // 182: dengbei.node.v1.Network.ChangeVote:output_type -> dengbei.node.v1.MemberStatus
-	157, // 183: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
+	156, // 183: dengbei.node.v1.Network.PrepareRemoval:output_type -> dengbei.node.v1.PrepareRemovalReply
 	13,  // 184: dengbei.node.v1.Network.Remove:output_type -> dengbei.node.v1.MemberStatus
-	163, // 185: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
-	161, // 186: dengbei.node.v1.Network.ConfirmDate:output_type -> dengbei.node.v1.ConfirmDateReply
+	162, // 185: dengbei.node.v1.Network.Drain:output_type -> dengbei.node.v1.DrainReply
+	160, // 186: dengbei.node.v1.Network.ConfirmDate:output_type -> dengbei.node.v1.ConfirmDateReply
 	42,  // 187: dengbei.node.v1.Network.PolicyHistory:output_type -> dengbei.node.v1.PolicyHistoryReply
 	44,  // 188: dengbei.node.v1.Network.RotateKeys:output_type -> dengbei.node.v1.RotateKeysReply
 	46,  // 189: dengbei.node.v1.Network.RotateLogKey:output_type -> dengbei.node.v1.RotateLogKeyReply
@@ -13491,7 +13426,7 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	32,  // 191: dengbei.node.v1.Network.RotateCA:output_type -> dengbei.node.v1.RotateReply
 	32,  // 192: dengbei.node.v1.Network.RotateGossipKey:output_type -> dengbei.node.v1.RotateReply
 	34,  // 193: dengbei.node.v1.Network.GossipKey:output_type -> dengbei.node.v1.GossipKeyReply
-	170, // 194: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
+	169, // 194: dengbei.node.v1.Network.Export:output_type -> dengbei.node.v1.ExportReply
 	52,  // 195: dengbei.node.v1.Submissions.Submit:output_type -> dengbei.node.v1.SubmitReply
 	52,  // 196: dengbei.node.v1.Submissions.Supply:output_type -> dengbei.node.v1.SubmitReply
 	66,  // 197: dengbei.node.v1.Submissions.List:output_type -> dengbei.node.v1.ListSubmissionsReply
@@ -13502,38 +13437,38 @@ var file_node_nodepb_node_proto_depIdxs = []int32{
 	68,  // 202: dengbei.node.v1.Submissions.Report:output_type -> dengbei.node.v1.ReportReply
 	74,  // 203: dengbei.node.v1.Records.List:output_type -> dengbei.node.v1.ListRecordsReply
 	79,  // 204: dengbei.node.v1.Records.Show:output_type -> dengbei.node.v1.Record
-	93,  // 205: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
-	95,  // 206: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
-	100, // 207: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
-	90,  // 208: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
+	92,  // 205: dengbei.node.v1.Records.Certificate:output_type -> dengbei.node.v1.CertificateReply
+	94,  // 206: dengbei.node.v1.Records.Find:output_type -> dengbei.node.v1.FindRecordsReply
+	99,  // 207: dengbei.node.v1.Records.Statistics:output_type -> dengbei.node.v1.StatisticsReply
+	89,  // 208: dengbei.node.v1.Records.Status:output_type -> dengbei.node.v1.RecordStatus
 	79,  // 209: dengbei.node.v1.Records.PrepareCancellation:output_type -> dengbei.node.v1.Record
 	79,  // 210: dengbei.node.v1.Records.Cancel:output_type -> dengbei.node.v1.Record
 	68,  // 211: dengbei.node.v1.Records.Inspect:output_type -> dengbei.node.v1.ReportReply
 	76,  // 212: dengbei.node.v1.Records.Formats:output_type -> dengbei.node.v1.FormatsReply
-	86,  // 213: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
-	106, // 214: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
-	108, // 215: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
-	106, // 216: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
-	106, // 217: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
-	112, // 218: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
-	114, // 219: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
-	119, // 220: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
-	121, // 221: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
-	123, // 222: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
-	125, // 223: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
-	129, // 224: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
-	131, // 225: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
-	136, // 226: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
-	132, // 227: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
+	85,  // 213: dengbei.node.v1.Records.Case:output_type -> dengbei.node.v1.CaseReply
+	105, // 214: dengbei.node.v1.Verifications.Ask:output_type -> dengbei.node.v1.Verification
+	107, // 215: dengbei.node.v1.Verifications.List:output_type -> dengbei.node.v1.ListVerificationsReply
+	105, // 216: dengbei.node.v1.Verifications.Show:output_type -> dengbei.node.v1.Verification
+	105, // 217: dengbei.node.v1.Verifications.Decide:output_type -> dengbei.node.v1.Verification
+	111, // 218: dengbei.node.v1.Backups.List:output_type -> dengbei.node.v1.ListBackupsReply
+	113, // 219: dengbei.node.v1.Backups.Holders:output_type -> dengbei.node.v1.ListHoldersReply
+	118, // 220: dengbei.node.v1.Backups.Split:output_type -> dengbei.node.v1.SplitReply
+	120, // 221: dengbei.node.v1.Backups.Escrow:output_type -> dengbei.node.v1.EscrowReply
+	122, // 222: dengbei.node.v1.Backups.Present:output_type -> dengbei.node.v1.PresentReply
+	124, // 223: dengbei.node.v1.Backups.Recover:output_type -> dengbei.node.v1.RecoverReply
+	128, // 224: dengbei.node.v1.Backups.Check:output_type -> dengbei.node.v1.CheckReply
+	130, // 225: dengbei.node.v1.Carriers.List:output_type -> dengbei.node.v1.ListCarriersReply
+	135, // 226: dengbei.node.v1.Carriers.Load:output_type -> dengbei.node.v1.LoadReply
+	131, // 227: dengbei.node.v1.Carriers.Report:output_type -> dengbei.node.v1.Carrier
 	2,   // 228: dengbei.node.v1.Carriers.Ship:output_type -> dengbei.node.v1.ShipReply
 	186, // 229: dengbei.node.v1.Carriers.Arrived:output_type -> dengbei.registry.v1.Receipt
-	143, // 230: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
-	147, // 231: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
-	149, // 232: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
+	142, // 230: dengbei.node.v1.Peering.Propose:output_type -> dengbei.node.v1.ProposeReply
+	146, // 231: dengbei.node.v1.Peering.ReadIndex:output_type -> dengbei.node.v1.ReadIndexReply
+	148, // 232: dengbei.node.v1.Peering.Cosign:output_type -> dengbei.node.v1.CosignReply
 	6,   // 233: dengbei.node.v1.Peering.Clock:output_type -> dengbei.node.v1.ClockReply
 	4,   // 234: dengbei.node.v1.Peering.Condition:output_type -> dengbei.node.v1.ConditionReply
-	165, // 235: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
-	167, // 236: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
+	164, // 235: dengbei.node.v1.Peering.Position:output_type -> dengbei.node.v1.PositionReply
+	166, // 236: dengbei.node.v1.Peering.Entries:output_type -> dengbei.node.v1.EntriesReply
 	168, // [168:237] is the sub-list for method output_type
 	99,  // [99:168] is the sub-list for method input_type
 	99,  // [99:99] is the sub-list for extension type_name
@@ -13559,7 +13494,7 @@ func file_node_nodepb_node_proto_init() {
 		(*SubmitRequest_Chunk)(nil),
 	}
 	file_node_nodepb_node_proto_msgTypes[78].OneofWrappers = []any{}
-	file_node_nodepb_node_proto_msgTypes[135].OneofWrappers = []any{
+	file_node_nodepb_node_proto_msgTypes[134].OneofWrappers = []any{
 		(*LoadReply_Start)(nil),
 		(*LoadReply_File)(nil),
 		(*LoadReply_Data)(nil),
@@ -13571,7 +13506,7 @@ func file_node_nodepb_node_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_node_proto_rawDesc), len(file_node_nodepb_node_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   174,
+			NumMessages:   173,
 			NumExtensions: 0,
 			NumServices:   8,
 		},

@@ -393,7 +393,8 @@ type Use struct {
 	Titles            map[string]string      `protobuf:"bytes,17,rep,name=titles,proto3" json:"titles,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"` // of the records that the request names, by number; in lists only of the first
 	Pending           bool                   `protobuf:"varint,80,opt,name=pending,proto3" json:"pending,omitempty"`                                                                        // it was served without a quorum, and the registry does not have it yet
 	ItemCodes         []string               `protobuf:"bytes,81,rep,name=item_codes,json=itemCodes,proto3" json:"item_codes,omitempty"`                                                    // List with_codes only: the archival code of each item that it names, or else the item's ID
-	RestrictedNumbers []string               `protobuf:"bytes,82,rep,name=restricted_numbers,json=restrictedNumbers,proto3" json:"restricted_numbers,omitempty"`                            // like items, while open or approved: the records of which it names a restricted item, alone or with the record, or one that cannot be read
+	RestrictedNumbers []string               `protobuf:"bytes,82,rep,name=restricted_numbers,json=restrictedNumbers,proto3" json:"restricted_numbers,omitempty"`                            // like items, while open or approved: the records in which it covers a restricted item, or one that cannot be read
+	MoreRestricted    bool                   `protobuf:"varint,83,opt,name=more_restricted,json=moreRestricted,proto3" json:"more_restricted,omitempty"`                                    // it covers further records, whose labels were not looked at
 	Unsearched        []string               `protobuf:"bytes,84,rep,name=unsearched,proto3" json:"unsearched,omitempty"`                                                                   // likewise, of an officer's request: imported items, or the first records, with pages that were not searched for secrecy marks
 	UncheckedItems    []string               `protobuf:"bytes,85,rep,name=unchecked_items,json=uncheckedItems,proto3" json:"unchecked_items,omitempty"`                                     // likewise: the items that may have a neighbour's pages
 	ScanEndedItems    []string               `protobuf:"bytes,86,rep,name=scan_ended_items,json=scanEndedItems,proto3" json:"scan_ended_items,omitempty"`                                   // likewise: the items of which a new scan was cancelled or purged, so that replaced files may be back
@@ -571,6 +572,13 @@ func (x *Use) GetRestrictedNumbers() []string {
 	return nil
 }
 
+func (x *Use) GetMoreRestricted() bool {
+	if x != nil {
+		return x.MoreRestricted
+	}
+	return false
+}
+
 func (x *Use) GetUnsearched() []string {
 	if x != nil {
 		return x.Unsearched
@@ -595,8 +603,8 @@ func (x *Use) GetScanEndedItems() []string {
 // UsesOfClosed are the approved requests that covered some items when these were closed.
 type UsesOfClosed struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Ended         []string               `protobuf:"bytes,1,rep,name=ended,proto3" json:"ended,omitempty"`         // IDs of those that name such an item or its record: their approvals are withdrawn
-	Remaining     []string               `protobuf:"bytes,2,rep,name=remaining,proto3" json:"remaining,omitempty"` // IDs of those that still count, such as one for a whole fonds
+	Ended         []string               `protobuf:"bytes,1,rep,name=ended,proto3" json:"ended,omitempty"`         // IDs of those whose approvals are withdrawn
+	Remaining     []string               `protobuf:"bytes,2,rep,name=remaining,proto3" json:"remaining,omitempty"` // IDs of those that still count: a unit's own for a whole fonds or more, or one whose withdrawal has failed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1756,6 +1764,7 @@ type RestoredFile struct {
 	ModifiedAtMillis int64                  `protobuf:"varint,6,opt,name=modified_at_millis,json=modifiedAtMillis,proto3" json:"modified_at_millis,omitempty"`
 	Sha256           []byte                 `protobuf:"bytes,7,opt,name=sha256,proto3" json:"sha256,omitempty"` // as certified; absent for what describes a bag
 	Sm3              []byte                 `protobuf:"bytes,8,opt,name=sm3,proto3" json:"sm3,omitempty"`
+	Replaced         []*ReplacedFile        `protobuf:"bytes,76,rep,name=replaced,proto3" json:"replaced,omitempty"` // items whose pages in this file no longer count; none in a restore with a catalogue
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1846,6 +1855,74 @@ func (x *RestoredFile) GetSm3() []byte {
 	return nil
 }
 
+func (x *RestoredFile) GetReplaced() []*ReplacedFile {
+	if x != nil {
+		return x.Replaced
+	}
+	return nil
+}
+
+// ReplacedFile says that a new scan has taken the place of an item's file, or of its pages in a shared one.
+type ReplacedFile struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Item          string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`     // ID; empty if the items cannot be named
+	Member        string                 `protobuf:"bytes,2,opt,name=member,proto3" json:"member,omitempty"` // of the ZIP or TAR file that is restored
+	By            string                 `protobuf:"bytes,3,opt,name=by,proto3" json:"by,omitempty"`         // ID of the scan; empty if it cannot be read, so that the file only may be replaced
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ReplacedFile) Reset() {
+	*x = ReplacedFile{}
+	mi := &file_node_nodepb_use_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ReplacedFile) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ReplacedFile) ProtoMessage() {}
+
+func (x *ReplacedFile) ProtoReflect() protoreflect.Message {
+	mi := &file_node_nodepb_use_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ReplacedFile.ProtoReflect.Descriptor instead.
+func (*ReplacedFile) Descriptor() ([]byte, []int) {
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ReplacedFile) GetItem() string {
+	if x != nil {
+		return x.Item
+	}
+	return ""
+}
+
+func (x *ReplacedFile) GetMember() string {
+	if x != nil {
+		return x.Member
+	}
+	return ""
+}
+
+func (x *ReplacedFile) GetBy() string {
+	if x != nil {
+		return x.By
+	}
+	return ""
+}
+
 // RestoredRow is an item's row in the catalogue. All rows come behind the last file, also in a restore that goes on.
 type RestoredRow struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1858,7 +1935,7 @@ type RestoredRow struct {
 
 func (x *RestoredRow) Reset() {
 	*x = RestoredRow{}
-	mi := &file_node_nodepb_use_proto_msgTypes[21]
+	mi := &file_node_nodepb_use_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1870,7 +1947,7 @@ func (x *RestoredRow) String() string {
 func (*RestoredRow) ProtoMessage() {}
 
 func (x *RestoredRow) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[21]
+	mi := &file_node_nodepb_use_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1883,7 +1960,7 @@ func (x *RestoredRow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoredRow.ProtoReflect.Descriptor instead.
 func (*RestoredRow) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{21}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *RestoredRow) GetItem() string {
@@ -1921,7 +1998,7 @@ type MissingFile struct {
 
 func (x *MissingFile) Reset() {
 	*x = MissingFile{}
-	mi := &file_node_nodepb_use_proto_msgTypes[22]
+	mi := &file_node_nodepb_use_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1933,7 +2010,7 @@ func (x *MissingFile) String() string {
 func (*MissingFile) ProtoMessage() {}
 
 func (x *MissingFile) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[22]
+	mi := &file_node_nodepb_use_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1946,7 +2023,7 @@ func (x *MissingFile) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use MissingFile.ProtoReflect.Descriptor instead.
 func (*MissingFile) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{22}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *MissingFile) GetNumber() string {
@@ -1993,7 +2070,7 @@ type RestoreEnd struct {
 
 func (x *RestoreEnd) Reset() {
 	*x = RestoreEnd{}
-	mi := &file_node_nodepb_use_proto_msgTypes[23]
+	mi := &file_node_nodepb_use_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2005,7 +2082,7 @@ func (x *RestoreEnd) String() string {
 func (*RestoreEnd) ProtoMessage() {}
 
 func (x *RestoreEnd) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[23]
+	mi := &file_node_nodepb_use_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2018,7 +2095,7 @@ func (x *RestoreEnd) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RestoreEnd.ProtoReflect.Descriptor instead.
 func (*RestoreEnd) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{23}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RestoreEnd) GetHealed() []*Healed {
@@ -2042,7 +2119,7 @@ type ConfirmRestoreRequest struct {
 
 func (x *ConfirmRestoreRequest) Reset() {
 	*x = ConfirmRestoreRequest{}
-	mi := &file_node_nodepb_use_proto_msgTypes[24]
+	mi := &file_node_nodepb_use_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2054,7 +2131,7 @@ func (x *ConfirmRestoreRequest) String() string {
 func (*ConfirmRestoreRequest) ProtoMessage() {}
 
 func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_node_nodepb_use_proto_msgTypes[24]
+	mi := &file_node_nodepb_use_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2067,7 +2144,7 @@ func (x *ConfirmRestoreRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ConfirmRestoreRequest.ProtoReflect.Descriptor instead.
 func (*ConfirmRestoreRequest) Descriptor() ([]byte, []int) {
-	return file_node_nodepb_use_proto_rawDescGZIP(), []int{24}
+	return file_node_nodepb_use_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ConfirmRestoreRequest) GetRestore() string {
@@ -2143,7 +2220,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\trecipient\x18\x03 \x01(\tR\trecipient\x12\x18\n" +
 	"\apurpose\x18\x04 \x01(\tR\apurpose\x12\x14\n" +
 	"\x05basis\x18\x05 \x01(\tR\x05basis\x12\x1c\n" +
-	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xf9\x06\n" +
+	"\tsignature\x18\x06 \x01(\fR\tsignature\"\xa2\a\n" +
 	"\x03Use\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x125\n" +
 	"\arequest\x18\x02 \x01(\v2\x1b.dengbei.node.v1.UseRequestR\arequest\x12\x0e\n" +
@@ -2167,7 +2244,8 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\apending\x18P \x01(\bR\apending\x12\x1d\n" +
 	"\n" +
 	"item_codes\x18Q \x03(\tR\titemCodes\x12-\n" +
-	"\x12restricted_numbers\x18R \x03(\tR\x11restrictedNumbers\x12\x1e\n" +
+	"\x12restricted_numbers\x18R \x03(\tR\x11restrictedNumbers\x12'\n" +
+	"\x0fmore_restricted\x18S \x01(\bR\x0emoreRestricted\x12\x1e\n" +
 	"\n" +
 	"unsearched\x18T \x03(\tR\n" +
 	"unsearched\x12'\n" +
@@ -2274,7 +2352,7 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\ffirst_number\x18\x06 \x01(\tR\vfirstNumber\x12\x1f\n" +
 	"\vfirst_title\x18\a \x01(\tR\n" +
 	"firstTitle\x12\x1c\n" +
-	"\tcatalogue\x18K \x01(\bR\tcatalogue\"\xdd\x01\n" +
+	"\tcatalogue\x18K \x01(\bR\tcatalogue\"\x98\x02\n" +
 	"\fRestoredFile\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\tR\x06number\x12\x12\n" +
 	"\x04path\x18\x02 \x01(\tR\x04path\x12\x1d\n" +
@@ -2284,7 +2362,12 @@ const file_node_nodepb_use_proto_rawDesc = "" +
 	"\x04mode\x18\x05 \x01(\rR\x04mode\x12,\n" +
 	"\x12modified_at_millis\x18\x06 \x01(\x03R\x10modifiedAtMillis\x12\x16\n" +
 	"\x06sha256\x18\a \x01(\fR\x06sha256\x12\x10\n" +
-	"\x03sm3\x18\b \x01(\fR\x03sm3\"\x90\x01\n" +
+	"\x03sm3\x18\b \x01(\fR\x03sm3\x129\n" +
+	"\breplaced\x18L \x03(\v2\x1d.dengbei.node.v1.ReplacedFileR\breplaced\"J\n" +
+	"\fReplacedFile\x12\x12\n" +
+	"\x04item\x18\x01 \x01(\tR\x04item\x12\x16\n" +
+	"\x06member\x18\x02 \x01(\tR\x06member\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\tR\x02by\"\x90\x01\n" +
 	"\vRestoredRow\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x128\n" +
 	"\belements\x18\x02 \x03(\v2\x1c.dengbei.node.v1.ItemElementR\belements\x123\n" +
@@ -2350,7 +2433,7 @@ func file_node_nodepb_use_proto_rawDescGZIP() []byte {
 	return file_node_nodepb_use_proto_rawDescData
 }
 
-var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_node_nodepb_use_proto_msgTypes = make([]protoimpl.MessageInfo, 28)
 var file_node_nodepb_use_proto_goTypes = []any{
 	(*CheckReaderRequest)(nil),    // 0: dengbei.node.v1.CheckReaderRequest
 	(*CheckReaderReply)(nil),      // 1: dengbei.node.v1.CheckReaderReply
@@ -2373,62 +2456,64 @@ var file_node_nodepb_use_proto_goTypes = []any{
 	(*RestoreReply)(nil),          // 18: dengbei.node.v1.RestoreReply
 	(*RestoreStart)(nil),          // 19: dengbei.node.v1.RestoreStart
 	(*RestoredFile)(nil),          // 20: dengbei.node.v1.RestoredFile
-	(*RestoredRow)(nil),           // 21: dengbei.node.v1.RestoredRow
-	(*MissingFile)(nil),           // 22: dengbei.node.v1.MissingFile
-	(*RestoreEnd)(nil),            // 23: dengbei.node.v1.RestoreEnd
-	(*ConfirmRestoreRequest)(nil), // 24: dengbei.node.v1.ConfirmRestoreRequest
-	nil,                           // 25: dengbei.node.v1.Use.TitlesEntry
-	nil,                           // 26: dengbei.node.v1.RestorePlan.TitlesEntry
-	(*Item)(nil),                  // 27: dengbei.node.v1.Item
-	(*ItemElement)(nil),           // 28: dengbei.node.v1.ItemElement
-	(*Healed)(nil),                // 29: dengbei.node.v1.Healed
+	(*ReplacedFile)(nil),          // 21: dengbei.node.v1.ReplacedFile
+	(*RestoredRow)(nil),           // 22: dengbei.node.v1.RestoredRow
+	(*MissingFile)(nil),           // 23: dengbei.node.v1.MissingFile
+	(*RestoreEnd)(nil),            // 24: dengbei.node.v1.RestoreEnd
+	(*ConfirmRestoreRequest)(nil), // 25: dengbei.node.v1.ConfirmRestoreRequest
+	nil,                           // 26: dengbei.node.v1.Use.TitlesEntry
+	nil,                           // 27: dengbei.node.v1.RestorePlan.TitlesEntry
+	(*Item)(nil),                  // 28: dengbei.node.v1.Item
+	(*ItemElement)(nil),           // 29: dengbei.node.v1.ItemElement
+	(*Healed)(nil),                // 30: dengbei.node.v1.Healed
 }
 var file_node_nodepb_use_proto_depIdxs = []int32{
-	27, // 0: dengbei.node.v1.CheckReaderReply.items:type_name -> dengbei.node.v1.Item
+	28, // 0: dengbei.node.v1.CheckReaderReply.items:type_name -> dengbei.node.v1.Item
 	3,  // 1: dengbei.node.v1.UseRequest.selection:type_name -> dengbei.node.v1.Selection
 	4,  // 2: dengbei.node.v1.Use.request:type_name -> dengbei.node.v1.UseRequest
 	7,  // 3: dengbei.node.v1.Use.restores:type_name -> dengbei.node.v1.Restored
-	27, // 4: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
-	25, // 5: dengbei.node.v1.Use.titles:type_name -> dengbei.node.v1.Use.TitlesEntry
+	28, // 4: dengbei.node.v1.Use.items:type_name -> dengbei.node.v1.Item
+	26, // 5: dengbei.node.v1.Use.titles:type_name -> dengbei.node.v1.Use.TitlesEntry
 	5,  // 6: dengbei.node.v1.ListUsesReply.uses:type_name -> dengbei.node.v1.Use
 	11, // 7: dengbei.node.v1.ListUsesReply.totals:type_name -> dengbei.node.v1.UseTotals
 	7,  // 8: dengbei.node.v1.ListRestoresReply.restores:type_name -> dengbei.node.v1.Restored
 	3,  // 9: dengbei.node.v1.RestoreRequest.selection:type_name -> dengbei.node.v1.Selection
 	16, // 10: dengbei.node.v1.RestoreRequest.behind:type_name -> dengbei.node.v1.RestorePlace
-	26, // 11: dengbei.node.v1.RestorePlan.titles:type_name -> dengbei.node.v1.RestorePlan.TitlesEntry
+	27, // 11: dengbei.node.v1.RestorePlan.titles:type_name -> dengbei.node.v1.RestorePlan.TitlesEntry
 	19, // 12: dengbei.node.v1.RestoreReply.start:type_name -> dengbei.node.v1.RestoreStart
 	20, // 13: dengbei.node.v1.RestoreReply.file:type_name -> dengbei.node.v1.RestoredFile
-	22, // 14: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
-	23, // 15: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
-	21, // 16: dengbei.node.v1.RestoreReply.row:type_name -> dengbei.node.v1.RestoredRow
-	28, // 17: dengbei.node.v1.RestoredRow.elements:type_name -> dengbei.node.v1.ItemElement
-	16, // 18: dengbei.node.v1.RestoredRow.files:type_name -> dengbei.node.v1.RestorePlace
-	29, // 19: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
-	4,  // 20: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
-	8,  // 21: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
-	9,  // 22: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
-	12, // 23: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
-	13, // 24: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
-	15, // 25: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
-	15, // 26: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
-	24, // 27: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
-	0,  // 28: dengbei.node.v1.Readers.Check:input_type -> dengbei.node.v1.CheckReaderRequest
-	2,  // 29: dengbei.node.v1.Readers.Serve:input_type -> dengbei.node.v1.ServeReaderRequest
-	5,  // 30: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
-	5,  // 31: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
-	10, // 32: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
-	5,  // 33: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
-	14, // 34: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
-	17, // 35: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
-	18, // 36: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
-	7,  // 37: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
-	1,  // 38: dengbei.node.v1.Readers.Check:output_type -> dengbei.node.v1.CheckReaderReply
-	5,  // 39: dengbei.node.v1.Readers.Serve:output_type -> dengbei.node.v1.Use
-	30, // [30:40] is the sub-list for method output_type
-	20, // [20:30] is the sub-list for method input_type
-	20, // [20:20] is the sub-list for extension type_name
-	20, // [20:20] is the sub-list for extension extendee
-	0,  // [0:20] is the sub-list for field type_name
+	23, // 14: dengbei.node.v1.RestoreReply.missing:type_name -> dengbei.node.v1.MissingFile
+	24, // 15: dengbei.node.v1.RestoreReply.end:type_name -> dengbei.node.v1.RestoreEnd
+	22, // 16: dengbei.node.v1.RestoreReply.row:type_name -> dengbei.node.v1.RestoredRow
+	21, // 17: dengbei.node.v1.RestoredFile.replaced:type_name -> dengbei.node.v1.ReplacedFile
+	29, // 18: dengbei.node.v1.RestoredRow.elements:type_name -> dengbei.node.v1.ItemElement
+	16, // 19: dengbei.node.v1.RestoredRow.files:type_name -> dengbei.node.v1.RestorePlace
+	30, // 20: dengbei.node.v1.RestoreEnd.healed:type_name -> dengbei.node.v1.Healed
+	4,  // 21: dengbei.node.v1.Uses.Request:input_type -> dengbei.node.v1.UseRequest
+	8,  // 22: dengbei.node.v1.Uses.Decide:input_type -> dengbei.node.v1.DecideUseRequest
+	9,  // 23: dengbei.node.v1.Uses.List:input_type -> dengbei.node.v1.ListUsesRequest
+	12, // 24: dengbei.node.v1.Uses.Show:input_type -> dengbei.node.v1.ShowUseRequest
+	13, // 25: dengbei.node.v1.Uses.Restores:input_type -> dengbei.node.v1.ListRestoresRequest
+	15, // 26: dengbei.node.v1.Uses.Plan:input_type -> dengbei.node.v1.RestoreRequest
+	15, // 27: dengbei.node.v1.Uses.Restore:input_type -> dengbei.node.v1.RestoreRequest
+	25, // 28: dengbei.node.v1.Uses.Confirm:input_type -> dengbei.node.v1.ConfirmRestoreRequest
+	0,  // 29: dengbei.node.v1.Readers.Check:input_type -> dengbei.node.v1.CheckReaderRequest
+	2,  // 30: dengbei.node.v1.Readers.Serve:input_type -> dengbei.node.v1.ServeReaderRequest
+	5,  // 31: dengbei.node.v1.Uses.Request:output_type -> dengbei.node.v1.Use
+	5,  // 32: dengbei.node.v1.Uses.Decide:output_type -> dengbei.node.v1.Use
+	10, // 33: dengbei.node.v1.Uses.List:output_type -> dengbei.node.v1.ListUsesReply
+	5,  // 34: dengbei.node.v1.Uses.Show:output_type -> dengbei.node.v1.Use
+	14, // 35: dengbei.node.v1.Uses.Restores:output_type -> dengbei.node.v1.ListRestoresReply
+	17, // 36: dengbei.node.v1.Uses.Plan:output_type -> dengbei.node.v1.RestorePlan
+	18, // 37: dengbei.node.v1.Uses.Restore:output_type -> dengbei.node.v1.RestoreReply
+	7,  // 38: dengbei.node.v1.Uses.Confirm:output_type -> dengbei.node.v1.Restored
+	1,  // 39: dengbei.node.v1.Readers.Check:output_type -> dengbei.node.v1.CheckReaderReply
+	5,  // 40: dengbei.node.v1.Readers.Serve:output_type -> dengbei.node.v1.Use
+	31, // [31:41] is the sub-list for method output_type
+	21, // [21:31] is the sub-list for method input_type
+	21, // [21:21] is the sub-list for extension type_name
+	21, // [21:21] is the sub-list for extension extendee
+	0,  // [0:21] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_use_proto_init() }
@@ -2453,7 +2538,7 @@ func file_node_nodepb_use_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_node_nodepb_use_proto_rawDesc), len(file_node_nodepb_use_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   27,
+			NumMessages:   28,
 			NumExtensions: 0,
 			NumServices:   2,
 		},
