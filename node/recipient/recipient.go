@@ -63,6 +63,7 @@ type Item struct {
 	ModifiedAt time.Time
 	SHA256     digest.Digest // as certified; zero for what describes a bag
 	SM3        digest.Digest
+	Replaced   []Replacement
 }
 
 // file is an item that has begun.
@@ -81,7 +82,7 @@ func (f *file) compare(sha256, sm3 digest.Digest) error {
 
 // placed returns the entry of a file that has these digests and lies at actual.
 func (f *file) placed(actual string, sha256, sm3 digest.Digest) entry {
-	e := entry{Number: f.Number, Path: f.Path, SizeBytes: f.SizeBytes, SHA256: sha256, SM3: sm3}
+	e := entry{Number: f.Number, Path: f.Path, SizeBytes: f.SizeBytes, SHA256: sha256, SM3: sm3, Replaced: f.Replaced}
 	if actual != f.name {
 		e.As = actual
 	}
@@ -145,6 +146,8 @@ type Summary struct {
 	Renamed []restored.Rename // files under safe names, by their paths below the target
 
 	Destroyed []Gap // files that were destroyed by order, with their items: they are not missing
+
+	Replaced []Replacement // files that are here, and no longer count
 }
 
 // reasonItemDestroyed is the public reason for a file that was destroyed by order.
@@ -324,6 +327,7 @@ func (r *Recipient) note(e entry, keep bool) error {
 		r.Gaps = append(r.Gaps, *e.Gap)
 	case isPayload:
 		r.Files++
+		r.Replaced = append(r.Replaced, e.Replaced...)
 		r.SizeBytes += uint64(e.SizeBytes)
 		fmt.Fprint(r.list, e.line())
 		if r.layout == Bag {
@@ -351,6 +355,9 @@ func (r *Recipient) Finish(at time.Time) error {
 	}
 	if len(r.Destroyed) > 0 {
 		tags = append(tags, listGaps(destroyedName, r.Destroyed))
+	}
+	if len(r.Replaced) > 0 {
+		tags = append(tags, listReplaced(r.Replaced))
 	}
 	if len(r.rows) > 0 {
 		tags = append(tags, r.catalogue())
@@ -385,6 +392,7 @@ type entry struct {
 	SHA256    digest.Digest `json:"sha256"`
 	SM3       digest.Digest `json:"sm3"`
 	Gap       *Gap          `json:"gap,omitempty"` // it is missing
+	Replaced  []Replacement `json:"replaced,omitempty"`
 }
 
 // inBag writes a path as manifests of bags have it.

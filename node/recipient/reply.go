@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"path"
 	"time"
 
 	"dengbei/chunkstore/digest"
@@ -35,6 +36,10 @@ func (r *Recipient) Take(m *nodepb.RestoreReply) (err error) {
 func (r *Recipient) nextFile(f *nodepb.RestoredFile) error {
 	it := Item{Number: f.GetNumber(), Path: f.GetPath(), SizeBytes: int64(f.GetSizeBytes()), Offset: int64(f.GetOffset()),
 		Mode: fs.FileMode(f.GetMode()), ModifiedAt: time.UnixMilli(f.GetModifiedAtMillis())}
+	for _, x := range f.GetReplaced() {
+		it.Replaced = append(it.Replaced, Replacement{Number: it.Number, Path: path.Join(it.Path, x.GetMember()), Item: x.GetItem(), By: x.GetBy()})
+	}
+
 	var err error
 	if len(f.GetSha256())+len(f.GetSm3()) > 0 {
 		if it.SHA256, err = digest.FromBytes(digest.SHA256, f.GetSha256()); err == nil {

@@ -174,6 +174,8 @@ type restoreView struct {
 	Renamed  []restored.Rename `json:"renamed"`
 
 	Destroyed []recipient.Gap `json:"destroyed,omitempty"` // by order, with their items
+
+	Replaced []recipient.Replacement `json:"replaced,omitempty"` // by new scans; they are restored all the same
 }
 
 // HealedView names a repository file that was repaired, and where the good copy came from.
@@ -328,7 +330,7 @@ func receive(ctx context.Context, a *cli.App, c *rpc.Client, r *restoreOptions, 
 			}
 			v.Number, v.numbers, v.Records, v.Files, v.Bytes, v.List = r.alone(), to.Records, len(to.Records), to.Files, to.SizeBytes, to.List().Hex()
 			v.Healed, v.Missing, v.Renamed = HealedOf(end.GetHealed()), term.OrEmpty(to.Gaps), term.OrEmpty(to.Renamed)
-			v.Destroyed, v.Items = to.Destroyed, to.Items
+			v.Destroyed, v.Replaced, v.Items = to.Destroyed, to.Replaced, to.Items
 			return v, nil
 		case ctx.Err() != nil:
 			return v, fmt.Errorf("restore: %w", ctx.Err())
@@ -483,6 +485,9 @@ func showRestored(a *cli.App, out *term.Console, v *restoreView) error {
 		PrintRenamed(w, v.Renamed)
 		for _, number := range v.Differ {
 			fmt.Fprintf(w, "%s\t%s\n", term.Safe(number), rpc.ConversionDiffersMark)
+		}
+		for _, x := range v.Replaced {
+			fmt.Fprintf(w, "replaced\t%s %s: %s\n", x.Number, term.Safe(x.Path), term.Safe(x.String()))
 		}
 		for _, m := range v.Destroyed {
 			fmt.Fprintf(w, "destroyed by order\t%s %s\n", m.Number, term.Safe(m.Path))

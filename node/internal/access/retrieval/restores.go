@@ -466,7 +466,7 @@ func (s UsesServer) Restore(req *nodepb.RestoreRequest, stream nodepb.Uses_Resto
 		records = records[at:]
 	}
 	g.before = found.end()
-	out := &outlet{service: s.Service, stream: stream, whole: !g.partly() && !found.partly && !g.catalogue && from == nil}
+	out := &outlet{service: s.Service, stream: stream, whole: !g.partly() && !found.partly && !g.catalogue && from == nil, present: g.catalogue}
 	options := dispatch.Options{Ahead: min((runtime.GOMAXPROCS(0)+1)/2, maxBatchesAhead), SkipSM3: rpc.CallerChecksSM3(ctx),
 		Stream: rpc.CallerDiscards(ctx)}
 	tally, err := options.Send(ctx, s.outgoing(ctx, records, &g, req.GetPayload()), dispatch.Place{Number: from.GetNumber(), Path: from.GetPath(),
@@ -545,6 +545,9 @@ type outlet struct {
 	ask     []string
 	failed  bool // the centre could not deliver something of any record
 
+	present  bool          // only the present files of items are given out
+	replaced *replacements // in the record under way; nil until its first payload file
+
 	rows       uint64   // of the catalogue
 	passedOver []string // numbers of the records that are named as missing
 }
@@ -560,6 +563,7 @@ func (o *outlet) settle(next string) {
 		}
 	}
 	o.number, o.begun, o.lost, o.gap, o.ask = next, "", false, false, nil
+	o.replaced = nil
 }
 
 // File implements [dispatch.Recipient].
@@ -570,8 +574,19 @@ func (o *outlet) File(number string, f *dispatch.File, offset int64) error {
 	if strings.HasPrefix(f.Path, BagPayload) {
 		o.payload, o.begun = o.payload+1, f.Path
 		out.Sha256, out.Sm3 = f.SHA256.Bytes(), f.SM3.Bytes()
+		out.Replaced = o.replacementsOf(f.Path)
 	}
 	return o.stream.Send(&nodepb.RestoreReply{Part: &nodepb.RestoreReply_File{File: out}})
+}
+
+func (o *outlet) replacementsOf(path string) []*nodepb.ReplacedFile {
+	if o.present {
+		return nil
+	}
+	if o.replaced == nil {
+		o.replaced = o.service.replacementsIn(o.stream.Context(), o.number)
+	}
+	return o.replaced.of(path)
 }
 
 // Data implements [dispatch.Recipient].

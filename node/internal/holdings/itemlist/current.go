@@ -35,6 +35,20 @@ func (c *Current) Replaced() (bool, error) {
 	return c.Renditions[0].Replaced || c.Of != nil && c.siblings.replace(c.Of.files), errors.Join(c.Unread, c.siblings.unread)
 }
 
+// Replacement returns the ID of the newest scan that has replaced these files, if [Current.Replaced] reports one.
+func (c *Current) Replacement() (scan item.ID) {
+	scans := c.siblings.read
+	if c.Renditions[0].Replaced {
+		scans = c.Renditions.Scans()
+	}
+	for _, r := range scans {
+		if r.Replaces {
+			scan = r.ID
+		}
+	}
+	return scan
+}
+
 // InForce reports whether the item belongs to the holdings.
 func (c *Current) InForce() bool {
 	return !c.Item.Accompanying && registry.ItemInForce(c.Record, c.ID.Ordinal)
