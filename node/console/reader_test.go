@@ -49,6 +49,7 @@ func TestPagesOfferOnlyWhatLeadsSomewhere(t *testing.T) {
 		{"reader", readerPage{entered: entered{values: url.Values{"items": {"Z1-1"}}, field: "items", Problem: "no such item"}}, ">Z1-1<", "Nobody"},
 		{"reader", readerPage{CheckReaderReply: &nodepb.CheckReaderReply{Items: []*nodepb.Item{{Restricted: true, ScanUnopened: true}}}}, "内部", "not opened,"},
 		{"use", usePage{Use: &nodepb.Use{State: "open", RestrictedNumbers: []string{formRecord}}}, `id="restricted"`, `id="download"`},
+		{"use", usePage{Use: &nodepb.Use{State: "open", MoreRestricted: true}}, `id="more-restricted"`, `id="download"`},
 		{"use", usePage{Use: &nodepb.Use{State: "open", Unsearched: []string{formRecord}}}, "not searched for secrecy marks", `id="unchecked"`},
 		{"use", usePage{Use: &nodepb.Use{State: "open", UncheckedItems: []string{formRecord + "-0001"}}}, "are not confirmed", `id="scan-ended"`},
 		{"use", usePage{Use: &nodepb.Use{State: "open", ScanEndedItems: []string{formRecord + "-0001"}}}, "cancelled or purged", `id="unsearched"`},

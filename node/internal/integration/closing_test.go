@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/fixture"
@@ -57,11 +58,12 @@ func TestClosingAnItemEndsItsApprovals(t *testing.T) {
 			forAnother := c.approveReader(&nodepb.Selection{Items: []string{c.id(2)}})
 			c.Catalogued(t)
 			forAll := c.approveReader(&nodepb.Selection{All: true})
+			unitsOwn := c.Approved(t, c.Caller(t, "unit", identity.Registrant), c.Asks("330000/unit", &nodepb.Selection{All: true}))
 
 			uses := closeItem(c)
-			ended := slices.Sorted(slices.Values([]string{forItem, forScan, forRecord}))
-			if !slices.Equal(uses.GetEnded(), ended) || !slices.Equal(uses.GetRemaining(), []string{forAll}) {
-				t.Errorf("the officer is told %v; want %q ended, and %s remaining", uses, ended, forAll)
+			ended := slices.Sorted(slices.Values([]string{forItem, forScan, forRecord, forAll}))
+			if !slices.Equal(uses.GetEnded(), ended) || !slices.Equal(uses.GetRemaining(), []string{unitsOwn}) {
+				t.Errorf("the officer is told %v; want %q ended, and %s remaining", uses, ended, unitsOwn)
 			}
 			for _, id := range ended {
 				wantEqual(t, "the state of a request", c.shownUse(id).GetState(), "withdrawn")
@@ -81,6 +83,7 @@ func TestARequestShowsItsRestrictedItems(t *testing.T) {
 	c := scanningAt(t, servicetest.NewCentre(t, servicetest.Waiting(0)), map[string]string{
 		"目录.csv": "档号,题名,日期,保管期限,密级\nA,章程,19900305,永久,\nB,名册,19900305,永久,内部\n", "A.txt": "一", "B.txt": "二",
 	})
+	c.Catalogued(t)
 
 	for _, x := range []struct {
 		selection  *nodepb.Selection
@@ -90,6 +93,8 @@ func TestARequestShowsItsRestrictedItems(t *testing.T) {
 		{&nodepb.Selection{Items: []string{c.id(1), c.id(2)}}, true},
 		{&nodepb.Selection{Numbers: []string{c.rec.GetNumber()}}, true},
 		{&nodepb.Selection{Numbers: []string{c.units.GetNumber()}}, false},
+		{&nodepb.Selection{All: true}, true},
+		{&nodepb.Selection{Unit: registry.CurrentUnit(c.rec)}, true},
 	} {
 		numbers := c.shownUse(c.approveReader(x.selection)).GetRestrictedNumbers()
 		if slices.Equal(numbers, []string{c.rec.GetNumber()}) != x.restricted || !x.restricted && len(numbers) > 0 {

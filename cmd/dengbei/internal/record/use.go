@@ -48,11 +48,12 @@ type useView struct {
 	Opened    bool              `json:"opened,omitempty"`  // its items are, so nobody approved it
 	Pending   bool              `json:"pending,omitempty"` // it was served without a quorum, and the registry does not have it yet
 
-	Items      []askedItemView `json:"items,omitempty"`
-	Restricted []string        `json:"restricted_numbers,omitempty"` // records in which it covers a restricted item, or one that cannot be read
-	Unsearched []string        `json:"unsearched,omitempty"`         // imported items or records with pages that were not searched for secrecy marks
-	Unchecked  []string        `json:"unchecked_items,omitempty"`
-	ScanEnded  []string        `json:"scan_ended_items,omitempty"`
+	Items          []askedItemView `json:"items,omitempty"`
+	Restricted     []string        `json:"restricted_numbers,omitempty"` // records in which it covers a restricted item, or one that cannot be read
+	MoreRestricted bool            `json:"more_restricted,omitempty"`    // it covers further records, whose labels were not looked at
+	Unsearched     []string        `json:"unsearched,omitempty"`         // imported items or records with pages that were not searched for secrecy marks
+	Unchecked      []string        `json:"unchecked_items,omitempty"`
+	ScanEnded      []string        `json:"scan_ended_items,omitempty"`
 }
 
 // askedItemView is what the approver of a request has to know of an item.
@@ -110,7 +111,7 @@ func useOf(u *nodepb.Use) useView {
 		Requested: term.Instant(u.GetRequestedAtMillis()), Decided: term.Instant(u.GetDecidedAtMillis()), DecidedBy: u.GetDecidedBy(),
 		Reason: u.GetReason(),
 		Until:  term.Instant(u.GetUntilMillis()), Most: u.GetMostRestores(), Begun: u.GetBegun(), Approvers: u.GetApprovers(), Opened: u.GetOpened(),
-		Pending: u.GetPending(), Restricted: u.GetRestrictedNumbers(),
+		Pending: u.GetPending(), Restricted: u.GetRestrictedNumbers(), MoreRestricted: u.GetMoreRestricted(),
 		Unsearched: u.GetUnsearched(), Unchecked: u.GetUncheckedItems(), ScanEnded: u.GetScanEndedItems(),
 	}
 	for _, x := range u.GetItems() {
@@ -134,6 +135,9 @@ func (v useView) text(w io.Writer) {
 	}
 	if len(v.Restricted) > 0 {
 		fmt.Fprintf(w, "restricted\titems that are 内部, or whose label cannot be read now, in %s\n", term.Safe(strings.Join(v.Restricted, " ")))
+	}
+	if v.MoreRestricted {
+		fmt.Fprintln(w, "restricted\tit covers more records than could be looked at, which may have items that are 内部")
 	}
 	if len(v.Unsearched) > 0 {
 		fmt.Fprintf(w, "look at\tpages that were not searched for secrecy marks, in %s\n", term.Safe(strings.Join(v.Unsearched, " ")))

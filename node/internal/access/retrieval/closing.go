@@ -17,8 +17,9 @@ import (
 
 // An approval is about an item as its approver saw it. When the item is closed, somebody has to approve again.
 
-// EndApprovals withdraws the approvals of the requests that name one of some items, its scans, its conversions or its record, in the name
-// of an officer. Wider requests, such as one for a fonds, are only reported, and so is one whose withdrawal cannot be stored.
+// EndApprovals withdraws, in the name of an officer, the approvals of the requests that name one of some items, its scans, its conversions
+// or its record, and of readers' requests for a unit, fonds, case or everything that may cover it. A unit's own request for so much is only
+// reported, since it may be restoring what it has lost. So is one whose withdrawal cannot be stored.
 //
 // The withdrawals go through the outbox, so they count at once and need no quorum. Call it before the closing is stored: a crash then
 // leaves a closing that can be repeated, and never a closed item with an approval.
@@ -40,10 +41,12 @@ func (s *Service) EndApprovals(ctx context.Context, by string, items []item.ID) 
 	uses := &nodepb.UsesOfClosed{}
 	for _, a := range approved {
 		id := hex.EncodeToString(a.GetId())
-		if !s.namesAny(a, closed) {
-			if s.includesAny(ctx, a, closed) {
-				uses.Remaining = append(uses.Remaining, id)
-			}
+		isNamed := s.namesAny(a, closed)
+		if !isNamed && !s.includesAny(ctx, a, closed) {
+			continue
+		}
+		if !isNamed && a.byUnit() {
+			uses.Remaining = append(uses.Remaining, id)
 			continue
 		}
 

@@ -4,8 +4,10 @@ import (
 	"context"
 	"slices"
 
+	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/node/use"
 	"dengbei/registry"
 	"dengbei/registry/item"
@@ -19,6 +21,10 @@ func (s *Service) describeLabels(ctx context.Context, v *nodepb.Use) {
 	}
 
 	selection := v.GetRequest().GetSelection()
+	if len(use.Numbers(selection)) == 0 {
+		s.describeWideLabels(ctx, v)
+		return
+	}
 	for _, number := range use.Numbers(selection) {
 		restricted := namesRestrictedItem(v, number)
 		if slices.Contains(selection.GetNumbers(), number) {
@@ -26,6 +32,33 @@ func (s *Service) describeLabels(ctx context.Context, v *nodepb.Use) {
 		}
 		if restricted {
 			v.RestrictedNumbers = append(v.RestrictedNumbers, number)
+		}
+	}
+}
+
+// describeWideLabels is for a request for a unit, a fonds, a case or everything. That can cover millions of items, so it looks at the first
+// records, and says whether there are more.
+func (s *Service) describeWideLabels(ctx context.Context, v *nodepb.Use) {
+	const maxRead, maxNamed = 200, 20
+	if v.GetRequest() == nil || rpc.CallerOf(ctx).Subject.Has(identity.Registrant) { // who decides on nothing, and polls
+		return
+	}
+
+	a := asked{by: v.GetBy(), request: v.GetRequest()}
+	found, err := s.selected(ctx, a.grant(), s.ledger.State().Size())
+	if err != nil {
+		v.MoreRestricted = true
+		return
+	}
+
+	for i, seq := range found.records {
+		rec, err := s.ledger.State().RecordBySeq(seq)
+		if err != nil || i == maxRead || len(v.GetRestrictedNumbers()) == maxNamed {
+			v.MoreRestricted = true
+			return
+		}
+		if s.hasRestrictedItem(ctx, rec.GetNumber()) {
+			v.RestrictedNumbers = append(v.RestrictedNumbers, rec.GetNumber())
 		}
 	}
 }

@@ -104,6 +104,9 @@ func (s *Service) prepareSecondStep(ctx context.Context, req *nodepb.ReferReques
 		if u, ok := step.prepared.(*nodepb.Use); ok && len(u.GetRestrictedNumbers()) > 0 { // a stand-in cannot open the request's page
 			text += w.texts["space"] + w.texts[r.Method+" restricted_numbers"]
 		}
+		if u, ok := step.prepared.(*nodepb.Use); ok && u.GetMoreRestricted() {
+			text += w.texts["space"] + w.texts[r.Method+" more_restricted"]
+		}
 		if u, ok := step.prepared.(*nodepb.Use); ok {
 			for _, field := range pagesToLookAt(u) {
 				text += w.texts["space"] + w.texts[r.Method+" "+field]
