@@ -23,6 +23,7 @@ type result struct {
 	Item       *provenItem             `json:"item,omitempty"`   // of the proof of an item
 	Sums       *reconciled             `json:"reconciliation,omitempty"`
 	Certified  *certificate.Certified  `json:"certified,omitempty"` // with --ca-roots
+	Caveats    []certificate.Caveat    `json:"caveats,omitempty"`   // known only from the inspection report beside the certificate
 	Files      *certificate.FileReport `json:"files,omitempty"`
 	FilesHold  *bool                   `json:"files_hold,omitempty"` // absent = not asked for, or not known
 	FilesError string                  `json:"files_error,omitempty"`
@@ -51,17 +52,18 @@ type proven struct {
 }
 
 type reported struct {
-	ID        string    `json:"id"`
-	Answer    string    `json:"answer"` // yes, no or unknown
-	Origin    string    `json:"origin"`
-	Authority string    `json:"authority"`
-	IssuedAt  string    `json:"issued_at"`
-	LogSize   uint64    `json:"log_size"`
-	Scope     string    `json:"scope"`
-	Unread    uint64    `json:"unread"`
-	Findings  []finding `json:"findings"`
-	Differing []string  `json:"differing_conversions,omitempty"` // numbers
-	Lost      []string  `json:"lost_records,omitempty"`          // numbers
+	ID         string    `json:"id"`
+	Answer     string    `json:"answer"` // yes, no or unknown
+	Origin     string    `json:"origin"`
+	Authority  string    `json:"authority"`
+	IssuedAt   string    `json:"issued_at"`
+	LogSize    uint64    `json:"log_size"`
+	Scope      string    `json:"scope"`
+	Unread     uint64    `json:"unread"`
+	Findings   []finding `json:"findings"`
+	Differing  []string  `json:"differing_conversions,omitempty"` // numbers
+	Lost       []string  `json:"lost_records,omitempty"`          // numbers
+	Incomplete []string  `json:"incomplete_records,omitempty"`    // numbers of those with a dump that may be incomplete
 }
 
 type finding struct {
@@ -84,6 +86,9 @@ func newReported(r *certificate.Report) *reported {
 		}
 		if x.Lost {
 			out.Lost = append(out.Lost, x.Number)
+		}
+		if x.Incomplete {
+			out.Incomplete = append(out.Incomplete, x.Number)
 		}
 	}
 	return out
@@ -126,7 +131,7 @@ type cosigned struct {
 }
 
 func printJSON(w io.Writer, out outcome) error {
-	r := result{File: out.file, Holds: out.err == nil, Files: out.files, Certified: out.certified}
+	r := result{File: out.file, Holds: out.err == nil, Files: out.files, Certified: out.certified, Caveats: out.caveats}
 	var refused *certificate.RefusedError
 	if errors.As(out.err, &refused) {
 		r.Rule, r.Error = string(refused.Rule), refused.Err.Error()

@@ -29,6 +29,7 @@ type outcome struct {
 	dir      string
 	files    *certificate.FileReport
 	filesErr error
+	caveats  []certificate.Caveat // by the inspection report beside it
 
 	attachedChain []byte // of a PDF
 	certified     *certificate.Certified
@@ -164,6 +165,9 @@ func (o *options) one(ctx context.Context, path string, policies []policy, roots
 		if out.err == nil {
 			out.err = err
 		}
+	}
+	if out.verified != nil {
+		out.caveats = certificate.CaveatsBeside(path, out.verified)
 	}
 	if out.verified != nil && roots != nil {
 		out.err = out.verified.CheckTimes(roots)
@@ -306,7 +310,7 @@ func (o *options) printProof(w io.Writer, out outcome) error {
 		return err
 	}
 	if out.err == nil && out.verified != nil {
-		for _, line := range o.beside(out.verified, out.certified) {
+		for _, line := range append(o.beside(out.verified, out.certified), "  "+t.Completeness(out.caveats)) {
 			if _, err := fmt.Fprintln(w, line); err != nil {
 				return err
 			}

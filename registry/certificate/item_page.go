@@ -39,7 +39,7 @@ type itemPage struct {
 type itemPageFile struct{ Name, SHA256, SM3 string }
 
 // RenderItemHTML writes the printed form of an item's proof: a sheet of A4 with room for a seal, and its annex. Of page it uses the
-// language, the names, Check, Changes and ConversionDiffers.
+// language, the names, Check, Changes, ConversionDiffers and Caveats.
 func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 	t, err := LoadTexts(page.Lang)
 	if err != nil {
@@ -54,6 +54,9 @@ func RenderItemHTML(w io.Writer, v *VerifiedItem, page Page) error {
 		"time", record.RegisteredAt.Format(time.DateTime), "listed", v.ListedAt.Format(time.DateTime))
 	if data.Warnings = t.changeWarnings(page); page.ConversionDiffers {
 		data.Warnings = append(data.Warnings, t.Text("certificate.conversion_differs"))
+	}
+	if page.Caveats != nil && len(*page.Caveats) > 0 {
+		data.Warnings = append(data.Warnings, t.Caveats(*page.Caveats))
 	}
 	if data.Box, err = page.Check.words(t, data.ID).box(); err != nil {
 		return err

@@ -40,7 +40,7 @@ type Page struct {
 	AuthorityNow string         // the authority's present name, if it differs
 	Unit         string         // for an item's proof
 	Contents     *item.Contents // for a certificate
-	Caveats      *[]Caveat      // for a certificate
+	Caveats      *[]Caveat      // for a certificate or an item's proof
 	Check        Check
 	Chain        string // content of [ChainFileName], which a PDF carries
 }

@@ -72,7 +72,13 @@ type ReportedRecord struct {
 
 	// Lost says that no centre has all of its content. It is registered all the same.
 	Lost bool
+
+	// Incomplete says that it has a [Caveat].
+	Incomplete bool
 }
+
+// incompleteMark is like [differsMark], for a record with a caveat.
+const incompleteMark = "/数据库导出可能不完整/dump_may_be_incomplete"
 
 // lostMark is like [differsMark], for a lost record.
 const lostMark = "/内容已丢失/content_is_lost"
@@ -312,6 +318,10 @@ func (x *reportJSON) report() (*Report, error) {
 			r.Records[last].Lost = true
 			continue
 		}
+		if last := len(r.Records) - 1; last >= 0 && y.Number == r.Records[last].Number+incompleteMark {
+			r.Records[last].Incomplete = true
+			continue
+		}
 		rec := ReportedRecord{Number: y.Number, Position: y.Position, Standing: Standing(y.Standing)}
 		if rec.Commitment, err = parseHex64(y.Commitment); err != nil {
 			return nil, err
@@ -363,6 +373,10 @@ func (r *Report) statement() []byte {
 		}
 		if x.Lost {
 			marked.Number = x.Number + lostMark
+			entries = append(entries, marked)
+		}
+		if x.Incomplete {
+			marked.Number = x.Number + incompleteMark
 			entries = append(entries, marked)
 		}
 	}

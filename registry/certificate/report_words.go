@@ -50,6 +50,9 @@ func (r *Report) Words(t *Texts, authority string) ReportWords {
 		if x.Lost {
 			w.Findings = append(w.Findings, t.Text("report.lost", "number", x.Number))
 		}
+		if x.Incomplete {
+			w.Findings = append(w.Findings, t.Text("report.incomplete", "number", x.Number))
+		}
 	}
 	switch r.Scope {
 	case ScopeAuthority:

@@ -58,7 +58,8 @@ func (all *dumpFindings) add(record int, f delivery.Fault, result fournature.Res
 
 func (all *dumpFindings) addRecord(ctx context.Context, n int, d *dumps) error {
 	var data, logs, tableless []string
-	hasTables := false
+	var largest intake.File // of those that are not recognised
+	hasTables, hasDump := false, false
 	for _, f := range d.record.Files {
 		if path.Ext(f.Path) == ".log" {
 			logs = append(logs, f.Path)
@@ -74,6 +75,9 @@ func (all *dumpFindings) addRecord(ctx context.Context, n int, d *dumps) error {
 		if end == dump.None && d.isOpaque(f) {
 			end = dump.Unchecked
 		}
+		if hasDump = hasDump || end != dump.None; end == dump.None && f.SizeBytes > largest.SizeBytes {
+			largest = f
+		}
 
 		if code, result := dumpFinding(end); code != "" {
 			all.add(n, delivery.Fault{Code: code, Path: f.Path}, result)
@@ -87,6 +91,10 @@ func (all *dumpFindings) addRecord(ctx context.Context, n int, d *dumps) error {
 		hasTables = hasTables || end == dump.Whole
 	}
 
+	// A version is an export, whatever its format. If nothing in it is recognised, nothing has shown that it is whole.
+	if isUnrecognised := !hasDump && !d.directories.HasContents(); d.isVersion && isUnrecognised && largest.Path != "" {
+		all.add(n, delivery.Fault{Code: dumpUnchecked, Path: largest.Path}, fournature.Open)
+	}
 	if missing := d.directories.Missing(); missing != "" && all.warnings < fournature.MaxFindings {
 		all.add(n, delivery.Fault{Code: "dump_cut", Path: missing}, fournature.Warn)
 	}

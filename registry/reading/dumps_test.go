@@ -168,6 +168,7 @@ func TestWhichDumpsPassTheDefaultPolicy(t *testing.T) {
 		"no table at all":         {"", files{"a.sql": title + end}, false, "dump_unproven"},
 		"an error":                {"", files{"a.sql": title + table + "mysqldump: Got error: 1044\n" + end}, false, "dump_failed"},
 		"encrypted":               {"", files{"a.sql": noise}, false, "dump_unchecked"},
+		"not recognised":          {"", files{"a.xyz": noise}, false, "dump_unchecked"},
 		"something else with one": {"", files{"a.sql": title + table + end, "b.xyz": noise}, false, ""},
 	} {
 		p := packageOf(tt.form, tt.give)

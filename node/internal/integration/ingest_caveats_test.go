@@ -1,17 +1,22 @@
 package integration
 
 import (
+	"io/fs"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/trust/approval"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
+	"dengbei/registry/tlog"
 )
 
 func TestACertificateSaysWhatADumpMayLack(t *testing.T) {
@@ -74,4 +79,56 @@ func TestACaveatNamesNoFileOfACatalogue(t *testing.T) {
 	if got := shown.GetCaveats(); err != nil || len(got) != 1 || got[0].GetCount() != 1 || len(got[0].GetNames()) > 0 {
 		t.Errorf("the caveats are %v, %v; want one without a name", got, err)
 	}
+}
+
+func TestWhoeverVerifiesIsToldOfACaveat(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	v := newVault(t)
+	id := v.Submitted(t, intake.Record{Title: "社保库"}, map[string]string{"名册.sql": "CREATE TABLE a (i int);\n"})
+	must(t, v.Pipeline.Inspect(t.Context(), id))
+	must(t, v.Pipeline.Decide(id, "accept", v.Officer("registrar"), nil))
+	v.Register(t)
+	x := v.issue(v.RecordsOf(t, id)[0], "")
+	const told = "可能不完整"
+
+	for name, tt := range map[string]struct {
+		paper  []byte
+		answer string
+	}{"certificate": {x.certificate, "page"}, "signed report": {x.certificate, ""}, "item's proof": {x.itemProof, "page"}} {
+		if status, page, tone, _ := v.verify(tt.paper, "answer", tt.answer); !strings.Contains(page, told) || tone == "good" {
+			t.Errorf("the page about the %s has the status %d and is %s; want the caveat", name, status, tone)
+		}
+	}
+
+	proof, err := v.Items().Proof(v.Caller(t, "registrar", identity.Registrar), &nodepb.ShowItemRequest{Id: servicetest.ItemID(x.Record, 1)})
+	must(t, err)
+	policy, err := tlog.ParsePolicy(proof.GetPolicy())
+	must(t, err)
+	proved, err := certificate.VerifyItem(proof.GetProof(), policy)
+	must(t, err)
+	var printed strings.Builder
+	if must(t, certificate.RenderItemHTML(&printed, proved, rpc.ItemPage(proof, "", "zh-CN"))); !strings.Contains(printed.String(), told) {
+		t.Error("the printed proof of its item lacks the caveat")
+	}
+
+	held, err := certificate.Verify(x.certificate, policy)
+	must(t, err)
+	report, err := v.Quarantine.Report(id)
+	must(t, err)
+	for content, want := range map[string]int{string(report): 1, string(report) + " ": 0} {
+		bundle := t.TempDir()
+		must(t, os.WriteFile(filepath.Join(bundle, certificate.EvidenceReport), []byte(content), 0o600))
+		wantEqual(t, "the caveats in a bundle", len(certificate.CaveatsBeside(filepath.Join(bundle, "certificate.tlog-proof"), held)), want)
+	}
+
+	media, _ := v.fill("r", 0)
+	pages := 0
+	must(t, filepath.WalkDir(filepath.Join(v.dir, media[0]), func(name string, _ fs.DirEntry, err error) error {
+		if page, _ := os.ReadFile(name); filepath.Base(name) == "index.html" && strings.Contains(string(page), told) { // a folder has no content
+			pages++
+		}
+		return err
+	}))
+	wantEqual(t, "the pages of a readable set that say so", pages, 2)
 }

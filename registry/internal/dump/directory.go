@@ -39,6 +39,9 @@ func (d *Directories) Missing() string {
 	return ""
 }
 
+// HasContents reports whether a table of contents has listed any file.
+func (d *Directories) HasContents() bool { return len(d.listed) > 0 }
+
 func (d *Directories) add(c *check, in *bufio.Reader) error {
 	name := directoryName.FindStringSubmatch(c.Name)[1]
 	if path.Base(name) == tarContents {

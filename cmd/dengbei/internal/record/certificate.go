@@ -117,6 +117,7 @@ type verification struct {
 	Times      string                  `json:"times,omitempty"` // what the time-stamps prove, in words
 	Fields     map[string]string       `json:"fields"`
 	Files      *certificate.FileReport `json:"files,omitempty"`
+	Caveats    []certificate.Caveat    `json:"caveats,omitempty"` // known only from the inspection report beside the certificate
 }
 
 func certificateVerifyCommand(a *cli.App) *cobra.Command {
@@ -149,6 +150,7 @@ dengbei-verify does the same, and with --status also proves that a record ended;
 			if err != nil && v == nil {
 				return fmt.Errorf("certificate %s: %w", args[0], err)
 			}
+			v.Caveats = certificate.CaveatsBeside(args[0], held)
 			return errors.Join(err, a.Print(v, v.text))
 		},
 	}
@@ -406,6 +408,9 @@ func (v *verification) text(w io.Writer) {
 	}
 	if v.Times != "" {
 		fmt.Fprintf(w, "time\t%s\n", v.Times)
+	}
+	if texts, err := certificate.LoadTexts("en"); err == nil {
+		fmt.Fprintf(w, "caveat\t%s\n", term.Safe(texts.Completeness(v.Caveats)))
 	}
 	if v.Files == nil {
 		fmt.Fprintln(w, "the certificate holds; no files were compared")

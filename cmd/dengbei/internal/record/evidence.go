@@ -284,7 +284,7 @@ func (b *bundle) report(ctx context.Context, c *rpc.Client) error {
 		return term.Falsef("the inspection report that the node gives is not the one that the certificate names")
 	}
 	b.holds.Report = true
-	return b.write("inspection-report.json", text)
+	return b.write(certificate.EvidenceReport, text)
 }
 
 func (b *bundle) explain() error {

@@ -26,14 +26,14 @@ type Part struct {
 type Answer struct {
 	Facts []certificate.Row
 
-	file, status, loss, conversion, chain Part
+	file, status, loss, conversion, caveat, chain Part
 }
 
 // Parts returns the worst part first, for the headline. So that is good only if all are. Among equals the file comes first: whoever gives
 // one asks about it.
 func (a *Answer) Parts() []Part {
 	rank := func(p Part) int { return slices.Index([]Tone{bad, unsure, good}, p.Tone) }
-	parts := slices.DeleteFunc([]Part{a.file, a.status, a.loss, a.conversion, a.chain}, func(p Part) bool { return p == Part{} })
+	parts := slices.DeleteFunc([]Part{a.file, a.status, a.loss, a.conversion, a.caveat, a.chain}, func(p Part) bool { return p == Part{} })
 	slices.SortStableFunc(parts, func(x, y Part) int { return cmp.Compare(rank(x), rank(y)) })
 	return parts
 }

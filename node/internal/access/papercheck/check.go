@@ -196,6 +196,15 @@ func (k *Checker) status(p paper, a *Answer) error {
 	if registry.Lost(p.rec) {
 		a.loss = Part{p.t.Text("report.lost", "number", p.rec.GetNumber()), bad}
 	}
+
+	caveats, err := recordinfo.UnnamedCaveats(k.c.Keys, p.rec)
+	if err != nil {
+		return err
+	}
+	if len(caveats) > 0 {
+		a.caveat = Part{p.t.Caveats(rpc.CaveatsOf(caveats)), unsure}
+	}
+
 	differs, err := recordinfo.ConversionDiffers(k.c.Ledger.State(), p.rec.GetSeq())
 	if differs {
 		a.conversion = Part{p.t.Text("certificate.conversion_differs"), bad}

@@ -214,6 +214,9 @@ func (s ItemsServer) Proof(ctx context.Context, req *nodepb.ShowItemRequest) (*n
 	}
 	reply.Policy, reply.Check = policy.Format(), s.certificates.PaperCheck(e.Record, e.ID.String())
 	reply.AuthorityName, reply.UnitName = s.records.NamesOf(e.Record)
+	if reply.Caveats, err = recordinfo.UnnamedCaveats(s.keys, e.Record); err != nil {
+		return nil, err
+	}
 	reply.ConversionDiffers, err = recordinfo.ConversionDiffers(s.ledger.State(), e.Record.GetSeq())
 	return reply, err
 }

@@ -2,7 +2,7 @@ package verification
 
 import "dengbei/node/internal/holdings/recordinfo"
 
-// markRecords notes which of the records in the report are lost, or are conversions that differ from their originals.
+// markRecords notes which of the records in the report are lost, have a caveat, or are conversions that differ from their originals.
 func (f *Findings) markRecords() (err error) {
 	for i := range f.Report.Records {
 		x := &f.Report.Records[i]
@@ -10,6 +10,16 @@ func (f *Findings) markRecords() (err error) {
 			return err
 		}
 		x.Lost = f.service.c.Losses.Has(x.Number) // after the content was read, which may have shown it
+
+		rec, err := f.service.c.Ledger.State().RecordBySeq(x.Position)
+		if err != nil {
+			return err
+		}
+		caveats, err := recordinfo.UnnamedCaveats(f.service.c.Keys, rec)
+		if err != nil {
+			return err
+		}
+		x.Incomplete = len(caveats) > 0
 	}
 	return nil
 }

@@ -49,6 +49,7 @@ var pages = sync.OnceValue(func() *template.Template {
 type recordView struct {
 	Number, Title, Unit, Registered, Manifest string
 	Changes                                   []string // in each language
+	Caveats                                   []string // in each language
 	Items                                     []itemView
 	tradeSecret                               bool
 	ConversionDiffers                         bool
@@ -75,15 +76,25 @@ func (m *medium) describe(ctx context.Context, r *readable) (*recordView, error)
 		Registered: texts("").At(call.TimeOf(r.rec.GetRegisteredAtMillis())), Manifest: r.bag.Want.ManifestSHA256.Hex(),
 		tradeSecret: !visibility.Exportable(visibility.Item{}.Labelled(fields[keyring.SealedLabel])),
 	}
-	if changes := rpc.LaterOf(recordinfo.StandingOf(r.rec).Events(v.Number)); len(changes) > 0 {
-		for _, lang := range certificate.Languages() {
-			t, err := certificate.LoadTexts(lang)
-			if err != nil {
-				return nil, err
-			}
+
+	changes := rpc.LaterOf(recordinfo.StandingOf(r.rec).Events(v.Number))
+	caveats, err := recordinfo.CaveatsOf(r.bag.Hidden)
+	if err != nil {
+		return nil, err
+	}
+	for _, lang := range certificate.Languages() {
+		t, err := certificate.LoadTexts(lang)
+		if err != nil {
+			return nil, err
+		}
+		if len(changes) > 0 {
 			v.Changes = append(v.Changes, t.Changes(changes))
 		}
+		if len(caveats) > 0 {
+			v.Caveats = append(v.Caveats, t.Caveats(rpc.CaveatsOf(caveats)))
+		}
 	}
+
 	return v, m.c.Lists.EachCurrent(ctx, r.rec, func(c *itemlist.Current) error {
 		id, it := c.ID, c.Item
 		row := itemView{Code: it.Code, Title: it.Title, Date: it.Date, Destroyed: c.Destroyed(), NotDigitised: c.Description.IsNotDigitised()}
@@ -127,6 +138,7 @@ type indexRow struct {
 	Number, Title, Unit, Href string
 	Partial                   bool
 	ConversionDiffers         bool
+	Incomplete                bool // it has a caveat
 }
 
 func (m *medium) list(row indexRow) error {
