@@ -104,16 +104,12 @@ func TestDeliveryInParts(t *testing.T) {
 	// A catalogue that is announced without its files shows no mark, so the part is searched.
 	marked, markedPackage := filepath.Join(o.dir, "marked"), filepath.Join(o.dir, "marked package")
 	clitest.WriteFile(t, filepath.Join(marked, "通知.txt"), []byte("机密★10年\n通知\n"))
-	o.run(t, 0, "pack", marked, "--disc-gb", "0.01", "--unit", "某单位", "-o", markedPackage)
-	catalogue := filepath.Join(markedPackage, "marked package-目录")
-	s = submit(0, append(unit, catalogue)...)
-	submit(1, append(unit, "--continue", s.ID, filepath.Join(markedPackage, "盘01"))...)
-	if again := submit(0, append(unit, catalogue)...); again.Submission.Lacking.Files != 1 {
-		t.Errorf("after a part with a mark it is %+v", again)
-	}
-	s = submit(0, append(unit, catalogue, "--statement", "已解密")...)
-	if whole := submit(0, append(unit, "--continue", s.ID, filepath.Join(markedPackage, "盘01"))...); whole.Receipt.Submission != s.ID {
-		t.Errorf("with a statement it is %+v", whole)
+	o.run(t, 0, "pack", marked, "--disc-gb", "0.01", "--unit", "某单位", "--statement", "已解密", "-o", markedPackage)
+	s = submit(0, append(unit, filepath.Join(markedPackage, "marked package-目录"))...)
+	var said bytes.Buffer
+	part := append([]string{"submit", "--continue", s.ID, filepath.Join(markedPackage, "盘01")}, unit...)
+	if code := run(t.Context(), part, &term.Console{Out: io.Discard, Err: &said, Env: os.Getenv}); code != 0 || !strings.Contains(said.String(), "under the announced statement") {
+		t.Errorf("a part with a mark and a statement ends with %d:\n%s", code, &said)
 	}
 
 	// A machine without a network makes the package. Its catalogue is carried to another one, and the disc to the centre.
