@@ -1986,8 +1986,9 @@ type InviteMember struct {
 	Code            string                 `protobuf:"bytes,2,opt,name=code,proto3" json:"code,omitempty"`
 	Voter           bool                   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
 	ExpiresAtMillis int64                  `protobuf:"varint,5,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"`
-	Signature       []byte                 `protobuf:"bytes,6,opt,name=signature,proto3" json:"signature,omitempty"` // of the CA: ECDSA with SHA-256 over the invitation statement
-	Replaces        string                 `protobuf:"bytes,7,opt,name=replaces,proto3" json:"replaces,omitempty"`   // server ID of the member of this code that is revoked by this very command; empty = there is none
+	Signature       []byte                 `protobuf:"bytes,6,opt,name=signature,proto3" json:"signature,omitempty"`                                      // of the CA: ECDSA with SHA-256 over the invitation statement
+	Replaces        string                 `protobuf:"bytes,7,opt,name=replaces,proto3" json:"replaces,omitempty"`                                        // server ID of the member of this code that is revoked by this very command; empty = there is none
+	ClockEndMillis  int64                  `protobuf:"varint,310,opt,name=clock_end_millis,json=clockEndMillis,proto3" json:"clock_end_millis,omitempty"` // its end by the leader's clock, if the registry's time is far from that. Level 9
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2062,6 +2063,13 @@ func (x *InviteMember) GetReplaces() string {
 		return x.Replaces
 	}
 	return ""
+}
+
+func (x *InviteMember) GetClockEndMillis() int64 {
+	if x != nil {
+		return x.ClockEndMillis
+	}
+	return 0
 }
 
 // EnrolMember uses a token up and makes the centre a member.
@@ -2346,6 +2354,7 @@ type PrepareRemoval struct {
 	Signature        string                 `protobuf:"bytes,9,opt,name=signature,proto3" json:"signature,omitempty"`                                           // base64 of its authority's signature over the member statement
 	PreparedAtMillis int64                  `protobuf:"varint,10,opt,name=prepared_at_millis,json=preparedAtMillis,proto3" json:"prepared_at_millis,omitempty"` // assigned by Apply
 	Replaced         bool                   `protobuf:"varint,11,opt,name=replaced,proto3" json:"replaced,omitempty"`                                           // an invitation has revoked the member, and no new server has come. Level 9
+	ClockEndMillis   int64                  `protobuf:"varint,310,opt,name=clock_end_millis,json=clockEndMillis,proto3" json:"clock_end_millis,omitempty"`      // its end by the leader's clock, if the registry's time is far from that. Level 9
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -2455,6 +2464,13 @@ func (x *PrepareRemoval) GetReplaced() bool {
 		return x.Replaced
 	}
 	return false
+}
+
+func (x *PrepareRemoval) GetClockEndMillis() int64 {
+	if x != nil {
+		return x.ClockEndMillis
+	}
+	return 0
 }
 
 // RemoveMember is the decision of another officer: the centre is revoked, and nobody takes its place.
@@ -4337,6 +4353,7 @@ type PrepareCancellation struct {
 	Sealed           []byte                 `protobuf:"bytes,7,opt,name=sealed,proto3" json:"sealed,omitempty"`                           // age: hidden seed and values so far, to the authority and its superiors
 	ExpiresAtMillis  int64                  `protobuf:"varint,8,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"`
 	PreparedAtMillis int64                  `protobuf:"varint,9,opt,name=prepared_at_millis,json=preparedAtMillis,proto3" json:"prepared_at_millis,omitempty"` // assigned by Apply
+	ClockEndMillis   int64                  `protobuf:"varint,310,opt,name=clock_end_millis,json=clockEndMillis,proto3" json:"clock_end_millis,omitempty"`     // its end by the leader's clock, if the registry's time is far from that. Level 9
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4430,6 +4447,13 @@ func (x *PrepareCancellation) GetExpiresAtMillis() int64 {
 func (x *PrepareCancellation) GetPreparedAtMillis() int64 {
 	if x != nil {
 		return x.PreparedAtMillis
+	}
+	return 0
+}
+
+func (x *PrepareCancellation) GetClockEndMillis() int64 {
+	if x != nil {
+		return x.ClockEndMillis
 	}
 	return 0
 }
@@ -7859,14 +7883,15 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x14\n" +
 	"\x05power\x18\x02 \x01(\tR\x05power\x12\x14\n" +
 	"\x05array\x18\x03 \x01(\tR\x05array\x12$\n" +
-	"\radministrator\x18\x04 \x01(\tR\radministrator\"\xd3\x01\n" +
+	"\radministrator\x18\x04 \x01(\tR\radministrator\"\xfe\x01\n" +
 	"\fInviteMember\x12!\n" +
 	"\ftoken_sha256\x18\x01 \x01(\fR\vtokenSha256\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x14\n" +
 	"\x05voter\x18\x03 \x01(\bR\x05voter\x12*\n" +
 	"\x11expires_at_millis\x18\x05 \x01(\x03R\x0fexpiresAtMillis\x12\x1c\n" +
 	"\tsignature\x18\x06 \x01(\fR\tsignature\x12\x1a\n" +
-	"\breplaces\x18\a \x01(\tR\breplacesJ\x04\b\x04\x10\x05J\x04\b2\x103J\x04\b3\x104\"\x83\x01\n" +
+	"\breplaces\x18\a \x01(\tR\breplaces\x12)\n" +
+	"\x10clock_end_millis\x18\xb6\x02 \x01(\x03R\x0eclockEndMillisJ\x04\b\x04\x10\x05J\x04\b2\x103J\x04\b3\x104\"\x83\x01\n" +
 	"\vEnrolMember\x12!\n" +
 	"\ftoken_sha256\x18\x01 \x01(\fR\vtokenSha256\x123\n" +
 	"\x06member\x18\x02 \x01(\v2\x1b.dengbei.registry.v1.MemberR\x06member\x12\x1c\n" +
@@ -7886,7 +7911,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vDrainMember\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x14\n" +
-	"\x05ended\x18\x03 \x01(\bR\x05ended\"\xbd\x02\n" +
+	"\x05ended\x18\x03 \x01(\bR\x05ended\"\xe8\x02\n" +
 	"\x0ePrepareRemoval\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x0e\n" +
@@ -7899,7 +7924,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\tsignature\x18\t \x01(\tR\tsignature\x12,\n" +
 	"\x12prepared_at_millis\x18\n" +
 	" \x01(\x03R\x10preparedAtMillis\x12\x1a\n" +
-	"\breplaced\x18\v \x01(\bR\breplaced\"\x92\x01\n" +
+	"\breplaced\x18\v \x01(\bR\breplaced\x12)\n" +
+	"\x10clock_end_millis\x18\xb6\x02 \x01(\x03R\x0eclockEndMillis\"\x92\x01\n" +
 	"\fRemoveMember\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x0e\n" +
@@ -8089,7 +8115,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"submission\x12\x16\n" +
 	"\x06hidden\x18\t \x03(\fR\x06hidden\x12\x16\n" +
 	"\x06sealed\x18\n" +
-	" \x01(\fR\x06sealed\"\x9c\x02\n" +
+	" \x01(\fR\x06sealed\"\xc7\x02\n" +
 	"\x13PrepareCancellation\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x10\n" +
@@ -8100,7 +8126,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"preparedBy\x12\x16\n" +
 	"\x06sealed\x18\a \x01(\fR\x06sealed\x12*\n" +
 	"\x11expires_at_millis\x18\b \x01(\x03R\x0fexpiresAtMillis\x12,\n" +
-	"\x12prepared_at_millis\x18\t \x01(\x03R\x10preparedAtMillis\"\xc1\x01\n" +
+	"\x12prepared_at_millis\x18\t \x01(\x03R\x10preparedAtMillis\x12)\n" +
+	"\x10clock_end_millis\x18\xb6\x02 \x01(\x03R\x0eclockEndMillis\"\xc1\x01\n" +
 	"\fCancelRecord\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
