@@ -157,9 +157,11 @@ func TestTwoOfficersTakeAnImportBack(t *testing.T) {
 	h.answer("question", 6, "cleared")
 	h.answer("question", 7, "confirmed")
 	h.run()
+	// The records of a run are submitted side by side, so their order differs from run to run.
 	first := h.records()
+	held := first[slices.IndexFunc(first, func(rec *registrypb.Record) bool { return slices.Contains(h.codesOf(rec), holdingCode(1)) })]
 	disposals := preservation.DisposalsServer{Service: h.Preservation}
-	must(t, errorOf(disposals.Hold(h.ctx, &nodepb.HoldRecordRequest{Number: first[0].GetNumber(), Reason: "诉讼"})))
+	must(t, errorOf(disposals.Hold(h.ctx, &nodepb.HoldRecordRequest{Number: held.GetNumber(), Reason: "诉讼"})))
 
 	name := h.show().GetSettings().GetName()
 	request := func(records uint64, reason string, only ...string) *nodepb.CancelImportRequest {
@@ -184,7 +186,7 @@ func TestTwoOfficersTakeAnImportBack(t *testing.T) {
 	h.want("done 5/0/1/0 classified:7")
 	h.wantOnce(1, 1, 2, 2, 3, 3, 4, 4, 5, 5) // nothing is deleted
 	second := h.inForce()
-	if len(second) != 2 || registry.Held(second[0]) == registry.Held(second[1]) || !registry.Held(h.records()[0]) {
+	if len(second) != 2 || registry.Held(second[0]) == registry.Held(second[1]) || !registry.Held(h.records()[slices.Index(first, held)]) {
 		t.Fatalf("in force are %d records; want two, of which one is held like the cancelled one", len(second))
 	}
 

@@ -204,17 +204,22 @@ func (h *holdings) records() (all []*registrypb.Record) {
 	return all
 }
 
+// codesOf returns those of a record's items.
+func (h *holdings) codesOf(rec *registrypb.Record) (codes []string) {
+	h.t.Helper()
+	fixture.Until(h.t, "the record has its item list", func() bool {
+		codes = nil
+		return h.Lists.Each(h.ctx, rec, func(_ item.ID, it *item.Item) error { codes = append(codes, it.Code); return nil }) == nil
+	})
+	return codes
+}
+
 // wantOnce compares the item lists of the records that are not blocked with the numbers of some items.
 func (h *holdings) wantOnce(items ...int) {
 	h.t.Helper()
 	var got, want []string
 	for _, rec := range slices.DeleteFunc(h.records(), func(r *registrypb.Record) bool { return r.GetBlockedAtMillis() != 0 }) {
-		var codes []string
-		fixture.Until(h.t, "the record has its item list", func() bool {
-			codes = nil
-			return h.Lists.Each(h.ctx, rec, func(_ item.ID, it *item.Item) error { codes = append(codes, it.Code); return nil }) == nil
-		})
-		got = append(got, codes...)
+		got = append(got, h.codesOf(rec)...)
 	}
 	for _, n := range items {
 		want = append(want, holdingCode(n))
