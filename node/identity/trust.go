@@ -3,9 +3,11 @@ package identity
 import (
 	"crypto/sha256"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
+	"time"
 )
 
 // Trust is what a node believes: the CA of its network, the successors that this has certified, and nothing else. It is safe for concurrent
@@ -70,7 +72,14 @@ func (t *Trust) Verify(leaf *x509.Certificate, usage x509.ExtKeyUsage, shown ...
 		ca = shown[0]
 	}
 	issued := func(by ...*x509.Certificate) error { // by the CA itself or not at all
-		_, err := leaf.Verify(x509.VerifyOptions{Roots: poolOf(by...), KeyUsages: []x509.ExtKeyUsage{usage}})
+		options := x509.VerifyOptions{Roots: poolOf(by...), KeyUsages: []x509.ExtKeyUsage{usage}}
+		_, err := leaf.Verify(options)
+		if err != nil && time.Now().Before(leaf.NotBefore) { // the date is the reason only if nothing else is wrong
+			options.CurrentTime = leaf.NotBefore
+			if _, other := leaf.Verify(options); other != nil {
+				return errors.New(other.Error()) // it must not match as an error of date
+			}
+		}
 		return err
 	}
 	err := issued(ca)

@@ -7,6 +7,7 @@ package oversight
 
 import (
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -294,7 +295,18 @@ func (o *Oversight) Credential(from net.Addr, err error) {
 	if errors.Is(err, identity.ErrNotAllowed) {
 		reason = "NOT_ALLOWED"
 	}
-	o.refused(logbook.Entry{Action: ActionCredential, Outcome: logbook.Refused, Reason: reason, Address: from.String(), Via: identity.Via(from)})
+	e := logbook.Entry{Action: ActionCredential, Outcome: logbook.Refused, Reason: reason, Address: from.String(), Via: identity.Via(from)}
+	if notYetValid(err) { // this clock is behind that of the network's CA, and the caller is no stranger
+		e.Reason = "NOT_YET_VALID"
+		_ = o.add(e, refusalsAlone) // it stays refused either way
+		return
+	}
+	o.refused(e)
+}
+
+func notYetValid(err error) bool {
+	invalid, ok := errors.AsType[x509.CertificateInvalidError](err)
+	return ok && invalid.Reason == x509.Expired && time.Now().Before(invalid.Cert.NotBefore)
 }
 
 // Web oversees the web port: questions are noted one by one, pages and the public log are counted.
