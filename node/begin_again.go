@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"dengbei/node/config"
 	"dengbei/node/identity"
@@ -23,6 +24,7 @@ type BeginOptions struct {
 	Reason       string           // stands in the registry with each lost centre
 	Digest       string           // that the snapshot must have; empty takes any
 	Certificates [][]byte         // the newest that people could find: the jump in the numbers goes beyond them
+	Today        string           // YYYY-MM-DD by people's calendar; needed if the snapshot is more than four days old
 }
 
 // BeginAgain makes the data directory of a network's only centre from a registry snapshot, after all centres were lost. The centre has a new
@@ -43,6 +45,10 @@ func BeginAgain(ctx context.Context, cfg config.Config, dir string, o BeginOptio
 		return nil, fmt.Errorf("%s: %w", dir, err)
 	}
 	if err := m.Load(ctx, dir, d); err != nil {
+		return nil, err
+	}
+
+	if err := replacement.CheckDate(time.UnixMilli(m.State().NowMillis()), time.Now(), o.Today); err != nil {
 		return nil, err
 	}
 

@@ -28,6 +28,7 @@ import (
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 	"dengbei/replication/carrier"
@@ -224,12 +225,13 @@ func TestCentreComesBackFromItsSet(t *testing.T) {
 
 func (s *lostSet) testRefusals(t *testing.T) {
 	cfg := newLiveCentre(t, "330000").cfg
+	today := ""
 	rebuild := func(shares replacement.Shares, now time.Time, folders ...string) error {
 		source, err := offline.FindSource(folders, shares)
 		if err != nil {
 			return err
 		}
-		return source.Rebuild(t.Context(), cfg, now)
+		return source.Rebuild(t.Context(), cfg, now, today)
 	}
 
 	s.old.start()
@@ -244,6 +246,9 @@ func (s *lostSet) testRefusals(t *testing.T) {
 
 	now := time.Now()
 	wantRefusal(t, "a clock before the set", rebuild(s.shares, now.Add(-time.Hour), s.drive), "loss.set_clock")
+	wantRefusal(t, "a clock a year after the set", rebuild(s.shares, now.AddDate(1, 0, 0), s.drive), "loss.date_needed")
+	today = now.In(beijing.Zone).Format(time.DateOnly)
+	wantRefusal(t, "a clock that is not at the given date", rebuild(s.shares, now.AddDate(1, 0, 0), s.drive), "loss.other_date")
 	wantRefusal(t, "a folder without media", rebuild(s.shares, now, s.drive, t.TempDir()), "loss.set_no_media")
 	wantRefusal(t, "no shares", rebuild(nil, now, s.drive), "loss.no_shares")
 	wantRefusal(t, "shares of a later split", rebuild(later, now, s.drive), "loss.set_other_shares")

@@ -142,8 +142,8 @@ until two officers confirm that later purges, blocks and holds are entered again
 				return err
 			}
 			if !allLost {
-				if len(shares)+len(caShares)+len(reader.Identities)+len(certificates) > 0 || o.CA != "" || o.Reason != "" {
-					return term.Usagef("--ca, --share, --identity, --certificate and --reason go with --all-lost")
+				if len(shares)+len(caShares)+len(reader.Identities)+len(certificates) > 0 || o.CA != "" || o.Reason != "" || o.Today != "" {
+					return term.Usagef("--ca, --share, --identity, --certificate, --date and --reason go with --all-lost")
 				}
 				d, err := node.ImportSnapshot(cmd.Context(), c, args[0], digest)
 				if err != nil {
@@ -188,6 +188,7 @@ until two officers confirm that later purges, blocks and holds are entered again
 	f.StringVar(&file, "config", "", "configuration `FILE` of the node (required)")
 	f.StringVar(&digest, "digest", "", "`DIGEST` that the export must have")
 	f.BoolVar(&allLost, "all-lost", false, "every centre of the network is gone for good")
+	f.StringVar(&o.Today, "date", "", "today's `DAY` as YYYY-MM-DD, to check this machine's clock; needed with --all-lost if the export is more than four days old")
 	f.StringVar(&o.CA, "ca", "", "`DIR` with a copy of the network's CA")
 	f.StringArrayVar(&caShares, "ca-share", nil, "share `FILE` of the CA, in the place of --ca; once per share")
 	f.StringArrayVar(&shares, "share", nil, "share `FILE`; once per share")

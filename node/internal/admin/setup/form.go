@@ -58,6 +58,7 @@ type form struct {
 
 	Media   []string `json:"media,omitempty"`    // folders of an offline set, in the place of a recovery code
 	AllLost bool     `json:"all_lost,omitempty"` // no server of that set's network will run again
+	Today   string   `json:"today,omitempty"`    // by people's calendar, to check this machine's clock
 
 	shares replacement.Shares // of a recovery; never stored
 }
@@ -87,7 +88,7 @@ func readForm(w way, values url.Values) form {
 		Superior: w != wayFound && text("third") == "superior", Keeper: text("keeper"),
 	}
 	if w == wayRecover {
-		f.Media, f.AllLost = readFolders(values), text("all_lost") != ""
+		f.Media, f.AllLost, f.Today = readFolders(values), text("all_lost") != "", ascii("today")
 	}
 	if w == wayRecover && !values.Has("name0") { // they are asked for once the registry names the share holders
 		f.Officers = nil

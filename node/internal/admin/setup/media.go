@@ -69,7 +69,7 @@ func (p plan) replaceServer(ctx context.Context, c config.Config) error {
 	case p.member(): // a stored plan has neither shares nor source
 		return nil
 	case p.source != nil:
-		return p.source.Rebuild(ctx, c, time.Now())
+		return p.source.Rebuild(ctx, c, time.Now(), p.Form.Today)
 	default:
 		return replacement.WithCode(ctx, c, p.Form.Invitation, p.Form.shares)
 	}

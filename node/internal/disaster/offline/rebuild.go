@@ -121,7 +121,8 @@ func errUnreadable(l carrier.Loaded, cause error) error {
 }
 
 // Rebuild makes an empty data directory the only member of the source's network. It may be repeated after an interruption.
-func (s *Source) Rebuild(ctx context.Context, cfg config.Config, now time.Time) (err error) {
+// today is the date that people have given, if any.
+func (s *Source) Rebuild(ctx context.Context, cfg config.Config, now time.Time, today string) (err error) {
 	keys, err := s.keys()
 	if err != nil {
 		return err
@@ -135,8 +136,11 @@ func (s *Source) Rebuild(ctx context.Context, cfg config.Config, now time.Time) 
 	if err := s.loadRegistry(ctx, m, keys); err != nil {
 		return err
 	}
-	if now.Before(s.Written) { // the registry's time is no measure, since it may be ahead
+	if now.Before(s.Written) && today == "" { // the registry's time is no measure, since it may be ahead
 		return message.New("loss.set_clock", "text", s.Written.In(beijing.Zone).Format(time.DateTime)).Wrap(rpc.ErrState)
+	}
+	if err := replacement.CheckDate(s.Written, now, today); err != nil {
+		return err
 	}
 	if err := m.CheckAllSilent(ctx); err != nil {
 		return err
