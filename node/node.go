@@ -437,7 +437,7 @@ func (n *Node) accept(entry []byte) error {
 	if !n.cred.Load().Subject.Has(identity.Voter) {
 		return nil
 	}
-	err := n.fsm.State().Acceptable(entry, time.Now().Add(cluster.MaxAhead).UnixMilli())
+	err := n.fsm.State().Acceptable(entry, cluster.LatestAcceptable(n.fsm.State(), n.serverID, time.Now()))
 	if err != nil && n.sound.Err() == nil {
 		n.incidents.Raise(alarm.Diverged, message.New("registry.entry_rejected"), err)
 	}

@@ -178,7 +178,7 @@ func (t *tx) command(c *registrypb.Command) Result {
 	case *registrypb.Command_DecideProtection:
 		return t.decideProtection(k.DecideProtection)
 	case *registrypb.Command_NoteSilence:
-		return t.noteSilence(k.NoteSilence)
+		return t.noteSilence(k.NoteSilence, c.GetAtMillis())
 	case *registrypb.Command_DeclareLoss:
 		return t.declareLoss(k.DeclareLoss)
 	case *registrypb.Command_GiveUp:

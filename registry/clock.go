@@ -14,7 +14,11 @@ import (
 const clockLevel = 9
 
 func usesClockLevel(c *registrypb.Command) bool {
-	return c.GetDecideAppraisal().GetRegistryAhead() || c.GetPutEvent().GetAfterMillis() != 0
+	if _, clockEnd := lifetimeIn(c); clockEnd != nil && *clockEnd != 0 {
+		return true
+	}
+	return c.GetDecideAppraisal().GetRegistryAhead() || c.GetPutEvent().GetAfterMillis() != 0 || c.GetNoteSilence().GetRegistryAhead() ||
+		c.GetPutGuardStep().GetCentreSerial() != 0
 }
 
 // AdmitDate is the part of the leader's admission that depends on its clock, which at_millis carries. With inDoubt, that clock has taken
@@ -119,4 +123,15 @@ func (r *Reader) PlaceCheck(check *registrypb.Event, presentMillis int64) (after
 		return 0, err
 	}
 	return afterMillis, err
+}
+
+// EnrolmentToName returns the serial that an agreement to a centre's deletion needs to count as later than that centre's last
+// revocation, or 0 if its date will show that.
+func (s *State) EnrolmentToName(centre string, clockMillis int64) (serial uint64, _ error) {
+	g, err := s.Guard(centre)
+	if err != nil || g.GetRevokedAtMillis() < s.NowMillis() || !s.CountsByClock(clockMillis) {
+		return 0, err
+	}
+	m, err := s.Member(centre)
+	return m.GetSerial(), err
 }

@@ -32,6 +32,9 @@ func GuardStatement(origin string, c *registrypb.GuardStep) []byte {
 	if c.GetNotesBreakIn() {
 		b = appendLine(b, "break-in", "noted")
 	}
+	if serial := c.GetCentreSerial(); serial != 0 {
+		b = appendLine(b, "enrolment", fmt.Sprint(serial))
+	}
 	return b
 }
 

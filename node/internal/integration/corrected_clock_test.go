@@ -100,8 +100,8 @@ func TestACentreCanBeInvitedWhileTheRegistryIsAhead(t *testing.T) {
 	operator := c.Caller(t, "operator", identity.Operator)
 	reply, err := cluster.NetworkServer{Service: c.Cluster}.Invite(operator, &nodepb.InviteRequest{Code: "330100", ValidSeconds: 60})
 	must(t, err)
-	if want := c.Ledger.State().NowMillis() + 60_000; reply.GetExpiresAtMillis() != want {
-		t.Errorf("the invitation ends at %d; want %d", reply.GetExpiresAtMillis(), want)
+	if left := time.Until(time.UnixMilli(reply.GetExpiresAtMillis())); left <= 0 || left > time.Minute {
+		t.Errorf("the invitation ends in %s; want a minute", left)
 	}
 }
 

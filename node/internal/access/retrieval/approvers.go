@@ -71,6 +71,7 @@ func (s *Service) DueUses(ctx context.Context, now time.Time) (items []*nodepb.D
 	others := call.Remind(&nodepb.DueItem{Kind: "use", Subject: s.cfg.Centre}, message.New("due.use"))
 	for _, u := range waiting {
 		switch a, _ := s.openUse(u); { // one that cannot be read is for a custodian to refuse
+		case s.hasWaitedTooLong(a):
 		case s.barred(a.by) == call.AskerOf(caller):
 			own := &nodepb.DueItem{Kind: "request", Subject: hex.EncodeToString(u.GetId()), SinceMillis: u.GetRequestedAtMillis(), ForOthers: true}
 			own.Title = a.request.GetPurpose()

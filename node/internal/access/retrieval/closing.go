@@ -99,7 +99,7 @@ func (s *Service) approvedByOfficers(ctx context.Context) (all []*asked, _ error
 
 	for _, u := range valid {
 		a, err := s.openUse(u)
-		if err != nil || a.isOpened() { // one that cannot be read permits nothing
+		if err != nil || a.isOpened() || registry.MayRestore(a.Use, now) != nil { // one that cannot be read permits nothing
 			continue
 		}
 

@@ -8,25 +8,58 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// sealedOwnEnd is when an approval ends by this centre's clock. The time of a registry that is ahead stands still, and would not end it.
-const sealedOwnEnd = "own_end"
+// The time of a registry that is ahead stands still. It then ends nothing, and tells nothing of what came first.
+const (
+	sealedOwnEnd   = "own_end"  // when a request or an approval ends by this centre's clock
+	sealedPosition = "position" // the size of the public log at an approval
+)
 
-// noteOwnEnd adds that to what is sealed with a decision.
-func (s *Service) noteOwnEnd(c *registrypb.DecideUse, hidden keyring.Hidden) {
+// noteOwnEnd seals an end by the registry's time as one by this centre's clock.
+func (s *Service) noteOwnEnd(hidden keyring.Hidden, endMillis int64) {
+	term := endMillis - s.ledger.Date().UnixMilli()
+	hidden.Fields[sealedOwnEnd] = strconv.FormatInt(s.ledger.Now().UnixMilli()+term, 10)
+}
+
+// noteApproval adds those fields to what is sealed with a decision.
+func (s *Service) noteApproval(c *registrypb.DecideUse, hidden keyring.Hidden) {
 	if c.GetApproved() {
-		term := c.GetUntilMillis() - s.ledger.Date().UnixMilli()
-		hidden.Fields[sealedOwnEnd] = strconv.FormatInt(s.ledger.Now().UnixMilli()+term, 10)
+		s.noteOwnEnd(hidden, c.GetUntilMillis())
+		hidden.Fields[sealedPosition] = strconv.FormatUint(s.ledger.State().Size(), 10)
 	}
 }
 
-// endByOwnClock ends an approval whose term is over by this centre's clock, whatever the registry's time is.
-func (s *Service) endByOwnClock(a *asked) {
-	d := a.GetDecision()
-	end := cmp.Or(a.decision.Millis(sealedOwnEnd), d.GetUntilMillis())
-	if !d.GetApproved() || s.ledger.Now().UnixMilli() < end {
-		return
+// approvedBefore reports whether a record is known to have been registered after a request's approval.
+func (a *asked) approvedBefore(rec *registrypb.Record) bool {
+	size, err := strconv.ParseUint(a.decision.Fields[sealedPosition], 10, 64)
+	return err == nil && rec.GetSeq() >= size
+}
+
+// endByOwnClock ends a request or an approval whose term is over by this centre's clock, whatever the registry's time is.
+func (s *Service) endByOwnClock(a *asked, request keyring.Hidden) {
+	switch d := a.GetDecision(); {
+	case d == nil:
+		a.ExpiresAtMillis = s.ownEnd(request, a.GetRequestedAtMillis(), a.GetExpiresAtMillis())
+	case d.GetApproved():
+		d.UntilMillis = s.ownEnd(a.decision, d.GetDecidedAtMillis(), d.GetUntilMillis())
 	}
-	if date := s.ledger.Date().UnixMilli(); date < d.GetUntilMillis() {
-		d.UntilMillis = min(end, date)
+}
+
+// ownEnd returns the end of a term by the registry's time, or one that has passed if the term is over by this centre's clock.
+func (s *Service) ownEnd(hidden keyring.Hidden, fromMillis, untilMillis int64) int64 {
+	now, date := s.ledger.Now().UnixMilli(), s.ledger.Date().UnixMilli()
+	end := cmp.Or(hidden.Millis(sealedOwnEnd), untilMillis)
+
+	// If it began in the future by the clock too, that clock was wrong, and its age is not known.
+	began := min(fromMillis, end-(untilMillis-fromMillis))
+	misdated := began > now+useClock.Milliseconds()
+
+	if date < untilMillis && (now >= end || misdated) {
+		return min(end, now, date)
 	}
+	return untilMillis
+}
+
+// hasWaitedTooLong reports whether it is too late to decide a request.
+func (s *Service) hasWaitedTooLong(a *asked) bool {
+	return a.GetDecision() == nil && s.ledger.Date().UnixMilli() >= a.GetExpiresAtMillis()
 }

@@ -174,7 +174,7 @@ func (s *Service) keepDecided(u *registrypb.Use, c *registrypb.DecideUse, hidden
 	}
 
 	hidden.Fields[sealedServedAt], hidden.Fields[sealedUntil] = strconv.FormatInt(now, 10), strconv.FormatInt(c.GetUntilMillis(), 10)
-	s.noteOwnEnd(c, hidden)
+	s.noteApproval(c, hidden)
 	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
 		return err
 	}

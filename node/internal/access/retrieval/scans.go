@@ -83,7 +83,8 @@ func (s *Service) partsUnder(ctx context.Context, a *asked, c *itemlist.Current)
 		if err != nil {
 			return nil, err
 		}
-		if !opened[scan.ID.Ordinal] && scan.Record.GetRegisteredAtMillis() > approvedAt {
+		isLater := scan.Record.GetRegisteredAtMillis() > approvedAt || a != nil && a.approvedBefore(scan.Record)
+		if !opened[scan.ID.Ordinal] && isLater {
 			continue
 		}
 		if err := s.mayHave(ctx, scan); err == nil {

@@ -90,7 +90,7 @@ func (s *Service) openUse(u *registrypb.Use) (*asked, error) {
 		a.decision = decision
 	}
 	a.backdate(hidden)
-	s.endByOwnClock(a)
+	s.endByOwnClock(a, hidden)
 	if err == nil {
 		err = protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal([]byte(hidden.Fields[sealedRequest]), a.request)
 	}
@@ -187,6 +187,7 @@ func (s *Service) newRequest(ctx context.Context, req *nodepb.UseRequest) (*aske
 	}
 	u := &registrypb.Use{Id: id, Centre: s.cfg.Centre, RequestedBy: a.account(by), ExpiresAtMillis: s.ledger.Date().Add(useWaits).UnixMilli()}
 	hidden := keyring.Hidden{Seed: a.seed, Fields: map[string]string{ledger.EventBy: by, sealedRequest: string(text)}}
+	s.noteOwnEnd(hidden, u.GetExpiresAtMillis())
 	if stale != nil {
 		hidden.Fields[sealedServedAt] = strconv.FormatInt(s.ledger.Date().UnixMilli(), 10)
 	}
@@ -260,6 +261,9 @@ func (s UsesServer) Decide(ctx context.Context, req *nodepb.DecideUseRequest) (*
 
 // decide seals and registers a decision, or keeps it in the outbox.
 func (s *Service) decide(ctx context.Context, a *asked, c *registrypb.DecideUse, hidden keyring.Hidden) (_ *nodepb.Use, err error) {
+	if s.hasWaitedTooLong(a) {
+		return nil, fmt.Errorf("request for use %x: %w", a.GetId(), registry.ErrUseExpired)
+	}
 	if a.isDeferred() {
 		if err := s.decideLocally(c, hidden); err != nil {
 			return nil, err
@@ -267,7 +271,7 @@ func (s *Service) decide(ctx context.Context, a *asked, c *registrypb.DecideUse,
 		return s.view(ctx, c.GetId())
 	}
 
-	s.noteOwnEnd(c, hidden)
+	s.noteApproval(c, hidden)
 	if c.Sealed, err = s.keys.SealHidden(s.ledger.State(), hidden); err != nil {
 		return nil, err
 	}

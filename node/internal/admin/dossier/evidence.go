@@ -154,6 +154,14 @@ func (r *report) checks(passed, failed life.Event) measure {
 			if last == "" && counted.Count > 0 { // a pass after a failure would be an event
 				last = passed
 			}
+
+			misdated, err := r.s.Offsite.OnlyMisdated(id, passed, r.From, r.Until)
+			if err != nil {
+				return measurement{}, err
+			}
+			if misdated && last == passed {
+				last = ""
+			}
 			lasts[last]++
 		}
 		m := judge(lasts[failed] == 0, r.T("checks.is", "passed", all[passed], "failed", all[failed], "repositories", len(r.repositories),

@@ -6,6 +6,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"strings"
+	"time"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
@@ -200,6 +201,6 @@ func CancellationOf(k *keyring.Keys, rec *registrypb.Record) *nodepb.Cancellatio
 	}
 	return &nodepb.Cancellation{
 		Reason: hidden.Fields[keyring.HiddenReason], PreparedBy: hidden.Fields[keyring.HiddenPreparedBy], DecidedBy: hidden.Fields[keyring.HiddenDecidedBy],
-		PreparedAtMillis: prepared.GetPreparedAtMillis(), ExpiresAtMillis: prepared.GetExpiresAtMillis(),
+		PreparedAtMillis: prepared.GetPreparedAtMillis(), ExpiresAtMillis: registry.PreparedUntil(prepared, time.Now().UnixMilli()),
 	}
 }

@@ -2,9 +2,11 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -28,6 +30,16 @@ const (
 	clockEvery  = 30 * time.Second
 	clockAnswer = 2 * time.Second // how long the others have to tell the time
 )
+
+// LatestAcceptable returns the latest date of an entry that a voter lets into its log. What does not move the registry's time does no
+// harm. Nor does a server judge the entries up to its own enrolment or promotion: they were committed without it.
+func LatestAcceptable(state *registry.State, serverID string, now time.Time) (millis int64) {
+	m, err := state.MemberByServerID(serverID)
+	if errors.Is(err, registry.ErrNotFound) || err == nil && !m.GetVoter() {
+		return math.MaxInt64
+	}
+	return max(now.Add(MaxAhead).UnixMilli(), state.NowMillis())
+}
 
 // clock keeps a leader whose clock is wrong from proposing. Registry time never runs back, so a single entry from the future
 // would stay in it for ever.

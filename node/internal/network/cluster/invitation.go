@@ -110,7 +110,7 @@ func (s EnrolmentServer) Enrol(ctx context.Context, req *nodepb.EnrolRequest) (*
 
 func (s *Service) enrol(ctx context.Context, ca *identity.CA, invitation *registrypb.Invitation, hash []byte, member *registrypb.Member) (*registrypb.Member, error) {
 	if used := invitation.GetUsedBySerial(); used != 0 {
-		if time.Now().UnixMilli() >= invitation.GetInvite().GetExpiresAtMillis() {
+		if s.ledger.State().InvitationEnded(invitation, s.ledger.Now().UnixMilli()) {
 			return nil, fmt.Errorf("token: %w", registry.ErrInvitationExpired)
 		}
 		before, err := s.ledger.State().MemberByServerID(registry.ServerID(invitation.GetInvite().GetCode(), used))
@@ -232,6 +232,6 @@ func (s *Service) InviteWith(ctx context.Context, req *nodepb.InviteRequest, tok
 	if _, err = s.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_InviteMember{InviteMember: invite}}); err != nil {
 		return nil, err
 	}
-	reply.Token = token.String()
+	reply.Token, reply.ExpiresAtMillis = token.String(), s.ledger.Now().Add(valid).UnixMilli() // people go by the clock
 	return reply, nil
 }

@@ -46,6 +46,10 @@ type audited struct {
 	Owed   string `json:"owed,omitempty"`   // the file that it could not show, and is asked for until it does
 
 	Incomplete bool `json:"incomplete,omitempty"` // by its own word, which it could not register
+
+	// Dates that a wrong clock has left. They prove nothing when they come.
+	Misdated        time.Time `json:"misdated,omitzero"`          // of an audit
+	MisdatedReceipt int64     `json:"misdated_receipt,omitempty"` // in milliseconds
 }
 
 // corrected returns a without times that were stored under a clock that was ahead: they would put off the alarm and the doubt until their date.
@@ -54,7 +58,7 @@ func (a audited) corrected(now time.Time) audited {
 		a.Since = now
 	}
 	if a.Proven.After(now) { // when it really passed is not known
-		a.Proven, a.Since = time.Time{}, now
+		a.Proven, a.Since, a.Misdated = time.Time{}, now, a.Proven
 	}
 	if a.Told.After(now) {
 		a.Told = time.Time{}
@@ -141,6 +145,9 @@ func (s *Service) RoundSeed(now time.Time, every time.Duration) (began time.Time
 	}
 	began = now.Truncate(every)
 	cp, err := s.ledger.State().CheckpointAt(began.UnixMilli())
+	if errors.Is(err, registry.ErrNotFound) && s.ledger.RegistryAhead() { // even the first may be dated ahead
+		cp, err = s.ledger.State().LatestCheckpoint()
+	}
 	if errors.Is(err, registry.ErrNotFound) {
 		return began, nil, nil
 	}
@@ -156,6 +163,12 @@ func (s *Service) auditRepository(ctx context.Context, r *registrypb.Repository,
 	if err != nil {
 		return err
 	}
+	if dropMisdated(known, copies, time.Now()) { // stored at once: the round may not get as far as these copies
+		if err := datadir.SaveProgress(s.cfg, datadir.Audited, r.GetId(), known); err != nil {
+			return err
+		}
+	}
+
 	sets, said := map[uint64]manifest.Set{}, map[uint64][]string{} // by the manifest up to which there is a copy
 	failed, repaired := map[uint64]bool{}, map[uint64]bool{}
 	for _, x := range copies {
@@ -375,6 +388,9 @@ func (s *Service) holdersOf(r *registrypb.Repository) (all []*nodepb.Holder, _ e
 		a, d := audits[x.GetHolder()].corrected(now), drills[x.GetHolder()]
 		h := &nodepb.Holder{Repository: r.GetId(), Centre: x.GetHolder(), Sequence: x.GetManifestSequence(), Newest: head.GetSequence(),
 			ConfirmedAtMillis: confirmedAt(x), Fault: cmp.Or(a.Fault, s.faultOf(c, a)), DrillSeconds: d.Took.Seconds(), DrillProblem: d.Problem}
+		if h.GetConfirmedAtMillis() == a.MisdatedReceipt {
+			h.ConfirmedAtMillis = 0
+		}
 		if !a.Proven.IsZero() {
 			h.ProvenAtMillis = a.Proven.UnixMilli()
 		}

@@ -283,7 +283,7 @@ func (s *Service) protection() (*nodepb.ProtectionReply, error) {
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}
-	if prepared.GetExpiresAtMillis() <= time.Now().UnixMilli() {
+	if !registry.StillPrepared(prepared, s.ledger.Now().UnixMilli()) {
 		prepared = nil
 	}
 	return &nodepb.ProtectionReply{Protection: rules, Prepared: prepared}, nil

@@ -47,7 +47,9 @@ func (s *Service) findings(p planned) (f findings, err error) {
 	if err := datadir.LoadProgress(s.cfg, s.log, datadir.Scrubbed, r.GetId(), &scrub); err != nil {
 		return f, err
 	}
-	f.readAt = call.MillisOf(scrub.Whole)
+	if !scrub.Whole.After(time.Now()) {
+		f.readAt = call.MillisOf(scrub.Whole)
+	}
 	if f.seedings, err = s.pendingSeedings(); err != nil {
 		return f, err
 	}

@@ -174,7 +174,7 @@ func (s *Service) checkInvitation(ctx context.Context, hash []byte) error {
 		return err
 	case invitation.GetUsedBySerial() != 0:
 		return registry.ErrInvitationUsed
-	case time.Now().UnixMilli() >= invitation.GetInvite().GetExpiresAtMillis():
+	case s.c.Ledger.State().InvitationEnded(invitation, s.c.Ledger.Now().UnixMilli()):
 		return registry.ErrInvitationExpired
 	}
 	return nil

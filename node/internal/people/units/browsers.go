@@ -100,6 +100,7 @@ func (s BrowsersServer) Invite(ctx context.Context, req *nodepb.InviteBrowserReq
 	if err := s.changeBrowsers(ctx, &registrypb.ChangeBrowsers{Registrant: id, Code: code}); err != nil {
 		return nil, err
 	}
+	reply.UntilMillis = s.c.Ledger.Now().Add(browserkey.CodeLife).UnixMilli() // people go by the clock
 	return reply, nil
 }
 
@@ -125,7 +126,7 @@ func (s BrowsersServer) Enrol(ctx context.Context, req *nodepb.EnrolBrowserReque
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}
-	if !bytes.Equal(code.GetSha256(), sum) || code.GetUntilMillis() <= time.Now().UnixMilli() {
+	if !bytes.Equal(code.GetSha256(), sum) || s.c.Ledger.State().CodeEnded(code, s.c.Ledger.Now().UnixMilli()) {
 		return nil, registry.ErrInvitation
 	}
 	if code.GetFirst() && s.hasRecordsWithoutKey(id) { // they came after one officer had made the code

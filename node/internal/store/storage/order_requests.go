@@ -164,12 +164,16 @@ func (s *Service) measure(c *registrypb.ReleaseRecords, document []byte) (*nodep
 	}
 	network, errNetwork := state.Network()
 	head, errHead := state.Head(id)
-	if err := errors.Join(errNetwork, errHead, onlyReleases(doc, head, c.GetManifest())); err != nil {
+	g, errGuard := state.Guard(c.GetAuthority())
+	if err := errors.Join(errNetwork, errHead, errGuard, onlyReleases(doc, head, c.GetManifest())); err != nil {
 		return nil, err
 	}
+
+	// It follows the last revocation, even if the registry's time has stood still since.
+	askedAt := max(s.ledger.Now().UnixMilli(), state.NowMillis(), g.GetRevokedAtMillis()+1)
 	r := &nodepb.DeletionRequest{
 		Id: scopeOf(network.GetOrigin(), c, doc), Centre: c.GetAuthority(), Order: c.GetId(), Repository: id,
-		Purge: c.GetTerms().GetPurge() != nil, Purged: c.GetTerms().GetPurge().GetSeq(), AskedAtMillis: max(s.ledger.Now().UnixMilli(), state.NowMillis()),
+		Purge: c.GetTerms().GetPurge() != nil, Purged: c.GetTerms().GetPurge().GetSeq(), AskedAtMillis: askedAt,
 		Files: uint64(len(doc.Released)), SizeBytes: uint64(doc.ReleasedBytes), RepositoryFiles: head.GetFiles(), RepositoryBytes: head.GetSizeBytes(),
 	}
 	if m, err := state.Manifest(id, c.GetRewritten()); err == nil && m.GetSnapshot() == "" {
@@ -206,7 +210,7 @@ func (s *Service) decisionOn(r *nodepb.DeletionRequest) (*registrypb.GuardStep, 
 	g, errGuard := s.ledger.State().Guard(r.GetCentre())
 	all, err := s.ledger.State().GuardDecisions(r.GetCentre(), r.GetOrder())
 	for _, d := range all {
-		agrees := d.GetBy() == s.cfg.Centre && hex.EncodeToString(d.GetScope()) == r.GetId() && d.GetAtMillis() > g.GetRevokedAtMillis()
+		agrees := d.GetBy() == s.cfg.Centre && hex.EncodeToString(d.GetScope()) == r.GetId() && s.followsRevocation(d, g)
 		if agrees || d.GetKind() == registrypb.GuardStep_REFUSE {
 			return d, errGuard
 		}

@@ -39,6 +39,8 @@ type ScrubProgress struct {
 	Damaged int       `json:"damaged,omitempty"` // files that were found in it
 	Left    bool      `json:"left,omitempty"`    // some of them could not be replaced yet
 	Whole   time.Time `json:"whole,omitzero"`    // end of the last round
+
+	Misdated time.Time `json:"misdated,omitzero"` // the date that a wrong clock has given to a round, which may still come
 }
 
 // KeptFiles are the files that this centre has to have of one repository: all up to a manifest.
@@ -87,7 +89,7 @@ func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress,
 		return errors.Join(err, gap)
 	}
 	if !at.Reading {
-		at = ScrubProgress{Next: time.Now().Add(s.cfg.ScrubEvery), Reading: true, Whole: at.Whole}
+		at = ScrubProgress{Next: time.Now().Add(s.cfg.ScrubEvery), Reading: true, Whole: at.Whole, Misdated: at.Misdated}
 	}
 	saved := time.Now()
 	for f := range set.Files() {
@@ -138,7 +140,7 @@ func (s *Service) ScrubFiles(ctx context.Context, k KeptFiles, at ScrubProgress,
 	if soon := time.Now().Add(s.cfg.ScrubEvery / 10); at.Left && soon.Before(at.Next) {
 		at.Next = soon
 	}
-	return s.KeepScrubbed(id, ScrubProgress{Next: at.Next, Whole: time.Now()})
+	return s.KeepScrubbed(id, ScrubProgress{Next: at.Next, Whole: time.Now(), Misdated: at.Misdated})
 }
 
 // scrubFile reports whether a file is as registered. One that is not is replaced: at once, or if it is held for another centre, as soon as
@@ -257,6 +259,12 @@ func (s *Service) lookAt(ctx context.Context, file suspect) error {
 func (s *Service) ScrubState(repository string) (progress ScrubProgress, err error) {
 	if err = datadir.LoadProgress(s.cfg, s.log, datadir.Scrubbed, repository, &progress); err == nil && progress.Next.IsZero() {
 		progress.Next = time.Now().Add(s.cfg.ScrubEvery)
+		err = s.KeepScrubbed(repository, progress)
+	}
+
+	// Stored at once: the next round may never end, and the date would look recent when it comes.
+	if now := time.Now(); err == nil && progress.Whole.After(now.Add(time.Hour)) {
+		progress.Next, progress.Whole, progress.Misdated = now, time.Time{}, progress.Whole
 		err = s.KeepScrubbed(repository, progress)
 	}
 	return progress, err

@@ -1,0 +1,141 @@
+package node
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"dengbei/node/internal/custody/purge"
+	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/fixture/servicetest"
+	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/store/guard"
+	"dengbei/node/nodepb"
+	"dengbei/registry"
+)
+
+// putRegistryAhead commits an entry of a clock that is a year ahead at this node, which votes alone.
+func (n *Node) putRegistryAhead(t *testing.T) {
+	t.Helper()
+	command := fixture.NoteKeys()
+	command.AtMillis = time.Now().AddDate(1, 0, 0).UnixMilli()
+	entry, err := registry.EncodeEntry(command)
+	fixture.Must(t, err)
+	_, _, err = n.raft.Propose(t.Context(), entry)
+	fixture.Must(t, err)
+}
+
+func TestCentresJoinAndLeaveARegistryThatIsAhead(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t)
+	founder := all[0]
+	founder.node().putRegistryAhead(t)
+
+	voter := founder.admit("330100", true)
+	awaitWhole(t, founder, voter)
+
+	command := fixture.NoteKeys()
+	command.AtMillis = time.Now().AddDate(2, 0, 0).UnixMilli()
+	entry, err := registry.EncodeEntry(command)
+	fixture.Must(t, err)
+	if voter.node().accept(entry) == nil {
+		t.Error("once it votes, it takes an entry that moves the registry further ahead")
+	}
+
+	network := cluster.NetworkServer{Service: founder.node().services.Cluster}
+	leaving := founder.admit("330200", false)
+	awaitWhole(t, founder, voter, leaving)
+	prepared, err := network.PrepareRemoval(founder.as("zhang"), &nodepb.PrepareRemovalRequest{Code: "330200", Reason: "机构撤并"})
+	fixture.Must(t, err)
+	_, err = network.Remove(founder.as("li"), &nodepb.RemoveRequest{Code: "330200", Id: prepared.GetMember().GetMember().GetRemoval().GetId()})
+	fixture.Must(t, err)
+	awaitWhole(t, founder, voter)
+}
+
+// The only voter is replaced, with the CA. Its partner guards it.
+func TestRecoveryAndPurgeInARegistryThatIsAhead(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	founder, partner := all[0], all[1]
+	partner.holds(founder)
+	founder.node().putRegistryAhead(t)
+	rec := founder.newUnit()("classified")
+	await(t, "the copy", func() bool {
+		copies, _ := founder.node().ledger.State().OffsiteCopies(rec)
+		return len(copies) > 0
+	})
+	shares := founder.split()
+	secrets, err := shares.CentreSecrets("test", "330000")
+	fixture.Must(t, err)
+	await(t, "a guardian", func() bool {
+		guardians, _ := founder.node().ledger.State().Guardians("330000", nil, 0)
+		return len(guardians) == 1
+	})
+	settle(t, founder, partner)
+	founder.stop()
+
+	fixture.Must(t, partner.declare(founder))
+	machine := newLiveCentre(t, "330000")
+	fixture.Must(t, machine.recoverWith(partner.recoveryCode(replacement.WayLead), shares))
+	machine.start()
+	awaitWhole(t, machine, partner)
+	report, err := machine.node().Recover(t.Context(), &secrets[0], nil, servicetest.Quiet)
+	if err != nil || report.GetRecords() != 1 || len(report.GetLost()) > 0 {
+		t.Fatalf("the recovery reports %v, %v; want the record back", report, err)
+	}
+	fixture.Must(t, machine.node().ledger.Gaps().Confirm())
+
+	blocked, err := machine.block(rec)
+	fixture.Must(t, err)
+	_, err = purge.Server{Service: machine.node().services.Purge}.Approve(machine.as("li"), &nodepb.ApprovePurgeRequest{Number: rec.GetNumber(), Id: blocked.GetId()})
+	fixture.Must(t, err)
+
+	guardian := guard.Server{Service: partner.node().services.Guard}
+	var shown *nodepb.GuardsReply
+	await(t, "the request at the guardian", func() bool {
+		shown, _ = guardian.Show(partner.as("zhang"), nil)
+		return len(shown.GetRequests()) > 0
+	})
+	_, err = guardian.Decide(partner.as("zhang"), &nodepb.DecideDeletionRequest{Id: shown.GetRequests()[0].GetId(), Agree: true})
+	fixture.Must(t, err)
+	await(t, "the purge", func() bool { return machine.node().current(t, rec).GetPurgedAtMillis() != 0 })
+}
+
+func TestALossIsRegisteredInARegistryThatIsAhead(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	silent, other := w.addHolder(t, "330100", 0), w.addHolder(t, "330200", 0)
+	rec := w.Expired(t, largeText(1, "lost"))[0]
+	w.settle(t)
+	w.pass(t, 366*oneDay)
+	w.ahead.Store(0)
+
+	w.loseWithout(t, silent, rec, dataLoss, w.Node, other)
+	if !registry.Lost(w.current(t, rec)) {
+		t.Error("the loss is not registered")
+	}
+}
+
+func TestAHolderWaitsItsOwnTimeForAnOrderThatIsDatedAhead(t *testing.T) {
+	t.Parallel()
+	w := newOrderNetwork(t)
+	w.Expired(t, "good")
+	holder := w.addHolder(t, "330100", 30*oneDay)
+	w.settle(t)
+	files, _ := w.onDisk(t, fixture.Owned)
+	w.pass(t, 366*oneDay)
+	w.ahead.Store(0)
+	fixture.Must(t, (&guardedNetwork{orderNetwork: w, t: t}).order(unusedOrder(), files, nil))
+
+	for _, days := range []time.Duration{0, 29, 31} {
+		w.ahead.Store(int64(days * oneDay))
+		w.settle(t)
+		held, _ := holder.onDisk(t, fixture.Owned)
+		if has := slices.Contains(held, files[0]); has != (days < 30) {
+			t.Errorf("after %d days the holder has the files: %t", days, has)
+		}
+	}
+}
