@@ -64,6 +64,7 @@ func whatIsAnItem() question {
 		others: map[string]string{
 			in + "holdings/recordinfo/limits.go":     "which labels has a record; it lies below itemlist",
 			in + "holdings/recordinfo/fonds.go":      "which fonds has a record",
+			in + "holdings/recordinfo/scans.go":      "which scans have ended",
 			in + "holdings/recordinfo/kept_lists.go": "which labels had a destroyed record",
 
 			in + "custody/correction/register.go":      "what goes into the next list of corrections",
