@@ -9,6 +9,7 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -91,29 +92,41 @@ func typeName(e ast.Expr) string {
 	return ""
 }
 
-// publicNames returns the sorted names that the module exports. It reads files without go list, which leaves out those of other platforms.
-func publicNames(t *testing.T) (names []string) {
+// promisedPackages returns those that the manual offers to other programs.
+func promisedPackages(t *testing.T) (dirs []string) {
 	t.Helper()
-	dir := root(t)
-	err := fs.WalkDir(os.DirFS(dir), ".", func(file string, entry fs.DirEntry, err error) error {
-		if err != nil || file == "." {
-			return err
-		}
-		if name := entry.Name(); entry.IsDir() && (name == "internal" || name == "testdata" || name[0] == '.') {
-			return fs.SkipDir
-		}
-		if !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {
-			return nil
-		}
-		parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join(dir, file), nil, parser.ParseComments|parser.SkipObjectResolution)
-		if err == nil {
-			names = append(names, exportedNames(source{path: file, file: parsed})...)
-		}
-		return err
-	})
+	page, err := os.ReadFile(filepath.Join(root(t), "docs", "reference", "go-packages.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
+	_, table, _ := strings.Cut(string(page), "### For other programs")
+	table, _, _ = strings.Cut(table, "\n#")
+
+	for _, m := range regexp.MustCompile("`([a-z/]+)`").FindAllStringSubmatch(table, -1) {
+		dirs = append(dirs, m[1])
+	}
+	return dirs
+}
+
+// publicNames returns the sorted names that those packages export. It reads files without go list, which leaves out those of other platforms.
+func publicNames(t *testing.T) (names []string) {
+	t.Helper()
+	tree := os.DirFS(root(t))
+	for _, dir := range promisedPackages(t) {
+		files, err := fs.Glob(tree, dir+"/*.go")
+		if err != nil || len(files) == 0 {
+			t.Fatalf("package %s has no files: %v", dir, err)
+		}
+
+		for _, file := range slices.DeleteFunc(files, func(name string) bool { return strings.HasSuffix(name, "_test.go") }) {
+			parsed, err := parser.ParseFile(token.NewFileSet(), filepath.Join(root(t), file), nil, parser.ParseComments|parser.SkipObjectResolution)
+			if err != nil {
+				t.Fatal(err)
+			}
+			names = append(names, exportedNames(source{path: file, file: parsed})...)
+		}
+	}
+
 	slices.Sort(names)
 	return slices.Compact(names)
 }

@@ -1,6 +1,6 @@
-// Command apicheck prints the incompatible changes between the public packages of two versions of a module, one a line.
+// Command apicheck prints the incompatible changes between some packages of two versions of a module, one a line.
 //
-//	apicheck OLD-DIR NEW-DIR
+//	apicheck OLD-DIR NEW-DIR PACKAGE...
 //
 // The verdicts are those of golang.org/x/exp/apidiff. Its own command compares one package at a time and knows types of other packages
 // by name alone: it rejects a type that moved behind an alias, and misses a field removed from an exposed type of an internal package.
@@ -21,11 +21,11 @@ import (
 )
 
 func main() {
-	if len(os.Args) != 3 {
-		fmt.Fprintln(os.Stderr, "usage: apicheck OLD-DIR NEW-DIR")
+	if len(os.Args) < 4 {
+		fmt.Fprintln(os.Stderr, "usage: apicheck OLD-DIR NEW-DIR PACKAGE...")
 		os.Exit(2)
 	}
-	changes, err := incompatible(os.Args[1], os.Args[2])
+	changes, err := incompatible(os.Args[1], os.Args[2], os.Args[3:])
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "apicheck:", err)
 		os.Exit(1)
@@ -35,12 +35,12 @@ func main() {
 	}
 }
 
-func incompatible(oldDir, newDir string) ([]string, error) {
-	before, err := load(oldDir)
+func incompatible(oldDir, newDir string, patterns []string) ([]string, error) {
+	before, err := load(oldDir, patterns)
 	if err != nil {
 		return nil, err
 	}
-	after, err := load(newDir)
+	after, err := load(newDir, patterns)
 	if err != nil {
 		return nil, err
 	}
@@ -53,9 +53,9 @@ func incompatible(oldDir, newDir string) ([]string, error) {
 	return changes, nil
 }
 
-// load returns the public packages of the module in dir as one package.
-func load(dir string) (*types.Package, error) {
-	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedModule}, "./...")
+// load returns some packages of the module in dir as one package.
+func load(dir string, patterns []string) (*types.Package, error) {
+	loaded, err := packages.Load(&packages.Config{Dir: dir, Mode: packages.NeedName | packages.NeedTypes | packages.NeedModule}, patterns...)
 	if err != nil {
 		return nil, fmt.Errorf("load %s: %w", dir, err)
 	}

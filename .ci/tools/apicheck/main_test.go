@@ -72,10 +72,20 @@ func TestIncompatible(t *testing.T) {
 		{"a wrapper breaks struct literals", released, wrapped, declarations, "node.Store.Name: removed"},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			changes, err := incompatible(tt.from, module(t, tt.node, tt.store))
+			changes, err := incompatible(tt.from, module(t, tt.node, tt.store), []string{"./node", "./user"})
 			if got := strings.Join(changes, "\n"); err != nil || !strings.Contains(got, tt.want) || tt.want == "" && got != "" {
 				t.Errorf("incompatible = %q, %v; want %q", got, err, tt.want)
 			}
 		})
+	}
+}
+
+func TestOtherPackagesChangeFreely(t *testing.T) {
+	released := module(t, declarations, "")
+	without := func(text string) string { return module(t, strings.Replace(declarations, text, "", 1), "") }
+	for changed, want := range map[string]int{without("const Limit = 3"): 0, without("Name  string"): 1} { // user exposes the second
+		if changes, err := incompatible(released, changed, []string{"./user"}); err != nil || len(changes) != want {
+			t.Errorf("incompatible = %q, %v; want %d", changes, err, want)
+		}
 	}
 }

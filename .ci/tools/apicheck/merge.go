@@ -14,18 +14,19 @@ const exportMark = "X·"
 // merger copies declarations of a module into one package, in which "node.Config" is one name.
 type merger struct {
 	module string
+	all    []*types.Package // that are compared
 	into   *types.Package
 	named  map[*types.Named]*types.Named
 	params map[*types.TypeParam]*types.TypeParam
 	todo   []*types.Named // copied without underlying type and methods so far
 }
 
-// merge returns a package with the exported names of the public packages, and every type of the module that they expose.
+// merge returns a package with the exported names of some packages, and every type of the module that they expose.
 func merge(module string, all []*types.Package) *types.Package {
-	m := &merger{module: module, into: types.NewPackage(module, "merged"), named: map[*types.Named]*types.Named{}, params: map[*types.TypeParam]*types.TypeParam{}}
+	m := &merger{module: module, all: all, into: types.NewPackage(module, "merged"), named: map[*types.Named]*types.Named{}, params: map[*types.TypeParam]*types.TypeParam{}}
 	for _, p := range all {
 		for _, name := range p.Scope().Names() {
-			if o := p.Scope().Lookup(name); public(o) {
+			if o := p.Scope().Lookup(name); m.public(o) {
 				m.into.Scope().Insert(m.object(o))
 			}
 		}
@@ -36,8 +37,8 @@ func merge(module string, all []*types.Package) *types.Package {
 	return m.into
 }
 
-func public(o types.Object) bool {
-	return o.Exported() && o.Pkg().Name() != "main" && !slices.Contains(strings.Split(o.Pkg().Path(), "/"), "internal")
+func (m *merger) public(o types.Object) bool {
+	return o.Exported() && slices.ContainsFunc(m.all, func(p *types.Package) bool { return p.Path() == o.Pkg().Path() })
 }
 
 func (m *merger) owns(p *types.Package) bool {
@@ -54,7 +55,7 @@ func (m *merger) owner(o types.Object) *types.Package {
 
 func (m *merger) name(o types.Object) string {
 	name := strings.TrimPrefix(o.Pkg().Path(), m.module+"/") + "." + o.Name()
-	if public(o) {
+	if m.public(o) {
 		return exportMark + name
 	}
 	return name
