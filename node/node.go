@@ -32,6 +32,7 @@ import (
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/disaster/snapshot"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/host/diskspace"
 	"dengbei/node/internal/host/forwarded"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
@@ -58,7 +59,6 @@ import (
 	"dengbei/node/oversight"
 	"dengbei/node/review"
 	"dengbei/node/rpc"
-	"dengbei/node/space"
 	"dengbei/node/tracing"
 	"dengbei/node/vouch"
 	"dengbei/registry"
@@ -155,7 +155,7 @@ func newNode(cfg config.Config, log *slog.Logger) *Node {
 	n.dial = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Bulk(serverID) }
 	n.dialPeer = func(serverID string) (grpc.ClientConnInterface, error) { return n.peers.Conn(serverID) }
 	n.freeBytes = func() (int64, error) {
-		free, err := space.Free(datadir.Quarantine.Path(n.cfg))
+		free, err := diskspace.Free(datadir.Quarantine.Path(n.cfg))
 		if err != nil {
 			return 0, err
 		}

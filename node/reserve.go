@@ -12,13 +12,13 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/host/declaration"
+	"dengbei/node/internal/host/diskspace"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/host/reserve"
 	"dengbei/node/logbook"
 	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/oversight"
-	"dengbei/node/space"
 )
 
 // writeEntry is for [oversight.Config].
@@ -53,7 +53,7 @@ func (n *Node) makeRoomToStart() {
 }
 
 func isNearlyFull(cfg config.Config) bool {
-	free, err := space.Free(cfg.DataDir)
+	free, err := diskspace.Free(cfg.DataDir)
 	return err == nil && free < reserve.Bytes
 }
 

@@ -128,7 +128,6 @@ func arrows() map[string][]string {
 		"node/doctor": {"node/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/version", "registry",
 			"node/internal/render"},
 		"node/tracing":  {"node/config", "node/version"},
-		"node/space":    {},
 		"node/version":  {},
 		"node/message":  {"registry/life", "registry/locale"},
 		"node/sheet":    {"node/use", "node/logbook", "registry/typed", "node/nodepb", "node/rpc", "registry", "registry/delivery"},

@@ -54,7 +54,7 @@ func nodeArrows() map[string][]string {
 	allowed := []string{
 		"chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/...",
 		"node/account", "node/alarm", "node/assignment", "node/clamd", "node/config", "node/consensus", "node/coverage", "node/dispatch",
-		"node/durable", "node/escrow", "node/gossip", "node/identity", "node/links", "node/nodepb", "node/rpc", "node/space", "node/use",
+		"node/durable", "node/escrow", "node/gossip", "node/identity", "node/links", "node/nodepb", "node/rpc", "node/use",
 		"node/witness", "node/access", "node/logbook", "node/oversight", "node/vouch", "node/review",
 		"node/handover", "node/sheet", "docs/formats", // some papers are printed by the node
 	}

@@ -10,3 +10,9 @@ type Usage struct {
 
 // Of measures the file system that path lies on. On a system that does not tell, it is never full.
 func Of(path string) (Usage, error) { return measure(path) }
+
+// Free returns how much can still be written to the file system that path lies on.
+func Free(path string) (int64, error) {
+	usage, err := Of(path)
+	return usage.FreeBytes, err
+}

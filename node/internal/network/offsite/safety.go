@@ -9,8 +9,8 @@ import (
 
 	"dengbei/node/assignment"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/host/diskspace"
 	"dengbei/node/nodepb"
-	"dengbei/node/space"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 )
@@ -59,7 +59,7 @@ func (s *Service) Safety(ctx context.Context) (*nodepb.SafetyReply, error) {
 		}
 		reply.BackedUpAtMillis = rec.GetRegisteredAtMillis()
 	}
-	free, err := space.Free(s.cfg.DataDir)
+	free, err := diskspace.Free(s.cfg.DataDir)
 	reply.FreeBytes, reply.LagSeconds, reply.Recovery = uint64(free), uint64(s.lagState.Age().Seconds()), s.recoveryProgress.Load()
 	reply.Days = s.history.With(time.Now(), reply)
 	return reply, err

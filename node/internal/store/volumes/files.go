@@ -12,7 +12,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/repository"
-	"dengbei/node/space"
+	"dengbei/node/internal/host/diskspace"
 )
 
 // Files is the files of one repository, wherever they lie. Its methods do what those of [chunkstore.Files] do, which implements it.
@@ -69,7 +69,7 @@ func KeepFree(path string, keep int64) error {
 	if keep <= 0 {
 		return nil
 	}
-	free, err := space.Free(path)
+	free, err := diskspace.Free(path)
 	if err == nil && free < keep {
 		err = fmt.Errorf("%w: %d bytes are free, and reserve_bytes keeps %d for the registry", chunkstore.ErrFull, free, keep)
 	}

@@ -9,9 +9,9 @@ import (
 	"sync"
 	"time"
 
+	"dengbei/node/internal/host/diskspace"
 	"dengbei/node/links"
 	"dengbei/node/message"
-	"dengbei/node/space"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
@@ -43,7 +43,7 @@ type wait struct {
 // Room returns an error if fewer bytes are free. The registry may use the reserve.
 func (c *CatchUp) Room(bytes int64) error {
 	var why error
-	if free, err := space.Free(c.Dir); err == nil && free < bytes { // if it is not known, the write tells
+	if free, err := diskspace.Free(c.Dir); err == nil && free < bytes { // if it is not known, the write tells
 		why = message.New("registry.snapshot_no_room", "path", c.Dir, "needed", fmt.Sprint(bytes/1e6+1))
 	}
 	return c.note("", why)
