@@ -63,11 +63,11 @@ generate:
 reference:
 	go run ./.ci/docscheck -write
 	go test ./node/internal/host/datadir -update
-	go test ./node/archtest -run '^TestFormatPagesDefineStoredMessages$$' -write-messages
+	go test ./node/internal/archtest -run '^TestFormatPagesDefineStoredMessages$$' -write-messages
 
 # names rewrites the list of exported Go names.
 names:
-	go test ./node/archtest -run '^TestExportedNamesAreListed$$' -write-names
+	go test ./node/internal/archtest -run '^TestExportedNamesAreListed$$' -write-names
 
 vuln:
 	bash .ci/vuln

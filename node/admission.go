@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/people/browserkey"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 )
 

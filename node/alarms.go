@@ -9,7 +9,6 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/call"
@@ -17,10 +16,11 @@ import (
 	"dengbei/node/internal/host/diskspace"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/host/notify"
 	"dengbei/node/internal/host/stall"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/notify"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/replication"
 )
 

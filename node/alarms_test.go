@@ -8,10 +8,10 @@ import (
 	"regexp"
 	"testing"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/notify"
+	"dengbei/node/internal/host/notify"
+	"dengbei/node/status/alarm"
 )
 
 func (n *Node) incidentTexts() []string { return fixture.AlarmTexts(&n.alarms) }

@@ -10,10 +10,10 @@ import (
 	"dengbei/node/internal/admin/move"
 	"dengbei/node/internal/holdings/inspection"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/host/oversight"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/trust/approval"
 	"dengbei/node/logbook"
-	"dengbei/node/oversight"
 	"dengbei/node/rpc"
 	"dengbei/registry/fournature"
 )

@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/people/browserkey"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 )
 

@@ -9,7 +9,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/fixture/storagetest"
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
 )
 
 // testCentre is a whole node without its ports and jobs, as the only centre of its network. The helpers of [servicetest.Centre] work on the

@@ -18,10 +18,10 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"dengbei/node/access"
+	"dengbei/node/client/gateway"
 	"dengbei/node/console"
-	"dengbei/node/gateway"
 	"dengbei/node/internal/render"
+	"dengbei/node/officer/access"
 )
 
 // endpoint is a gRPC method or a route of the console or the gateway.

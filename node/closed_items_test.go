@@ -17,12 +17,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"dengbei/chunkstore/chunktest"
-	"dengbei/node/access"
+	"dengbei/node/client/gateway"
 	"dengbei/node/console"
-	"dengbei/node/gateway"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 )
 

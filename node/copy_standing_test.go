@@ -11,13 +11,13 @@ import (
 
 	"google.golang.org/grpc"
 
-	"dengbei/node/assignment"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/offsite"
+	"dengbei/node/internal/store/assignment"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/registry"

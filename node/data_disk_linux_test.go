@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/client/doctor"
 	"dengbei/node/config"
-	"dengbei/node/doctor"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/host/datadir"
 )

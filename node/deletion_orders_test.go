@@ -22,7 +22,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
@@ -38,6 +37,7 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"

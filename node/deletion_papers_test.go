@@ -18,8 +18,8 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
+	"dengbei/node/client/handover"
 	"dengbei/node/config"
-	"dengbei/node/handover"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/custody/preservation"

@@ -11,7 +11,6 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
@@ -21,6 +20,7 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 	"dengbei/registry/registrypb"
 )
 

@@ -6,13 +6,13 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/scheduling"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // defaultDue is how far ahead Due looks if nobody says it.

@@ -16,10 +16,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"dengbei/chunkstore/chunktest"
-	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )

@@ -10,12 +10,12 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 )
 

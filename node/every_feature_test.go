@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 )
 
 // A centre uses every feature, and each of its people calls every method that reads. A new such method is asked too, and fails the test

@@ -16,7 +16,6 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/fixture"
@@ -24,6 +23,7 @@ import (
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
 	"dengbei/registry"

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"dengbei/chunkstore/chunktest"
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/preservation"
@@ -20,6 +19,7 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 	"dengbei/registry"
 	"dengbei/registry/drill"
 	"dengbei/registry/registrypb"

@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/preservation"
@@ -16,6 +15,7 @@ import (
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )

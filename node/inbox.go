@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/access"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 )
 

@@ -19,8 +19,6 @@ import (
 
 	"google.golang.org/grpc"
 
-	"dengbei/node/account"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/console"
 	"dengbei/node/identity"
@@ -29,7 +27,9 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 	"dengbei/registry/intake"
 )
 

@@ -11,7 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
@@ -19,6 +18,7 @@ import (
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 )
 
 // damages are what happens to a file.

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/access"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
@@ -16,6 +15,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

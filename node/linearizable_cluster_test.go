@@ -29,7 +29,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/internal/trust/replica"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

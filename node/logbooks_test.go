@@ -15,9 +15,9 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/host/oversight"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
-	"dengbei/node/oversight"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/disaster/recovery"
@@ -19,6 +18,7 @@ import (
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"

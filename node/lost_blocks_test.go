@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/disaster/recovery"
@@ -14,6 +13,7 @@ import (
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 )
 

@@ -5,11 +5,11 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/areacode"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 )
 
 // maxNames is how many names one call gets.

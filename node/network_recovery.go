@@ -8,8 +8,8 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/internal/host/oversight"
 	"dengbei/node/internal/network/reach"
-	"dengbei/node/oversight"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )

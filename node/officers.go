@@ -11,22 +11,22 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/account"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/admin/setup"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/host/oversight"
 	"dengbei/node/internal/host/weburl"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/people/successor"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/oversight"
-	"dengbei/node/review"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // openAccounts reads who this centre's officers are, and what they have prepared.

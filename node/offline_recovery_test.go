@@ -22,7 +22,6 @@ import (
 	"time"
 
 	"dengbei/node/config"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/offline"
 	"dengbei/node/internal/disaster/replacement"
@@ -30,6 +29,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/escrow"
 	"dengbei/registry/intake"
 	"dengbei/replication/carrier"
 )

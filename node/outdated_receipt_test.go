@@ -3,8 +3,8 @@ package node
 import (
 	"testing"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/fixture"
+	"dengbei/node/status/alarm"
 	"dengbei/registry/drill"
 	"dengbei/registry/registrypb"
 )

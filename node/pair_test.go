@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/account"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
-	"dengbei/node/escrow"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/escrow"
+	"dengbei/node/status/alarm"
 )
 
 func (o *office) collectAndTry(who string) {

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"dengbei/node/client/handover"
 	"dengbei/node/config"
-	"dengbei/node/handover"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/custody/purge"

@@ -9,7 +9,6 @@ import (
 	"syscall"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/admin/move"
 	"dengbei/node/internal/disaster/replacement"
@@ -17,7 +16,8 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/host/programs"
 	"dengbei/node/internal/trust/replica"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

@@ -9,13 +9,13 @@ import (
 	"testing"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 	"dengbei/registry/registrypb"
 )
 

@@ -14,8 +14,8 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

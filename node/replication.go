@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"dengbei/chunkstore"
-	"dengbei/node/alarm"
 	"dengbei/node/internal/store/filestore"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/replication"
 	"dengbei/replication/manifest"

@@ -8,17 +8,17 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/internal/host/diskspace"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/host/oversight"
 	"dengbei/node/internal/host/reserve"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/oversight"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // writeEntry is for [oversight.Config].

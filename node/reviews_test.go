@@ -14,12 +14,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

@@ -5,14 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/access"
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 func (n *Node) openRollback() {

@@ -8,8 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/access"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/rollback"
@@ -17,10 +15,12 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 )
 

@@ -4,10 +4,10 @@ import (
 	"context"
 	"slices"
 
-	"dengbei/node/access"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 )
 

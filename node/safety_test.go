@@ -8,14 +8,14 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/alarm"
-	"dengbei/node/assignment"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/admin/setup"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/network/offsite"
+	"dengbei/node/internal/store/assignment"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

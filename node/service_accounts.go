@@ -14,17 +14,17 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/admin/setup"
 	"dengbei/node/internal/holdings/inspection"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/weburl"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // accountsService is about this centre's officers.

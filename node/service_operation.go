@@ -10,16 +10,16 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/account"
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
+	"dengbei/node/internal/admin/metrics"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/programs"
 	"dengbei/node/internal/render"
-	"dengbei/node/message"
-	"dengbei/node/metrics"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/node/version"
 )
 

@@ -20,14 +20,14 @@ import (
 
 	"github.com/pquerna/otp/totp"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/console"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
 )
 

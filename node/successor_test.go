@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/account"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )

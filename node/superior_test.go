@@ -18,23 +18,23 @@ import (
 
 	"google.golang.org/grpc"
 
-	"dengbei/node/account"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/console"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/reinstate"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/internal/people/superior"
+	"dengbei/node/internal/trust/vouch"
 	"dengbei/node/internal/wiring"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/escrow"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
-	"dengbei/node/vouch"
+	"dengbei/node/status/alarm"
 	"dengbei/registry"
 )
 

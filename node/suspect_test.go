@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"dengbei/chunkstore/chunktest"
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/fixture/servicetest"
@@ -17,6 +16,7 @@ import (
 	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 	"dengbei/registry/registrypb"
 )
 

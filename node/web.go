@@ -14,8 +14,8 @@ import (
 
 	xtlog "golang.org/x/mod/sumdb/tlog"
 
+	"dengbei/node/client/gateway"
 	"dengbei/node/console"
-	"dengbei/node/gateway"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/forwarded"
 	"dengbei/node/internal/host/weburl"

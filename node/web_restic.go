@@ -12,9 +12,9 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/restserver"
-	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/forwarded"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

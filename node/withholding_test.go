@@ -6,7 +6,6 @@ import (
 	"slices"
 	"testing"
 
-	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/purge"
@@ -17,6 +16,7 @@ import (
 	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

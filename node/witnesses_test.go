@@ -14,7 +14,7 @@ import (
 	"golang.org/x/mod/sumdb/note"
 
 	"dengbei/node/config"
-	"dengbei/node/witness"
+	"dengbei/node/internal/network/witness"
 	"dengbei/registry/tlog"
 )
 

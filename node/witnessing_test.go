@@ -9,14 +9,14 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/access"
-	"dengbei/node/alarm"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

@@ -46,7 +46,7 @@ func main() {
 				}
 			}
 		}
-		out := json.NewEncoder(p.NewGeneratedFile("node/gateway/comments.pb.json", ""))
+		out := json.NewEncoder(p.NewGeneratedFile("node/client/gateway/comments.pb.json", ""))
 		out.SetEscapeHTML(false)
 		out.SetIndent("", " ")
 		return out.Encode(c)

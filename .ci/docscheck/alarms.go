@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"strings"
 
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 // alarmsPage lists the kinds of alarms with the texts that the console shows.

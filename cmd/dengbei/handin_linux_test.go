@@ -25,9 +25,9 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/clitest"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/client/launch"
 	"dengbei/node/config"
-	"dengbei/node/launch"
-	"dengbei/node/staff"
+	"dengbei/node/officer/staff"
 )
 
 // office is a unit beside the only centre of a network, each a process of its own.

@@ -23,7 +23,7 @@ import (
 	"dengbei/cmd/dengbei/internal/registrant"
 	"dengbei/cmd/dengbei/internal/submission"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/node/version"
 	"dengbei/registry"
 )

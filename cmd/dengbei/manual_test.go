@@ -50,7 +50,7 @@ func TestCommandsThatPagesAndAlarmsNameExist(t *testing.T) {
 		t.Fatal(files, err)
 	}
 	root := newRoot()
-	for _, file := range append(files, "../../node/alarm/locale/zh-CN.json") {
+	for _, file := range append(files, "../../node/status/alarm/locale/zh-CN.json") {
 		text, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)

@@ -14,8 +14,8 @@ import (
 
 	"dengbei/chunkstore/chunktest"
 	"dengbei/cmd/dengbei/internal/clitest"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
+	"dengbei/node/officer/escrow"
 )
 
 // sheetReader types the commands of a carrier's instructions into a shell that has no dengbei.

@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/launch"
+	"dengbei/node/client/launch"
 	"dengbei/node/nodepb"
 )
 

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 // pendingRestrictions holds one record and blocks another while the only voter is down. This tree registers both.

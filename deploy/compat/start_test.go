@@ -30,10 +30,10 @@ import (
 	"github.com/pquerna/otp/totp"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/account"
+	"dengbei/node/client/launch"
 	"dengbei/node/identity"
-	"dengbei/node/launch"
-	"dengbei/node/staff"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/staff"
 )
 
 // TestStartedCentre sets a centre up on the pages of a release's `dengbei start`, and kills it. Under this tree its web certificate,

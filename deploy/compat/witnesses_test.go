@@ -14,8 +14,8 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 	"dengbei/registry"
 )
 

@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/account"
 	"dengbei/node/identity"
+	"dengbei/node/officer/account"
 )
 
 // countyJobs are the forms that [TestArchiveWithoutAShell] submits.

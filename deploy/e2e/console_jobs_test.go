@@ -24,11 +24,11 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/access"
 	"dengbei/node/config"
 	"dengbei/node/console"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"

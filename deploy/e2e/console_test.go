@@ -28,7 +28,7 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/console"
 	"dengbei/node/identity"
-	"dengbei/node/staff"
+	"dengbei/node/officer/staff"
 	"dengbei/registry/intake"
 )
 

@@ -21,7 +21,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/gateway"
+	"dengbei/node/client/gateway"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 )

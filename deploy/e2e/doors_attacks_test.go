@@ -40,13 +40,13 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/dynamicpb"
 
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/console"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/staff"
 	"dengbei/node/rpc"
-	"dengbei/node/staff"
 	"dengbei/replication/replicationpb"
 )
 

@@ -22,13 +22,13 @@ import (
 	"google.golang.org/protobuf/types/dynamicpb"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/access"
-	"dengbei/node/account"
+	"dengbei/node/client/gateway"
 	"dengbei/node/console"
-	"dengbei/node/gateway"
 	"dengbei/node/identity"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
 )
 
 // way is a method, route, page or verb.

@@ -28,11 +28,11 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/alarm"
-	"dengbei/node/doctor"
+	"dengbei/node/client/doctor"
 	"dengbei/node/identity"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 	"dengbei/registry/certificate"
 	"dengbei/registry/tlog"
 )

@@ -32,10 +32,10 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/access"
-	"dengbei/node/gateway"
+	"dengbei/node/client/gateway"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/registry/intake"
 )
 

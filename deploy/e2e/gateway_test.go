@@ -22,8 +22,8 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/client/launch"
 	"dengbei/node/identity"
-	"dengbei/node/launch"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 )

@@ -21,7 +21,7 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/console"
 	"dengbei/node/identity"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/reconciliation"
 )
 

@@ -17,8 +17,8 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/staff"
 	"dengbei/node/rpc"
-	"dengbei/node/staff"
 )
 
 var importKills = flag.Int("import.kills", 2, "how often TestImportSurvivesFaults kills the node")

@@ -17,7 +17,7 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
 )
 
 type lowerCentre struct {

@@ -17,11 +17,11 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/account"
+	"dengbei/node/client/launch"
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/launch"
-	"dengbei/node/staff"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/staff"
 )
 
 // followInstructions types every command of a set's 说明.txt, in its order, into a shell without a network and without dengbei.

@@ -19,12 +19,12 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/staff"
 	"dengbei/node/rpc"
-	"dengbei/node/staff"
 	"dengbei/registry/intake"
 )
 

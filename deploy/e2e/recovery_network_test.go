@@ -16,8 +16,8 @@ import (
 	"github.com/pquerna/otp/totp"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/client/launch"
 	"dengbei/node/identity"
-	"dengbei/node/launch"
 )
 
 // seat is where a centre is.

@@ -5,8 +5,8 @@ package e2e
 import (
 	"os"
 
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
+	"dengbei/node/officer/escrow"
 )
 
 // What a holder writes on paper is in files beside her share file.

@@ -14,8 +14,8 @@ import (
 	cdpnetwork "github.com/chromedp/cdproto/network"
 	"github.com/pquerna/otp/totp"
 
+	"dengbei/node/client/launch"
 	"dengbei/node/identity"
-	"dengbei/node/launch"
 )
 
 // envProvider names the directory of the npm package oidc-provider.

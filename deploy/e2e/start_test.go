@@ -22,10 +22,10 @@ import (
 
 	"dengbei/deploy/e2e/network"
 	"dengbei/deploy/internal/netns"
-	"dengbei/node/account"
+	"dengbei/node/client/launch"
 	"dengbei/node/identity"
-	"dengbei/node/launch"
-	"dengbei/node/staff"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/staff"
 )
 
 // TestStart runs one command for each centre and does everything else in a browser: one centre alone, then three in Hubei, of which

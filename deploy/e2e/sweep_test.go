@@ -24,7 +24,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/launch"
+	"dengbei/node/client/launch"
 	"dengbei/node/nodepb"
 )
 

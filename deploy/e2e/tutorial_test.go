@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/launch"
+	"dengbei/node/client/launch"
 )
 
 // TestTutorial runs docs/examples/rehearsal.sh. Only the ports differ.

@@ -26,7 +26,7 @@ import (
 
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
-	"dengbei/node/staff"
+	"dengbei/node/officer/staff"
 )
 
 // pairJobs are submitted in package node, by TestAHealthyPairHasAnEmptyInbox.

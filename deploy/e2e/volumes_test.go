@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/client/doctor"
 	"dengbei/node/config"
-	"dengbei/node/doctor"
 	"dengbei/node/nodepb"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"dengbei/deploy/e2e/network"
 	"dengbei/deploy/internal/release"
-	"dengbei/node/account"
+	"dengbei/node/officer/account"
 	"dengbei/registry"
 )
 

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/account"
+	"dengbei/node/officer/account"
 )
 
 const (

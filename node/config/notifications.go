@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 	"dengbei/registry/page"
 )
 

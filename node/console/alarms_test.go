@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 )
 
 func TestWhoIsOfferedToAcknowledgeAnAlarm(t *testing.T) {

@@ -12,11 +12,11 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/client/sheet"
 	"dengbei/node/console/internal/auditlog"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/node/sheet"
 )
 
 type auditPage struct {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/gateway"
+	"dengbei/node/client/gateway"
 	"dengbei/node/identity"
 	"dengbei/node/internal/people/browserkey"
 	"dengbei/node/nodepb"

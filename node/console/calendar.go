@@ -7,8 +7,8 @@ import (
 
 	"dengbei/node/console/internal/tasks"
 	"dengbei/node/internal/host/beijing"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 type calendarPage struct {

@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/escrow"
+	"dengbei/node/officer/review"
 	"dengbei/registry/registrypb"
 )
 

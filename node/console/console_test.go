@@ -17,7 +17,6 @@ import (
 
 	"google.golang.org/grpc"
 
-	"dengbei/node/access"
 	"dengbei/node/console/internal/copies"
 	"dengbei/node/console/internal/menu"
 	"dengbei/node/console/internal/picture"
@@ -26,6 +25,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 )
 

@@ -4,11 +4,11 @@ import (
 	"cmp"
 	"slices"
 
-	"dengbei/node/alarm"
 	"dengbei/node/console/internal/copies"
 	"dengbei/node/console/internal/picture"
 	"dengbei/node/console/internal/verdict"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 )
 
 type copiesPage struct {

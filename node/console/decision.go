@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/fournature"
 )
 

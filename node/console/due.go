@@ -5,10 +5,10 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/console/internal/tasks"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 )
 
 // kindOf returns the name of a reminder's entry in kinds.

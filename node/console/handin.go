@@ -11,11 +11,11 @@ import (
 	"google.golang.org/grpc/status"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/client/gateway"
+	"dengbei/node/client/sheet"
 	"dengbei/node/console/internal/handin"
-	"dengbei/node/gateway"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/sheet"
+	"dengbei/node/status/message"
 	"dengbei/registry/annual"
 )
 

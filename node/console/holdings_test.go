@@ -11,9 +11,9 @@ import (
 
 	"google.golang.org/grpc"
 
-	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )

@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/console/internal/tasks"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 )
 
 // urgency orders the inbox.

@@ -10,10 +10,10 @@ import (
 
 	"google.golang.org/grpc"
 
-	"dengbei/node/access"
 	"dengbei/node/console/internal/menu"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
 )

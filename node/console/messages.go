@@ -11,8 +11,8 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
 )

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/account"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

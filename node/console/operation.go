@@ -3,9 +3,9 @@ package console
 import (
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 )
 
 // alarmsOfKind share what is to be done.

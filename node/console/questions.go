@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"dengbei/node/console/internal/questions"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/fournature"
 )
 

@@ -15,10 +15,10 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/chunkstore/digest"
+	"dengbei/node/client/sheet"
 	"dengbei/node/console/internal/counter"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/node/sheet"
 	"dengbei/registry"
 )
 

@@ -6,8 +6,8 @@ import (
 
 	"dengbei/node/console/internal/menu"
 	"dengbei/node/console/internal/routine"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/certificate"
 )
 

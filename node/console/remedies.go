@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // Remedy says what to do, without a command. The advice of a kind serves where it has none.

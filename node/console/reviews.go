@@ -12,7 +12,7 @@ import (
 	"dengbei/node/console/internal/tasks"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
 )
 

@@ -9,14 +9,14 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/alarm"
 	"dengbei/node/console/internal/picture"
 	"dengbei/node/console/internal/tasks"
 	"dengbei/node/console/internal/verdict"
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 
@@ -212,7 +212,7 @@ func TestNoRemedyHasACommand(t *testing.T) {
 			}
 		}
 		var texts map[string]string
-		if err := json.Unmarshal([]byte(read(t, "../message/locale/"+lang+".json")), &texts); err != nil {
+		if err := json.Unmarshal([]byte(read(t, "../status/message/locale/"+lang+".json")), &texts); err != nil {
 			t.Fatal(err)
 		}
 		for code, text := range texts {

@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"dengbei/node/client/sheet"
 	"dengbei/node/nodepb"
-	"dengbei/node/sheet"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
 	"dengbei/registry/typed"

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/escrow"
 )
 
 func TestSharePagesTakeTheEnvelope(t *testing.T) {

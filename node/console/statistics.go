@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
+	"dengbei/node/client/coverage"
+	"dengbei/node/client/sheet"
 	"dengbei/node/console/internal/picture"
-	"dengbei/node/coverage"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
-	"dengbei/node/sheet"
 	"dengbei/registry"
 )
 

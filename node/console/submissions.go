@@ -9,10 +9,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"dengbei/node/handover"
-	"dengbei/node/message"
+	"dengbei/node/client/handover"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/form"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"

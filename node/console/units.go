@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"dengbei/node/client/sheet"
 	"dengbei/node/nodepb"
-	"dengbei/node/sheet"
 	"dengbei/registry/supervision"
 )
 

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/client/sheet"
 	"dengbei/node/console/internal/counter"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
-	"dengbei/node/sheet"
 	"dengbei/node/use"
 )
 

@@ -4,8 +4,8 @@ import (
 	"strings"
 
 	"dengbei/node/console/internal/routine"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/certificate"
 )
 

@@ -16,9 +16,9 @@ import (
 	"google.golang.org/grpc/status"
 
 	"dengbei/node/console/internal/offered"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // fileList is the part of a page that lists files.

@@ -17,10 +17,10 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"dengbei/node/client/sheet"
 	"dengbei/node/internal/host/beijing"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/sheet"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

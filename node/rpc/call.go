@@ -9,8 +9,8 @@ import (
 
 	"google.golang.org/grpc"
 
-	"dengbei/node/access"
 	"dengbei/node/identity"
+	"dengbei/node/officer/access"
 )
 
 // Call is what is known of a call when it begins.

@@ -5,8 +5,8 @@ import (
 	"context"
 	"time"
 
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/certificate"
 	paper "dengbei/registry/page"
 	"dengbei/registry/tlog"

@@ -22,8 +22,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 // MaxMessageBytes is the largest message either side takes. Files travel in many.

@@ -18,8 +18,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 // answers is a node that answers what the test wants.

@@ -1,8 +1,8 @@
 package rpc
 
 import (
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 // ConnectionCause says why a connection has failed. It is nil for one that works or was not tested.

@@ -1,8 +1,8 @@
 package rpc
 
 import (
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 // PartsOf returns the codes of a message as the API sends them. m may be nil.

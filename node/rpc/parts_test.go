@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 func TestCodesCrossGRPC(t *testing.T) {

@@ -16,9 +16,9 @@ import (
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/peer"
 
-	"dengbei/node/access"
 	"dengbei/node/identity"
-	"dengbei/node/message"
+	"dengbei/node/officer/access"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 

@@ -16,11 +16,11 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/metadata"
 
-	"dengbei/node/access"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/status/message"
 )
 
 // Files beside a credential, or in its place.

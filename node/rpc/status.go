@@ -11,10 +11,10 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/account"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
-	"dengbei/node/review"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/review"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/supervision"

@@ -16,8 +16,8 @@ import (
 	"unicode/utf8"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/item"
 )

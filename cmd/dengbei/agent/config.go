@@ -16,7 +16,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/typed"
 )

@@ -17,7 +17,7 @@ import (
 	"dengbei/cmd/dengbei/packing"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/durable"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 	"dengbei/registry/form"
 )

@@ -11,7 +11,7 @@ import (
 	"dengbei/chunkstore/browse"
 	"dengbei/chunkstore/repository"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // statsView is what stock restic's stats --json has, and of later versions the two about compression.

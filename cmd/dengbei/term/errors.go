@@ -4,7 +4,7 @@ import (
 	"errors"
 	"fmt"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // UsageError is a command line that cannot be meant.

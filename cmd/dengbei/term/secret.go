@@ -9,7 +9,7 @@ import (
 
 	xterm "golang.org/x/term"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 const maxSecretBytes = 64 << 10

@@ -27,9 +27,9 @@ import (
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/e2e/network"
 	"dengbei/deploy/internal/startup"
-	"dengbei/node/access"
 	"dengbei/node/console"
 	"dengbei/node/identity"
+	"dengbei/node/officer/access"
 )
 
 type flags struct {

@@ -12,7 +12,7 @@ import (
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/staff"
+	"dengbei/node/officer/staff"
 )
 
 // writeSet has the owner write and read back an offline set of one kind, encrypted or readable, in a folder below media.

@@ -11,8 +11,8 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/staff"
 	"dengbei/node/rpc"
-	"dengbei/node/staff"
 )
 
 // ownWork is what the owner does with its own records only.

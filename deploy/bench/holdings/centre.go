@@ -13,8 +13,8 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/staff"
 	"dengbei/node/rpc"
-	"dengbei/node/staff"
 )
 
 type figure struct {

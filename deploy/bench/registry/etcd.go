@@ -15,7 +15,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/protobuf/encoding/protowire"
 
-	"dengbei/node/launch"
+	"dengbei/node/client/launch"
 )
 
 // valueBytes is the size of a value, and of a registration's command.

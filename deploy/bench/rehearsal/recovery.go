@@ -7,7 +7,7 @@ import (
 	"net/url"
 
 	"dengbei/node/nodepb"
-	"dengbei/node/staff"
+	"dengbei/node/officer/staff"
 )
 
 // shareHolders are the officers among whom the keys are split.

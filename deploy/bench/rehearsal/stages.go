@@ -10,8 +10,8 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/staff"
 	"dengbei/node/rpc"
-	"dengbei/node/staff"
 	"dengbei/registry/drill"
 )
 

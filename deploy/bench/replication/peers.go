@@ -18,7 +18,7 @@ import (
 
 	"dengbei/deploy/bench/process"
 	"dengbei/deploy/bench/report"
-	"dengbei/node/launch"
+	"dengbei/node/client/launch"
 )
 
 // copier is another program that copies a repository to a directory.

@@ -14,12 +14,12 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/client/launch"
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/launch"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/staff"
 	"dengbei/node/rpc"
-	"dengbei/node/staff"
 )
 
 // Centre is one archive centre: its files, and its process if it runs.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/staff"
+	"dengbei/node/officer/staff"
 )
 
 // cliTimeout bounds one command line.

@@ -17,7 +17,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"dengbei/node/launch"
+	"dengbei/node/client/launch"
 	"dengbei/node/nodepb"
 )
 

@@ -18,8 +18,8 @@ import (
 	"testing"
 	"time"
 
+	"dengbei/node/client/launch"
 	"dengbei/node/config"
-	"dengbei/node/launch"
 )
 
 // EnvWeed names SeaweedFS's program, where it is not on PATH as weed.

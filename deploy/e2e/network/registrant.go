@@ -14,8 +14,8 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/staff"
 	"dengbei/node/rpc"
-	"dengbei/node/staff"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 )

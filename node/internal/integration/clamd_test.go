@@ -16,7 +16,7 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/clamd"
+	"dengbei/node/internal/holdings/clamd"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 )

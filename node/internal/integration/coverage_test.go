@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/coverage"
+	"dengbei/node/client/coverage"
 	"dengbei/node/nodepb"
 )
 

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"dengbei/node/access"
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 )
 
 // twoOfficerMethods returns an empty request of each.

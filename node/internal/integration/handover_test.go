@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/handover"
+	"dengbei/node/client/handover"
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
 	"dengbei/registry/form"

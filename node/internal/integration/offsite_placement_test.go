@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/assignment"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
@@ -16,6 +15,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/fixture/storagetest"
 	"dengbei/node/internal/network/offsite"
+	"dengbei/node/internal/store/assignment"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"

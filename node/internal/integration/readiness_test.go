@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/recovery"
@@ -17,6 +16,7 @@ import (
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/registry/plan"
 	"dengbei/registry/registrypb"
 )

@@ -5,12 +5,12 @@ import (
 	"slices"
 	"testing"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )

@@ -8,12 +8,12 @@ import (
 
 	"filippo.io/age"
 
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
 	"dengbei/registry/registrypb"
 )

@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/account"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/admin/setup"
 	"dengbei/node/internal/disaster/recovery"
@@ -23,6 +21,8 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
 )
 

@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 )
 
 func TestASuccessorStaysRestrictedUnderAnyNameAfterARecovery(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/reinstate"
 	"dengbei/node/internal/fixture"
@@ -21,6 +20,7 @@ import (
 	"dengbei/node/internal/trust/approval"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

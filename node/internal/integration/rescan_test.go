@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/handover"
+	"dengbei/node/client/handover"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/accession/rescan"

@@ -9,8 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
@@ -20,6 +18,8 @@ import (
 	"dengbei/node/internal/people/succession"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
 	"dengbei/registry"

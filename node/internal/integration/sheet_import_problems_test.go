@@ -12,10 +12,10 @@ import (
 	"github.com/xuri/excelize/v2"
 	"google.golang.org/grpc"
 
-	"dengbei/node/message"
+	"dengbei/node/client/sheet"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/node/sheet"
+	"dengbei/node/status/message"
 	"dengbei/registry/locale"
 )
 
@@ -89,7 +89,7 @@ func TestImportProblems(t *testing.T) {
 
 func TestKindsNameSheetsAsTheReportNamesThem(t *testing.T) {
 	for _, lang := range locale.Languages() {
-		messages, err := locale.Load(os.DirFS("../../message"), lang)
+		messages, err := locale.Load(os.DirFS("../../status/message"), lang)
 		report, err2 := locale.Load(os.DirFS("../../../registry/reconciliation"), lang)
 		if err := errors.Join(err, err2); err != nil {
 			t.Fatal(err)

@@ -18,7 +18,7 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/handover"
+	"dengbei/node/client/handover"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/papercheck"
 	"dengbei/node/internal/access/verification"

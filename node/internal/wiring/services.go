@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/access/verification"
@@ -69,8 +68,9 @@ import (
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/replica"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/item"

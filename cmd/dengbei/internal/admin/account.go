@@ -17,12 +17,12 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
-	"dengbei/node/access"
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // firstSignIn is what whoever has made a data directory is told.

@@ -10,9 +10,9 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 )
 
 func alarmCommand(a *cli.App) *cobra.Command {

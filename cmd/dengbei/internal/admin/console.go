@@ -14,11 +14,11 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/loopback"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/client/gateway"
 	"dengbei/node/console"
-	"dengbei/node/gateway"
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 func consoleCommand(a *cli.App) *cobra.Command {

@@ -14,8 +14,8 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
+	"dengbei/node/client/doctor"
 	"dengbei/node/config"
-	"dengbei/node/doctor"
 )
 
 // configured makes cmd a command that looks at a node's configuration: one that is invalid is checked and false.

@@ -16,11 +16,11 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/client/sheet"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/node/sheet"
+	"dengbei/node/status/message"
 )
 
 func logbookCommand(a *cli.App) *cobra.Command {

@@ -12,8 +12,8 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node"
-	"dengbei/node/account"
 	"dengbei/node/identity"
+	"dengbei/node/officer/account"
 )
 
 const repeatWarning = `warning: registration numbers can repeat. The last entries may be missing, and numbers are skipped only if the registry has every

@@ -14,7 +14,7 @@ import (
 	"filippo.io/age"
 
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/escrow"
+	"dengbei/node/officer/escrow"
 	"dengbei/replication/carrier"
 )
 

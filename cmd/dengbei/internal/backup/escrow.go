@@ -15,9 +15,9 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 func escrowCommand(a *cli.App) *cobra.Command {

@@ -14,9 +14,9 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/record"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 func recoverCommand(a *cli.App) *cobra.Command {

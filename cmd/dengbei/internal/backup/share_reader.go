@@ -13,8 +13,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/internal/cli"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
+	"dengbei/node/officer/escrow"
 	"dengbei/registry/typed"
 )
 

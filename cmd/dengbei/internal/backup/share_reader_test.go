@@ -11,8 +11,8 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
+	"dengbei/node/officer/escrow"
 )
 
 func TestShareReader(t *testing.T) {

@@ -8,8 +8,8 @@ import (
 	"google.golang.org/grpc/status"
 
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/certificate"
 )
 

@@ -8,8 +8,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 // DayMillis reads a day in UTC+8 as milliseconds since 1970; empty is 0.

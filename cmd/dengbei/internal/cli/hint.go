@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"dengbei/node/config"
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
 )
 

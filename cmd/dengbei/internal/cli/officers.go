@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
-	"dengbei/node/message"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // An officer with one-time codes has these files in the place of a credential: see [rpc.Target.Pin] and [rpc.Target.Keep].

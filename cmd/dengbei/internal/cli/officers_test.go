@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 )
 

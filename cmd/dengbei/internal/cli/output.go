@@ -11,8 +11,8 @@ import (
 
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/durable"
-	"dengbei/node/message"
 	"dengbei/node/recipient"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
 )

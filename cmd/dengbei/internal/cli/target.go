@@ -11,13 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // TargetFlags say which node a command talks to and as whom.

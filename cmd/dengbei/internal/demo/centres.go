@@ -10,11 +10,11 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"dengbei/cmd/dengbei/internal/cli"
+	"dengbei/node/client/launch"
 	"dengbei/node/config"
-	"dengbei/node/launch"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/staff"
 	"dengbei/node/rpc"
-	"dengbei/node/staff"
 )
 
 // The network of the demonstration.

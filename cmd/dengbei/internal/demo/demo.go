@@ -21,9 +21,9 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/launch"
+	"dengbei/node/client/launch"
 	"dengbei/node/nodepb"
-	"dengbei/node/staff"
+	"dengbei/node/officer/staff"
 )
 
 // demoOptions are the flags of demo.

@@ -3,7 +3,7 @@ package demo
 import (
 	"syscall"
 
-	"dengbei/node/launch"
+	"dengbei/node/client/launch"
 )
 
 // withoutNetwork takes every network interface but a loopback that is down away from a child: as root in a new network namespace, otherwise in a

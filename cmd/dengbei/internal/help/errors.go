@@ -14,9 +14,9 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/config"
 	"dengbei/node/durable"
-	"dengbei/node/message"
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/certificatepdf"
 )
 

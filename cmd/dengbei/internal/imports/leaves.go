@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/typed"
 )
 

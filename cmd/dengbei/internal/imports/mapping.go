@@ -8,8 +8,8 @@ import (
 
 	"dengbei/cmd/dengbei/internal/submission"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 )
 

@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"dengbei/cmd/dengbei/internal/cli"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 func takeOverCommand(a *cli.App) *cobra.Command {

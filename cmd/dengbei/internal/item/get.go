@@ -16,10 +16,10 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/restored"
 )
 

@@ -12,10 +12,10 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/node/use"
 	"dengbei/registry/certificate"
 )

@@ -14,9 +14,9 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/client/sheet"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/node/sheet"
 	"dengbei/registry/appraisal"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/coverage"
+	"dengbei/node/client/coverage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )

@@ -10,10 +10,10 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/message"
+	"dengbei/node/client/sheet"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/node/sheet"
+	"dengbei/node/status/message"
 )
 
 type useListView struct {

@@ -14,9 +14,9 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/certificate"
 	"dengbei/registry/tlog"
 )

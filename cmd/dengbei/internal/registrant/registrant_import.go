@@ -13,8 +13,8 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
+	"dengbei/node/client/sheet"
 	"dengbei/node/rpc"
-	"dengbei/node/sheet"
 )
 
 func registrantImportCommand(a *cli.App) *cobra.Command {

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 // lagPeriod is a little more than the time between two counts of what holders lack.

@@ -18,7 +18,7 @@ import (
 	"dengbei/chunkstore/archive"
 	"dengbei/chunkstore/repository"
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 // TestCopiesOutliveACapturedCounty runs a copy of a county's data directory, with all its keys and accounts, and has it give every kind of

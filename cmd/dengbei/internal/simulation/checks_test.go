@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 )
 
 func (w *world) awaitQuiet() { w.hourly(w.quiet) }

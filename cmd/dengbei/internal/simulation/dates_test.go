@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 func dateEvents() []event {

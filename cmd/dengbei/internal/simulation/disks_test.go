@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 func diskEvents() []event {

@@ -14,7 +14,7 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/repository"
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 func fileEvents() []event {

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 func guardEvents() []event { return []event{{"revert", 6, (*world).revert}} }

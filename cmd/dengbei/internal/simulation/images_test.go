@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/client/launch"
 	"dengbei/node/config"
-	"dengbei/node/launch"
 )
 
 // image is a snapshot of a machine's disks.

@@ -11,8 +11,8 @@ import (
 
 	"filippo.io/age"
 
-	"dengbei/node/escrow"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
 )
 

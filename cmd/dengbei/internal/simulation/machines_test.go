@@ -10,8 +10,8 @@ import (
 	"syscall"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 )
 
 func machineEvents() []event {

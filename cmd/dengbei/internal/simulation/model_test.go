@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
-	"dengbei/node/alarm"
-	"dengbei/node/launch"
+	"dengbei/node/client/launch"
+	"dengbei/node/status/alarm"
 )
 
 // model is what the events so far imply.

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/alarm"
+	"dengbei/node/client/launch"
 	"dengbei/node/config"
 	"dengbei/node/identity"
-	"dengbei/node/launch"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 )
 
 func networkEvents() []event {

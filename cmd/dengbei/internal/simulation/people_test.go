@@ -20,8 +20,8 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/staff"
 	"dengbei/node/rpc"
-	"dengbei/node/staff"
 )
 
 // person runs commands at a centre: an officer, or a unit's clerk.

@@ -5,8 +5,8 @@ package simulation
 import (
 	"slices"
 
-	"dengbei/node/alarm"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 )
 
 // wanted is a record that people ask for, with all that they need to get it.

@@ -15,11 +15,11 @@ import (
 	"time"
 	_ "unsafe" // for go:linkname
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
-	"dengbei/node/escrow"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 )
 
 // recoveryPlan says how a loss differs from a clean one.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 func timeEvents() []event {

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 func volumeEvents() []event {

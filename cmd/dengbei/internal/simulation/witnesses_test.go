@@ -8,10 +8,10 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 )
 
 const oneCertificate = "no number has two certificates while a witness can be reached"

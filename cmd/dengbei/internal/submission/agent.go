@@ -20,9 +20,9 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/upload"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	reader "dengbei/registry/delivery"
 	"dengbei/registry/intake"
 )

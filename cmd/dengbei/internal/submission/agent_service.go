@@ -14,7 +14,7 @@ import (
 	"dengbei/cmd/dengbei/agent"
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/winservice"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 func agentServiceCommand(a *cli.App) *cobra.Command {

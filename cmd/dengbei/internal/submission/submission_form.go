@@ -10,10 +10,10 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/node/handover"
-	"dengbei/node/message"
+	"dengbei/node/client/handover"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/certificate"
 	"dengbei/registry/form"
 	"dengbei/registry/fournature"

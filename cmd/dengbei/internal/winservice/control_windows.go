@@ -16,7 +16,7 @@ import (
 	"golang.org/x/sys/windows/svc/eventlog"
 	"golang.org/x/sys/windows/svc/mgr"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // changeTimeout is how long the service may take to start or stop.

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/sys/windows/svc"
 	"golang.org/x/sys/windows/svc/eventlog"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // Run is the main function of the service. work calls ready once it has started, and returns when ctx ends. Its error goes to the event log.

@@ -5,7 +5,7 @@ package winservice
 import (
 	"context"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 var errNotWindows = message.New("agent.windows_only")

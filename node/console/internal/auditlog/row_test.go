@@ -3,8 +3,8 @@ package auditlog
 import (
 	"testing"
 
-	"dengbei/node/access"
 	"dengbei/node/logbook"
+	"dengbei/node/officer/access"
 )
 
 func TestEveryMethodHasAnActionNameOfItsOwn(t *testing.T) {

@@ -11,10 +11,10 @@ import (
 
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"dengbei/node/access"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"dengbei/node/console/internal/routine"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Route is one address.

@@ -3,9 +3,9 @@ package imports
 import (
 	"io"
 
+	"dengbei/node/client/sheet"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
-	"dengbei/node/sheet"
 	"dengbei/registry/reconciliation"
 )
 

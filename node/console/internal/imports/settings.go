@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/console/internal/routine"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/typed"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"dengbei/node/console/internal/verdict"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -1,8 +1,8 @@
 package routine
 
 import (
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 // showClosures lists the centres of merged divisions, if there are any.

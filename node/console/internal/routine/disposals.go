@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"strings"
 
+	"dengbei/node/client/handover"
 	"dengbei/node/console/internal/offered"
-	"dengbei/node/handover"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/appraisal"

@@ -3,8 +3,8 @@ package routine
 import (
 	"slices"
 
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 func lostCentreJobs() []Job {

@@ -3,8 +3,8 @@ package routine
 import (
 	"io"
 
-	"dengbei/node/access"
 	"dengbei/node/console/internal/widget"
+	"dengbei/node/officer/access"
 )
 
 // The parts of a page.

@@ -6,9 +6,9 @@ import (
 	"strings"
 
 	"dengbei/node/console/internal/offered"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 func purgeJobs() []Job {

@@ -8,8 +8,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"dengbei/node/config"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 )
 

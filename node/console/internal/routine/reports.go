@@ -8,8 +8,8 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"dengbei/node/client/sheet"
 	"dengbei/node/nodepb"
-	"dengbei/node/sheet"
 	"dengbei/registry/annual"
 )
 

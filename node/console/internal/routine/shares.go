@@ -7,9 +7,9 @@ import (
 
 	"dengbei/node/console/internal/offered"
 	"dengbei/node/console/internal/sharefile"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/escrow"
 )
 
 // split adds a section that says who holds the shares of a split.

@@ -1,9 +1,9 @@
 package routine
 
 import (
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 )
 
 func staffingJobs() []Job {

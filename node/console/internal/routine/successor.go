@@ -3,9 +3,9 @@ package routine
 import (
 	"slices"
 
-	"dengbei/node/account"
 	"dengbei/node/console/internal/sharefile"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 )
 
 // someoneLeft leads to the way that fits a departure, and takes the form for a successor whom no second officer can approve.

@@ -7,8 +7,8 @@ import (
 
 	"filippo.io/age"
 
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
+	"dengbei/node/officer/escrow"
 	"dengbei/registry/typed"
 )
 

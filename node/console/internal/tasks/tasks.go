@@ -1,7 +1,7 @@
 // Package tasks says who acts on each kind of reminder and alarm, and on which page of the console.
 package tasks
 
-import "dengbei/node/alarm"
+import "dengbei/node/status/alarm"
 
 // dueKind says who acts on a kind of reminder, and where. Its text is "due." and its name.
 type Kind struct {

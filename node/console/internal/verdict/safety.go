@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 	"dengbei/registry/page"
 )
 

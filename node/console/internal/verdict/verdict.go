@@ -5,8 +5,8 @@ package verdict
 import (
 	"slices"
 
-	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
 )
 
 // verdict answers one question of the overview.

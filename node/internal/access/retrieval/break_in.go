@@ -4,7 +4,7 @@ import (
 	"cmp"
 
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/node/use"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/dispatch"
+	"dengbei/node/internal/access/dispatch"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"

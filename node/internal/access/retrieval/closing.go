@@ -7,8 +7,8 @@ import (
 
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/node/use"
 	"dengbei/registry"
 	"dengbei/registry/item"

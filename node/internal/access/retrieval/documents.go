@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Document is an item as it is read now, with its new scans.

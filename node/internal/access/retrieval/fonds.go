@@ -7,7 +7,7 @@ import (
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/visibility"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"

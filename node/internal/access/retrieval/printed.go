@@ -10,8 +10,8 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/life"
 )

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"sync"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/internal/holdings/certificates"
 	"dengbei/node/internal/holdings/itemlist"
@@ -19,6 +18,7 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/registrypb"

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"

@@ -7,9 +7,9 @@ import (
 	"sync"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )

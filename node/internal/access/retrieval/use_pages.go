@@ -6,9 +6,9 @@ import (
 
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/node/use"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

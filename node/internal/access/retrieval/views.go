@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/holdings/visibility"
@@ -19,6 +18,7 @@ import (
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
 	"dengbei/registry"

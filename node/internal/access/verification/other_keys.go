@@ -8,11 +8,11 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/network/cluster"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/tlog"

@@ -6,11 +6,11 @@ import (
 	"errors"
 	"fmt"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/network/checkpoint"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/tlog"

@@ -11,9 +11,9 @@ import (
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/internal/trust/keyring"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/item"
 )
 

@@ -14,9 +14,9 @@ import (
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // ActionView is the action of the audit log's entry for a page.

@@ -12,9 +12,9 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )

@@ -10,9 +10,9 @@ import (
 
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/render"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/item"
 )

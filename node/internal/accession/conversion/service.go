@@ -29,7 +29,7 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"
 )

@@ -19,9 +19,9 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

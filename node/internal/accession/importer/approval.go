@@ -9,9 +9,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/internal/accession/importplan"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // checkApproval refuses to start a plan whose readings the second officer is not shown, or whose catalogues have changed.

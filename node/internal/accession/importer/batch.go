@@ -15,8 +15,8 @@ import (
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )

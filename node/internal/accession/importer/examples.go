@@ -9,9 +9,9 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/store/payload"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Examples implements [nodepb.ImportChecksServer]. They serve the approval, so an approved plan has none.

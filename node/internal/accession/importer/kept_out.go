@@ -10,9 +10,9 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 

@@ -11,9 +11,9 @@ import (
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/clip"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/certificate"
 	"dengbei/registry/item"
 )

@@ -11,7 +11,7 @@ import (
 
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // pacer reads a source within the hours and the rate of an import, and behind the units' deliveries. It is safe for concurrent use.

@@ -15,7 +15,7 @@ import (
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/keyring"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"

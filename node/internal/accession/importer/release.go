@@ -11,9 +11,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/importplan"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // keptOut is a decision about an item that only two officers can overrule.

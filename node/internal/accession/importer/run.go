@@ -11,7 +11,7 @@ import (
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/page"
 	"dengbei/registry/registrypb"

@@ -20,8 +20,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dengbei/node/account"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/internal/accession/exclusion"
@@ -39,9 +37,11 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // Viewer draws a page of an item that officers are asked about.

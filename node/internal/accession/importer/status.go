@@ -8,9 +8,9 @@ import (
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 func (s *Service) status(t *task) *nodepb.ImportStatus {

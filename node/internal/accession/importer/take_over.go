@@ -15,9 +15,9 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/item"
 )
 

@@ -15,9 +15,9 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/internal/accession/importplan"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/replication"
 )
 

@@ -9,8 +9,8 @@ import (
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

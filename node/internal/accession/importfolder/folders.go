@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"dengbei/node/config"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Below returns the path that leads from dir to path, and false if path is neither dir nor in it.

@@ -18,8 +18,8 @@ import (
 
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/heap"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/typed"
 )
 

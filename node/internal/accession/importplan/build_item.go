@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strconv"
 
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
 )

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/typed"

@@ -5,8 +5,8 @@ import (
 	"strconv"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/typed"

@@ -3,8 +3,8 @@ package importplan
 import (
 	"strconv"
 
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"dengbei/node/internal/accession/importfolder"
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 	"dengbei/registry/typed"
 )

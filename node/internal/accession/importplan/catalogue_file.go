@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 )
 

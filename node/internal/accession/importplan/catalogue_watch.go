@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dengbei/node/config"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // OutdatedError says that a catalogue is no longer the one that a plan has read.

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/item"
 	"dengbei/registry/typed"
 )

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )

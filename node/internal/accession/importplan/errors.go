@@ -6,8 +6,8 @@ import (
 	"io/fs"
 
 	"dengbei/node/internal/host/clip"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 var (

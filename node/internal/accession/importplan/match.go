@@ -10,7 +10,7 @@ import (
 	"strings"
 	"unicode"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 	"dengbei/registry/typed"
 )

@@ -10,9 +10,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/internal/host/clip"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // The kinds of problems.

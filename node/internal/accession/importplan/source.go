@@ -18,8 +18,8 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/config"
 	"dengbei/node/internal/accession/importfolder"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 // Source is an open folder of holdings. It is safe for concurrent use. While it is open, its drive cannot be unmounted.

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/beijing"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 	"dengbei/registry/typed"
 )

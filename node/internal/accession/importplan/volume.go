@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strconv"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/typed"
 )
 

@@ -4,7 +4,7 @@ import (
 	"database/sql"
 	"slices"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/typed"

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // A secrecy mark stands on the first page of its document. If the volume is shifted, the following pages are among the files of other

@@ -13,8 +13,8 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/accession/importfolder"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 )
 

@@ -10,8 +10,8 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 )

@@ -4,9 +4,9 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/alarm"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
 )

@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 )

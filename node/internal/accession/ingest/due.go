@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
 )

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 )

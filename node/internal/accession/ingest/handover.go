@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/handover"
+	"dengbei/node/client/handover"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"

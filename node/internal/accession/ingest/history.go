@@ -12,7 +12,7 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"

@@ -8,8 +8,8 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/accession/exclusion"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 )

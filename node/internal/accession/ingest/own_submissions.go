@@ -10,8 +10,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"

@@ -13,7 +13,6 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/recordinfo"
@@ -21,6 +20,7 @@ import (
 	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/status/alarm"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"

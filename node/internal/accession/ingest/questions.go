@@ -6,7 +6,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 )

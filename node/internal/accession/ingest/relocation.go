@@ -12,7 +12,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"

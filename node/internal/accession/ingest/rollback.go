@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 )

@@ -17,7 +17,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"

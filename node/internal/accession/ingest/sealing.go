@@ -27,7 +27,7 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"

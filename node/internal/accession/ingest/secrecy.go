@@ -10,8 +10,8 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"
 )

@@ -10,7 +10,6 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/custody/transfer"
@@ -25,6 +24,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/registry/drill"
 	"dengbei/registry/page"

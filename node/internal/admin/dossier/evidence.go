@@ -9,11 +9,11 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/render"
 	"dengbei/node/logbook"
+	"dengbei/node/officer/account"
 	"dengbei/registry"
 	"dengbei/registry/drill"
 	"dengbei/registry/life"

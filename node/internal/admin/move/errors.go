@@ -3,7 +3,7 @@ package move
 import (
 	"errors"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // ErrRefused is returned when a directory's part in a move does not allow a start or a step.

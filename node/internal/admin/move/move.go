@@ -12,7 +12,7 @@ import (
 	"dengbei/node/consensus"
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // mark tells the old directory from a copy. Host names, addresses and paths would not: a new machine often takes them over.

@@ -13,12 +13,12 @@ import (
 	"strconv"
 	"strings"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/datadisk"
-	"dengbei/node/message"
+	"dengbei/node/officer/account"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/typed"
 )

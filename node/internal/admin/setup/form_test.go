@@ -12,10 +12,10 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
 )
 
 func rendered(t *testing.T, w *Wizard, lang string, f form, p *problem) string {

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 )
 
 // formerStaff proposes the accounts of the lost node. While those are sealed, it has only the names of the share holders in the registry.

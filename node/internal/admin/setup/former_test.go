@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 )
 
 func TestRecoveryFormAsksForNoNames(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
@@ -20,6 +19,7 @@ import (
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/officer/account"
 )
 
 const (

@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"slices"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/officer/account"
 )
 
 // progress is an unfinished set-up. Its file is removed when the recovery sheet is confirmed.

@@ -10,7 +10,7 @@ import (
 	"sync"
 
 	"dengbei/node/internal/host/weburl"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/locale"
 )
 

@@ -12,7 +12,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
@@ -31,6 +30,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )

@@ -15,13 +15,13 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/account"
+	"dengbei/node/client/launch"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/datadisk"
 	"dengbei/node/internal/network/cluster"
-	"dengbei/node/launch"
+	"dengbei/node/officer/account"
 )
 
 func must(t *testing.T, err error) {

@@ -10,9 +10,9 @@ import (
 
 	"filippo.io/age"
 
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/replacement"
+	"dengbei/node/officer/escrow"
 )
 
 // The form of a recovery has a row for each share file. Those after the usual ones are folded away.

@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
+	"dengbei/node/officer/escrow"
 )
 
 // shareForm returns the form of a recovery with one uploaded file.

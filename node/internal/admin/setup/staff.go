@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
+	"dengbei/node/officer/account"
 	"dengbei/registry/typed"
 )
 

@@ -7,12 +7,12 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/weburl"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/registry"
 	recoveryplan "dengbei/registry/plan"
 )

@@ -24,8 +24,8 @@ import (
 	"dengbei/node/internal/host/areacode"
 	"dengbei/node/internal/host/datadisk"
 	"dengbei/node/internal/network/reach"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Wizard serves the set-up pages while there is no node.

@@ -11,7 +11,6 @@ import (
 	"sync"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/accession/rescan"
 	"dengbei/node/internal/custody/correction"
 	"dengbei/node/internal/holdings/itemlist"
@@ -22,8 +21,9 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"

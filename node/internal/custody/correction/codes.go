@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"dengbei/node/internal/holdings/filelist"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/item"
 	"dengbei/registry/typed"
 )

@@ -11,9 +11,9 @@ import (
 	"dengbei/node/internal/holdings/filelist"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 	"dengbei/registry/item"
 )

@@ -10,8 +10,8 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 

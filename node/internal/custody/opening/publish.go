@@ -16,10 +16,10 @@ import (
 	"strings"
 	"time"
 
+	"dengbei/node/client/sheet"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/node/sheet"
 	"dengbei/registry"
 	"dengbei/registry/fournature"
 	"dengbei/registry/item"

@@ -12,9 +12,9 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -7,7 +7,7 @@ import (
 
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/page"
 	"dengbei/registry/registrypb"

@@ -10,8 +10,8 @@ import (
 
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -6,8 +6,8 @@ import (
 
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"

@@ -8,9 +8,9 @@ import (
 	"slices"
 
 	"dengbei/node/internal/trust/keyring"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/handover"
+	"dengbei/node/client/handover"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/internal/accession/exclusion"
@@ -26,7 +25,8 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
+	"dengbei/node/status/alarm"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"

@@ -10,7 +10,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
 	"dengbei/registry/registrypb"
 )
 

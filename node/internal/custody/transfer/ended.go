@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/registrypb"
 )

@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/handover"
+	"dengbei/node/client/handover"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/keyring"

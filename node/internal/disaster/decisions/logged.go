@@ -8,10 +8,10 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/access"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 )
 
 const (

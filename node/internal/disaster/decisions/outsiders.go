@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 )
 
 // Until the confirmation officers see descriptions, since they have to find the records to block. Units and programs do not. The lists

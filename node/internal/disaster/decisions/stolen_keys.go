@@ -4,8 +4,8 @@ import (
 	"errors"
 
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 // dueRetirement asks for new keys until they were retired after the last revert. A recovery brings back those that the thief has.

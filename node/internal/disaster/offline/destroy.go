@@ -8,9 +8,9 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/carrier"
 )

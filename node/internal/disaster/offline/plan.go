@@ -12,9 +12,9 @@ import (
 	"strings"
 
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/carrier"

@@ -15,12 +15,12 @@ import (
 	"filippo.io/age"
 
 	"dengbei/node/config"
-	"dengbei/node/escrow"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/disaster/snapshot"
 	"dengbei/node/internal/host/beijing"
-	"dengbei/node/message"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/replication/carrier"
 )
 

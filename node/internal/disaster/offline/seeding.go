@@ -19,9 +19,9 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/store/filestore"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/replication/carrier"
 	"dengbei/replication/manifest"
 )

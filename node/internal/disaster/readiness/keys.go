@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"dengbei/node/internal/disaster/recovery"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

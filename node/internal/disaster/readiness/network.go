@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"dengbei/node/internal/disaster/replacement"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

@@ -17,9 +17,9 @@ import (
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -10,7 +10,7 @@ import (
 
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/host/beijing"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"dengbei/node/internal/disaster/recovery"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 // checkTrials says which shares are only believed to work. That does not change the answer.

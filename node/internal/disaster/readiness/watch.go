@@ -1,7 +1,7 @@
 package readiness
 
 import (
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

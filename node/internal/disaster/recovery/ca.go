@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"slices"
 
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

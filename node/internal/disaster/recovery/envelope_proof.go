@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // HoldsWithEnvelope reports whether a holder and the [Envelope] have shares of the newest split of the centre's keys.

@@ -6,14 +6,14 @@ import (
 	"fmt"
 	"slices"
 
-	"dengbei/node/account"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/network/cluster"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 

@@ -10,13 +10,13 @@ import (
 	"sync"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/durable"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 

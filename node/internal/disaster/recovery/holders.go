@@ -8,14 +8,14 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/account"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Envelope is the third holder beside two accounts. Any other holder is an account, or "account@code" for an officer of the superior.

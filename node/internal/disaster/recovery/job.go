@@ -18,9 +18,9 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // task is a recovery that officers have begun. It is stored after the keys, holds no secret, and is removed once somebody has the report.

@@ -4,12 +4,12 @@ import (
 	"context"
 	"fmt"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // The methods in this file refuse a request before a second officer is asked to approve it. They change nothing.

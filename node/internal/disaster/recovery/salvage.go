@@ -9,7 +9,7 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/node/internal/store/volumes"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"
 	"dengbei/replication/manifest"

@@ -8,9 +8,7 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
-	"dengbei/node/escrow"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/host/incident"
@@ -26,6 +24,8 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
 )

@@ -9,13 +9,13 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // makeFiles seals the shares in memory into one file for each person. The envelope's file goes into those of its two people.

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/escrow"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -8,13 +8,13 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/alarm"
-	"dengbei/node/escrow"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/escrow"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

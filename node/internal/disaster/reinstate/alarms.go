@@ -4,7 +4,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/host/programs"
 	"dengbei/node/internal/people/settings"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 func programsOf(c config.Config) (all []proposal) {

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/account"
-	"dengbei/node/message"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -10,7 +10,7 @@ import (
 
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/account"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -11,11 +11,11 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

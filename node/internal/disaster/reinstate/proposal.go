@@ -9,15 +9,15 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/people/settings"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // action is the audit log's action for a decision on one proposal.

@@ -11,7 +11,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/internal/accession/conversion"
 	"dengbei/node/internal/accession/importer"
@@ -26,8 +25,9 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -5,8 +5,8 @@ import (
 	"cmp"
 	"slices"
 
-	"dengbei/node/alarm"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

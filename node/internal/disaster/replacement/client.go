@@ -11,9 +11,9 @@ import (
 	"dengbei/node/internal/disaster/snapshot"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/network/reach"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 

@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/beijing"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // unaskedAge is how old a backup may be before people have to give the date. A lone server believes a step of the same size.

@@ -9,9 +9,9 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

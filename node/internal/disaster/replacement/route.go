@@ -9,8 +9,8 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

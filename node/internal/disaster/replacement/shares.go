@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strconv"
 
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
-	"dengbei/node/message"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

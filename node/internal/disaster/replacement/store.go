@@ -14,8 +14,8 @@ import (
 	"dengbei/node/durable"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

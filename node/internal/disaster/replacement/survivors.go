@@ -8,9 +8,9 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/snapshot"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // SurvivorsServer answers other centres.

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/access"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 )
 
 // ActionReceipt is the audit log's action for a receipt. Its object is the submission's ID, its actor the registrant.

@@ -9,13 +9,13 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/access"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/registry"
 )
 

@@ -3,10 +3,10 @@ package rollback
 import (
 	"fmt"
 
-	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 )
 

@@ -8,8 +8,8 @@ import (
 
 	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/trust/keyring"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/registrypb"

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"dengbei/node/internal/network/checkpoint"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/item"

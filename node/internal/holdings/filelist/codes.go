@@ -7,7 +7,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/fournature"
 	"dengbei/registry/intake"

@@ -8,8 +8,8 @@ import (
 
 	"github.com/emmansun/gmsm/smx509"
 
-	"dengbei/node/clamd"
 	"dengbei/node/config"
+	"dengbei/node/internal/holdings/clamd"
 	"dengbei/registry/delivery"
 	"dengbei/registry/fournature"
 	"dengbei/registry/typed"

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 	"testing"
 
-	"dengbei/node/clamd"
 	"dengbei/node/config"
+	"dengbei/node/internal/holdings/clamd"
 	"dengbei/registry/fournature"
 	"dengbei/registry/timestamp/timestamptest"
 )

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"dengbei/node/internal/holdings/recordinfo"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/delivery"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"

@@ -10,9 +10,9 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/trust/keyring"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )

@@ -7,8 +7,8 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"

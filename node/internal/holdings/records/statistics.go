@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/coverage"
+	"dengbei/node/client/coverage"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"

@@ -8,15 +8,15 @@ import (
 	"strconv"
 	"strings"
 
-	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )

@@ -10,7 +10,7 @@ import (
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/scantext"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/item"
 )

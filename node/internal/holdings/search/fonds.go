@@ -10,9 +10,9 @@ import (
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 

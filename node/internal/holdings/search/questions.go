@@ -16,7 +16,7 @@ import (
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/fournature"
 	"dengbei/registry/registrypb"

@@ -7,7 +7,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // scanSettings is what officers have said about OCR after registration.

@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/internal/holdings/itemindex"
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/item"
 )
 

@@ -8,8 +8,8 @@ import (
 	"fmt"
 
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/item"
 )

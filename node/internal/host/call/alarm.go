@@ -1,9 +1,9 @@
 package call
 
 import (
-	"dengbei/node/alarm"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 )
 
 // AlarmOf returns an alarm as the API has it.

@@ -3,9 +3,9 @@ package call
 import (
 	"strings"
 
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Remind gives item the text and the codes of what, and returns it.

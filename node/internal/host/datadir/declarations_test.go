@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 var update = flag.Bool("update", false, "rewrite the files that are generated from the declarations")

@@ -4,7 +4,7 @@ import (
 	"bytes"
 
 	"dengbei/node/identity"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // Findings are what a check of secret files came to.

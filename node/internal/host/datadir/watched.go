@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"os"
 
-	"dengbei/node/alarm"
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/incident"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // WatchedFile is a small JSON file whose damage changes what the node does, and therefore raises an alarm. It has the format of a

@@ -9,9 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/incident"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 func TestDamageToAWatchedFileRaisesAnAlarmAndOpensNothing(t *testing.T) {

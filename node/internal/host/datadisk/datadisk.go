@@ -8,7 +8,7 @@ import (
 	"os"
 	"strings"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // EmptyError is about an empty directory of which nothing is known: it may be a new centre's.

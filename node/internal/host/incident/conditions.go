@@ -7,9 +7,9 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/stall"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // SourceTimeout is how long one source may hold up the alarms of the others, once.

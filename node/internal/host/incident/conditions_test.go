@@ -7,7 +7,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 func TestHungSourceHidesNoOther(t *testing.T) {

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/alarm"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 const (

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/alarm"
+	"dengbei/node/status/alarm"
 )
 
 func TestManyDamagedFilesAreOneAlarm(t *testing.T) {

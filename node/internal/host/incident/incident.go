@@ -6,8 +6,8 @@ import (
 	"sync"
 	"time"
 
-	"dengbei/node/alarm"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // Reporter reports the incidents of one node. It is safe for concurrent use.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/alarm"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // Func is one run of a job. A positive next replaces the job's schedule and backoff for the following run.

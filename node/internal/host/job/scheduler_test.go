@@ -13,9 +13,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/incident"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 var (

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"math"
 
+	"dengbei/node/internal/host/oversight"
 	"dengbei/node/logbook"
-	"dengbei/node/oversight"
 )
 
 // Of RFC 5424, section 6.2.1.

@@ -19,7 +19,7 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // Syslog has no acknowledgements. A new connection therefore repeats more entries than can have been under way on the last.

@@ -14,7 +14,7 @@ import (
 
 	"software.sslmate.com/src/go-pkcs12"
 
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/typed"
 )
 

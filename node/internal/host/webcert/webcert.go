@@ -13,7 +13,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // Store has the certificate in use. The zero Store has none. It is safe for concurrent use.

@@ -13,7 +13,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"dengbei/node/identity"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 func newStore(t *testing.T) (s *Store, certificate, key []byte) {

@@ -10,9 +10,9 @@ import (
 	"github.com/transparency-dev/merkle/compact"
 	"github.com/transparency-dev/merkle/rfc6962"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/beijing"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

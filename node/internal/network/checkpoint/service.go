@@ -6,17 +6,17 @@ import (
 	"context"
 	"log/slog"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
+	"dengbei/node/internal/network/witness"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/node/witness"
+	"dengbei/node/status/alarm"
 )
 
 // Config is what a [Service] works with.

@@ -13,12 +13,12 @@ import (
 	"sync"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
-	"dengbei/node/witness"
+	"dengbei/node/internal/network/witness"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/tlog"
 )

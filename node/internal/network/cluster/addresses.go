@@ -8,7 +8,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/config"
-	"dengbei/node/gossip"
+	"dengbei/node/internal/network/gossip"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

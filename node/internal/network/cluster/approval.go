@@ -8,9 +8,9 @@ import (
 
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/approval"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // AutoApprove signs a policy with the authority's key and puts it in force from the next submission on.

@@ -11,14 +11,14 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -14,11 +14,11 @@ import (
 	"time"
 
 	"dengbei/node/config"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

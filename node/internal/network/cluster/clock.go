@@ -11,11 +11,11 @@ import (
 	"sync"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 func TestClockIsJudgedByTheOthers(t *testing.T) {

@@ -7,12 +7,12 @@ import (
 	"log/slog"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/checkpoint"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

@@ -9,13 +9,13 @@ import (
 
 	"golang.org/x/mod/sumdb/note"
 
-	"dengbei/node/alarm"
 	"dengbei/node/consensus"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/checkpoint"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/tlog"
 )

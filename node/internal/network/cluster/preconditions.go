@@ -13,9 +13,9 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/trust/approval"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

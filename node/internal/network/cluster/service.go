@@ -7,17 +7,17 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
-	"dengbei/node/gossip"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/checkpoint"
+	"dengbei/node/internal/network/gossip"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 )
 

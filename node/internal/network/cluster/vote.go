@@ -7,11 +7,11 @@ import (
 	"log/slog"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

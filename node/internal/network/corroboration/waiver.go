@@ -5,9 +5,9 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // suspendedAfter is a difference between the wall clock and the monotonic one that shows a machine to have been suspended.

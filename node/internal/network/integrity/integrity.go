@@ -19,8 +19,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"dengbei/node/account"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
@@ -32,8 +30,10 @@ import (
 	"dengbei/node/internal/trust/approval"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

@@ -6,12 +6,12 @@ import (
 	"os"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/consensus"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // scrubProgress is kept beside that of the repositories, under a name that none of them can have.

@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/replication/placement"
 )
 

@@ -11,9 +11,9 @@ import (
 
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storage"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/carrier"
 	"dengbei/replication/manifest"

@@ -3,7 +3,7 @@ package offsite
 import (
 	"time"
 
-	"dengbei/node/assignment"
+	"dengbei/node/internal/store/assignment"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/placement"
 )

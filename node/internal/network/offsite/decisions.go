@@ -11,10 +11,10 @@ import (
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/incident"
+	"dengbei/node/internal/host/links"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/links"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/replication/carrier"
 )

@@ -9,10 +9,10 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/replication"
 )

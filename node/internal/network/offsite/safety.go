@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"dengbei/node/assignment"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/diskspace"
+	"dengbei/node/internal/store/assignment"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"

@@ -10,9 +10,9 @@ import (
 
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/replication/carrier"
 	"dengbei/replication/placement"
 )

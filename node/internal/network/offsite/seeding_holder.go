@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/beijing"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/carrier"

@@ -11,9 +11,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/store/filestore"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/replication"
 	"dengbei/replication/carrier"
 	"dengbei/replication/manifest"

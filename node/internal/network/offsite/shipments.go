@@ -9,11 +9,11 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/assignment"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
+	"dengbei/node/internal/store/assignment"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/carrier"

@@ -8,9 +8,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // ShortfallsServer answers the calls of the Shortfalls service.

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/assignment"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/store/assignment"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"

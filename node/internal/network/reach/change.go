@@ -8,11 +8,11 @@ import (
 	"sync"
 
 	"dengbei/node/config"
+	"dengbei/node/internal/host/oversight"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/oversight"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

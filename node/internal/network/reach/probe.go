@@ -7,8 +7,8 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/node/consensus"
-	"dengbei/node/gossip"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/network/gossip"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"

@@ -1,6 +1,6 @@
 package witnessing
 
-import "dengbei/node/message"
+import "dengbei/node/status/message"
 
 func (s *Service) complain(id string, complaint error) {
 	s.note(id, func(w *witness) { w.complaint = complaint })

@@ -12,10 +12,10 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/network/cluster"
-	"dengbei/node/message"
+	"dengbei/node/internal/trust/vouch"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/node/vouch"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

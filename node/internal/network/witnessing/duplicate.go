@@ -7,11 +7,11 @@ import (
 	"fmt"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // A server signs any nonce but those of its own open questions. Its signature on one of those is therefore another server's.

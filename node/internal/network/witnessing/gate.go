@@ -9,13 +9,13 @@ import (
 
 	"google.golang.org/grpc"
 
-	"dengbei/node/access"
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/declaration"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

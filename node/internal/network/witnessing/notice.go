@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -8,11 +8,11 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/consensus"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // heedOlderPosition stops the only voter if a member on 0.5 or earlier has applied an entry that it lacks. That is the member's word and no

@@ -6,12 +6,12 @@ import (
 	"os"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 

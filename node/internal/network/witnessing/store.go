@@ -11,8 +11,8 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/incident"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 )
 
 // keptKeys is for how many of a server's keys a position is kept. One that was put back knows only the key of that time.

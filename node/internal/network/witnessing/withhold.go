@@ -5,10 +5,10 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/access"
 	"dengbei/node/internal/host/declaration"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

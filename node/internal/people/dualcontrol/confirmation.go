@@ -3,9 +3,9 @@ package dualcontrol
 import (
 	"slices"
 
-	"dengbei/node/message"
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // toConfirm returns the statements in a request's field to_confirm, which one approval of the whole does not cover.

@@ -3,9 +3,9 @@ package dualcontrol
 import (
 	"context"
 
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
+	"dengbei/node/status/message"
 	"dengbei/registry/item"
 )
 

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"slices"
 
-	"dengbei/node/review"
+	"dengbei/node/officer/review"
 )
 
 // maxMentions bounds the comparisons of one search through reviews.

@@ -11,10 +11,10 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
 
-	"dengbei/node/access"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
 )
 

@@ -10,12 +10,12 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"dengbei/node/access"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/node/internal/people/units"
-	"dengbei/node/message"
-	"dengbei/node/review"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // checkTimeout is how long preconditions may take. Reviews work without a quorum, and the action checks them again.

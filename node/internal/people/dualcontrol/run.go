@@ -8,14 +8,14 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
-	"dengbei/node/access"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/internal/host/oversight"
 	"dengbei/node/logbook"
-	"dengbei/node/message"
-	"dengbei/node/oversight"
-	"dengbei/node/review"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // actionTimeout is how long an approved action may take.

@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"dengbei/node/access"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
 )
 

@@ -11,17 +11,17 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"dengbei/node/account"
+	"dengbei/node/client/coverage"
 	"dengbei/node/config"
-	"dengbei/node/coverage"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/fournature"
 	"dengbei/registry/typed"
 )

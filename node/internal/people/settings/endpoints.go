@@ -16,9 +16,9 @@ import (
 	"dengbei/node/internal/host/clip"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/webcert"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Endpoints answers the calls of the Endpoints service.

@@ -18,9 +18,9 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/approval"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Server answers the calls of the Settings service.

@@ -12,9 +12,9 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Statements answers the calls of the Statements service.

@@ -3,11 +3,11 @@ package sso
 import (
 	"context"
 
-	"dengbei/node/account"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 func identityOf(req *nodepb.LinkIdentityRequest) account.External {

@@ -14,11 +14,11 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc"
 	"golang.org/x/oauth2"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/cafile"
 	"dengbei/node/internal/host/weburl"
+	"dengbei/node/officer/account"
 	"dengbei/registry/typed"
 )
 

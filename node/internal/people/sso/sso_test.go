@@ -19,10 +19,10 @@ import (
 	"github.com/coreos/go-oidc/v3/oidc/oidctest"
 	"github.com/pquerna/otp/totp"
 
-	"dengbei/node/account"
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 )
 
 type claims struct {

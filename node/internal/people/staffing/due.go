@@ -4,11 +4,11 @@ import (
 	"context"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Due lists the new accounts whose holders cannot sign in until a colleague gives them a password or another enrolment link.

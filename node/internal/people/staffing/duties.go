@@ -4,10 +4,10 @@ import (
 	"slices"
 	"sync"
 
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
 )
 
 // procedure needs two people: one with any of the first roles, and another with any of the second.

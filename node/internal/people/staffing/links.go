@@ -7,13 +7,13 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/identity"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

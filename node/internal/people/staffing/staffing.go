@@ -9,13 +9,13 @@ import (
 	"strings"
 	"sync"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Config is what the service depends on.

@@ -7,15 +7,15 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/account"
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

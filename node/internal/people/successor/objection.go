@@ -7,12 +7,12 @@ import (
 	"sync"
 	"time"
 
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // ByRescue stands for whoever decides on an objection on the stopped node.

@@ -6,14 +6,14 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/people/dualcontrol"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // restricted are the methods that a new successor neither calls nor approves. What only stops something, as a block or a hold does, is open.

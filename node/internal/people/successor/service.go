@@ -11,15 +11,15 @@ import (
 
 	"google.golang.org/grpc"
 
-	"dengbei/node/account"
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/people/staffing"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
-	"dengbei/node/review"
+	"dengbei/node/officer/account"
+	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // Shares is what the service needs to know of the centre's escrow.

@@ -9,13 +9,13 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"dengbei/node/access"
-	"dengbei/node/alarm"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // DutiesServer passes the calls of this centre's officers on to a lower centre, and answers those that a superior passes on.

@@ -9,12 +9,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"dengbei/node/access"
-	"dengbei/node/account"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/nodepb"
+	"dengbei/node/officer/access"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )

@@ -6,8 +6,8 @@ import (
 	"errors"
 	"slices"
 
-	"dengbei/node/account"
 	"dengbei/node/internal/host/call"
+	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

@@ -7,8 +7,8 @@ import (
 
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/intake"

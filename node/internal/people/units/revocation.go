@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -15,8 +15,8 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/scheduling"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

@@ -13,9 +13,9 @@ import (
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/trust/keyring"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
+	"dengbei/node/internal/trust/vouch"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/node/vouch"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"dengbei/chunkstore/repository"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"dengbei/chunkstore/removal"
 	"dengbei/node/internal/store/snapshotpath"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Only its directories say which chunks a record needs. While they are lost, a destruction could delete chunks that the record shares,

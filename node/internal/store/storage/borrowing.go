@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/alarm"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"

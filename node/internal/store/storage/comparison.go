@@ -7,12 +7,12 @@ import (
 	"slices"
 
 	"dengbei/chunkstore"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/store/filestore"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
 )

@@ -12,9 +12,9 @@ import (
 
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/volumes"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

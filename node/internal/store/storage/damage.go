@@ -10,7 +10,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/incident"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // maxDamaged bounds the list of one repository. Each round of the scrub finds the others again.

@@ -9,8 +9,8 @@ import (
 	"slices"
 
 	"dengbei/chunkstore"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
 )

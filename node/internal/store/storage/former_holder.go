@@ -9,8 +9,8 @@ import (
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/store/filestore"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
 )

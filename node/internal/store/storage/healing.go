@@ -10,13 +10,13 @@ import (
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/digest"
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/store/fetch"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/volumes"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/replication/manifest"
 )
 

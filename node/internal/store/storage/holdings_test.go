@@ -6,10 +6,10 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/assignment"
 	"dengbei/node/config"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/storagetest"
+	"dengbei/node/internal/store/assignment"
 	"dengbei/node/internal/store/storage"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"

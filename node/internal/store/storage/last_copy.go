@@ -10,8 +10,8 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/replication"
 	"dengbei/replication/replicationpb"

@@ -10,11 +10,11 @@ import (
 	"sync"
 
 	"dengbei/chunkstore"
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/store/volumes"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"

@@ -11,9 +11,9 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"

@@ -17,11 +17,11 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/node/durable"
-	"dengbei/node/escrow"
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
+	"dengbei/node/officer/escrow"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 

@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"dengbei/chunkstore"
-	"dengbei/node/alarm"
 	"dengbei/node/internal/store/volumes"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"

@@ -9,10 +9,10 @@ import (
 	"testing"
 
 	"dengbei/chunkstore"
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 )
 
 // A repository whose registration failed is complete on disk; the next try must take it up.

@@ -16,9 +16,9 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/store/volumes"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
 )

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/host/throughput"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry/page"
 	"dengbei/replication"
 )

@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/assignment"
+	"dengbei/node/internal/store/assignment"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/rpc"
 	"dengbei/registry"

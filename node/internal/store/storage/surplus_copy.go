@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"dengbei/chunkstore"
-	"dengbei/node/assignment"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/store/assignment"
 	"dengbei/node/internal/store/volumes"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"

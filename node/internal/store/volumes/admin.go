@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dengbei/node/config"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Add puts a volume into use as the configuration file describes it now. One that this centre has used before keeps its repositories, so

@@ -9,8 +9,8 @@ import (
 	"dengbei/chunkstore"
 	"dengbei/node/config"
 	"dengbei/node/internal/host/beijing"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // LockedError is returned by a deletion that has taken files out of use while object lock keeps their bytes. Repeating the deletion adds

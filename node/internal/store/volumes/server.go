@@ -11,9 +11,9 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/host/call"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Server answers the gRPC service Volumes.

@@ -13,8 +13,8 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

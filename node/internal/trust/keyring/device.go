@@ -7,7 +7,7 @@ import (
 
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/trust/signer"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // eachDeviceKey calls do for those of the keys that are in a device, until it fails.

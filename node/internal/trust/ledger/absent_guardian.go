@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/beijing"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // AbsentGuardian says why a centre without a guardian still deletes nothing, and names the way on. It returns nil if that is not so.

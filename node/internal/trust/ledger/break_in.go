@@ -3,8 +3,8 @@ package ledger
 import (
 	"slices"
 
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry/registrypb"
 )
 

@@ -5,8 +5,8 @@ import (
 	"errors"
 	"slices"
 
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

@@ -12,7 +12,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/incident"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

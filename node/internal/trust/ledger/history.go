@@ -7,8 +7,8 @@ import (
 
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/trust/keyring"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"

@@ -12,10 +12,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dengbei/node/alarm"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/incident"
-	"dengbei/node/message"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )

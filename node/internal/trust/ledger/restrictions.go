@@ -13,9 +13,9 @@ import (
 
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"

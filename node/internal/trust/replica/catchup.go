@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/diskspace"
-	"dengbei/node/links"
-	"dengbei/node/message"
+	"dengbei/node/internal/host/links"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"dengbei/node/config"
-	"dengbei/node/links"
+	"dengbei/node/internal/host/links"
 	"dengbei/registry/registrypb"
 )
 

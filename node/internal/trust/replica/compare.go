@@ -10,13 +10,13 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/node/alarm"
 	"dengbei/node/consensus"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/internal/host/job"
-	"dengbei/node/message"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 )
 

@@ -9,12 +9,12 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/internal/host/incident"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
 )
 
 // votersOf has a voter "0", "1", … for each word. A letter is the content of the second of two ranges; with "?" the state is unconfirmed,

@@ -7,11 +7,11 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/node/alarm"
 	"dengbei/node/consensus"
 	"dengbei/node/internal/host/incident"
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/alarm"
+	"dengbei/node/status/message"
 )
 
 // Vetter decides whether this node takes a leader's snapshot. No voter still has the state of the snapshot's entry, so it compares the

@@ -9,7 +9,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/datadir"
-	"dengbei/node/message"
+	"dengbei/node/status/message"
 )
 
 // Verdict is what the voters have said of this node's state. Its file lies with the Raft log and snapshots, because a state that is rebuilt

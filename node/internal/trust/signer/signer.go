@@ -11,8 +11,8 @@ import (
 
 	"github.com/emmansun/gmsm/sm2"
 
-	"dengbei/node/message"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // Algorithm is a signature algorithm, as the protocol names it.

@@ -7,7 +7,6 @@ import (
 
 	"google.golang.org/grpc"
 
-	"dengbei/node/alarm"
 	"dengbei/node/config"
 	"dengbei/node/consensus"
 	"dengbei/node/internal/host/datadir"
@@ -17,6 +16,7 @@ import (
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
+	"dengbei/node/status/alarm"
 	"dengbei/registry"
 	"dengbei/replication"
 )
