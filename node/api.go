@@ -15,7 +15,7 @@ import (
 	"dengbei/node/internal/trust/approval"
 	"dengbei/node/logbook"
 	"dengbei/node/rpc"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 // Errors of founding, enrolling and starting.

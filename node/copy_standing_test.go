@@ -21,7 +21,7 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/plan"
+	"dengbei/registry/papers/plan"
 	"dengbei/registry/registrypb"
 )
 

@@ -12,7 +12,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/nodepb"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 func TestDamagedCatalogueDeniesNoFile(t *testing.T) {

@@ -35,9 +35,9 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
 )

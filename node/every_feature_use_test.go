@@ -29,8 +29,8 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
+	"dengbei/registry/papers/supervision"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/supervision"
 )
 
 const (

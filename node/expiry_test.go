@@ -21,7 +21,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/status/alarm"
 	"dengbei/registry"
-	"dengbei/registry/drill"
+	"dengbei/registry/papers/drill"
 	"dengbei/registry/registrypb"
 )
 

@@ -34,8 +34,8 @@ import (
 	"dengbei/node/officer/account"
 	"dengbei/registry"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/supervision"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/supervision"
 )
 
 // waitingStates takes each procedure through the states in which it waits for somebody. A key names the kinds of rows that it looks for.

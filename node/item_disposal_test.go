@@ -16,9 +16,9 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/appraisal"
 )
 
 func TestItemsThatAreDueLeaveTheirRecord(t *testing.T) {

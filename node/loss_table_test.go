@@ -23,7 +23,7 @@ import (
 	"dengbei/node/internal/store/snapshotpath"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
-	"dengbei/registry/drill"
+	"dengbei/registry/papers/drill"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/carrier"
 )

@@ -5,7 +5,7 @@ import (
 
 	"dengbei/node/internal/fixture"
 	"dengbei/node/status/alarm"
-	"dengbei/registry/drill"
+	"dengbei/registry/papers/drill"
 	"dengbei/registry/registrypb"
 )
 

@@ -20,12 +20,12 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
 	"dengbei/registry/certificate"
-	"dengbei/registry/form"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/appraisal"
+	"dengbei/registry/papers/form"
 	"dengbei/registry/registrypb"
 )
 

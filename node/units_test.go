@@ -19,8 +19,8 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/annual"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/annual"
 )
 
 func TestAYearInTheLifeOfAUnit(t *testing.T) {

@@ -84,9 +84,9 @@ var newLogName = flag.String("new-log", "", "write another golden log of this na
 //	go test ./registry -run TestCommittedLogsReplay -new-log 0002
 func TestCommittedLogsReplay(t *testing.T) {
 	if *newLogName != "" {
-		writeGoldenLog(t, filepath.Join("testdata", "logs", *newLogName))
+		writeGoldenLog(t, filepath.Join("internal", "testdata", "logs", *newLogName))
 	}
-	logs, err := filepath.Glob(filepath.Join("testdata", "logs", "*.log"))
+	logs, err := filepath.Glob(filepath.Join("internal", "testdata", "logs", "*.log"))
 	if err != nil || len(logs) == 0 {
 		t.Fatalf("no logs in testdata: %v", err)
 	}

@@ -15,7 +15,7 @@ import (
 
 	"github.com/miekg/pkcs11"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // token is a session with a token, which is opened again after a fault of the device.

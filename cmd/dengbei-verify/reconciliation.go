@@ -4,7 +4,7 @@ import (
 	"errors"
 
 	"dengbei/registry/certificate"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 )
 
 // errNoFiles is the error of a reconciliation report that is to be compared with a folder.

@@ -9,7 +9,7 @@ import (
 )
 
 func TestReconciliationReport(t *testing.T) {
-	const dir = "../../registry/reconciliation/testdata/"
+	const dir = "../../registry/papers/reconciliation/testdata/"
 	raw, err := os.ReadFile(dir + "agrees.txt")
 	if err != nil {
 		t.Fatal(err)

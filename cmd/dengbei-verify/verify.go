@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"dengbei/registry/certificate"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 	"dengbei/registry/timestamp"
 	"dengbei/registry/tlog"
 )

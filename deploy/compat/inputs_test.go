@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 // unitFonds is the fonds of the unit that delivers the inputs.

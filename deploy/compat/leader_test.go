@@ -30,7 +30,7 @@ func TestEitherLeader(t *testing.T) {
 		program := filepath.Join(t.TempDir(), "leader")
 		source := filepath.Join(current.src, "deploy", "compat", "testdata", "leader", "main.go")
 		mustOutput(t, old.src, "go", slices.Concat(releaseOf(old.name).BuildArgs(program), []string{source})...)
-		logs, err := filepath.Glob(filepath.Join(current.src, "registry", "testdata", "logs", "*.log"))
+		logs, err := filepath.Glob(filepath.Join(current.src, "registry", "internal", "testdata", "logs", "*.log"))
 		check(t, err)
 		// No leader is asked about these two: the first precedes all members, and the second is written into the log of a stopped node.
 		settled := map[string]bool{"found_network": true, "recover_network": true}

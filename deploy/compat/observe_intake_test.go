@@ -11,7 +11,7 @@ import (
 	"slices"
 
 	"dengbei/node/nodepb"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 // deliver submits the inputs, and has a registrar accept all that she can. Each step is done for all, so that the waits overlap.

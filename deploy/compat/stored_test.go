@@ -17,7 +17,7 @@ import (
 
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 // storedNetwork is the network of [TestReopen]. Each method for a kind of data stores some, and returns the check for after the upgrade.

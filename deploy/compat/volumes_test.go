@@ -11,7 +11,7 @@ import (
 	"testing"
 
 	"dengbei/node/identity"
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 // TestStoredItemsInherit has a release register items whose label and term only their volume states. Under this tree they have both, even

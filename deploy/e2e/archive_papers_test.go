@@ -23,7 +23,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/registry/certificate"
-	"dengbei/registry/form"
+	"dengbei/registry/papers/form"
 	"dengbei/registry/tlog"
 )
 

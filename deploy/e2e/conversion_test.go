@@ -25,7 +25,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 var conversionKills = flag.Int("conversion.kills", 3, "how often the node is killed in TestConversion")

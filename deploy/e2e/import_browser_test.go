@@ -22,7 +22,7 @@ import (
 	"dengbei/node/console"
 	"dengbei/node/identity"
 	"dengbei/node/status/message"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 )
 
 // isImportPage reports whether a page is one that [TestImportInBrowser] has to use.

@@ -26,7 +26,7 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/tlog"
 )
 

@@ -21,7 +21,7 @@ import (
 	"dengbei/chunkstore/chunktest"
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/nodepb"
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 // TestOldKernel runs the programs as on Linux 4.19, which 麒麟 V10 has.

@@ -28,7 +28,7 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

@@ -13,11 +13,11 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/logbook"
 	"dengbei/registry"
-	"dengbei/registry/annual"
 	"dengbei/registry/certificate"
-	"dengbei/registry/drill"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
+	"dengbei/registry/papers/annual"
+	"dengbei/registry/papers/drill"
 	"dengbei/registry/tlog"
 	"dengbei/replication/manifest"
 )

@@ -17,7 +17,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"dengbei/node/internal/host/datadisk"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // keyError is about one key, such as "links.0.hours". It matches [ErrInvalid].

@@ -14,7 +14,7 @@ import (
 	"sync"
 	"time"
 
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 // Setting is one key with its value.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"dengbei/node/status/alarm"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 )
 
 // Notifications says who is told of alarms.

@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 // Confirmable reports whether the page's form takes an officer's word for an item. Secrecy questions are answered one by one.

@@ -12,7 +12,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 // deciding notes what officers say of a submission. Like a node, it refuses one that fails X-2.

@@ -8,7 +8,7 @@ import (
 	"dengbei/node/console/internal/questions"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 // submissionPage is the one page of a delivery, for its unit and for all officers.

@@ -8,7 +8,7 @@ import (
 	"dengbei/node/console/internal/picture"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
-	"dengbei/registry/drill"
+	"dengbei/registry/papers/drill"
 )
 
 type drillRow struct {

@@ -12,7 +12,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // seedLength is that of 20 bytes in base32.

@@ -11,7 +11,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // searchScope names what the search box finds for the person.

@@ -16,7 +16,7 @@ import (
 	"dengbei/node/console/internal/handin"
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
-	"dengbei/registry/annual"
+	"dengbei/registry/papers/annual"
 )
 
 // The browser hashes a folder and sends the list; here it is read as a package and described. The browser signs that with its own key or

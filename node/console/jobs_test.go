@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/internal/host/declaration"
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 // jobKeys returns the keys of the texts that the routine jobs ask for.

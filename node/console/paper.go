@@ -13,7 +13,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/console/internal/routine"
 	"dengbei/registry/certificate"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 )
 
 // paper is a page for printing, with the tools above it that are not printed.

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"dengbei/node/nodepb"
-	"dengbei/registry/form"
+	"dengbei/registry/papers/form"
 )
 
 func TestPaperHasItsToolsAndTheChosenParts(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"dengbei/node/console/internal/questions"
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 type (

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"dengbei/node/nodepb"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 // thousands has 3000 questions in two folders, of which the first is cleared.

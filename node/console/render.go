@@ -19,10 +19,10 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry/certificate"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
-	"dengbei/registry/page"
-	"dengbei/registry/supervision"
+	"dengbei/registry/papers/page"
+	"dengbei/registry/papers/supervision"
 )
 
 //go:embed pages/*.html

@@ -12,7 +12,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // unstated is the value of a fonds, year, term or volume in an address that selects the items which state none. As an item, it chooses none.

@@ -13,9 +13,9 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/form"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/form"
 )
 
 // shownRows is how many lines of a list stand on a page.

@@ -11,7 +11,7 @@ import (
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/registry/certificate"
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 //go:embed locale/*.json

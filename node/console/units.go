@@ -7,7 +7,7 @@ import (
 
 	"dengbei/node/client/sheet"
 	"dengbei/node/nodepb"
-	"dengbei/registry/supervision"
+	"dengbei/registry/papers/supervision"
 )
 
 type unitsPage struct {

@@ -4,7 +4,7 @@ import (
 	"crypto/tls"
 	"os"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // LoadWebCertificate reads a certificate that browsers know, and its key, which only its owner may be able to read.

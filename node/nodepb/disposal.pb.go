@@ -479,7 +479,7 @@ func (x *KeptContainer) GetUntilMillis() int64 {
 
 type AppraiseRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Report        string                 `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"` // 鉴定报告 in JSON, see registry/appraisal
+	Report        string                 `protobuf:"bytes,1,opt,name=report,proto3" json:"report,omitempty"` // 鉴定报告 in JSON, see registry/papers/appraisal
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"dengbei/node/nodepb"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 )
 

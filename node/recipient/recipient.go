@@ -17,7 +17,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/registry"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/restored"
 )

@@ -8,7 +8,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
 	"dengbei/registry/certificate"
-	paper "dengbei/registry/page"
+	paper "dengbei/registry/papers/page"
 	"dengbei/registry/tlog"
 )
 

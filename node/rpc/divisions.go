@@ -8,7 +8,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	"dengbei/node/nodepb"
-	"dengbei/registry/supervision"
+	"dengbei/registry/papers/supervision"
 )
 
 // DivisionTable returns the network's table of divisions. With an error, and from a node that is too old to have one, it returns the

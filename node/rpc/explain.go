@@ -4,7 +4,7 @@ import (
 	"embed"
 	"sync"
 
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 //go:embed reasons.zh-CN.json

@@ -16,8 +16,8 @@ import (
 	"dengbei/node/officer/review"
 	"dengbei/node/status/message"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/supervision"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/supervision"
 	"dengbei/registry/tlog"
 )
 

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dengbei/registry/internal/beijing"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 )
 
 // Changes says why a record is not as it was registered, in one sentence for each event. A kind of a newer release is left out.

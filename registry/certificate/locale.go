@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode"
 
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 	"dengbei/registry/tlog"
 )
 

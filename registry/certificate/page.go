@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"dengbei/registry/item"
-	paper "dengbei/registry/page"
+	paper "dengbei/registry/papers/page"
 )
 
 //go:embed page.html

@@ -16,8 +16,8 @@ import (
 
 	"dengbei/registry/internal/beijing"
 	"dengbei/registry/internal/cms"
+	"dengbei/registry/text/typed"
 	"dengbei/registry/tlog"
-	"dengbei/registry/typed"
 )
 
 // ChainFileName is the name of the file with a CA's certificates for an authority, wherever it lies beside a certificate.

@@ -10,7 +10,7 @@ import (
 
 	"dengbei/registry/certificate"
 	"dengbei/registry/item"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 	"dengbei/registry/tlog"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // receiptDigits is how many hex digits of an ID its receipt number stands for. They fit into eleven decimal ones.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dengbei/registry/internal/checkbox"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // CheckSecrecy is the gate X-1: nothing above XZ may enter, neither by the record's code nor by a 密级 element of its

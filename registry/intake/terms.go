@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"dengbei/registry/internal/beijing"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Elements that terms are computed from, by their DA/T 46 names. The completion of a case (办件) has none there.

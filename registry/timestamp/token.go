@@ -18,7 +18,7 @@ import (
 	"golang.org/x/crypto/cryptobyte"
 	cryptoasn1 "golang.org/x/crypto/cryptobyte/asn1"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // MaxSize is the longest token that is looked at, in bytes.

@@ -18,7 +18,7 @@ import (
 
 	"dengbei/node/status/message"
 	"dengbei/registry/intake"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // ErrConfig is matched by what [Load] finds wrong with a configuration.

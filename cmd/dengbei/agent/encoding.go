@@ -8,7 +8,7 @@ import (
 
 	"golang.org/x/text/encoding/simplifiedchinese"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // decode is [typed.Decode] for texts with little Chinese in them.

@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"dengbei/node/durable"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 )
 

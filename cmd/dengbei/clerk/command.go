@@ -18,8 +18,8 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/durable"
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
-	"dengbei/registry/form"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/papers/form"
 )
 
 // command is what the commands of this package share.

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"dengbei/cmd/dengbei/packing"
-	"dengbei/registry/form"
+	"dengbei/registry/papers/form"
 )
 
 //go:embed pages.html

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"dengbei/cmd/dengbei/packing"
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 //go:embed locale/*.json

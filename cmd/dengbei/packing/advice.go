@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 // Advice is one thing to mend or to look at.

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"unicode"
 
-	"dengbei/registry/delivery"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // placed is where a file that a catalogue lists belongs.

@@ -10,8 +10,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/durable"
-	"dengbei/registry/form"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/form"
 )
 
 // What a disc holds besides the content of its files: blocks that are not full, a line in each of two manifests, names and the tag files.

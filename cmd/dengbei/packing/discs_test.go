@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 )
 

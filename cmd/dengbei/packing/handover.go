@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/registry/form"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/form"
 )
 
 // maxContents is how many items the continuation sheet lists: some 40 pages. The package lists them all.

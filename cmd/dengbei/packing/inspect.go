@@ -4,10 +4,10 @@ import (
 	"context"
 	"io"
 
-	"dengbei/registry/delivery"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/reading"
 	"dengbei/registry/intake"
-	"dengbei/registry/reading"
 )
 
 // inspect is the self-check (立档单位自检): it reads what lies on the disk now, as the centre will.

@@ -12,10 +12,10 @@ import (
 	"strings"
 	"time"
 
-	"dengbei/registry/form"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/transfer"
 	"dengbei/registry/intake"
-	"dengbei/registry/transfer"
+	"dengbei/registry/papers/form"
 )
 
 // Layout is how a package is laid out.

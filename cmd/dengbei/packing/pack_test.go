@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/registry/delivery"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

@@ -7,10 +7,10 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/transfer"
 	"dengbei/registry/intake"
-	"dengbei/registry/transfer"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // plan is a package to be made of a folder: each row of its catalogue is one item (件). Without a catalogue each file or folder directly in it

@@ -10,10 +10,10 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"dengbei/registry/delivery"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // MaxSlipBytes bounds a slip.

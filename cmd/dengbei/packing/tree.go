@@ -10,10 +10,10 @@ import (
 	"strconv"
 	"strings"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/transfer"
 	"dengbei/registry/intake"
-	"dengbei/registry/transfer"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // class returns the 类别号 of items: category, year and retention, as DA/T 13-2022 writes them.

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"dengbei/node/durable"
-	"dengbei/registry/form"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/form"
 )
 
 // workshop is the folder in which one package is made. Who holds its lock works there; what else has our names was left by somebody who was cut off.

@@ -13,8 +13,8 @@ import (
 	"github.com/klauspost/compress/flate"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/registry/form"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/form"
 )
 
 // unsafeInZIP stops a package with names that could lead out of its folder. They get no safe names here: those would be registered, and the

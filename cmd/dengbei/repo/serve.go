@@ -16,7 +16,7 @@ import (
 
 	"dengbei/chunkstore/restserver"
 	"dengbei/cmd/dengbei/term"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // lastRequests is how long requests may go on after the server was told to stop.

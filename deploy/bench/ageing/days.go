@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"dengbei/registry"
-	"dengbei/registry/drill"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/drill"
 	"dengbei/registry/registrypb"
 )
 

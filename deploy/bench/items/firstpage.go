@@ -19,8 +19,8 @@ import (
 	"dengbei/deploy/bench/report"
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/nodepb"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/item"
-	"dengbei/registry/structure/structuretest"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/staff"
 	"dengbei/node/rpc"
-	"dengbei/registry/drill"
+	"dengbei/registry/papers/drill"
 )
 
 // stage is one step of a rehearsal. prepare is not measured, and may be nil.

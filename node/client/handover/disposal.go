@@ -7,8 +7,8 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/appraisal"
+	"dengbei/registry/papers/page"
 )
 
 // DisposalPapers puts together what the papers of an appraisal say.

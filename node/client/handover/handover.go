@@ -16,10 +16,10 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
-	"dengbei/registry/form"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/transfer"
 	"dengbei/registry/item"
-	"dengbei/registry/transfer"
+	"dengbei/registry/papers/form"
 )
 
 // Of puts together what is known of a submission that was shown with its packages. unit and report may be nil. It names the

@@ -8,7 +8,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 )
 
 func at(millis int64) time.Time {

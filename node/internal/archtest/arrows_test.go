@@ -43,39 +43,39 @@ func arrows() map[string][]string {
 
 		"chunkstore/internal/atomicfile": {},
 
-		"registry":                   {"registry/internal/division", "registry/internal/durable", "chunkstore/digest", "registry/life", "registry/registrypb", "registry/tlog"},
-		"registry/life":              {},
-		"registry/registrypb":        {"registry/life"},
-		"registry/tlog":              {"chunkstore/digest"},
-		"registry/item":              {"registry/tlog"},
-		"registry/certificate":       {"registry/page", "registry/internal/cms", "registry/typed", "registry/item", "registry/restored", "registry/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
-		"registry/appraisal":         {"registry/page", "registry/item", "registry/typed", "registry/internal/table", "registry/locale"}, // what people write down, whatever a registry is
-		"registry/annual":            {"registry/typed"},                                                                                 // a form that people fill in, whatever a registry is
-		"registry/intake":            {"registry/typed", "registry/internal/durable", "chunkstore/digest", "registry/life", "registry/restored"},
-		"registry/delivery":          {"registry/item", "registry/typed", "registry/internal/table", "registry/locale", "chunkstore/digest", "registry/intake", "registry/plainxml", "registry/transfer", "registry/internal/dump", "registry/internal/unpack", "registry/internal/email", "registry/internal/secrecy"},
-		"registry/plainxml":          {},
-		"registry/transfer":          {}, // names that whoever packs and whoever reads share
-		"registry/fournature":        {"registry/typed", "registry/locale", "chunkstore/digest", "registry/intake", "registry/structure", "registry/internal/litter", "registry/internal/unpack", "registry/internal/secrecy"},
-		"registry/structure":         {"registry/internal/cms", "registry/internal/litter", "registry/plainxml", "registry/timestamp", "registry/typed", "registry/internal/email", "registry/internal/secrecy", "registry/internal/table", "registry/internal/unpack"},
-		"registry/page":              {"registry/locale"}, // how paper looks, whatever stands on it
-		"registry/drill":             {"chunkstore/digest", "registry/internal/envelope", "registry/page", "registry/tlog"},
-		"registry/reconciliation":    {"chunkstore/digest", "registry/internal/envelope", "registry/page", "registry/tlog"},
-		"registry/internal/envelope": {"registry/tlog"},
-		"registry/supervision":       {"registry/internal/division", "registry/page", "registry/tlog"},
-		"registry/plan":              {"registry", "registry/page", "registry/registrypb"},
-		"registry/divisionlist":      {"registry", "registry/internal/table", "registry/registrypb", "registry/typed"},
-		"registry/certificatepdf":    {"registry/certificate"},
-		"registry/form":              {"registry/page", "registry/locale", "chunkstore/digest", "registry/fournature"},                            // prints what an inspection has found
-		"registry/reading":           {"registry/typed", "registry/delivery", "registry/fournature", "registry/intake", "registry/internal/dump"}, // brings the two together
-		"registry/catalogue":         {"chunkstore/digest", "registry", "registry/internal/checkeddb", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
+		"registry":                       {"registry/internal/division", "registry/internal/durable", "chunkstore/digest", "registry/life", "registry/registrypb", "registry/tlog"},
+		"registry/life":                  {},
+		"registry/registrypb":            {"registry/life"},
+		"registry/tlog":                  {"chunkstore/digest"},
+		"registry/item":                  {"registry/tlog"},
+		"registry/certificate":           {"registry/papers/page", "registry/internal/cms", "registry/text/typed", "registry/item", "registry/restored", "registry/text/locale", "chunkstore/digest", "registry/timestamp", "registry/tlog"},
+		"registry/papers/appraisal":      {"registry/papers/page", "registry/item", "registry/text/typed", "registry/internal/table", "registry/text/locale"}, // what people write down, whatever a registry is
+		"registry/papers/annual":         {"registry/text/typed"},                                                                                             // a form that people fill in, whatever a registry is
+		"registry/intake":                {"registry/text/typed", "registry/internal/durable", "chunkstore/digest", "registry/life", "registry/restored"},
+		"registry/inspection/delivery":   {"registry/item", "registry/text/typed", "registry/internal/table", "registry/text/locale", "chunkstore/digest", "registry/intake", "registry/internal/plainxml", "registry/inspection/transfer", "registry/internal/dump", "registry/internal/unpack", "registry/internal/email", "registry/internal/secrecy"},
+		"registry/internal/plainxml":     {},
+		"registry/inspection/transfer":   {}, // names that whoever packs and whoever reads share
+		"registry/inspection/fournature": {"registry/text/typed", "registry/text/locale", "chunkstore/digest", "registry/intake", "registry/inspection/structure", "registry/internal/litter", "registry/internal/unpack", "registry/internal/secrecy"},
+		"registry/inspection/structure":  {"registry/internal/cms", "registry/internal/litter", "registry/internal/plainxml", "registry/timestamp", "registry/text/typed", "registry/internal/email", "registry/internal/secrecy", "registry/internal/table", "registry/internal/unpack"},
+		"registry/papers/page":           {"registry/text/locale"}, // how paper looks, whatever stands on it
+		"registry/papers/drill":          {"chunkstore/digest", "registry/internal/envelope", "registry/papers/page", "registry/tlog"},
+		"registry/papers/reconciliation": {"chunkstore/digest", "registry/internal/envelope", "registry/papers/page", "registry/tlog"},
+		"registry/internal/envelope":     {"registry/tlog"},
+		"registry/papers/supervision":    {"registry/internal/division", "registry/papers/page", "registry/tlog"},
+		"registry/papers/plan":           {"registry", "registry/papers/page", "registry/registrypb"},
+		"registry/text/divisionlist":     {"registry", "registry/internal/table", "registry/registrypb", "registry/text/typed"},
+		"registry/certificatepdf":        {"registry/certificate"},
+		"registry/papers/form":           {"registry/papers/page", "registry/text/locale", "chunkstore/digest", "registry/inspection/fournature"},                                // prints what an inspection has found
+		"registry/inspection/reading":    {"registry/text/typed", "registry/inspection/delivery", "registry/inspection/fournature", "registry/intake", "registry/internal/dump"}, // brings the two together
+		"registry/catalogue":             {"chunkstore/digest", "registry", "registry/internal/checkeddb", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
 
 		"registry/restored":            {}, // names that a restore writes and the verifier reads
-		"registry/typed":               {}, // values as people type them, so that all readers agree
+		"registry/text/typed":          {}, // values as people type them, so that all readers agree
 		"registry/internal/dump":       {"registry/internal/unpack"},
-		"registry/internal/email":      {"registry/internal/unpack", "registry/typed"},
-		"registry/internal/secrecy":    {"registry/internal/table", "registry/typed"},
-		"registry/internal/table":      {"registry/internal/unpack", "registry/typed"},
-		"registry/locale":              {},
+		"registry/internal/email":      {"registry/internal/unpack", "registry/text/typed"},
+		"registry/internal/secrecy":    {"registry/internal/table", "registry/text/typed"},
+		"registry/internal/table":      {"registry/internal/unpack", "registry/text/typed"},
+		"registry/text/locale":         {},
 		"registry/internal/division":   {"registry/registrypb"},
 		"registry/internal/cms":        {},
 		"registry/internal/litter":     {"registry/intake"},
@@ -85,11 +85,11 @@ func arrows() map[string][]string {
 		"registry/internal/unpack":     {},
 		"replication/internal/durable": {},
 
-		"registry/internal/corpus":         {"registry/structure/structuretest"},
-		"registry/internal/integration":    {},
-		"registry/structure/structuretest": {"registry/timestamp", "registry/timestamp/timestamptest"},
-		"registry/timestamp":               {"registry/typed"}, // RFC 3161 is nobody's but its own
-		"registry/timestamp/timestamptest": {},
+		"registry/internal/corpus":                    {"registry/inspection/structure/structuretest"},
+		"registry/internal/integration":               {},
+		"registry/inspection/structure/structuretest": {"registry/timestamp", "registry/timestamp/timestamptest"},
+		"registry/timestamp":                          {"registry/text/typed"}, // RFC 3161 is nobody's but its own
+		"registry/timestamp/timestamptest":            {},
 
 		"replication":                 {"replication/internal/durable", "chunkstore/digest", "replication/manifest", "replication/replicationpb"},
 		"replication/manifest":        {"chunkstore/digest"},
@@ -98,14 +98,14 @@ func arrows() map[string][]string {
 		"replication/replicationpb":   {},
 		"replication/replicationtest": {"chunkstore/digest", "replication", "replication/manifest"},
 
-		"node/officer/escrow":           {"node/durable", "node/identity", "registry/typed"}, // the keys that people keep, on a node or without one
-		"node/internal/holdings/clamd":  {"registry/fournature"},                             // a scanner for it
+		"node/officer/escrow":           {"node/durable", "node/identity", "registry/text/typed"}, // the keys that people keep, on a node or without one
+		"node/internal/holdings/clamd":  {"registry/inspection/fournature"},                       // a scanner for it
 		"node/durable":                  {},
 		"node/internal/network/witness": {"node/durable", "registry/tlog"}, // it holds a key and promises of its own
 		"node/logbook":                  {"node/durable", "registry/tlog"}, // the hash over its heads is the registry's
 		"node/consensus":                {"chunkstore/digest", "node/durable", "node/consensus/logstore"},
 		"node/internal/network/gossip":  {"chunkstore/digest", "node/identity"},
-		"node/identity":                 {"chunkstore/digest", "node/durable", "registry/typed"},
+		"node/identity":                 {"chunkstore/digest", "node/durable", "registry/text/typed"},
 		"node/internal/host/links":      {"node/config", "node/durable", "replication"}, // paces what flows for it
 		"node/internal/archtest":        {},
 		"node/internal/trust/vouch":     {"node/logbook"},
@@ -121,22 +121,22 @@ func arrows() map[string][]string {
 
 		"node/consensus/logstore": {"node/durable"},
 
-		"node/status/alarm":           {"node/durable", "registry/page"},
-		"node/config":                 {"registry/typed", "node/status/alarm", "node/internal/host/datadisk", "registry/locale", "registry/page"}, // rules name their words
-		"node/internal/host/notify":   {"node/status/alarm", "node/config", "node/durable", "node/identity", "node/internal/host/cafile", "registry/page", "registry/typed"},
+		"node/status/alarm":           {"node/durable", "registry/papers/page"},
+		"node/config":                 {"registry/text/typed", "node/status/alarm", "node/internal/host/datadisk", "registry/text/locale", "registry/papers/page"}, // rules name their words
+		"node/internal/host/notify":   {"node/status/alarm", "node/config", "node/durable", "node/identity", "node/internal/host/cafile", "registry/papers/page", "registry/text/typed"},
 		"node/internal/admin/metrics": {"node/officer/access", "node/status/alarm", "node/nodepb", "node/rpc", "node/version"},
 		"node/client/doctor": {"node/status/alarm", "node/config", "node/identity", "node/nodepb", "node/rpc", "node/version", "registry",
 			"node/internal/render"},
 		"node/internal/host/tracing": {"node/config", "node/version"},
 		"node/version":               {},
-		"node/status/message":        {"registry/life", "registry/locale"},
-		"node/client/sheet":          {"node/use", "node/logbook", "registry/typed", "node/nodepb", "node/rpc", "registry", "registry/delivery"},
+		"node/status/message":        {"registry/life", "registry/text/locale"},
+		"node/client/sheet":          {"node/use", "node/logbook", "registry/text/typed", "node/nodepb", "node/rpc", "registry", "registry/inspection/delivery"},
 		"node/client/coverage":       {"node/nodepb"},
 		"node/client/handover": {
-			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/form", "registry/fournature", "registry/transfer",
-			"registry/appraisal", "registry/page", "registry/item", "node/rpc", "node/internal/host/beijing",
+			"chunkstore/digest", "node/nodepb", "registry", "registry/certificate", "registry/papers/form", "registry/inspection/fournature", "registry/inspection/transfer",
+			"registry/papers/appraisal", "registry/papers/page", "registry/item", "node/rpc", "node/internal/host/beijing",
 		},
-		"node/recipient": {"registry/delivery", "registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake", "registry/item"},
+		"node/recipient": {"registry/inspection/delivery", "registry/restored", "chunkstore/digest", "node/durable", "node/nodepb", "registry", "registry/intake", "registry/item"},
 		"node/console": { // a client like the command line: it shows what these have
 			"node/rpc", "node/officer/access", "node/status/alarm", "node/config", "node/client/gateway", "node/identity", "node/logbook", "node/nodepb", "node/recipient",
 			"node/client/coverage", "node/client/handover", "node/officer/review", "node/client/sheet", "node/use", "chunkstore/digest", "registry", "registry/...",
@@ -154,10 +154,10 @@ func arrows() map[string][]string {
 		"node/console/internal/counter":   {"node/nodepb"},
 		"node/console/internal/picture":   {"registry"},
 		"node/console/internal/tasks":     {"node/status/alarm"},
-		"node/console/internal/verdict":   {"node/status/alarm", "node/console/internal/widget", "node/nodepb", "registry/page"},
-		"node/console/internal/widget":    {"registry/typed"},
+		"node/console/internal/verdict":   {"node/status/alarm", "node/console/internal/widget", "node/nodepb", "registry/papers/page"},
+		"node/console/internal/widget":    {"registry/text/typed"},
 		"node/console/internal/offered":   {"node/console/internal/widget", "node/nodepb", "registry", "registry/..."},
-		"node/console/internal/sharefile": {"node/officer/escrow", "node/identity", "registry/typed"},
+		"node/console/internal/sharefile": {"node/officer/escrow", "node/identity", "registry/text/typed"},
 		"node/console/internal/unitkeys":  {"registry/intake", "node/identity", "node/console/internal/widget"},
 		"node/console/internal/routine": {
 			"chunkstore/digest", // of a new scan's files
@@ -179,12 +179,12 @@ func arrows() map[string][]string {
 
 		"cmd/dengbei/term":     {},
 		"cmd/dengbei/loopback": {},
-		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/term", "node/durable", "registry/delivery", "registry/intake", "registry/typed"}, // it hands in through an interface
-		"cmd/dengbei/repo":     {"registry/intake", "registry/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."},                  // works without any node
+		"cmd/dengbei/agent":    {"cmd/dengbei/internal/acl", "cmd/dengbei/term", "node/durable", "registry/inspection/delivery", "registry/intake", "registry/text/typed"}, // it hands in through an interface
+		"cmd/dengbei/repo":     {"registry/intake", "registry/text/typed", "node/durable", "cmd/dengbei/term", "chunkstore", "chunkstore/..."},                             // works without any node
 		// The office's side: no node, no network.
-		"cmd/dengbei/packing": {"registry/typed", "registry/locale", "chunkstore/digest", "node/durable", "registry/delivery", "registry/form", "registry/fournature", "registry/intake", "registry/reading", "registry/transfer"},
-		"cmd/dengbei/clerk":   {"registry/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/delivery", "registry/form"},
-		"cmd/dengbei-signer":  {"registry/typed"},
+		"cmd/dengbei/packing": {"registry/text/typed", "registry/text/locale", "chunkstore/digest", "node/durable", "registry/inspection/delivery", "registry/papers/form", "registry/inspection/fournature", "registry/intake", "registry/inspection/reading", "registry/inspection/transfer"},
+		"cmd/dengbei/clerk":   {"registry/text/locale", "cmd/dengbei/loopback", "cmd/dengbei/packing", "cmd/dengbei/term", "node/durable", "registry/inspection/delivery", "registry/papers/form"},
+		"cmd/dengbei-signer":  {"registry/text/typed"},
 		"cmd/dengbei-pack":    {"cmd/dengbei/clerk", "cmd/dengbei/term"},
 
 		// The packages of the main program: each imports only those listed before it.
@@ -198,11 +198,11 @@ func arrows() map[string][]string {
 		"cmd/dengbei/internal/clitest":    {"cmd/dengbei/internal/cli", "node/identity"},
 		"cmd/dengbei/internal/upload": {
 			"chunkstore/digest", "cmd/dengbei/packing", "cmd/dengbei/term", "node/identity", "node/nodepb", "node/rpc", "registry",
-			"registry/delivery", "registry/intake", "registry/fournature", "registry/reading",
+			"registry/inspection/delivery", "registry/intake", "registry/inspection/fournature", "registry/inspection/reading",
 			"chunkstore/boundary", // a version is cut as its repository cuts
 		},
 		"cmd/dengbei/internal/help": {
-			"cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/config", "node/durable", "node/officer/review", "node/rpc", "registry/certificatepdf", "registry/locale",
+			"cmd/dengbei/internal/cli", "cmd/dengbei/term", "node/config", "node/durable", "node/officer/review", "node/rpc", "registry/certificatepdf", "registry/text/locale",
 		},
 		"cmd/dengbei/internal/submission": {
 			"cmd/dengbei/internal/acl", "cmd/dengbei/internal/help", "cmd/dengbei/internal/winservice",
@@ -223,9 +223,9 @@ func arrows() map[string][]string {
 			"node/rpc", "node/client/sheet", "node/use", "registry/...",
 		},
 		"cmd/dengbei/internal/imports": {
-			"registry/typed", // --leaves is read as the console reads it
+			"registry/text/typed", // --leaves is read as the console reads it
 			"cmd/dengbei/internal/cli", "cmd/dengbei/internal/submission", "cmd/dengbei/term", "node/nodepb", "node/rpc", "node/client/sheet",
-			"registry/delivery", "registry/page", "registry/reconciliation",
+			"registry/inspection/delivery", "registry/papers/page", "registry/papers/reconciliation",
 		},
 		"cmd/dengbei/internal/backup": {
 			"node/recipient", "chunkstore", "cmd/dengbei/internal/cli", "cmd/dengbei/internal/record", "cmd/dengbei/internal/upload", "cmd/dengbei/term",
@@ -236,18 +236,18 @@ func arrows() map[string][]string {
 			"registry/certificate",
 			"cmd/dengbei/internal/backup", "cmd/dengbei/internal/cli", "cmd/dengbei/loopback", "cmd/dengbei/term", "node", "node/officer/access",
 			"node/officer/account", "node/status/alarm", "node/config", "node/console", "node/client/doctor", "node/client/gateway", "node/identity", "node/logbook",
-			"node/nodepb", "node/rpc", "node/client/sheet", "registry", "registry/divisionlist", "registry/registrypb",
+			"node/nodepb", "node/rpc", "node/client/sheet", "registry", "registry/text/divisionlist", "registry/registrypb",
 		},
 		"cmd/dengbei/internal/demo": {
 			"chunkstore", "chunkstore/digest", "chunkstore/repository", "cmd/dengbei/internal/backup", "cmd/dengbei/internal/cli",
 			"cmd/dengbei/internal/submission", "cmd/dengbei/internal/upload", "cmd/dengbei/loopback", "cmd/dengbei/term", "node/config",
-			"node/console", "node/client/launch", "node/nodepb", "node/rpc", "node/officer/staff", "registry/certificatepdf", "registry/fournature",
-			"registry/intake", "registry/locale", "cmd/dengbei/internal/help",
+			"node/console", "node/client/launch", "node/nodepb", "node/rpc", "node/officer/staff", "registry/certificatepdf", "registry/inspection/fournature",
+			"registry/intake", "registry/text/locale", "cmd/dengbei/internal/help",
 		},
 		"cmd/dengbei": {
 			"cmd/dengbei/...", "node", "node/officer/account", "node/identity", "node/recipient", "node/rpc", "node/version", "registry",
 		},
-		"cmd/dengbei-verify": {"chunkstore/digest", "registry/certificate", "registry/item", "registry/reconciliation", "registry/timestamp", "registry/tlog"},
+		"cmd/dengbei-verify": {"chunkstore/digest", "registry/certificate", "registry/item", "registry/papers/reconciliation", "registry/timestamp", "registry/tlog"},
 
 		// Outside the product: they start it, measure it or check its files, and nothing imports them.
 		"deploy/...": {"deploy/bench/process", "deploy/bench/report", "deploy/e2e/network", "deploy/internal/netns", "deploy/internal/startup", "deploy/internal/synthetic", "node", "node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},

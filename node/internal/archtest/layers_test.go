@@ -64,23 +64,23 @@ func nodeArrows() map[string][]string {
 		table[name] = slices.Clone(allowed)
 		allowed = append(allowed, name)
 	}
-	table["node/internal/host/declaration"] = []string{"node/nodepb", "registry/locale"}                 // clients link it
-	table["node/internal/host/areacode"] = []string{"registry", "registry/registrypb", "registry/typed"} // the console links it
-	table["node/internal/host/datadisk"] = []string{"node/durable"}                                      // the configuration links it
+	table["node/internal/host/declaration"] = []string{"node/nodepb", "registry/text/locale"}                 // clients link it
+	table["node/internal/host/areacode"] = []string{"registry", "registry/registrypb", "registry/text/typed"} // the console links it
+	table["node/internal/host/datadisk"] = []string{"node/durable"}                                           // the configuration links it
 	// Registration must not depend on the derived catalogue and index.
 	const ingest = "node/internal/accession/ingest"
 	derived := []string{"records", "itemindex", "search"}
 	table[ingest] = slices.DeleteFunc(table[ingest], func(name string) bool { return slices.Contains(derived, path.Base(name)) })
 	// The parts of the render worker read files and know nothing of the node.
 	const render = "node/internal/render"
-	table[render] = []string{render + "/document", render + "/textdiff", "registry/certificatepdf", "registry/delivery"}
+	table[render] = []string{render + "/document", render + "/textdiff", "registry/certificatepdf", "registry/inspection/delivery"}
 	table[render+"/document"] = []string{render + "/fonts", render + "/ofd", render + "/office", render + "/textdiff", render + "/tiff", "registry/...",
 		render + "/pdffonts"}
 	table["node/internal/accession/importplan"] = append(table["node/internal/accession/importplan"], render+"/tiff") // it counts pages
 	table[render+"/pdffonts"] = nil
 	table[render+"/tiff"] = nil
 	table[render+"/ofd"] = []string{render + "/fonts", "registry/..."}
-	table[render+"/office"] = []string{render + "/numfmt", render + "/textdiff", "registry/delivery"}
+	table[render+"/office"] = []string{render + "/numfmt", render + "/textdiff", "registry/inspection/delivery"}
 	table[render+"/textdiff"] = []string{render + "/numfmt"}
 	table[render+"/numfmt"] = nil
 	table[render+"/fonts"] = []string{"registry/certificatepdf"}

@@ -430,7 +430,7 @@ func TestNames(t *testing.T) {
 		t.Error(breach)
 	}
 	for name, want := range map[string]int{
-		"registry/apply.go": 0, "node/internal/x.go": 0, "node/pkg/x.go": 1, "scripts/x.sh": 1, "cmd/dengbei/util/x.go": 1, "registry/testdata/pkg/x": 0,
+		"registry/apply.go": 0, "node/internal/x.go": 0, "node/pkg/x.go": 1, "scripts/x.sh": 1, "cmd/dengbei/util/x.go": 1, "registry/internal/testdata/pkg/x": 0,
 		"registry/common.go": 0,
 	} {
 		if got := checkNames([]string{name}); len(got) != want {

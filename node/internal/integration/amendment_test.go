@@ -15,8 +15,8 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
 )
 

@@ -17,7 +17,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/holdings/clamd"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

@@ -22,9 +22,9 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/nodepb"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
-	"dengbei/registry/structure/structuretest"
 )
 
 // convertedAs registers a PDF with some text as the conversion of the first item of a record. Its note is as a release wrote it.

@@ -25,10 +25,10 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/appraisal"
 )
 
 func TestConversionLeavesTheOriginal(t *testing.T) {

@@ -15,8 +15,8 @@ import (
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/drill"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/drill"
 	"dengbei/registry/registrypb"
 )
 

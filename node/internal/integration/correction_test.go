@@ -28,10 +28,10 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/use"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
+	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )

@@ -28,9 +28,9 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/use"
 	"dengbei/registry"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/structure/structuretest"
 )
 
 // counter is a centre that holds four items: an opened one of four pages in three files, an opened text, a closed one and a trade secret.

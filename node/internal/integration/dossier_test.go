@@ -15,8 +15,8 @@ import (
 	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/supervision"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/supervision"
 )
 
 func TestDossier(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"dengbei/node/client/handover"
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
-	"dengbei/registry/form"
+	"dengbei/registry/papers/form"
 )
 
 // What all packages say stands on the forms; what differs has no place there.

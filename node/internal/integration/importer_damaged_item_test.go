@@ -11,7 +11,7 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 )
 
 // damageAnswer returns the request to take in the item in row 3.

@@ -17,7 +17,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/item"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 	"dengbei/registry/registrypb"
 )
 

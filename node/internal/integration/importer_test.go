@@ -26,7 +26,7 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 	"dengbei/registry/registrypb"
 )
 

@@ -11,10 +11,10 @@ import (
 	"dengbei/node/internal/accession/importreport"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/nodepb"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/structure/structuretest"
 )
 
 func TestAReportCountsTheRegistryApartFromThePlan(t *testing.T) {

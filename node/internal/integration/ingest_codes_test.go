@@ -14,7 +14,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/fixture"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )

@@ -14,7 +14,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/trust/approval"
 	"dengbei/node/rpc"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

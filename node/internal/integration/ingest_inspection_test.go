@@ -13,8 +13,8 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/fixture"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
-	"dengbei/registry/structure/structuretest"
 )
 
 func TestAUnitIsHeldToItsOwnScheme(t *testing.T) {

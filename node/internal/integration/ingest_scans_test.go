@@ -14,9 +14,9 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/trust/approval"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
-	"dengbei/registry/structure/structuretest"
 )
 
 // scanFindings gives a submission turns until it has a report, and returns what X-2 says of its scans.

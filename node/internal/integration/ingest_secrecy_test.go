@@ -17,9 +17,9 @@ import (
 	"dengbei/node/internal/trust/approval"
 	"dengbei/node/logbook"
 	"dengbei/node/rpc"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
-	"dengbei/registry/structure/structuretest"
 )
 
 // scanOf returns an image from which the OCR of restartWithOCR reads a text. It fails on an empty one.

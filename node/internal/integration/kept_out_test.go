@@ -18,7 +18,7 @@ import (
 	"dengbei/node/internal/people/dualcontrol"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )

@@ -14,8 +14,8 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/search"
 	"dengbei/node/nodepb"
+	"dengbei/registry/inspection/transfer"
 	"dengbei/registry/intake"
-	"dengbei/registry/transfer"
 )
 
 func TestYearsFromAnOldPackingSlipAreShownNowhere(t *testing.T) {

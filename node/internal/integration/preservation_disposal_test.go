@@ -23,10 +23,10 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
 )
 

@@ -14,9 +14,9 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/appraisal"
 )
 
 func TestEveryFormPassesItsInspectionWithoutDestroyedItems(t *testing.T) {

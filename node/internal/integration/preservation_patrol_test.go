@@ -23,7 +23,7 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )

@@ -17,7 +17,7 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/account"
-	"dengbei/registry/plan"
+	"dengbei/registry/papers/plan"
 	"dengbei/registry/registrypb"
 )
 

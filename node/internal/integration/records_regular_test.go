@@ -12,8 +12,8 @@ import (
 	"dengbei/node/internal/people/units"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/annual"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/annual"
 )
 
 func TestRegularDeliveries(t *testing.T) {

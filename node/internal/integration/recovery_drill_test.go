@@ -6,7 +6,7 @@ import (
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
-	"dengbei/registry/drill"
+	"dengbei/registry/papers/drill"
 	"dengbei/registry/registrypb"
 )
 

@@ -11,7 +11,7 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/store/storage"
-	"dengbei/registry/drill"
+	"dengbei/registry/papers/drill"
 )
 
 // The shares were made before the second repository. The fourth is made after a recovery, when the present sealing key is in no escrow.

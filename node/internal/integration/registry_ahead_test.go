@@ -21,8 +21,8 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/drill"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/drill"
 	"dengbei/registry/registrypb"
 )
 

@@ -23,8 +23,8 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
-	"dengbei/registry/structure/structuretest"
 )
 
 func TestReplacedFilesDoNotGoToAReader(t *testing.T) {

@@ -24,9 +24,9 @@ import (
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
+	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
 )
 

@@ -27,10 +27,10 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
-	"dengbei/registry/appraisal"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
-	"dengbei/registry/reconciliation"
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/papers/appraisal"
+	"dengbei/registry/papers/reconciliation"
 )
 
 // volumePDF has five pages, each with a word of its own.

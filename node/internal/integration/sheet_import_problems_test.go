@@ -16,7 +16,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 // pagedProblems gives one problem on each page.
@@ -90,7 +90,7 @@ func TestImportProblems(t *testing.T) {
 func TestKindsNameSheetsAsTheReportNamesThem(t *testing.T) {
 	for _, lang := range locale.Languages() {
 		messages, err := locale.Load(os.DirFS("../../status/message"), lang)
-		report, err2 := locale.Load(os.DirFS("../../../registry/reconciliation"), lang)
+		report, err2 := locale.Load(os.DirFS("../../../registry/papers/reconciliation"), lang)
 		if err := errors.Join(err, err2); err != nil {
 			t.Fatal(err)
 		}

@@ -29,10 +29,10 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
 	"dengbei/registry/certificate"
-	"dengbei/registry/form"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/appraisal"
+	"dengbei/registry/papers/form"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )

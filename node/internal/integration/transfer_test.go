@@ -18,9 +18,9 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/structure/structuretest"
 )
 
 const unitID = "330000/unit"

@@ -26,8 +26,8 @@ import (
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
-	"dengbei/registry/structure/structuretest"
 )
 
 // viewable receives and inspects a submission of the unit. Each record is given as paths and contents in turn, by path.

@@ -21,9 +21,9 @@ import (
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/trust/approval"
 	"dengbei/registry"
+	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/structure/structuretest"
 )
 
 // arrival is an item with one finding, or with none. Each way in gives it a second file of its own.

@@ -19,10 +19,10 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
-	"dengbei/registry/drill"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/appraisal"
+	"dengbei/registry/papers/drill"
 	"dengbei/registry/registrypb"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 // convertWith runs a shell script in the place of Ghostscript, and returns what it wrote as its result.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 type extractCase struct {

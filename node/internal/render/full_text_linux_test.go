@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"testing"
 
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 func TestOCRGoesOnWhereItWasStopped(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/image/font/opentype"
 
 	"dengbei/node/internal/render/document"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 func blankSample(fonts []*opentype.Font, seed uint64, paper color.Color) samplePage {

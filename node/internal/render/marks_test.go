@@ -17,8 +17,8 @@ import (
 
 	"dengbei/chunkstore/chunktest"
 	"dengbei/node/internal/render/document"
-	"dengbei/registry/fournature"
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 var (

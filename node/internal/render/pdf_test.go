@@ -16,7 +16,7 @@ import (
 	"golang.org/x/image/font/gofont/goregular"
 
 	"dengbei/chunkstore/chunktest"
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 // The tests in this file are long because the first of them may have to compile the PDF engine.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 var (

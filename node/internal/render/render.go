@@ -19,7 +19,7 @@ import (
 
 	"dengbei/node/internal/render/document"
 	"dengbei/registry/certificatepdf"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // Errors that describe a file. Trying again gives the same result. Any other error is that of the context, of reading the content, or of

@@ -16,7 +16,7 @@ import (
 	"testing/iotest"
 	"time"
 
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 // startService starts an instance for each connection as systemd does, but confines none. It returns the newest instance.

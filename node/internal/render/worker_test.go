@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 // watched calls a function before each read but the first, which tells the kind of the file.

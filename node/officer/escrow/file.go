@@ -15,7 +15,7 @@ import (
 	"filippo.io/age/armor"
 
 	"dengbei/node/identity"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Envelope is the holder of the third share of two people: a sealed envelope with a slip from each. No account can have this name, and it

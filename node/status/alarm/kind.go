@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 )
 
 // Kind says what is wrong, and with that what to do. The values stand in files, metrics and messages: add, never rename.

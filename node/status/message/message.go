@@ -16,7 +16,7 @@ import (
 	"unicode/utf8"
 
 	"dengbei/registry/life"
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 //go:embed locale/*.json

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 const centreShape = `[0-9]{6}(?:-[0-9]+)?`

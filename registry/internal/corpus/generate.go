@@ -14,7 +14,7 @@ import (
 	"strings"
 	"unicode/utf16"
 
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 // pdf returns a PDF 1.4 file of one page. Its metadata comes early, so that a file that is cut off is still recognised.

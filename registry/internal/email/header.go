@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/simplifiedchinese"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Package mime refuses or garbles what Chinese mail programs write: raw GBK, parameters in GBK or without quotes, and characters that are

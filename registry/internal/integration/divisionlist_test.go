@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"dengbei/registry"
-	"dengbei/registry/divisionlist"
 	"dengbei/registry/registrypb"
+	"dengbei/registry/text/divisionlist"
 )
 
 func describe(c divisionlist.Changes) string {

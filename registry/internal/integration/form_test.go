@@ -12,8 +12,8 @@ import (
 	"testing"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/registry/form"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/papers/form"
 )
 
 var update = flag.Bool("update", false, "write the golden pages anew")

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"dengbei/registry/plan"
+	"dengbei/registry/papers/plan"
 )
 
 func example() *plan.Plan {

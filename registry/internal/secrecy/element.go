@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // element is an open element of an XML document.

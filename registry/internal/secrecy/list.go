@@ -6,7 +6,7 @@ import (
 	"dengbei/registry/internal/checkbox"
 	"dengbei/registry/internal/clip"
 	"dengbei/registry/internal/table"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Position is where a mark stands. Only what its format can tell is set.

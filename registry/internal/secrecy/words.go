@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 
 	"dengbei/registry/internal/checkbox"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Parts of the patterns, which match text from [normalise].

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Cause is why a cell that is not empty cannot be read.

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"dengbei/registry/internal/codepage"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // replacement stands for bytes that do not decode.

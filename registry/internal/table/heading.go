@@ -6,7 +6,7 @@ import (
 	"strings"
 	"sync"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Elements of DA/T 46 that the layout of a catalogue depends on.

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // maxHeadingRow is how many rows that are not empty may stand above the headings.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // KeptName returns the element of a column that is kept under its heading, so that no later reader takes it for a usual one.

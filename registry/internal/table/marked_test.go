@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 func TestQuickSearchEqualsItsDefinition(t *testing.T) {

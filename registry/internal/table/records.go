@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // records reads XML that has an element for each entry, and one in that for each cell. Each kind of entry gives a sheet. What holds for

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // The entries of 文件目录.XML and 案卷目录.XML.

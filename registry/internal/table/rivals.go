@@ -7,7 +7,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Elements of which the strictest column counts, and not one of them. [Level] is another.

@@ -10,7 +10,7 @@ import (
 	"unicode/utf8"
 
 	"dengbei/registry/internal/checkbox"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // LevelCell is a cell that has a classified level.

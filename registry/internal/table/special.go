@@ -8,7 +8,7 @@ import (
 	"strings"
 	"sync"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 //go:embed special.txt

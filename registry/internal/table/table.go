@@ -12,7 +12,7 @@ import (
 	"fmt"
 	"strings"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Limits of a table.

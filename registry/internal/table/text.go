@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // text reads separated values, or the markup that programs save under the name of a workbook.

@@ -8,7 +8,7 @@ import (
 	"regexp"
 
 	"dengbei/registry/internal/codepage"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // StreamHeadBytes is how much of a file [IsXML] wants.

@@ -8,7 +8,7 @@ import (
 	"io"
 	"strings"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // maxTokenBytes bounds a tag or a text of a large XML file.

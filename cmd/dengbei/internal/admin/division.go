@@ -15,8 +15,8 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/divisionlist"
 	"dengbei/registry/registrypb"
+	"dengbei/registry/text/divisionlist"
 )
 
 func divisionCommand(a *cli.App) *cobra.Command {

@@ -17,8 +17,8 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/drill"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/drill"
+	"dengbei/registry/papers/page"
 	"dengbei/registry/tlog"
 )
 

@@ -15,8 +15,8 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/page"
-	"dengbei/registry/plan"
+	"dengbei/registry/papers/page"
+	"dengbei/registry/papers/plan"
 )
 
 func planCommand(a *cli.App) *cobra.Command {

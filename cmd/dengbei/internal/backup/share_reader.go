@@ -15,7 +15,7 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/node/identity"
 	"dengbei/node/officer/escrow"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // ShareReader opens share files of every release, with what a command's flags name.

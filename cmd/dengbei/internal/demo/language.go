@@ -7,7 +7,7 @@ import (
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/internal/help"
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 //go:embed timeline.zh-CN.json

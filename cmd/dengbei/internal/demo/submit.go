@@ -20,7 +20,7 @@ import (
 	"dengbei/cmd/dengbei/internal/upload"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

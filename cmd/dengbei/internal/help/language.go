@@ -7,7 +7,7 @@ import (
 	"strings"
 	"sync"
 
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 // Chinese reports whether the environment asks for Chinese messages in UTF-8.

@@ -17,8 +17,8 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/page"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/page"
+	"dengbei/registry/papers/reconciliation"
 )
 
 // addLanguage adds --lang, which is checked before the command does anything.

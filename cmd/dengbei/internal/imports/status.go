@@ -13,7 +13,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 )
 
 type statusView struct {

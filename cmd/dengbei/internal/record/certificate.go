@@ -21,9 +21,9 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/certificatepdf"
+	"dengbei/registry/text/typed"
 	"dengbei/registry/timestamp"
 	"dengbei/registry/tlog"
-	"dengbei/registry/typed"
 )
 
 func certificateCommand(a *cli.App) *cobra.Command {

@@ -20,8 +20,8 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
 	"dengbei/registry/certificate"
+	"dengbei/registry/papers/appraisal"
 )
 
 func disposalCommand(a *cli.App) *cobra.Command {

@@ -17,7 +17,7 @@ import (
 	"dengbei/node/client/sheet"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/appraisal"
+	"dengbei/registry/papers/appraisal"
 )
 
 func disposalDueCommand(a *cli.App) *cobra.Command {

@@ -14,7 +14,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/item"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 )
 
 type purgeView struct {

@@ -11,7 +11,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 func recordInspectCommand(a *cli.App) *cobra.Command {

@@ -11,7 +11,7 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	reader "dengbei/registry/delivery"
+	reader "dengbei/registry/inspection/delivery"
 )
 
 // selection is which records a list, an export or a count is about.

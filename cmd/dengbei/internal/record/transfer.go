@@ -18,8 +18,8 @@ import (
 	"dengbei/node/recipient"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/form"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/form"
 )
 
 func transferCommand(a *cli.App) *cobra.Command {

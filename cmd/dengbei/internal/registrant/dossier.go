@@ -14,8 +14,8 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/page"
-	"dengbei/registry/supervision"
+	"dengbei/registry/papers/page"
+	"dengbei/registry/papers/supervision"
 )
 
 type dossierView struct {

@@ -23,8 +23,8 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/annual"
-	reader "dengbei/registry/delivery"
+	reader "dengbei/registry/inspection/delivery"
+	"dengbei/registry/papers/annual"
 )
 
 func reportCommand(a *cli.App) *cobra.Command {

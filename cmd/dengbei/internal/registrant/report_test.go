@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dengbei/registry"
-	"dengbei/registry/annual"
+	"dengbei/registry/papers/annual"
 )
 
 const filledForm = "登记表: dengbei-annual/1\n年度: 2026\n案卷数: 2\n件数: 40\n电子档案件数: 30\n电子档案数据量: 1.5\n数字档案室: 是\n"

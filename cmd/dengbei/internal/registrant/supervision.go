@@ -15,7 +15,7 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/supervision"
+	"dengbei/registry/papers/supervision"
 )
 
 func supervisionCommand(a *cli.App) *cobra.Command {

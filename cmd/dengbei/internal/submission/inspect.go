@@ -24,10 +24,10 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/config"
 	"dengbei/registry/certificate"
-	reader "dengbei/registry/delivery"
-	"dengbei/registry/fournature"
+	reader "dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/reading"
 	"dengbei/registry/intake"
-	"dengbei/registry/reading"
 )
 
 // inspectOptions are the flags of inspect.

@@ -15,9 +15,9 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry/certificate"
-	"dengbei/registry/form"
-	"dengbei/registry/fournature"
-	"dengbei/registry/page"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/papers/form"
+	"dengbei/registry/papers/page"
 )
 
 func submissionFormCommand(a *cli.App) *cobra.Command {

@@ -9,7 +9,7 @@ import (
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 func TestReportText(t *testing.T) {

@@ -23,7 +23,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	reader "dengbei/registry/delivery"
+	reader "dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 )
 

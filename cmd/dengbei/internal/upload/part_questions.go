@@ -13,9 +13,9 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/reading"
 	"dengbei/registry/intake"
-	"dengbei/registry/reading"
 )
 
 // questions searches the files of a part under their announced names. Each question has the ordinal of its record in the submission.

@@ -16,7 +16,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	reader "dengbei/registry/delivery"
+	reader "dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 )
 

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"dengbei/cmd/dengbei/term"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/reading"
 	"dengbei/registry/intake"
-	"dengbei/registry/reading"
 )
 
 // questions searches the files for what the centre will ask an officer about. Those that come later are known by their names only.

@@ -16,9 +16,9 @@ import (
 	"dengbei/cmd/dengbei/internal/clitest"
 	"dengbei/cmd/dengbei/packing"
 	"dengbei/node/nodepb"
-	reader "dengbei/registry/delivery"
+	reader "dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/reading"
 	"dengbei/registry/intake"
-	"dengbei/registry/reading"
 )
 
 func TestAPackageBringsItsStatementAndIsStillWarnedOf(t *testing.T) {

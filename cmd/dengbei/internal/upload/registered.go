@@ -9,7 +9,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/nodepb"
-	reader "dengbei/registry/delivery"
+	reader "dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 )
 

@@ -12,8 +12,8 @@ import (
 
 	"dengbei/cmd/dengbei/packing"
 	"dengbei/cmd/dengbei/term"
-	reader "dengbei/registry/delivery"
-	"dengbei/registry/fournature"
+	reader "dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

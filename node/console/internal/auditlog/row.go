@@ -11,7 +11,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 //go:embed locale/*.json

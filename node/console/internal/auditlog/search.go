@@ -18,7 +18,7 @@ import (
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Console is what a search needs of the console that shows it. Texts are in the reader's language.

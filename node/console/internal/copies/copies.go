@@ -11,7 +11,7 @@ import (
 	"dengbei/node/console/internal/verdict"
 	"dengbei/node/nodepb"
 	"dengbei/registry/certificate"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 )
 
 // Page is what the template shows.

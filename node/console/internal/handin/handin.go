@@ -16,10 +16,10 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/registry/certificate"
-	"dengbei/registry/delivery"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
+	packages "dengbei/registry/inspection/reading"
 	"dengbei/registry/intake"
-	packages "dengbei/registry/reading"
 )
 
 // folder is what the browser says of one.

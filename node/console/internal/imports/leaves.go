@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"dengbei/node/nodepb"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // showLeaves puts saved ones into the form.

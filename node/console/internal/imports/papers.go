@@ -6,7 +6,7 @@ import (
 	"dengbei/node/client/sheet"
 	"dengbei/node/console/internal/routine"
 	"dengbei/node/nodepb"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 )
 
 // download begins with its first byte, so that an earlier failure gets a page.

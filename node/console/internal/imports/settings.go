@@ -14,7 +14,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Until a plan is made, the settings exist only in the form: each step carries the fields of the other.

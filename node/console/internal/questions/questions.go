@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"dengbei/node/nodepb"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

@@ -9,7 +9,7 @@ import (
 	"dengbei/node/internal/host/weburl"
 	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 func addressJobs() []Job {

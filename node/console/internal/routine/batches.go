@@ -6,7 +6,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 func batchJobs() []Job {

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dengbei/node/nodepb"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/item"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
+	"dengbei/registry/papers/appraisal"
 )
 
 // itemVerdicts adds the items that are due to a form, record by record, and returns what was chosen for them.

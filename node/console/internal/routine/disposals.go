@@ -12,7 +12,7 @@ import (
 	"dengbei/node/console/internal/offered"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
+	"dengbei/registry/papers/appraisal"
 )
 
 func disposalJobs() []Job {

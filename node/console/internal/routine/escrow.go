@@ -10,8 +10,8 @@ import (
 	"dengbei/node/console/internal/sharefile"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
-	"dengbei/registry/drill"
-	"dengbei/registry/plan"
+	"dengbei/registry/papers/drill"
+	"dengbei/registry/papers/plan"
 )
 
 func escrowJobs() []Job {

@@ -9,7 +9,7 @@ import (
 	"dengbei/node/internal/host/areacode"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 func memberJobs() []Job {

@@ -10,7 +10,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 func openingJobs() []Job {

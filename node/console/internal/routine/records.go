@@ -10,7 +10,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 func recordJobs() []Job {

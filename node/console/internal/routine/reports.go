@@ -10,7 +10,7 @@ import (
 
 	"dengbei/node/client/sheet"
 	"dengbei/node/nodepb"
-	"dengbei/registry/annual"
+	"dengbei/registry/papers/annual"
 )
 
 func reportJobs() []Job {

@@ -10,7 +10,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 //go:embed locale/*.json

@@ -7,8 +7,8 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/nodepb"
-	"dengbei/registry/locale"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/locale"
+	"dengbei/registry/text/typed"
 )
 
 func settingsJobs() []Job {

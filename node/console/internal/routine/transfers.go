@@ -10,7 +10,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/recipient"
 	"dengbei/registry"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/officer/escrow"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Upload is a share file of any release, with what opens it. Its methods return the key of a text as their problem.

@@ -7,7 +7,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/node/status/alarm"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 )
 
 // Safety answers whether the records are safe. The node has decided what counts: see [nodepb.RepositorySafety].

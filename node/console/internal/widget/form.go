@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/host/beijing"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Form declares the fields of a job and reads them. Each method adds a field and returns its typed value, which counts only if

@@ -26,8 +26,8 @@ import (
 	"dengbei/registry/certificate"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
+	"dengbei/registry/text/typed"
 	"dengbei/registry/tlog"
-	"dengbei/registry/typed"
 )
 
 // Config is what a [Checker] works with.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // rule pairs the values that have the same key. The empty key pairs nothing.

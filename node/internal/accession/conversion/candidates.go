@@ -13,7 +13,7 @@ import (
 	"dengbei/node/internal/render"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"

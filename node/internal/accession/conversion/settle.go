@@ -11,7 +11,7 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/logbook"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

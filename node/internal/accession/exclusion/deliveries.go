@@ -12,7 +12,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/internal/store/storage"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )

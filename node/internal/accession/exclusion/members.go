@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/structure"
 	"dengbei/registry/intake"
-	"dengbei/registry/structure"
 )
 
 // Member is a file within another, at any depth. Without a name it is the outer file itself.

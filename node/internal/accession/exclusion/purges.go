@@ -15,7 +15,7 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )

@@ -8,7 +8,7 @@ import (
 	"sync"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )

@@ -13,7 +13,7 @@ import (
 	"dengbei/node/logbook"
 	"dengbei/node/status/message"
 	"dengbei/registry/intake"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 	"dengbei/registry/registrypb"
 )
 

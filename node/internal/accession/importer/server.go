@@ -23,7 +23,7 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 )
 
 // Server is the gRPC services Imports, ImportChecks and ImportChanges.

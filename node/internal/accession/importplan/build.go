@@ -20,7 +20,7 @@ import (
 	"dengbei/node/internal/host/heap"
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Build makes the plan for a source and replaces file with it, durably. If it fails, the earlier plan stays. progress, if set, is told the

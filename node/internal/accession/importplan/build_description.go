@@ -4,10 +4,10 @@ import (
 	"regexp"
 	"slices"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // keptPrefix stands before the name of a cell that is kept as it is written, and does not count as its field.

@@ -9,7 +9,7 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // A row that gets a code now had another key before: in releases up to 0.5, or under other settings. Registrations, exclusions and answers

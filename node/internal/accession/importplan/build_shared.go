@@ -9,7 +9,7 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Items that share a file are registered in one record, and all or none of them: the file must not come in while one of them stays out.

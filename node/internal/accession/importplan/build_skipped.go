@@ -5,7 +5,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // lines returns how many rows of its catalogue an entry has: more than one if there is a row for each file.

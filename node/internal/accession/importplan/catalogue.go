@@ -15,8 +15,8 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
-	"dengbei/registry/typed"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/text/typed"
 )
 
 // maxCellMemory is what the cells of all catalogues of an import may take unpacked: a million rows of some twenty columns.

@@ -13,7 +13,7 @@ import (
 	"strings"
 
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // memoFile is the .dbt or .fpt file of a dBASE catalogue, and as much a part of the plan as that.

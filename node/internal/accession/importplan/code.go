@@ -10,7 +10,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // noCodes is the setting by which no code is made, and no fonds is taken from the code of a volume.

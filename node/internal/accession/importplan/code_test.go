@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"dengbei/node/internal/holdings/itemlist"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/item"
 )
 

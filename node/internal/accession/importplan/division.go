@@ -8,7 +8,7 @@ import (
 
 	"dengbei/node/internal/host/clip"
 	"dengbei/node/nodepb"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )

@@ -6,7 +6,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Group is the items of one fonds, year and retention term.

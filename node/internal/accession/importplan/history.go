@@ -12,7 +12,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // An item's key changes with a corrected code or, without a code, with any path. So a row with a new key is compared with the registered

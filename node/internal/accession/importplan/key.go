@@ -12,7 +12,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Key identifies an item by its archival code or, without one, by the paths of its files.

@@ -11,8 +11,8 @@ import (
 	"unicode"
 
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
-	"dengbei/registry/typed"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/text/typed"
 )
 
 // matcher gives each file of a source its row, by one rule. It holds the keys of the rows, and of the files only their numbers.

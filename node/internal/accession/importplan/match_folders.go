@@ -6,7 +6,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Names of folders that state a fonds, a year or a retention term, with their words joined.

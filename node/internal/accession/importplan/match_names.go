@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // names serves rows that name their files. It has a place for each ending of such a name, by hash, since there may be ten million.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // A catalogue without codes and paths is matched by the rule that finds files for most of some sample rows.

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"dengbei/node/nodepb"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/item"
 )
 

@@ -12,8 +12,8 @@ import (
 	"dengbei/node/internal/host/heap"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/delivery"
-	"dengbei/registry/typed"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/text/typed"
 )
 
 // Limits of a preview.

@@ -10,7 +10,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // Elements of DA/T 46 that a plan depends on.

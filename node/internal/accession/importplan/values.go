@@ -10,8 +10,8 @@ import (
 	"dengbei/node/internal/host/beijing"
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
-	"dengbei/registry/typed"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/text/typed"
 )
 
 // The other fields with coded values, beside [fieldRetention].

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 )
 

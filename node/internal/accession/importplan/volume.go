@@ -8,7 +8,7 @@ import (
 	"strconv"
 
 	"dengbei/node/status/message"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // volume is the rows of one 案卷, with what the source has below its name.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dengbei/node/status/message"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // settleVolumes gives the items of each volume their pages, or finds why the volume does not add up.

@@ -9,8 +9,8 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
-	"dengbei/registry/typed"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/text/typed"
 )
 
 // A cover, a list of contents and an end sheet are scanned, but have no page numbers. Only staff say how many of them a volume has: a

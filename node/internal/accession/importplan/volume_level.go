@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // An item inherits a description only from the one row that is its volume for certain. A secrecy level holds for it from any row that may be.

@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/delivery"
-	"dengbei/registry/typed"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/text/typed"
 )
 
 // A mixed table has the rows of volumes among those of their items.

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"dengbei/node/status/message"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // namedBy reports whether a name in the settings means a sheet: the path or the name of its catalogue, perhaps with a blank and its own.

@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 func TestAnUncheckedVolumeWithARestrictedItemWaitsForItsOwnLeaves(t *testing.T) {

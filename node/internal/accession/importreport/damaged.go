@@ -6,7 +6,7 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/registry"
 	"dengbei/registry/item"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 	"dengbei/registry/registrypb"
 )
 

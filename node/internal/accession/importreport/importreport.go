@@ -16,7 +16,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/reconciliation"
+	"dengbei/registry/papers/reconciliation"
 	"dengbei/registry/registrypb"
 )
 

@@ -7,8 +7,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/store/storage"
-	"dengbei/registry/annual"
 	"dengbei/registry/intake"
+	"dengbei/registry/papers/annual"
 )
 
 // form reads the form of an annual report out of the quarantine. What is wrong with it matches [annual.ErrForm].

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"dengbei/registry/certificate"
-	"dengbei/registry/delivery"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

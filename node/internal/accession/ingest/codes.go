@@ -6,7 +6,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/filelist"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

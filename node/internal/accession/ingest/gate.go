@@ -10,8 +10,8 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/registry"
+	"dengbei/registry/inspection/reading"
 	"dengbei/registry/intake"
-	"dengbei/registry/reading"
 )
 
 // maxAtGate is how many packages are read at the gate at a time, each of another unit: a reader may take some hundred megabytes.

@@ -13,7 +13,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/logbook"
 	"dengbei/node/status/message"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
 )

@@ -5,7 +5,7 @@ import (
 	"path"
 	"slices"
 
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/item"
 )
 

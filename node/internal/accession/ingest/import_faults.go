@@ -16,8 +16,8 @@ import (
 	"dengbei/node/internal/holdings/itemlist"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

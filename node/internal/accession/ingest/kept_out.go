@@ -10,7 +10,7 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

@@ -7,7 +7,7 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/status/message"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

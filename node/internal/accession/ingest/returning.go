@@ -10,7 +10,7 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/approval"
 	"dengbei/node/rpc"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"dengbei/node/internal/holdings/inspection"
-	"dengbei/registry/delivery"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
 )
 
 // noteDroppedMapping leaves a bag to an officer if it came without a mapping, and the one that is saved for its unit would read some of

@@ -6,9 +6,9 @@ import (
 
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/trust/approval"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/structure"
 	"dengbei/registry/intake"
-	"dengbei/registry/structure"
 )
 
 // readsEveryPage reports whether OCR goes beyond the first two pages of each item. It does where a policy may decide, since no officer

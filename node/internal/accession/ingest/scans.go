@@ -18,11 +18,11 @@ import (
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/reading"
+	"dengbei/registry/inspection/structure"
 	"dengbei/registry/intake"
-	"dengbei/registry/reading"
-	"dengbei/registry/structure"
 )
 
 // OCR is [render.Renderer.ReadHeads].

@@ -30,9 +30,9 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
+	"dengbei/registry/inspection/reading"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
-	"dengbei/registry/reading"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )

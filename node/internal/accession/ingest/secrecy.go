@@ -12,7 +12,7 @@ import (
 	"dengbei/node/logbook"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

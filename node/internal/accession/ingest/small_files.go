@@ -11,10 +11,10 @@ import (
 	"sync"
 	"sync/atomic"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/reading"
+	"dengbei/registry/inspection/structure"
 	"dengbei/registry/intake"
-	"dengbei/registry/reading"
-	"dengbei/registry/structure"
 )
 
 // search is what need not be searched again in a submission.

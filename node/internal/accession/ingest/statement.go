@@ -7,7 +7,7 @@ import (
 	"errors"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

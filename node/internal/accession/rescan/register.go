@@ -11,7 +11,7 @@ import (
 	"dengbei/node/internal/holdings/inspection"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 )
 

@@ -25,8 +25,8 @@ import (
 	"dengbei/node/status/alarm"
 	"dengbei/node/status/message"
 	"dengbei/registry"
+	"dengbei/registry/papers/supervision"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/supervision"
 )
 
 // alarmsTimeout is how long the table waits for all centres together.

@@ -8,7 +8,7 @@ import (
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
-	"dengbei/registry/drill"
+	"dengbei/registry/papers/drill"
 	"dengbei/replication/carrier"
 )
 

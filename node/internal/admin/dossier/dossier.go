@@ -26,10 +26,10 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
-	"dengbei/registry/drill"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/drill"
+	"dengbei/registry/papers/page"
+	"dengbei/registry/papers/supervision"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/supervision"
 )
 
 //go:embed page.html

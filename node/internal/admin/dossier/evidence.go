@@ -15,10 +15,10 @@ import (
 	"dengbei/node/logbook"
 	"dengbei/node/officer/account"
 	"dengbei/registry"
-	"dengbei/registry/drill"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/drill"
+	"dengbei/registry/papers/supervision"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/supervision"
 )
 
 type measurement struct {

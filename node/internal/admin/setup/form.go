@@ -20,7 +20,7 @@ import (
 	"dengbei/node/officer/account"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // way is how a centre comes to be.

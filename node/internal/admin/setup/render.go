@@ -11,7 +11,7 @@ import (
 
 	"dengbei/node/internal/host/weburl"
 	"dengbei/node/status/message"
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 // prefix is the path below which the web port serves the set-up pages.

@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/identity"
 	"dengbei/node/officer/account"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // The number of people that the form takes. More can be added later.

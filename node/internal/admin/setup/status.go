@@ -14,7 +14,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/officer/account"
 	"dengbei/registry"
-	recoveryplan "dengbei/registry/plan"
+	recoveryplan "dengbei/registry/papers/plan"
 )
 
 // Pages serves the rest of the set-up on the node's web port, below /setup/.

@@ -12,7 +12,7 @@ import (
 	"dengbei/node/internal/accession/importer"
 	"dengbei/node/internal/accession/importplan"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // mark is a digest by which an item is recognised.

@@ -10,7 +10,7 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"

@@ -21,9 +21,9 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/item"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 )
 
 //go:embed catalogue.html

@@ -22,9 +22,9 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
 	"dengbei/registry/catalogue"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
 	"dengbei/registry/tlog"
 )

@@ -9,7 +9,7 @@ import (
 
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )

@@ -17,8 +17,8 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/appraisal"
 	"dengbei/registry/item"
+	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
 )
 

@@ -14,11 +14,11 @@ import (
 	"dengbei/node/internal/holdings/records"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // termEnd is when a retention term ends, in milliseconds. The two that are no instants are later than all others.

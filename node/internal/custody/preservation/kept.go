@@ -20,9 +20,9 @@ import (
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/rpc"
 	"dengbei/registry/catalogue"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/reading"
 	"dengbei/registry/intake"
-	"dengbei/registry/reading"
 	"dengbei/registry/registrypb"
 )
 

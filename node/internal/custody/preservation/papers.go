@@ -13,7 +13,7 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry/appraisal"
+	"dengbei/registry/papers/appraisal"
 	"dengbei/registry/registrypb"
 )
 

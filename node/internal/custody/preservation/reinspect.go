@@ -23,7 +23,7 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 	"dengbei/replication"

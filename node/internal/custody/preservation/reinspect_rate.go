@@ -9,7 +9,7 @@ import (
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/status/message"
 	"dengbei/registry/catalogue"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 	"dengbei/registry/registrypb"
 )
 

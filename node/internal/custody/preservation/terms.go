@@ -13,7 +13,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry/catalogue"
-	"dengbei/registry/reading"
+	"dengbei/registry/inspection/reading"
 	"dengbei/registry/registrypb"
 )
 

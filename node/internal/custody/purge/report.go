@@ -15,7 +15,7 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 )
 
 //go:embed report.html

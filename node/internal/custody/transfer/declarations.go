@@ -13,11 +13,11 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // declaration is what article 21 of 《电子档案管理办法》 wants with each item beside its opening opinion.

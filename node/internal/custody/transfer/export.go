@@ -26,10 +26,10 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/delivery"
-	"dengbei/registry/form"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
+	"dengbei/registry/papers/form"
 	"dengbei/registry/registrypb"
 )
 

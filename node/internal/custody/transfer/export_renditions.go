@@ -13,10 +13,10 @@ import (
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/holdings/visibility"
 	"dengbei/registry"
+	names "dengbei/registry/inspection/transfer"
 	"dengbei/registry/item"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
-	names "dengbei/registry/transfer"
 )
 
 // writeItem writes an item with its present files. Replaced ones go among the other files, where no collection system takes them for it.

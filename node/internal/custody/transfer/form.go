@@ -20,10 +20,10 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/certificate"
-	"dengbei/registry/form"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/form"
+	"dengbei/registry/papers/page"
 	"dengbei/registry/registrypb"
 )
 

@@ -19,10 +19,10 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/form"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/form"
 	"dengbei/registry/registrypb"
 )
 

@@ -16,11 +16,11 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/store/filestore"
 	"dengbei/node/internal/store/storedbag"
+	names "dengbei/registry/inspection/transfer"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/restored"
-	names "dengbei/registry/transfer"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 const (

@@ -26,7 +26,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 	"dengbei/registry/tlog"
 	"dengbei/replication/carrier"
 )

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"dengbei/registry/drill"
-	"dengbei/registry/plan"
+	"dengbei/registry/papers/drill"
+	"dengbei/registry/papers/plan"
 )
 
 const (

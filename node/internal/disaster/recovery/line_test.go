@@ -3,8 +3,8 @@ package recovery
 import (
 	"testing"
 
-	"dengbei/registry/drill"
-	"dengbei/registry/plan"
+	"dengbei/registry/papers/drill"
+	"dengbei/registry/papers/plan"
 )
 
 func TestOnlyLongTrialsMeasureTheLine(t *testing.T) {

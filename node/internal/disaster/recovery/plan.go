@@ -12,7 +12,7 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/plan"
+	"dengbei/registry/papers/plan"
 	"dengbei/registry/registrypb"
 )
 

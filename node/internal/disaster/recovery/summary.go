@@ -7,7 +7,7 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/nodepb"
 	"dengbei/registry"
-	"dengbei/registry/drill"
+	"dengbei/registry/papers/drill"
 )
 
 // EscrowState returns none, outdated, departed, uncollected, uncopied or held, and "" if that cannot be found out. The alarms then name the cause.

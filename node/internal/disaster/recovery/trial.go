@@ -13,7 +13,7 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/drill"
+	"dengbei/registry/papers/drill"
 	"dengbei/registry/registrypb"
 )
 

@@ -16,7 +16,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 // ErrAddress is returned for an address that is not on this machine: records are sent to it in the clear.

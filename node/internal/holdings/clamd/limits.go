@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 )
 
 // probeDepth is beyond any daemon's MaxRecursion, which is 17 unless it was raised.

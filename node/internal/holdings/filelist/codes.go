@@ -9,9 +9,9 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // CodeKey is what the catalogue finds an archival code (档号) by, as it finds a file by its digest.

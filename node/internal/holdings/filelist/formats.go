@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"dengbei/registry/catalogue"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/registrypb"
 )
 

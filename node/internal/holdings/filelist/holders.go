@@ -14,7 +14,7 @@ import (
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Codes says which current item has an archival code. It is for one inspection, decision or correction, in one goroutine.

@@ -10,9 +10,9 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/holdings/clamd"
-	"dengbei/registry/delivery"
-	"dengbei/registry/fournature"
-	"dengbei/registry/typed"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/text/typed"
 )
 
 var errNoRoots = errors.New("no certificate in PEM is in it")

@@ -8,7 +8,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/internal/holdings/clamd"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/timestamp/timestamptest"
 )
 

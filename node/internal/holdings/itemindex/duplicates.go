@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // duplicates is [match.page] for [Query.Duplicates]. It goes through the sort keys of the visible codes, so the index keeps nothing for it.

@@ -11,7 +11,7 @@ import (
 	"strings"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strconv"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )

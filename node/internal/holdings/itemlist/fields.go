@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"strconv"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // defaults returns what a record says of all its items. The strictest of its labels counts.

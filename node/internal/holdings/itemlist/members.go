@@ -12,7 +12,7 @@ import (
 	"dengbei/chunkstore/restore"
 	"dengbei/node/internal/store/storedbag"
 	"dengbei/node/internal/trust/keyring"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"

@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/transfer"
 	"dengbei/registry/intake"
-	"dengbei/registry/transfer"
 )
 
 // Up to release 0.5, `dengbei pack` wrote 年 behind any number that a packing slip gave as the term. Its packages do not name their

@@ -8,7 +8,7 @@ import (
 
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // StatedPages are the numbers of pages that a catalogue gives, each 0 if it gives none.

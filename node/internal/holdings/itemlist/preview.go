@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"dengbei/node/internal/store/storage"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"

@@ -9,10 +9,10 @@ import (
 
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/status/message"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Holder is one of the items that share a file.

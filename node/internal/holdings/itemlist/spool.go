@@ -9,7 +9,7 @@ import (
 	"os"
 
 	"dengbei/node/internal/store/storage"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )

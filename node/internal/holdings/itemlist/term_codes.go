@@ -14,11 +14,11 @@ import (
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/rpc"
 	"dengbei/registry"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Releases up to 0.5 took any number under 保管期限 for years, and certified it so. Only a record's files still tell 1 from 1年.

@@ -8,7 +8,7 @@ import (
 
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // UncheckedVolumes returns the ordinals of each volume whose pages an import may have given to the wrong items. It goes by the registered

@@ -3,7 +3,7 @@ package itemlist
 import (
 	"slices"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Elements that an import gives to items which share files of their volume. docs/formats/items.md specifies them.

@@ -5,10 +5,10 @@ import (
 	"encoding/json"
 
 	"dengbei/registry"
-	"dengbei/registry/form"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
+	"dengbei/registry/papers/form"
 	"dengbei/registry/registrypb"
 )
 

@@ -22,7 +22,7 @@ import (
 	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/catalogue"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 	"dengbei/registry/life"
 	"dengbei/registry/registrypb"

@@ -18,7 +18,7 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/registrypb"
 )
 

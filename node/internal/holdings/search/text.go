@@ -15,7 +15,7 @@ import (
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/store/payload"
 	"dengbei/registry"
-	"dengbei/registry/fournature"
+	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
 )

@@ -11,7 +11,7 @@ import (
 
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 //go:embed divisions.txt

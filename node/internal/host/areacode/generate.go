@@ -15,7 +15,7 @@ import (
 	"slices"
 
 	"dengbei/registry"
-	"dengbei/registry/divisionlist"
+	"dengbei/registry/text/divisionlist"
 )
 
 const heading = `# The divisions of China that are in use: code, name and parent. Written by generate.go; do not edit.

@@ -12,7 +12,7 @@ import (
 
 	"github.com/emmansun/gmsm/smx509"
 
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // Read returns the certificates in a file that [typed.PEM] can read. A damaged one is an error. Keys and text between them are skipped.

@@ -7,7 +7,7 @@ import (
 	"fmt"
 	"sync"
 
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 // Entry is what people read about a two-officer method, in one language.

@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/types/descriptorpb"
 
 	"dengbei/node/nodepb"
-	"dengbei/registry/locale"
+	"dengbei/registry/text/locale"
 )
 
 func TestEveryMethodIsDeclared(t *testing.T) {

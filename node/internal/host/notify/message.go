@@ -10,7 +10,7 @@ import (
 
 	"dengbei/node/config"
 	"dengbei/node/status/alarm"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 )
 
 //go:embed locale/*.json

@@ -15,7 +15,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"dengbei/node/status/message"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 const maxUploadBytes = 64 << 10

@@ -14,8 +14,8 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
-	"dengbei/registry/divisionlist"
 	"dengbei/registry/registrypb"
+	"dengbei/registry/text/divisionlist"
 )
 
 // What a second officer can be asked to read, in rows.

@@ -21,8 +21,8 @@ import (
 	"dengbei/node/internal/host/call"
 	"dengbei/node/internal/host/declaration"
 	"dengbei/registry/certificate"
-	"dengbei/registry/locale"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
+	"dengbei/registry/text/locale"
 )
 
 // The catalogue describes a request by its method's name, and a message inside it by its type's name. For a KEY of these it has:

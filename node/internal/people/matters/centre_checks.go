@@ -13,8 +13,8 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/papers/supervision"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/supervision"
 )
 
 // A check of a lower centre is a matter of the higher one, whose steps are also sealed to the lower. Only the higher centre may register steps,

@@ -22,8 +22,8 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 	"dengbei/registry"
+	"dengbei/registry/papers/supervision"
 	"dengbei/registry/registrypb"
-	"dengbei/registry/supervision"
 )
 
 // Config is what a [Service] works with.

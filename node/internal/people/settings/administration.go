@@ -22,8 +22,8 @@ import (
 	"dengbei/node/officer/account"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry/fournature"
-	"dengbei/registry/typed"
+	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/text/typed"
 )
 
 // Administration answers the calls of the Administration service.

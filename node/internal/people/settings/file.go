@@ -16,7 +16,7 @@ import (
 	"dengbei/node/config"
 	"dengbei/node/durable"
 	"dengbei/node/rpc"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // file is the configuration file as a YAML tree, so that a change keeps its comments and its other keys.

@@ -19,7 +19,7 @@ import (
 	"dengbei/node/internal/host/cafile"
 	"dengbei/node/internal/host/weburl"
 	"dengbei/node/officer/account"
-	"dengbei/registry/typed"
+	"dengbei/registry/text/typed"
 )
 
 // provider is a client of the provider for one call. Nothing is cached: sign-ins are rare, and a new secret or key then needs no restart.

@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"dengbei/node/internal/render/office"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // readCompound reads the binary formats of Word, Excel and PowerPoint, which WPS Office writes too.

@@ -18,7 +18,7 @@ import (
 
 	"dengbei/node/internal/host/clip"
 	"dengbei/node/internal/render/fonts"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // Errors that describe a file; see package render.

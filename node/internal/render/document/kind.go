@@ -11,8 +11,8 @@ import (
 
 	"dengbei/node/internal/render/office"
 	"dengbei/node/internal/render/tiff"
-	"dengbei/registry/delivery"
-	"dengbei/registry/structure"
+	"dengbei/registry/inspection/delivery"
+	"dengbei/registry/inspection/structure"
 )
 
 // Kind is how a file is read.

@@ -9,7 +9,7 @@ import (
 	"path"
 	"strings"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // Limits of an e-mail with all that it forwards.

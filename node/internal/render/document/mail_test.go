@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"dengbei/node/internal/render/fonts"
-	"dengbei/registry/structure/structuretest"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 // mailWith returns a message with attachments, given as names and contents.

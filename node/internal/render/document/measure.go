@@ -20,7 +20,7 @@ import (
 	"dengbei/node/internal/render/office"
 	"dengbei/node/internal/render/textdiff"
 	"dengbei/registry/certificatepdf"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 const (

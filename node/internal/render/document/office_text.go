@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"dengbei/node/internal/render/office"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // otherText heads the text that has no place among the paragraphs or cells.

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // pastedPictures returns the pictures of an Office file, except icons. Metafiles and embedded files are among them, with a kind that is

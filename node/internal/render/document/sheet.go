@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"dengbei/node/internal/render/office"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // sheet is one table of a workbook.

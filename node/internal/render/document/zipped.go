@@ -12,7 +12,7 @@ import (
 	"strings"
 
 	"dengbei/node/internal/render/ofd"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // openZipped tells the formats that are ZIP files apart by their members.

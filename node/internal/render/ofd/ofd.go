@@ -1,7 +1,7 @@
 // Package ofd reads OFD documents (GB/T 33190-2016): the text of a page, and the page as a PDF for a PDF engine to draw.
 //
 // It covers text, images, paths, clips, templates, annotations, composite objects and the pictures of seals. It does not verify seals;
-// registry/structure does. Lengths are millimetres, with y growing downwards.
+// registry/inspection/structure does. Lengths are millimetres, with y growing downwards.
 package ofd
 
 import (
@@ -16,7 +16,7 @@ import (
 	"strconv"
 	"strings"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"golang.org/x/crypto/cryptobyte"
 	"golang.org/x/crypto/cryptobyte/asn1"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // seals draws the pictures of the seals that are stamped on the page.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/richardlehane/mscfb"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // maxNesting bounds documents within documents.

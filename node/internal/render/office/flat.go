@@ -14,7 +14,7 @@ import (
 
 	"github.com/beevik/etree"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 const xmlProlog = `(?s)^\s*(<\?.*?\?>\s*|<!--.*?-->\s*)*<(\w+:)?`

@@ -9,7 +9,7 @@ import (
 
 	"github.com/beevik/etree"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 var htmlTag = regexp.MustCompile(`(?i)<(html|body|div|p|table|span|br|h\d|[uo]l|img)[\s/>]`)

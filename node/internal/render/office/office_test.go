@@ -8,7 +8,7 @@ import (
 	"github.com/beevik/etree"
 	"github.com/xuri/excelize/v2"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 const rtfFields = `{\rtf1 a{\field{\*\fldinst IF {\field{\*\fldinst DATE}{\fldrslt 1}} = 2}{\fldrslt 2009}}\chdate\par{\field{\*\fldinst PAGE}{\fldrslt 7}}}`

@@ -9,7 +9,7 @@ import (
 
 	"github.com/beevik/etree"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // odfFields are the fields that display their content (OpenDocument 1.3 part 3, section 7).

@@ -6,7 +6,7 @@ import (
 	"github.com/beevik/etree"
 	"golang.org/x/net/html"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 var (

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"dengbei/node/internal/render/numfmt"
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 // Sheets returns the sheets of a workbook with their cells as they are displayed. A number that its format hides is shown too.

@@ -15,7 +15,7 @@ import (
 	"github.com/beevik/etree"
 	"golang.org/x/net/html/charset"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 )
 
 const maxPartBytes = 128 << 20

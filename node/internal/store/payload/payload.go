@@ -14,7 +14,7 @@ import (
 	"os"
 	"path"
 
-	"dengbei/registry/delivery"
+	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/intake"
 )
 

@@ -11,7 +11,7 @@ import (
 	"dengbei/node/internal/host/throughput"
 	"dengbei/node/status/alarm"
 	"dengbei/node/status/message"
-	"dengbei/registry/page"
+	"dengbei/registry/papers/page"
 	"dengbei/replication"
 )
 

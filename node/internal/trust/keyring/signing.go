@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"dengbei/registry"
-	"dengbei/registry/supervision"
+	"dengbei/registry/papers/supervision"
 	"dengbei/registry/tlog"
 )
 
