@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"io"
-	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -253,7 +252,12 @@ func arrows() map[string][]string {
 		"deploy/...": {"deploy/bench/process", "deploy/bench/report", "deploy/e2e/network", "deploy/internal/netns", "deploy/internal/startup", "deploy/internal/synthetic", "node", "node/...", "chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/..."},
 		"docs/...":   {},
 	}
-	maps.Copy(table, nodeArrows())
+	for name, allowed := range nodeArrows() {
+		if _, stricter := table[name]; !stricter {
+			table[name] = allowed
+		}
+	}
+
 	// These import nothing of ours, and are open to their whole tree; the last one to all trees.
 	leaves := []string{"registry/internal/beijing", "registry/internal/checkbox", "registry/internal/clip", "node/internal/host/beijing", "node/internal/host/clip",
 		"node/internal/host/stall", "node/internal/host/diskspace", "registry/internal/codepage",

@@ -18,23 +18,24 @@ type group struct {
 func nodeGroups() []group {
 	return []group{
 		{"host", []string{"declaration", "areacode", "incident", "job", "datadisk", "datadir", "throughput", "call", "reserve",
-			"programs", "forwarded", "webcert", "cafile", "syslog", "heap"}},
+			"programs", "forwarded", "webcert", "cafile", "oversight", "syslog", "heap", "links", "notify", "tracing"}},
 		{"render", []string{"."}},
-		{"trust", []string{"signer", "keyring", "approval", "ledger", "chain", "replica"}},
-		{"store", []string{"volumes", "objectstore", "filestore", "fetch", "snapshotpath", "storedbag", "earlyread", "orderhandoff", "storage", "loss", "payload", "guard"}},
-		{"network", []string{"reach", "corroboration", "checkpoint", "cluster", "witnessing", "integrity", "offsite"}},
-		{"holdings", []string{"inspection", "scheduling", "visibility", "recordinfo", "suspect", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
+		{"trust", []string{"vouch", "signer", "keyring", "approval", "ledger", "chain", "replica"}},
+		{"store", []string{"assignment", "volumes", "objectstore", "filestore", "fetch", "snapshotpath", "storedbag", "earlyread", "orderhandoff", "storage", "loss", "payload", "guard"}},
+		{"network", []string{"gossip", "witness", "reach", "corroboration", "checkpoint", "cluster", "witnessing", "integrity", "offsite"}},
+		{"holdings", []string{"clamd", "inspection", "scheduling", "visibility", "recordinfo", "suspect", "certificates", "itemlist", "filelist", "records", "scantext", "itemindex", "search"}},
 		{"people", []string{"sso", "features", "staffing", "superior", "browserkey", "units", "matters", "succession", "dualcontrol", "successor", "settings"}},
 		{"accession", []string{"importfolder", "importplan", "importreport", "exclusion", "amendment", "series", "ingest", "conversion", "rescan", "importer"}},
-		{"access", []string{"verification", "papercheck", "retrieval", "viewer"}},
+		{"access", []string{"dispatch", "verification", "papercheck", "retrieval", "viewer"}},
 		{"custody", []string{"preservation", "transfer", "opening", "correction", "carryover", "purge"}},
 		{"disaster", []string{"snapshot", "replacement", "recovery", "offline", "readiness", "rollback", "reinstate", "reseal", "decisions"}},
-		{"admin", []string{"setup", "centres", "dossier", "move"}},
+		{"admin", []string{"metrics", "setup", "centres", "dossier", "move"}},
 		{"wiring", []string{"base", "."}},
 
 		// Only tests use these.
 		{"fixture", []string{".", "storagetest", "servicetest"}},
 		{"integration", []string{"."}},
+		{"archtest", []string{"."}},
 	}
 }
 
@@ -53,9 +54,8 @@ func nodeLayers() []string {
 func nodeArrows() map[string][]string {
 	allowed := []string{
 		"chunkstore", "chunkstore/...", "registry", "registry/...", "replication", "replication/...",
-		"node/officer/account", "node/status/alarm", "node/internal/store/assignment", "node/internal/holdings/clamd", "node/config", "node/consensus", "node/client/coverage", "node/internal/access/dispatch",
-		"node/durable", "node/officer/escrow", "node/internal/network/gossip", "node/identity", "node/internal/host/links", "node/nodepb", "node/rpc", "node/use",
-		"node/internal/network/witness", "node/officer/access", "node/logbook", "node/internal/host/oversight", "node/internal/trust/vouch", "node/officer/review",
+		"node/config", "node/consensus", "node/durable", "node/identity", "node/logbook", "node/nodepb", "node/rpc", "node/use",
+		"node/officer/access", "node/officer/account", "node/officer/escrow", "node/officer/review", "node/status/alarm", "node/client/coverage",
 		"node/client/handover", "node/client/sheet", "docs/formats", // some papers are printed by the node
 	}
 	table := map[string][]string{}

@@ -57,3 +57,32 @@ func TestGroupsAreDescribedInOrder(t *testing.T) {
 		t.Errorf("docs/architecture.md has the groups %q; want %q", got, want)
 	}
 }
+
+// Whoever lists node or registry sees what the architecture page describes, and can take it in at a glance.
+func TestFoldersAreFewAndDescribed(t *testing.T) {
+	const mostFolders = 15
+	page, err := os.ReadFile(filepath.Join(root(t), "docs", "architecture.md"))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	for _, tree := range []string{"node", "registry"} {
+		var folders []string
+		for _, file := range files(t) {
+			if parts := strings.Split(file, "/"); len(parts) > 2 && parts[0] == tree && !slices.Contains(folders, parts[1]) {
+				folders = append(folders, parts[1])
+			}
+		}
+		if len(folders) > mostFolders {
+			t.Errorf("%s has %d folders; at most %d: put a new package into a group", tree, len(folders), mostFolders)
+		}
+
+		_, table, _ := strings.Cut(string(page), "\n| in `"+tree+"` |")
+		table, _, _ = strings.Cut(table, "\n\n")
+		for _, folder := range folders {
+			if !strings.Contains(table, "`"+folder+"`") {
+				t.Errorf("docs/architecture.md does not describe %s/%s", tree, folder)
+			}
+		}
+	}
+}
