@@ -27,6 +27,7 @@ const (
 type run struct {
 	id        uint64
 	explained uint64            // the count up to which the heartbeats of other runs are this disk's own past
+	watched   uint64            // the ID of the earlier run that a member has heard to its end; 0 if none has
 	heartbeat *nodepb.Heartbeat // the newest that was stored; nil before the first
 	beatAt    time.Time
 	contactAt time.Time // when a member last answered
@@ -111,20 +112,23 @@ func (s *Service) hasWatched(id string) bool {
 // its restrictions. Any other leaves the question open, once while this server runs, so that it has no veto.
 func (s *Service) heedHeartbeat(id string, e *nodepb.ServerEvidence) {
 	shown := e.GetHeartbeat()
-	knowsAll := e.GetWatched() && !shown.GetWithdrawalsWait()
 
-	asks := false
+	isLater, asks := false, false
 	s.note(id, func(w *witness) {
 		s.noticeResume()
 		known := s.thisRun.explained
 		if shown.GetRun() == s.thisRun.id {
 			known = max(known, s.kept.of(s.c.ServerID).Heartbeat.GetCount())
+		} else if e.GetWatched() {
+			s.thisRun.watched = shown.GetRun()
 		}
 		if shown.GetCount() <= known || shown.GetCount() > maxHeartbeats {
 			return
 		}
 
-		s.thisRun.explained = shown.GetCount()
+		isLater, s.thisRun.explained = true, shown.GetCount()
+		isWatched := e.GetWatched() || shown.GetRun() == s.thisRun.watched // one that has stopped meanwhile may have a later heartbeat
+		knowsAll := isWatched && !shown.GetWithdrawalsWait()
 		if asks = !knowsAll && !w.hasAsked; asks {
 			w.hasAsked = true
 			s.confirmation.SeenLaterBy = id
@@ -134,6 +138,9 @@ func (s *Service) heedHeartbeat(id string, e *nodepb.ServerEvidence) {
 	if asks {
 		s.c.Log.Warn("a member has seen this server run later than its disk shows", "centre", id)
 		s.storeQuestion()
+	}
+	if isLater { // beyond it, or the next start would ask again
+		s.beat()
 	}
 }
 
