@@ -1,10 +1,13 @@
 package node
 
 import (
+	"bytes"
+	"os"
 	"testing"
 	"time"
 
 	"dengbei/node/internal/fixture"
+	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/nodepb"
 	"dengbei/registry/registrypb"
@@ -136,4 +139,30 @@ func TestPartnerThatIsBeingReplacedIsWaitedFor(t *testing.T) {
 	founder.stop()
 	founder.start()
 	wantRefusal(t, "giving out", founder.givesOut(), "witness.unconfirmed")
+}
+
+// A centre that joins a server which was put back gets its registry from that server.
+func TestNewMemberDoesNotEndTheWait(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	founder, partner := all[0], all[1]
+	partner.stop()
+	founder.stop()
+	founder.start()
+
+	third := founder.admit("330200", false)
+	founder.awaitExchange(third)
+	wantRefusal(t, "giving out beside a new member", founder.givesOut(), "witness.unwitnessed")
+
+	await(t, "the stored question", func() bool {
+		stored, _ := os.ReadFile(datadir.Positions.Path(founder.cfg))
+		return bytes.Contains(stored, []byte("ran_alone"))
+	})
+	founder.stop()
+	founder.start()
+	founder.awaitExchange(third)
+	wantRefusal(t, "giving out after a further start", founder.givesOut(), "witness.unwitnessed")
+	founder.ruleOutRollback()
+	fixture.Must(t, founder.givesOut())
 }

@@ -380,7 +380,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 	})
 	s.Decisions = &decisions.Server{
 		Member: p.Network.GetMember(), Keys: c.Keys, Ledger: c.Ledger, AuditDir: datadir.AuditLogs.Path(c.Config, c.ServerID), Approval: s.Retrieval.Approval,
-		Rollback: p.Rollback,
+		Rollback: p.Rollback, Confirmed: s.Witnessing.DropQuestion,
 	}
 	s.Resealing = reseal.New(reseal.Config{Node: c.Config, Log: c.Log, Keys: c.Keys, Ledger: c.Ledger, Refill: s.Catalogue.Refill})
 	s.SingleSignOn = sso.New(c.Config, p.Accounts, c.Log)

@@ -31,6 +31,9 @@ type Server struct {
 	Rollback *rollback.Store
 	AuditDir string // of this server's audit log
 
+	// Confirmed is told when officers have entered again what a recovery may have lost.
+	Confirmed func()
+
 	// Approval says who has approved an access request, and what it gives to whom.
 	Approval func(*registrypb.Use) (by, what string, _ error)
 }
@@ -141,6 +144,7 @@ func (s *Server) Confirm(ctx context.Context, req *nodepb.ConfirmLaterDecisionsR
 		if err := s.Ledger.Gaps().Confirm(); err != nil {
 			return nil, err
 		}
+		s.Confirmed()
 	}
 	return s.Show(ctx, nil)
 }

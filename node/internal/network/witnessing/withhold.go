@@ -29,9 +29,10 @@ type question struct {
 
 // confirmation is what speaks for this server since its start or its last resume.
 type confirmation struct {
-	awaited  bool // it had other members then, and none has answered
-	question      // only an officer can answer it
-	ruledOut bool // an officer has said that it was not put back
+	awaited  bool     // it had other members then, and none has answered
+	members  []string // of that time; a later one knows only what this server has told it
+	question          // only an officer can answer it
+	ruledOut bool     // an officer has said that it was not put back
 }
 
 // awaitConfirmation is called with s.mu held. A lone centre has nobody to wait for.
@@ -39,7 +40,8 @@ func (s *Service) awaitConfirmation() {
 	if s.callWait == 0 { // without a peer port nobody could answer
 		return
 	}
-	s.confirmation = confirmation{awaited: s.hasOthers(), question: s.kept.of(s.c.ServerID).Question}
+	members, _ := s.memberIDs()
+	s.confirmation = confirmation{awaited: s.hasOthers(), members: members, question: s.kept.of(s.c.ServerID).Question}
 }
 
 // hasOthers counts a centre whose new server has yet to enrol.
@@ -52,12 +54,25 @@ func (s *Service) hasOthers() bool {
 	return err != nil || len(replaced) > 0
 }
 
+// awaitsBesideNewMember reports whether a member has joined while this server waits. It would pass for a witness after the next start.
+// s.mu is held.
+func (s *Service) awaitsBesideNewMember() bool {
+	if !s.confirmation.awaited || s.confirmation.ruledOut {
+		return false
+	}
+
+	members, _ := s.memberIDs()
+	return slices.ContainsFunc(members, func(id string) bool { return id != s.c.ServerID && !slices.Contains(s.confirmation.members, id) })
+}
+
 // noteAnswer comes after all else that a member has about this server was taken in.
 func (s *Service) noteAnswer(id string, e *nodepb.ServerEvidence) {
 	s.heedHeartbeat(id, e)
 	s.note(id, func(w *witness) {
 		w.contradicts = e.GetRefusedAsLeader()
-		s.confirmation.awaited = s.confirmation.awaited && w.contradicts
+		if !w.contradicts && slices.Contains(s.confirmation.members, id) {
+			s.confirmation.awaited = false
+		}
 		s.thisRun.contactAt = time.Now()
 	})
 	s.keepHeartbeat(id, e.GetWitness().GetHeartbeat())
@@ -72,7 +87,8 @@ func (s *Service) storeQuestion() {
 	s.mu.Lock()
 	s.noticeResume()
 	open := s.confirmation.question
-	open.RanAlone = open.RanAlone || hasOthers && time.Since(s.thisRun.contactAt) >= s.aloneAfter
+	runsAlone := hasOthers && time.Since(s.thisRun.contactAt) >= s.aloneAfter
+	open.RanAlone = open.RanAlone || runsAlone || s.awaitsBesideNewMember()
 	serves := s.callWait > 0
 	s.mu.Unlock()
 
@@ -100,13 +116,13 @@ func (s *Service) Unconfirmed() bool {
 	return s.confirmation.question != question{} || (s.confirmation.awaited || contradicted) && !s.confirmation.ruledOut
 }
 
-// Unwitnessed reports whether only an officer's word ends the wait, and names a member that has seen this server run later, if any.
+// Unwitnessed reports whether the members in reach cannot end the wait, and names a member that has seen this server run later, if any.
 func (s *Service) Unwitnessed() (is bool, seenLaterBy string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
 	s.noticeResume()
-	return s.confirmation.question != question{}, s.confirmation.SeenLaterBy
+	return s.confirmation.question != question{} || s.awaitsBesideNewMember(), s.confirmation.SeenLaterBy
 }
 
 // RuleOutRollback takes an officer's word. It is not stored, since a snapshot would bring it back. Proof still stops the server.
@@ -116,14 +132,17 @@ func (s *Service) RuleOutRollback() {
 	}
 
 	s.mu.Lock()
-	s.confirmation.ruledOut = true
+	s.confirmation.ruledOut, s.confirmation.question = true, question{}
 	s.mu.Unlock()
-	s.DropQuestion()
+	s.storeQuestion()
 }
 
-// DropQuestion is for when officers are asked for the lost decisions in another way.
+// DropQuestion is for when officers are asked for the lost decisions in another way. A server that nobody answers goes on waiting.
 func (s *Service) DropQuestion() {
 	s.mu.Lock()
+	if s.awaitsBesideNewMember() {
+		s.confirmation.awaited = false
+	}
 	s.confirmation.question = question{}
 	s.mu.Unlock()
 	s.storeQuestion()
