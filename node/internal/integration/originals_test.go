@@ -50,5 +50,5 @@ func TestOriginalsStayUntilSharesOpenTheirCopy(t *testing.T) {
 	want("without shares", false, true)
 
 	must(t, c.Recovery.Escrow(t.Context(), identity.Secret{1}, 2, 3))
-	want("with a copy and shares", true, false)
+	want("without shares of the CA", false, true)
 }

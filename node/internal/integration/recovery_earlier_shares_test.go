@@ -51,6 +51,30 @@ func (c shareCentre) renew(method func(context.Context, *nodepb.SplitAmongReques
 	c.collect("yi")
 }
 
+func TestFirstSharesCountOnceAPartnerHasTheirBundle(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	c := newShareCentre(t, "jia", "yi")
+	c.Accepted(t, "one")
+	c.Register(t)
+	partner := fixture.MemberOf(t, "330100")
+	partner.Voter = false
+	c.Enrol(t, partner)
+	c.splitAndCollect()
+
+	want := func(when string, elsewhere bool) {
+		t.Helper()
+		onlyHere, err := c.Recovery.FirstBundleOnlyHere()
+		if opens := c.Recovery.SharesOpen(fixture.Owned); err != nil || onlyHere == elsewhere || opens != elsewhere {
+			t.Errorf("%s: only here %t, %v, shares open a copy %t", when, onlyHere, err, opens)
+		}
+	}
+	c.partnerAnswers(nil)
+	want("partner off", false)
+	c.partnerAnswers(c.position())
+	want("partner has caught up", true)
+}
+
 func TestOldSharesAreKeptUntilAPartnerHasTheBundle(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()

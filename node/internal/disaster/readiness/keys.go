@@ -18,6 +18,14 @@ func (a *assessment) checkKeys() error {
 		return err
 	}
 
+	onlyHere, err := a.Recovery.FirstBundleOnlyHere()
+	if err != nil {
+		return err
+	}
+	if onlyHere {
+		a.problem(blocked, onEscrow, message.New("recoverable.bundle_only_here"))
+	}
+
 	split := a.shares.GetCentre()
 	switch {
 	case split == nil:

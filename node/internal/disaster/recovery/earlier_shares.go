@@ -19,11 +19,14 @@ type bundleCopies struct {
 	Servers []string `json:"servers"`
 }
 
-// newBundle is what the shares of a repeated split open. The zero value is none.
+// newBundle is what the shares of a split open. The zero value is none.
 type newBundle struct {
 	number      uint64
 	sinceMillis int64 // registry time from which a recovery would use it
+	first       bool  // there are no earlier shares
 }
+
+func (b newBundle) isRepeated() bool { return b.number != 0 && !b.first }
 
 // newBundles are those of the centre's keys and of the CA.
 type newBundles struct{ centre, ca newBundle }
@@ -41,7 +44,7 @@ func (s *Service) SharesWithAdvice(ctx context.Context) (*nodepb.SharesReply, er
 	}
 
 	waiting, err := s.unreplicated()
-	if err != nil || waiting == (newBundles{}) {
+	if err != nil || !waiting.centre.isRepeated() && !waiting.ca.isRepeated() {
 		return reply, err
 	}
 
@@ -54,10 +57,10 @@ func (s *Service) SharesWithAdvice(ctx context.Context) (*nodepb.SharesReply, er
 		onSet = s.onSetUntil(ctx)
 	}
 	if split := reply.GetCentre(); split != nil {
-		split.KeepEarlier = onSet < waiting.centre.sinceMillis
+		split.KeepEarlier = waiting.centre.isRepeated() && onSet < waiting.centre.sinceMillis
 	}
 	if split := reply.GetCa(); split != nil {
-		split.KeepEarlier = onSet < waiting.ca.sinceMillis
+		split.KeepEarlier = waiting.ca.isRepeated() && onSet < waiting.ca.sinceMillis
 	}
 	return reply, nil
 }
@@ -84,7 +87,13 @@ func KeepEarlier(all *nodepb.SharesReply) bool {
 	return all.GetCentre().GetKeepEarlier() || all.GetCa().GetKeepEarlier()
 }
 
-// unreplicated returns the bundles that follow an earlier one, and that no other member is known to have.
+// FirstBundleOnlyHere reports whether the only bundle of the centre's keys, or of its CA, would burn with this server.
+func (s *Service) FirstBundleOnlyHere() (bool, error) {
+	waiting, err := s.unreplicated()
+	return waiting.centre.first || waiting.ca.first, err
+}
+
+// unreplicated returns the bundles that no other member is known to have.
 func (s *Service) unreplicated() (waiting newBundles, _ error) {
 	all := s.handedOut()
 	others, err := s.otherServers()
@@ -97,6 +106,11 @@ func (s *Service) unreplicated() (waiting newBundles, _ error) {
 		return madeHere && !copied
 	}
 
+	// A first bundle is awaited only at the only voter: any other centre's was committed by a second one.
+	votesAlone, err := s.votesAlone()
+	if err != nil {
+		return waiting, err
+	}
 	ofCA, err := s.ledger.State().CAEscrows()
 	if err != nil {
 		return waiting, err
@@ -105,17 +119,18 @@ func (s *Service) unreplicated() (waiting newBundles, _ error) {
 	if err != nil {
 		return waiting, err
 	}
-	if onlyHere(centre, all.CentreCopies) && followsAnother(centre, ofCA) {
-		waiting.centre = newBundle{centre.GetNumber(), centre.GetRegisteredAtMillis()}
+	if first := !followsAnother(centre, ofCA); onlyHere(centre, all.CentreCopies) && (votesAlone || !first) {
+		waiting.centre = newBundle{centre.GetNumber(), centre.GetRegisteredAtMillis(), first}
 	}
 
 	// A recovery opens the CA that its registry has in force, so a copy from before the successor took over does not count.
-	if len(ofCA) < 2 || !s.cluster.HoldsCA() || all.CA.Successor != "" {
+	first := len(ofCA) < 2
+	if len(ofCA) == 0 || first && !votesAlone || !s.cluster.HoldsCA() || all.CA.Successor != "" {
 		return waiting, nil
 	}
 	ca, err := s.newestEscrow(true, "")
 	if onlyHere(ca, all.CACopies) {
-		waiting.ca = newBundle{ca.GetNumber(), max(ca.GetRegisteredAtMillis(), all.CA.TookOverAtMillis)}
+		waiting.ca = newBundle{ca.GetNumber(), max(ca.GetRegisteredAtMillis(), all.CA.TookOverAtMillis), first}
 	}
 	return waiting, err
 }
@@ -129,6 +144,13 @@ func followsAnother(e *registrypb.Escrow, ofCA []registry.CAEscrow) bool {
 		}
 	}
 	return splits > 1
+}
+
+// votesAlone reports whether this centre has other members, and none of them votes.
+func (s *Service) votesAlone() (bool, error) {
+	members, err := s.ledger.State().Members()
+	otherVoter := func(m *registrypb.Member) bool { return m.GetVoter() && m.GetCode() != s.cfg.Centre }
+	return len(members) > 1 && !slices.ContainsFunc(members, otherVoter), err
 }
 
 func (s *Service) otherServers() (ids []string, _ error) {
@@ -179,6 +201,7 @@ func (s *Service) BundleCopiesJob(ask func(ctx context.Context, ids []string) ma
 	}
 	return job.Job{
 		Name: "bundle-copies", Every: time.Minute, Version: func() uint64 { return s.bundleChanges.Load() },
+		Changed: s.ledger.Changed, Pause: time.Second, // a member may have joined
 		Failure: job.Warn("it is not known whether another centre has what the new shares open"), Run: run,
 	}
 }

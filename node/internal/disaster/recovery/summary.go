@@ -44,11 +44,12 @@ func (s *Service) EscrowState(ctx context.Context) string {
 // SharesOpen reports whether enough people hold shares that would open a copy of a repository if this server were lost. What cannot be
 // read counts as not held, and has its own alarm.
 func (s *Service) SharesOpen(repository string) bool {
-	newest, err := s.newestEscrow(false, "")
-	if err != nil {
+	if onlyHere, err := s.unreplicated(); onlyHere != (newBundles{}) || err != nil {
 		return false
 	}
-	if split := s.statusOf(false, newest, s.handedOut(), nil); !Held(split) && !split.GetEarlierHeld() {
+
+	// Without its CA, the centre that has it cannot come back.
+	if !s.isHeld(false) || s.cluster.HoldsCA() && !s.isHeld(true) {
 		return false
 	}
 
@@ -57,6 +58,17 @@ func (s *Service) SharesOpen(repository string) bool {
 		return false
 	}
 	return slices.Contains(escrowed, s.keys.Own().Recipient().String()) && s.hasPassword(escrowed, repository)
+}
+
+// isHeld reports whether enough people hold shares of the centre's keys, or of the CA.
+func (s *Service) isHeld(ofCA bool) bool {
+	newest, err := s.newestEscrow(ofCA, "")
+	if err != nil {
+		return false
+	}
+
+	split := s.statusOf(ofCA, newest, s.handedOut(), nil)
+	return Held(split) || split.GetEarlierHeld()
 }
 
 // Unheld names the holders whose accounts are closed, and those who have not collected their share. Of a split that another server has
