@@ -180,7 +180,8 @@ func certificatePrintCommand(a *cli.App) *cobra.Command {
 		Long: `Check a certificate and write it as a page for a browser and for A4 paper, with room for a seal, or as a PDF if the name ends in
 .pdf. With --annex proof, QR codes carry the whole
 certificate file: what is read from them, each on a line of its own in a text file, is taken by "certificate verify" and by
-dengbei-verify in place of the file.`,
+dengbei-verify in place of the file.
+The page says what a database dump may lack only if inspection-report.json lies beside the certificate, as in a bundle of evidence.`,
 		Args: cobra.ExactArgs(1),
 		RunE: func(_ *cobra.Command, args []string) error {
 			if policy == "" || out == "" {
@@ -212,6 +213,7 @@ func printCertificate(a *cli.App, file, policy, roots, out string, page certific
 		return fmt.Errorf("certificate %s: %w", file, err)
 	}
 	page.Authority = cmp.Or(page.Authority, cli.AreaOf(held.Authority))
+	page.Caveats = new(certificate.CaveatsBeside(file, held))
 	if now, since, ok := registry.TakenOver(held.Authority); ok {
 		page.Successor, page.Since = now.Code+" "+now.FullName(), since
 	}
