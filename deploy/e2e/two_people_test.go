@@ -415,10 +415,11 @@ func (s *smallCounty) recover(t *testing.T) {
 	s.confirmSheet(c)
 
 	s.as(c, stays, "records/"+s.destroyed).sees("已销毁")
-	s.as(c, stays, "records/"+s.kept+"/certificate").sees("长沙县民政局")
+	s.as(c, stays, "records/"+s.kept+"/certificate").sees("补办决定")
 	s.as(c, stays, "due")
 	s.shot("due-recovered")
 	s.confirmDecisions(c, stays, leaves)
+	s.reload(c, stays, "records/"+s.kept+"/certificate", `document.body.innerText.includes("长沙县民政局")`)
 	s.reload(c, stays, "reader?items="+s.kept+"-0001", `document.querySelector("#reader td")`)
 	request := "uses/" + path.Base(s.b.fill("[name=recipient]", "张桂兰", "[name=purpose]", "补办").click("#reader .main").sees("刘洋").text("location.pathname"))
 	s.as(c, leaves, request).click("[value=approve]")

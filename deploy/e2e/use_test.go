@@ -46,11 +46,6 @@ func TestUse(t *testing.T) {
 	}
 	awaitOffsite(t, all, 1)
 	awaitDisksCompared(t, c)
-	for _, p := range packs(t, n, c, c.Code) {
-		if err := os.Remove(p.path); err != nil {
-			t.Fatal(err)
-		}
-	}
 
 	run := func(into any, who []string, args ...string) error {
 		return n.CLI(t.Context(), into, append(args, who...)...)
@@ -71,6 +66,13 @@ func TestUse(t *testing.T) {
 	}
 	if err := run(&use, archivist, "use", "approve", use.ID); err != nil || use.State != "approved" {
 		t.Fatalf("the archive approves: %+v, %v", use, err)
+	}
+
+	// Only now: showing the labels to the approver has read the record, which would have mended it.
+	for _, p := range packs(t, n, c, c.Code) {
+		if err := os.Remove(p.path); err != nil {
+			t.Fatal(err)
+		}
 	}
 	var plan struct {
 		Files     int
