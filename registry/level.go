@@ -24,7 +24,8 @@ func levelOf(c *registrypb.Command) uint32 {
 	if usesClockLevel(c) {
 		return clockLevel
 	}
-	if c.GetPrepareRemoval().GetReplaced() {
+	enrolled := c.GetEnrolMember().GetMember().GetRemoval() // which Apply ignores, but an older build cannot read
+	if c.GetPrepareRemoval().GetReplaced() || enrolled.GetReplaced() || enrolled.GetClockEndMillis() != 0 {
 		return replacedRemovalLevel
 	}
 	if c.GetReleaseRecords().GetTerms().GetRepeats() != 0 {
