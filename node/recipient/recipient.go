@@ -63,7 +63,8 @@ type Item struct {
 	ModifiedAt time.Time
 	SHA256     digest.Digest // as certified; zero for what describes a bag
 	SM3        digest.Digest
-	Replaced   []Replacement
+
+	replaced *[]Replacement // a pointer keeps the type comparable
 }
 
 // file is an item that has begun.
@@ -82,7 +83,10 @@ func (f *file) compare(sha256, sm3 digest.Digest) error {
 
 // placed returns the entry of a file that has these digests and lies at actual.
 func (f *file) placed(actual string, sha256, sm3 digest.Digest) entry {
-	e := entry{Number: f.Number, Path: f.Path, SizeBytes: f.SizeBytes, SHA256: sha256, SM3: sm3, Replaced: f.Replaced}
+	e := entry{Number: f.Number, Path: f.Path, SizeBytes: f.SizeBytes, SHA256: sha256, SM3: sm3}
+	if f.replaced != nil {
+		e.Replaced = *f.replaced
+	}
 	if actual != f.name {
 		e.As = actual
 	}

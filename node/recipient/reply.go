@@ -36,8 +36,9 @@ func (r *Recipient) Take(m *nodepb.RestoreReply) (err error) {
 func (r *Recipient) nextFile(f *nodepb.RestoredFile) error {
 	it := Item{Number: f.GetNumber(), Path: f.GetPath(), SizeBytes: int64(f.GetSizeBytes()), Offset: int64(f.GetOffset()),
 		Mode: fs.FileMode(f.GetMode()), ModifiedAt: time.UnixMilli(f.GetModifiedAtMillis())}
+	it.replaced = new([]Replacement)
 	for _, x := range f.GetReplaced() {
-		it.Replaced = append(it.Replaced, Replacement{Number: it.Number, Path: path.Join(it.Path, x.GetMember()), Item: x.GetItem(), By: x.GetBy()})
+		*it.replaced = append(*it.replaced, Replacement{Number: it.Number, Path: path.Join(it.Path, x.GetMember()), Item: x.GetItem(), By: x.GetBy()})
 	}
 
 	var err error
