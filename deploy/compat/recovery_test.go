@@ -79,7 +79,7 @@ func (c *storedNetwork) breakIns() func() {
 
 	return func() {
 		c.await(resealed, "record", "show", late)
-		c.await(decisions, "node", "later-decisions")
+		c.await(strings.Replace(decisions, `"restricted": false`, `"restricted": true`, 1), "node", "later-decisions") // until it is checked
 		c.await(`{"state": "suspended"}`, "use", "show", use.ID)
 
 		c.run(c.home, nil, "node", "later-decisions", "--checked", "1")

@@ -5,7 +5,9 @@ package compat
 import (
 	"context"
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -50,6 +52,10 @@ func TestPutBackServerStaysStopped(t *testing.T) {
 		n.putBack(voter, snapshot)
 		voter.Launch(t)
 		n.awaitPutBack(voter)
+		network.Until(t, time.Minute, "the stored proof, which follows the alarm", func(context.Context) error {
+			_, err := os.Stat(filepath.Join(voter.Config.DataDir, "put-back.json"))
+			return err
+		})
 
 		n.KillAll(t)
 		voter.Program = current.program("dengbei")
