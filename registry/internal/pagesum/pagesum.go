@@ -105,7 +105,9 @@ func Open(path string) (*File, error) {
 	} else if head[20] == 0 && !cleared { // with the ID, the byte is damaged
 		return nil, fmt.Errorf("%s: %w", path, ErrUnchecked)
 	} else if !cleared {
-		_ = clearFile(path, f.info.Size()) // the next Open retries; an error would make the caller discard the database
+		if err := clearFile(path, f.info.Size()); err != nil { // in use, it would keep copies of rows that a purge deletes
+			f.Fail(fmt.Errorf("clear the unallocated space of %s: %w", path, err))
+		}
 	}
 	f.size.Store(f.info.Size())
 	databases.Store(f.id, f)

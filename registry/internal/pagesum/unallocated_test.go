@@ -64,3 +64,28 @@ func TestOpenClearsTheFileOfAnEarlierRelease(t *testing.T) {
 		t.Errorf("%v; want the ID set, the sound page cleared and the damaged one unchanged", err)
 	}
 }
+
+func TestAFileThatCannotBeClearedIsNotUsed(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "a.db")
+	if err := Create(path); err != nil {
+		t.Fatal(err)
+	}
+	old, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	clear(old[idOffset:][:len(clearedID)])
+	stamp(old, 0)
+	if err := os.WriteFile(path, append(old, "a page that was cut off"...), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	f, err := Open(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer f.Close()
+	if f.Damage() == nil {
+		t.Error("the database counts as sound, although its unallocated space was not cleared")
+	}
+}
