@@ -28,6 +28,8 @@ var (
 	ErrRunning = consensus.ErrRunning
 	// ErrMove is returned when the data directory is marked for a move, or is the wrong one for a step of it.
 	ErrMove = move.ErrRefused
+	// ErrNewerFormat is returned for a data directory that a later release has changed.
+	ErrNewerFormat = datadir.ErrNewerFormat
 )
 
 type (

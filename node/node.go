@@ -26,6 +26,7 @@ import (
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/papercheck"
 	"dengbei/node/internal/admin/metrics"
+	"dengbei/node/internal/admin/migration"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/disaster/rollback"
 	"dengbei/node/internal/disaster/snapshot"
@@ -188,6 +189,9 @@ func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
 	}
 	onClose(func() error { n.tracer.Close(); return nil })
 	if err := n.open(onClose); err != nil {
+		return err
+	}
+	if err := n.migrate(); err != nil {
 		return err
 	}
 	n.reportRepair()
@@ -362,6 +366,13 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 	n.peers = rpc.NewPeers(n.cred, n.trust, n.cfg.ProxyURL(), n.members.Resolve, n.tracer.Client...)
 	onClose(func() error { n.peers.Close(); return nil })
 	return nil
+}
+
+// migrate comes after open, which locks the directory. Commands on a stopped node leave the format alone: they read nothing that a step
+// changes, and a step that fails must not keep an officer from being rescued.
+func (n *Node) migrate() error {
+	network, _ := n.fsm.State().Network() // without one the level is 0, and all steps run
+	return migration.Run(n.cfg, network.GetLevel(), n.log, n.incidents)
 }
 
 // registeredMember returns this centre as the registry knows it, nil if it does not.

@@ -42,6 +42,9 @@ func run(ctx context.Context, cfg config.Config, web net.Listener, shares replac
 	if err := datadir.CheckPresent(cfg); err != nil {
 		return err
 	}
+	if err := datadir.CheckFormat(cfg); err != nil {
+		return err
+	}
 
 	var repaired *registry.DamageError
 	var previous *config.Config // until the one after it has served

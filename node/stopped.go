@@ -24,6 +24,9 @@ func openStopped(cfg config.Config) (s *stopped, err error) {
 	if err := cfg.CheckDataDir(); err != nil {
 		return nil, err
 	}
+	if err := datadir.CheckFormat(cfg); err != nil {
+		return nil, err
+	}
 	if err := move.Check(cfg); err != nil {
 		return nil, err
 	}

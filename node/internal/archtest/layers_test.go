@@ -29,7 +29,7 @@ func nodeGroups() []group {
 		{"access", []string{"dispatch", "verification", "papercheck", "retrieval", "viewer"}},
 		{"custody", []string{"preservation", "transfer", "opening", "correction", "carryover", "purge"}},
 		{"disaster", []string{"snapshot", "replacement", "recovery", "offline", "readiness", "rollback", "reinstate", "reseal", "decisions"}},
-		{"admin", []string{"metrics", "setup", "centres", "dossier", "move"}},
+		{"admin", []string{"metrics", "setup", "centres", "dossier", "move", "migration"}},
 		{"wiring", []string{"base", "."}},
 
 		// Only tests use these.

@@ -103,7 +103,7 @@ func (s *Services) OpenStores(p *Parts, onClose func(func() error)) (err error) 
 	}
 	onClose(s.Catalogue.Close)
 	s.ScanText = scantext.NewStore(datadir.RecognisedText.Path(c.Config))
-	s.ItemIndex = itemindex.Open(datadir.ItemIndex.Path(c.Config), search.IndexOptions(c.Config, c.Ledger, s.ScanText, func(err error) {
+	s.ItemIndex = itemindex.Open(datadir.ItemIndex.Path(c.Config), search.IndexOptions(c.Config, c.Ledger, func(err error) {
 		c.Incidents.Raise(alarm.Healed, message.New("catalogue.item_index_rebuilt"), err)
 	}))
 	onClose(s.ItemIndex.Close)

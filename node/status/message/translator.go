@@ -110,3 +110,21 @@ func (t Translator) value(name, value string) string {
 	}
 	return value
 }
+
+// Bilingual returns an error that reads as m in Chinese and then in English, and unwraps to cause. It is for a refused start, because a
+// service's journal does not know its reader's language.
+func (m *Message) Bilingual(cause error) error { return bilingual{m, cause} }
+
+type bilingual struct {
+	why   *Message
+	cause error
+}
+
+// Error implements error.
+func (b bilingual) Error() string {
+	chinese, _ := Translator{}.Detail(b.why)
+	return chinese + "。\n" + b.why.Text
+}
+
+// Unwrap returns the cause.
+func (b bilingual) Unwrap() error { return b.cause }

@@ -43,10 +43,6 @@ type Options struct {
 	// Resume checks the format of a database that was found, and may upgrade it. With an error the database is outdated. It may be nil.
 	Resume func(*Conn) error
 
-	// Salvage may read an outdated database, of any format, before it is deleted. If it fails for another reason than damage, the database
-	// stays, and the next use tries again. It may be nil.
-	Salvage func(*sql.Tx) error
-
 	// Damaged is told of damage before the database is replaced. It may be nil.
 	Damaged func(error)
 
@@ -178,17 +174,8 @@ func (db *DB) open() error {
 
 // replace closes a database that is damaged or outdated, and makes an empty one.
 func (db *DB) replace(old *Conn) error {
-	var err error
-	if old.file.Damage() == nil && db.opts.Salvage != nil {
-		err = old.view(context.Background(), db.opts.Salvage)
-		old.file.Note(err)
-	}
 	damage := old.file.Damage()
 	_ = old.close() // nothing more is expected of it
-
-	if err != nil && damage == nil {
-		return fmt.Errorf("read the outdated %s: %w", db.opts.Path, err)
-	}
 	return db.create(damage)
 }
 

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"slices"
 	"testing"
 )
 
@@ -17,8 +16,6 @@ type owner struct {
 	*testing.T
 	path     string
 	outdated bool
-	refusal  error // of Salvage
-	salvaged []string
 	damage   []error
 }
 
@@ -30,7 +27,6 @@ func newOwner(t *testing.T) *owner {
 		return err
 	}))
 	o.must(db.Close())
-	o.salvaged = nil
 	return o
 }
 
@@ -55,14 +51,6 @@ func (o *owner) open() *DB {
 			}
 			return nil
 		},
-		Salvage: func(tx *sql.Tx) error {
-			var value string
-			if err := errors.Join(o.refusal, tx.QueryRow("SELECT value FROM kept").Scan(&value)); err != nil {
-				return err
-			}
-			o.salvaged = append(o.salvaged, value)
-			return nil
-		},
 		Damaged: func(err error) { o.damage = append(o.damage, err) },
 	})
 	_ = db.Open() // each use tries again
@@ -75,24 +63,18 @@ func (o *owner) value(db *DB) (value string, err error) {
 	return value, err
 }
 
-func (o *owner) wantEmptied(db *DB, damages int, salvaged ...string) {
+func (o *owner) wantEmptied(db *DB, damages int) {
 	o.Helper()
 	value, err := o.value(db)
-	if err != nil || value != "" || len(o.damage) != damages || !slices.Equal(o.salvaged, salvaged) {
-		o.Errorf("value %q, %v, damage %v, salvaged %q; want it empty, %d damages and %q", value, err, o.damage, o.salvaged, damages, salvaged)
+	if err != nil || value != "" || len(o.damage) != damages {
+		o.Errorf("value %q, %v, damage %v; want it empty, and %d damages", value, err, o.damage, damages)
 	}
 }
 
-func TestAnOutdatedDatabaseStaysUntilItIsSalvaged(t *testing.T) {
+func TestAnOutdatedDatabaseIsEmptied(t *testing.T) {
 	o := newOwner(t)
-	o.outdated, o.refusal = true, errors.New("no room")
-	db := o.open()
-	if _, err := o.value(db); !errors.Is(err, o.refusal) {
-		t.Errorf("View = %v; want %v", err, o.refusal)
-	}
-
-	o.refusal = nil
-	o.wantEmptied(db, 0, "costly")
+	o.outdated = true
+	o.wantEmptied(o.open(), 0)
 }
 
 func TestAnOperationFindsTheDatabaseOutdated(t *testing.T) {
@@ -101,25 +83,27 @@ func TestAnOperationFindsTheDatabaseOutdated(t *testing.T) {
 	if err := db.Use(func(*Conn) error { return ErrOutdated }); !errors.Is(err, errEmptied) {
 		t.Errorf("Use = %v; want %v", err, errEmptied)
 	}
-	o.wantEmptied(db, 0, "costly")
+	o.wantEmptied(db, 0)
 }
 
-func TestDamageIsReportedAndNotSalvaged(t *testing.T) {
-	for name, spoil := range map[string]func([]byte){
-		"a value":                     func(b []byte) { b[bytes.Index(b, []byte("costly"))] ^= 1 },
-		"the count of reserved bytes": func(b []byte) { b[20] = 0 },
+func TestDamageIsReported(t *testing.T) {
+	for name, tt := range map[string]struct {
+		spoil    func([]byte)
+		outdated bool
+	}{
+		"a value":                        {func(b []byte) { b[bytes.Index(b, []byte("costly"))] ^= 1 }, false},
+		"the count of reserved bytes":    {func(b []byte) { b[20] = 0 }, false},
+		"that count, in an outdated one": {func(b []byte) { b[20] = 0 }, true},
 	} {
-		for _, outdated := range []bool{false, true} {
-			t.Run(name, func(t *testing.T) {
-				o := newOwner(t)
-				b, err := os.ReadFile(o.path)
-				o.must(err)
-				spoil(b)
-				o.must(os.WriteFile(o.path, b, 0o600))
+		t.Run(name, func(t *testing.T) {
+			o := newOwner(t)
+			b, err := os.ReadFile(o.path)
+			o.must(err)
+			tt.spoil(b)
+			o.must(os.WriteFile(o.path, b, 0o600))
 
-				o.outdated = outdated
-				o.wantEmptied(o.open(), 1)
-			})
-		}
+			o.outdated = tt.outdated
+			o.wantEmptied(o.open(), 1)
+		})
 	}
 }

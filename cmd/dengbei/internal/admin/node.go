@@ -78,8 +78,8 @@ func runNode(ctx context.Context, a *cli.App, c config.Config, run func(context.
 	if err != nil && ctx.Err() != nil && errors.Is(err, ctx.Err()) {
 		err = nil // told to stop, and stopped
 	}
-	if errors.Is(err, node.ErrMove) {
-		return &term.CodeError{Code: exitMoved, Err: err}
+	if errors.Is(err, node.ErrMove) || errors.Is(err, node.ErrNewerFormat) {
+		return &term.CodeError{Code: exitRefused, Err: err}
 	}
 	return errors.Join(err, printed)
 }

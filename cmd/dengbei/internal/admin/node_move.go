@@ -11,8 +11,9 @@ import (
 	"dengbei/node"
 )
 
-// exitMoved ends the start of a marked directory. It is EX_CONFIG of sysexits.h, after which the systemd unit does not restart.
-const exitMoved = 78
+// exitRefused ends the start of a directory that is marked, or has a newer format. It is EX_CONFIG of sysexits.h, after which the systemd
+// unit does not restart.
+const exitRefused = 78
 
 // What to do after each step of a move.
 const (

@@ -37,7 +37,7 @@ func Check(cfg config.Config) error {
 	_, err := os.Lstat(datadir.Move.Path(cfg))
 	switch {
 	case err == nil:
-		return refusal{message.New("move.marked", "path", cfg.DataDir)}
+		return message.New("move.marked", "path", cfg.DataDir).Bilingual(ErrRefused)
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	}
@@ -71,11 +71,11 @@ func Begin(cfg config.Config) (err error) {
 func Finish(cfg config.Config) error {
 	switch copied, err := isCopy(cfg); {
 	case errors.Is(err, durable.ErrDamaged):
-		return refusal{message.New("move.damaged", "path", datadir.Move.Path(cfg))}
+		return message.New("move.damaged", "path", datadir.Move.Path(cfg)).Bilingual(ErrRefused)
 	case err != nil:
 		return err
 	case !copied:
-		return refusal{message.New("move.original", "path", cfg.DataDir)}
+		return message.New("move.original", "path", cfg.DataDir).Bilingual(ErrRefused)
 	}
 	return unmark(cfg)
 }
@@ -86,12 +86,16 @@ func Cancel(cfg config.Config) error {
 	case err != nil && !errors.Is(err, durable.ErrDamaged):
 		return err
 	case copied:
-		return refusal{message.New("move.copy", "path", cfg.DataDir)}
+		return message.New("move.copy", "path", cfg.DataDir).Bilingual(ErrRefused)
 	}
 	return unmark(cfg)
 }
 
 func isCopy(cfg config.Config) (bool, error) {
+	if err := datadir.CheckFormat(cfg); err != nil {
+		return false, err
+	}
+
 	own, err := markOf(cfg)
 	if err != nil {
 		return false, err
@@ -102,7 +106,7 @@ func isCopy(cfg config.Config) (bool, error) {
 	case err != nil:
 		return false, err
 	case !found:
-		return false, refusal{message.New("move.unmarked", "path", cfg.DataDir)}
+		return false, message.New("move.unmarked", "path", cfg.DataDir).Bilingual(ErrRefused)
 	}
 	return stored != own, nil
 }

@@ -45,10 +45,6 @@ type officer struct {
 	Further account.RoleSet `json:"further_roles,omitempty"`
 
 	Link string `json:"link,omitempty"` // the secret of the enrolment link
-
-	// Only release 0.2 has stored these. A set-up that it began splits again.
-	Share     string `json:"share,omitempty"`
-	Collected bool   `json:"collected,omitempty"`
 }
 
 // recovered is how a recovery ended.
@@ -88,9 +84,6 @@ func loadProgress(cfg config.Config) (*progress, error) {
 	}
 	if err != nil || !found {
 		return nil, err
-	}
-	for i, o := range p.Officers {
-		p.Escrowed, p.Officers[i].Share = p.Escrowed && o.Share == "", ""
 	}
 	return p, nil
 }

@@ -37,9 +37,6 @@ type Options struct {
 	// Extraction names how text is extracted from files. An index that was filled in another way is filled again.
 	Extraction string
 
-	// Pages takes the recognised text out of an index of release 0.4. Until it has, that index is neither used nor deleted.
-	Pages PageStore
-
 	// Damaged is told of damage before the file is replaced. It may be nil, and must not call the index.
 	Damaged func(error)
 }
@@ -110,7 +107,6 @@ func Open(dir string, opts Options) *Index {
 		UpdateCommits: "UPDATE progress SET commits = ?",
 		Create:        x.create,
 		Resume:        x.resume,
-		Salvage:       x.copyFormerPages,
 		Damaged:       opts.Damaged,
 		Emptied:       x.announce,
 		ErrEmptied:    errEmptied,
@@ -128,20 +124,19 @@ func (x *Index) format(version int) string {
 
 func (x *Index) resume(conn *catalogue.CheckedConn) error {
 	var format string
-	if err := conn.Writer.QueryRow("SELECT format FROM progress").Scan(&format); err != nil {
+	var unmigrated bool // it still has recognised text in a table of release 0.4, which no purge would erase
+	err := conn.Writer.QueryRow("SELECT format, EXISTS (SELECT 1 FROM sqlite_master WHERE name = 'scan') FROM progress").Scan(&format, &unmigrated)
+	if err != nil {
 		return err
 	}
 	missing, known := map[string]string{
 		x.format1(): schema2 + schema3 + schema4, x.format(2): schema3 + schema4, x.format(3): schema4, x.format(4): "",
 		x.format(schemaVersion): "",
 	}[format]
-	if !known {
+	if !known || unmigrated {
 		return catalogue.ErrOutdated
 	}
-	if _, err := conn.Writer.Exec(addedSchemas); err != nil {
-		return err
-	}
-	if err := x.moveFormerPages(conn); err != nil || format == x.format(schemaVersion) {
+	if _, err := conn.Writer.Exec(addedSchemas); err != nil || format == x.format(schemaVersion) {
 		return err
 	}
 	return conn.Commit(func(tx *sql.Tx) error { return x.upgrade(tx, missing) })

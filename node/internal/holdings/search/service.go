@@ -89,9 +89,9 @@ func New(c Config) *Service {
 }
 
 // IndexOptions lets an index follow a centre's registry.
-func IndexOptions(cfg config.Config, l *ledger.Ledger, pages *scantext.Store, damaged func(error)) itemindex.Options {
+func IndexOptions(cfg config.Config, l *ledger.Ledger, damaged func(error)) itemindex.Options {
 	return itemindex.Options{
-		Centre: cfg.Centre, Extraction: fmt.Sprint("OCR ", cfg.Viewer.Tesseract != ""), Pages: pages, Damaged: damaged,
+		Centre: cfg.Centre, Extraction: fmt.Sprint("OCR ", cfg.Viewer.Tesseract != ""), Damaged: damaged,
 		Log:       func() itemindex.Log { return l.State() },
 		TakenOver: func() []string { return l.State().Kept(cfg.Centre)[1:] },
 		UnitName:  func(unit string) string { return unitName(l, unit) },

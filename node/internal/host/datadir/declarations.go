@@ -472,6 +472,10 @@ func localStores() []Declaration {
 		Damage:   Damage{Effect: "the node still does not start, and the move can only be cancelled"},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
 	}, {
+		Store: Format, Name: "[format number](../compatibility.md#the-format-of-the-data-directory)", Kind: Local,
+		Damage:   Damage{Effect: "the next start repeats all steps and writes it again, with `healed`", Unreported: Deletion},
+		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",
+	}, {
 		Store: Running, Name: "mark of a running node", Kind: Local,
 		Damage:   Damage{Effect: "only its presence counts", Unreported: AnyDamage},
 		Recovery: Gone, Merger: Ends, Purge: NoContent, Gone: "server",

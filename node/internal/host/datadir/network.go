@@ -34,6 +34,9 @@ func LoadNetwork(cfg config.Config) (*nodepb.EnrolReply, error) {
 	if err := CheckPresent(cfg); err != nil {
 		return nil, err
 	}
+	if err := CheckFormat(cfg); err != nil {
+		return nil, err
+	}
 
 	b, err := os.ReadFile(NetworkPath(cfg))
 	if errors.Is(err, fs.ErrNotExist) {

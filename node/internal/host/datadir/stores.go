@@ -107,4 +107,5 @@ const (
 	OfflineWork         Store = "offline-scratch/"
 	Move                Store = "move.json"
 	Running             Store = "running"
+	Format              Store = "format.json"
 )

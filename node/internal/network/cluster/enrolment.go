@@ -116,6 +116,9 @@ func FreshDataDir(cfg config.Config) error {
 	if err := cfg.MakeDataDir(); err != nil {
 		return err
 	}
+	if err := datadir.CheckFormat(cfg); err != nil {
+		return err
+	}
 	switch _, err := os.Stat(datadir.NetworkPath(cfg)); {
 	case err == nil:
 		return fmt.Errorf("%s: %w", cfg.DataDir, datadir.ErrEnrolled)

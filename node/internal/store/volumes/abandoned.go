@@ -27,16 +27,6 @@ func (st *state) abandon(name, id string, now time.Time) {
 	st.Abandoned = append(st.Abandoned, a)
 }
 
-// dateAbandoned notes the volumes that an earlier release gave up as given up now, and reports whether there were any.
-func (st *state) dateAbandoned(now time.Time) (changed bool) {
-	for _, id := range st.GivenUp {
-		if !slices.ContainsFunc(st.Abandoned, func(a abandoned) bool { return a.ID == id }) {
-			st.Abandoned, changed = append(st.Abandoned, abandoned{ID: id, Name: id, At: now, Unknown: true}), true
-		}
-	}
-	return changed
-}
-
 // OutOfReach returns the names of the volumes on which a repository has files that no deletion reaches: those that were given up
 // or forgotten since a time, and those with a second copy that is not in use.
 func (s *Set) OutOfReach(id string, held bool, since time.Time) (names []string, _ error) {

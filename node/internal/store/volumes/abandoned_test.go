@@ -24,10 +24,6 @@ func TestVolumeThatWasGivenUpIsOutOfReach(t *testing.T) {
 	want("what lay on it", id, before, "a")
 	want("what was stored later", id, time.Now().Add(time.Minute))
 	want("another repository", "330102-standard-2", before)
-
-	must(t, c.set.change(func(st *state) error { st.Abandoned = nil; return nil })) // as release 0.4 has left it
-	c.restart(t)
-	want("any repository after an upgrade", "330102-standard-2", before, c.set.state.Load().GivenUp[0])
 }
 
 func TestSecondCopyIsOutOfReach(t *testing.T) {

@@ -11,7 +11,6 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"dengbei/chunkstore"
 	"dengbei/node/config"
@@ -76,7 +75,6 @@ func (s *Set) Load(ctx context.Context, network string, buckets OpenBucket, log 
 			st.Removed = append(st.Removed, e.ID)
 		}
 	}
-	s.unsure.Store(st.dateAbandoned(time.Now())) // so the next write saves it
 	s.state.Store(&st)
 	return nil
 }
