@@ -10,21 +10,7 @@ import (
 // guidePolicy is the Content-Security-Policy of the handbook, which `make reference` writes to static/guide from docs/handbook.
 const guidePolicy = "default-src 'none'; style-src 'self'; img-src 'self' data:; frame-ancestors 'none'; base-uri 'none'"
 
-// formerGuides leads from the addresses of release 0.4's guides into the handbook.
-var formerGuides = map[string]string{
-	"clerk":    "receive",
-	"items":    "find",
-	"officer":  "contents",
-	"operator": "set-up",
-	"recovery": "recover",
-}
-
 func serveGuide(w http.ResponseWriter, r *http.Request) {
-	if page, ok := formerGuides[strings.TrimSuffix(r.PathValue("file"), ".html")]; ok {
-		redirectRelative(w, page+".html")
-		return
-	}
-
 	w.Header().Set("Content-Security-Policy", guidePolicy)
 	http.FileServerFS(static).ServeHTTP(w, r)
 }

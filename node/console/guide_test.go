@@ -52,18 +52,6 @@ func TestHandbookWorksOffline(t *testing.T) {
 	}
 }
 
-func TestReleasedGuidesLeadIntoTheHandbook(t *testing.T) {
-	for _, name := range []string{"clerk", "officer", "items", "import", "operator", "recovery"} {
-		w := getWithoutNode("/static/guide/" + name + ".html")
-		if w.Code == http.StatusFound {
-			w = getWithoutNode("/static/guide/" + w.Header().Get("Location"))
-		}
-		if !strings.Contains(w.Body.String(), `href="contents.html"`) {
-			t.Errorf("%s: status %d; want a page of the handbook", name, w.Code)
-		}
-	}
-}
-
 func TestReloadOfARefusedDecisionShowsTheSubmission(t *testing.T) {
 	for _, form := range []string{"confirm", "decide"} {
 		if got := getWithoutNode("/submissions/34ee/" + form).Header().Get("Location"); got != "../34ee" {

@@ -24,12 +24,11 @@ func TestInvitationOffersTheWholeCountryByName(t *testing.T) {
 		}
 	}
 	for fields, want := range map[string]*nodepb.InviteRequest{
-		"division=330102":           {Code: "330102"},
 		"division=330102&voter=on":  {Code: "330102", Voter: true},
 		"division=330102&voter=off": {Code: "330102"},
-		"division=429004":           {Code: "429004", Name: "仙桃市", Parent: "420000"},
-		"division=430121":           {Code: "430121", Name: "长沙县", Parent: "430100", ParentName: "长沙市"},
-		"division_code=430199&division_name=新区&parent=430100": {Code: "430199", Name: "新区", Parent: "430100", ParentName: "长沙市"},
+		"division=429004&voter=off": {Code: "429004", Name: "仙桃市", Parent: "420000"},
+		"division=430121&voter=off": {Code: "430121", Name: "长沙县", Parent: "430100", ParentName: "长沙市"},
+		"division_code=430199&division_name=新区&parent=430100&voter=off": {Code: "430199", Name: "新区", Parent: "430100", ParentName: "长沙市"},
 	} {
 		n := newFakeNode(identity.Operator)
 		w := n.post("members/invite", fields+"&valid_days=1")

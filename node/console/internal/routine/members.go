@@ -68,10 +68,7 @@ func invite(r *Request) error {
 	f, known := r.form(), r.KnownDivisions()
 	country := areacode.Beside(known)
 	listed := f.Select("division", "", optional, r.choicesIn(country, func(d registry.Division) bool { return !isMember(d.Code) }))
-	vote := "off"
-	if !r.Post || r.value("voter") != "" { // earlier releases had a checkbox, which sends nothing for no
-		vote = f.Select("voter", "proposed", required, words(r, "vote", "proposed", "on", "off"))
-	}
+	vote := f.Select("voter", "proposed", required, words(r, "vote", "proposed", "on", "off"))
 	req := &nodepb.InviteRequest{Code: listed, ValidSeconds: invitationSeconds(f)}
 	f.Heading("invitation.unlisted")
 	code := typed.Code(f.Text("division_code", "", optional))
