@@ -12,7 +12,6 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/host/oversight"
 	"dengbei/node/internal/network/cluster"
-	"dengbei/node/internal/trust/approval"
 	"dengbei/node/logbook"
 	"dengbei/node/rpc"
 	"dengbei/registry/inspection/fournature"
@@ -20,8 +19,6 @@ import (
 
 // Errors of founding, enrolling and starting.
 var (
-	// ErrNotEnrolled is returned when the data directory belongs to no network yet.
-	ErrNotEnrolled = datadir.ErrNotEnrolled
 	// ErrEnrolled is returned when the data directory belongs to a network already.
 	ErrEnrolled = datadir.ErrEnrolled
 	// ErrRunning is returned when a node must stand still and runs.
@@ -39,9 +36,6 @@ type (
 	Founded = cluster.Founded
 	// Enrolled is what a new member needs to know.
 	Enrolled = cluster.Enrolled
-	// AutoApproval is an authority's signed decision to accept submissions without an officer, if they are inside its scope and their
-	// inspection ended well.
-	AutoApproval = approval.Policy
 )
 
 // Found makes the data directory of the first voter of a new network: CA, log key, credentials. The network exists once

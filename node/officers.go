@@ -94,15 +94,9 @@ func (n *Node) equip(name string, role identity.Role, why string) error {
 	return n.accounts.Reset(name, password, time.Now())
 }
 
-// RescueAccount lets an officer in again whom nobody else can help, as the only security administrator. It works on the
-// stopped node, stands in the logbook, and returns the file with the one-time password, beside which the credential lies once the node runs.
-func RescueAccount(cfg config.Config, name string) (file string, err error) {
-	file, _, err = RescueAccountWithLink(cfg, name)
-	return file, err
-}
-
-// RescueAccountWithLink is [RescueAccount], and also returns an enrolment link for the browser, which needs no CA.
-// Using either ends the other.
+// RescueAccountWithLink lets an officer in again whom nobody else can help, as the only security administrator. It works on the stopped
+// node, and stands in the logbook. It returns the file with the one-time password, beside which the credential lies once the node runs,
+// and an enrolment link for the browser, which needs no CA. Using either ends the other.
 func RescueAccountWithLink(cfg config.Config, name string) (file, link string, err error) {
 	s, err := openStopped(cfg)
 	if err != nil {

@@ -271,11 +271,13 @@ func TestRescueDecidesAnObjectionAndReplacesTheKey(t *testing.T) {
 	fixture.Must(t, accounts.Object("registrar", "sun", account.FollowUp{}, now))
 	c.stop()
 
-	if _, err := RescueAccount(c.cfg, "registrar"); err == nil || !strings.Contains(err.Error(), "--objection") {
+	if _, _, err := RescueAccountWithLink(c.cfg, "registrar"); err == nil || !strings.Contains(err.Error(), "--objection") {
 		t.Errorf("a rescue before the decision: %v; want it refused", err)
 	}
 	fixture.Must(t, DecideObjection(c.cfg, "registrar", true))
-	fixture.Must(t, errorOf(RescueAccount(c.cfg, "registrar")))
+	if _, _, err := RescueAccountWithLink(c.cfg, "registrar"); err != nil {
+		t.Fatal(err)
+	}
 	c.start()
 
 	after, _ := c.node().accounts.Get("registrar")

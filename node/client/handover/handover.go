@@ -22,13 +22,8 @@ import (
 	"dengbei/registry/papers/form"
 )
 
-// Of puts together what is known of a submission that was shown with its packages. unit and report may be nil. It names the
-// centre by the built-in table of divisions.
-func Of(s *nodepb.Submission, unit *nodepb.UnitEntry, report *fournature.Report, texts *certificate.Texts) (*form.Handover, error) {
-	return In(registry.BuiltinDivisions(), s, unit, report, texts)
-}
-
-// In is [Of] with a network's table of divisions.
+// In puts together what is known of a submission that was shown with its packages. unit and report may be nil. It names the centre by a
+// network's table of divisions.
 func In(divisions *registry.DivisionTable, s *nodepb.Submission, unit *nodepb.UnitEntry, report *fournature.Report, texts *certificate.Texts) (*form.Handover, error) {
 	sender, fonds, ofUnit := UnitAt(unit, s.GetReceivedAtMillis())
 	receiver, ofCentre := CentreAt(divisions, s.GetCentre(), s.GetReceivedAtMillis())

@@ -6,6 +6,7 @@ import (
 
 	"dengbei/node/client/handover"
 	"dengbei/node/nodepb"
+	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/papers/form"
 )
@@ -22,7 +23,7 @@ func TestFormsTellWhatTheUnitDeclared(t *testing.T) {
 	texts, err := certificate.LoadTexts("zh-CN")
 	must(t, err)
 	formsOf := func(packages []*nodepb.SubmittedPackage) (*form.Handover, error) {
-		return handover.Of(&nodepb.Submission{Packages: packages}, nil, nil, texts)
+		return handover.In(registry.BuiltinDivisions(), &nodepb.Submission{Packages: packages}, nil, nil, texts)
 	}
 
 	h, err := formsOf([]*nodepb.SubmittedPackage{

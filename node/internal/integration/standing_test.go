@@ -86,7 +86,7 @@ func (v *vault) forms(rec *registrypb.Record) (signed string, later []string) {
 	must(v.t, err)
 	texts, err := certificate.LoadTexts("zh-CN")
 	must(v.t, err)
-	h, err := handover.Of(s, nil, nil, texts)
+	h, err := handover.In(registry.BuiltinDivisions(), s, nil, nil, texts)
 	must(v.t, err)
 	for _, e := range h.Later {
 		later = append(later, e.Kind)

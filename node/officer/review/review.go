@@ -199,14 +199,6 @@ func (s *Store) take(draft Review, taken State, stands func(account string) bool
 	return draft, cmp.Or(s.put(draft), ErrWaits)
 }
 
-// GiveBack lets an approval that [Store.Take] returned count again, for its act was not done.
-func (s *Store) GiveBack(r Review) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	r.State = Approved
-	return s.put(r)
-}
-
 // Decide approves or refuses a review. Whoever prepared it may refuse it, and an approval can be taken back until it is used.
 func (s *Store) Decide(id, by string, approve bool, reason string, now time.Time) (Review, error) {
 	if approve {

@@ -41,7 +41,7 @@ func TestWhatWasIgnoredIsNamed(t *testing.T) {
 func TestClassifiedRowsOfASheetOfNotes(t *testing.T) {
 	b := slices.Concat(oneSheet("档号|题名|年度", "A-1|通知|2020"), oneSheet("档号|题名|gljb|是否涉密", "A-1|通知|机密", "A-2|报告||是"))
 	b[1].Name = "补充说明"
-	all, err := ReadHoldings(t.Context(), "目录.xlsx", []byte(saveXLSX(t, b)), map[string]string{"GLJB": "密级"}, new(int64(1<<20)))
+	all, _, err := HoldingsFile{Name: "目录.xlsx", Content: []byte(saveXLSX(t, b))}.Read(t.Context(), map[string]string{"GLJB": "密级"}, new(int64(1<<20)))
 	if err != nil || len(all) != 2 || all[1].Taken {
 		t.Fatalf("%d sheets, %v; want the second returned, and not taken", len(all), err)
 	}

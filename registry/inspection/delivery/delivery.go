@@ -38,8 +38,6 @@ type Tree struct {
 	Open func(path string) (io.ReadCloser, error)
 	// Searched, if set, is shared by readings of the same files, which must not be concurrent.
 	Searched *Searched
-	// Deprecated: Plain is ignored; Searched takes its place.
-	Plain map[string]bool
 }
 
 // Options tunes [Read]. The zero value recognises the form.

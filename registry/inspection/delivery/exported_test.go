@@ -29,7 +29,7 @@ func TestExportedCatalogueIsReadAsWritten(t *testing.T) {
 		"with CR":     bytes.ReplaceAll(bytes.ReplaceAll(written, []byte("\n"), []byte("\r")), []byte("乙\r"), []byte("乙\n")),
 		"with blanks": bytes.Replace(written, []byte(exportedPaths), []byte(" "+exportedPaths+" "), 1),
 	} {
-		sheets, err := ReadHoldings(t.Context(), "目录.csv", content, nil, new(int64(1<<20)))
+		sheets, _, err := HoldingsFile{Name: "目录.csv", Content: content}.Read(t.Context(), nil, new(int64(1<<20)))
 		if err != nil || len(sheets) != 1 || len(sheets[0].Files) != 2 {
 			t.Fatalf("%s: %v, %v; want one sheet of two items", name, sheets, err)
 		}
@@ -44,7 +44,7 @@ func TestExportedCatalogueIsReadAsWritten(t *testing.T) {
 
 func TestExportedCatalogueKeepsItsSecrecyCheck(t *testing.T) {
 	content := WriteExported([]Item{{Path: "1", Metadata: []intake.Element{{Name: "题名", Value: "方案"}, {Name: "密级", Value: "机密"}}}})
-	sheets, err := ReadHoldings(t.Context(), "目录.csv", content, nil, new(int64(1<<20)))
+	sheets, _, err := HoldingsFile{Name: "目录.csv", Content: content}.Read(t.Context(), nil, new(int64(1<<20)))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -56,7 +56,7 @@ func TestExportedCatalogueKeepsItsSecrecyCheck(t *testing.T) {
 func FuzzExportedCatalogue(f *testing.F) {
 	f.Add(WriteExported(exportedItems()))
 	f.Fuzz(func(t *testing.T, content []byte) {
-		sheets, _ := ReadHoldings(t.Context(), "目录.csv", content, nil, new(int64(1<<20)))
+		sheets, _, _ := HoldingsFile{Name: "目录.csv", Content: content}.Read(t.Context(), nil, new(int64(1<<20)))
 		for _, s := range sheets {
 			if s.Files != nil && len(s.Files) != len(s.Entries) {
 				t.Fatalf("%d lists of files for %d entries", len(s.Files), len(s.Entries))

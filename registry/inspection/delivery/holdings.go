@@ -12,7 +12,7 @@ import (
 	"dengbei/registry/text/typed"
 )
 
-// MaxHoldingsBytes is the largest file that [ReadHoldings] reads.
+// MaxHoldingsBytes is the largest file that [HoldingsFile.Read] reads.
 const MaxHoldingsBytes = table.MaxLargeBytes
 
 // Elements returns the names in DA/T 46 that a column of a catalogue can stand for.
@@ -37,14 +37,9 @@ type Holdings struct {
 	values  codedValues
 }
 
-// ReadHoldings reads a catalogue as [Read] would, and takes the memory for its cells from memoryBytes. columns are as in [Options], but an
-// empty element keeps a column under its heading, and a heading for the secrecy level always stands for it. The errors are those of [Sheets].
-func ReadHoldings(ctx context.Context, name string, content []byte, columns map[string]string, memoryBytes *int64) ([]*Holdings, error) {
-	all, _, err := HoldingsFile{Name: name, Content: content}.Read(ctx, columns, memoryBytes)
-	return all, err
-}
-
-// Read is [ReadHoldings] with the memo fields of a dBASE table. It also returns the sheets that it has passed over.
+// Read reads a catalogue as [Read] would, and takes the memory for its cells from memoryBytes. columns are as in [Options], but an empty
+// element keeps a column under its heading, and a heading for the secrecy level always stands for it. It also returns the sheets that it
+// has passed over. The errors are those of [Sheets].
 func (f HoldingsFile) Read(ctx context.Context, columns map[string]string, memoryBytes *int64) (all []*Holdings, passed []SkippedSheet, _ error) {
 	sheets, err := f.sheets(ctx, (*table.Budget)(memoryBytes))
 	if err != nil {

@@ -18,7 +18,7 @@ type Composition struct {
 
 var composedPart = regexp.MustCompile(`\{([^{}:]+)(?::([0-9]{1,2}))?\}`)
 
-// Name adds the parts whose headings are not known to the columns for [ReadHoldings], so that the row of headings is found by them too.
+// Name adds the parts whose headings are not known to the columns for [HoldingsFile.Read], so that the row of headings is found by them too.
 func (c Composition) Name(columns map[string]string) {
 	for i, part := range composedPart.FindAllStringSubmatch(c.Pattern, -1) {
 		heading := typed.Compact(part[1])

@@ -34,8 +34,6 @@ type Mark struct {
 	Sheet, Cell string
 	// More is set in place of Text and position, and counts the marks that are not listed.
 	More int
-	// Certain is always false: only a person can tell a state secret from a specimen or a declassified paper.
-	Certain bool
 }
 
 // Limits of the search for marks.
