@@ -316,3 +316,25 @@ func TestRecordThatOnlyTheThiefCanOpenIsNotTakenForSafe(t *testing.T) {
 		t.Errorf("it is returned with %v; want the way to a new number", s.Reasons)
 	}
 }
+
+func TestNoNewRecordIsStoredUnderStolenKeys(t *testing.T) {
+	t.Parallel()
+	c := newCapturedCentre(t)
+	c.breakIn()
+	c.revert()
+
+	id := c.Submitted(t, intake.Record{Title: "名册"}, map[string]string{"名册.txt": "张三\n"})
+	must(t, c.Pipeline.Inspect(t.Context(), id))
+	must(t, c.Pipeline.Decide(id, "accept", c.Officer("registrar"), nil))
+	c.Register(t)
+	if phase, why := c.State(t, id).Phase, c.Pipeline.LastError(id); phase != intake.Accepted || !strings.Contains(why, "retired the old keys") {
+		t.Fatalf("before new keys it is %s, because %q; want it to wait for them", phase, why)
+	}
+
+	c.retireKeys()
+	c.ReloadKeys(t)
+	c.Register(t)
+	if phase := c.State(t, id).Phase; phase != intake.Registered {
+		t.Errorf("with new keys it is %s, because %q; want it registered", phase, c.Pipeline.LastError(id))
+	}
+}
