@@ -52,7 +52,9 @@ func (w *world) kill() {
 func (w *world) addHolder() {
 	need(w.whole() && w.centre(wenzhou) == nil)
 	w.ca.operator.signIn()
-	w.ca.registrar.signIn()
+	for _, c := range w.centres {
+		c.registrar.signIn() // any of them may be the new centre's guardian
+	}
 	node, err := w.net.Join(w.ctx, w.spec(len(w.centres), wenzhou))
 	expect(err == nil, "a centre can join", "%v", err)
 	w.liftGuards(node)
