@@ -3,7 +3,6 @@
 package simulation
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -44,8 +43,10 @@ func (w *world) guardianOf(c *centre) *centre {
 	if !w.layout.guard {
 		return nil
 	}
-	if above := cmp.Or(w.centre(ningbo), w.centre(province)); above != nil {
-		return above
+	for _, code := range []string{ningbo, province} {
+		if above := w.centre(code); above != nil && above != c {
+			return above
+		}
 	}
 
 	others := filter(w.voters(), func(v *centre) bool { return v != c })
