@@ -2,7 +2,10 @@ package node
 
 import (
 	"bytes"
+	"encoding/json"
+	"fmt"
 	"os"
+	"regexp"
 	"testing"
 	"time"
 
@@ -104,6 +107,77 @@ func TestServerThatRanAloneAsksAnOfficerAfterItsStart(t *testing.T) {
 	founder.awaitExchange(partner)
 	wantRefusal(t, "giving out", founder.givesOut(), "witness.unwitnessed")
 	founder.ruleOutRollback()
+	fixture.Must(t, founder.givesOut())
+}
+
+// ageContact makes a stopped server's last contact a day older, by the clocks that are named.
+func (c *liveCentre) ageContact(clocks string) {
+	c.t.Helper()
+	file := datadir.WatchedFile[json.RawMessage]{Path: datadir.Positions.Path(c.cfg)}
+	stored, err := file.Load()
+	fixture.Must(c.t, err)
+
+	dayAgo := time.Now().Add(-24 * time.Hour).UnixMilli()
+	aged := regexp.MustCompile(`("(?:`+clocks+`)_millis": ?)\d+`).ReplaceAll(stored, fmt.Appendf(nil, "${1}%d", dayAgo))
+	fixture.Must(c.t, file.Save(aged))
+}
+
+func (c *liveCentre) awaitStoredContact() {
+	c.t.Helper()
+	await(c.t, "a stored contact", func() bool {
+		stored, _ := os.ReadFile(datadir.Positions.Path(c.cfg))
+		return bytes.Contains(stored, []byte("member_millis"))
+	})
+}
+
+// Nobody has seen the founder run since its snapshot, so neither disk has a trace of the lost block.
+func TestRollbackWithoutATraceAsksAnOfficer(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	founder, partner := all[0], all[1]
+	rec := founder.newUnit()("classified")
+	settle(t, all...)
+	founder.awaitStoredContact()
+
+	partner.stop()
+	founder.stop()
+	founder.ageContact("own|member")
+	founder.start()
+	snapshot := founder.snapshot()
+	_, err := founder.block(rec)
+	fixture.Must(t, err)
+
+	founder.putBack(snapshot)
+	partner.start()
+	founder.awaitExchange(partner)
+	wantRefusal(t, "giving out", founder.givesOut(), "witness.unwitnessed")
+	if since := time.UnixMilli(founder.node().services.Witnessing.AbsentSince()); time.Since(since).Round(time.Hour) != 24*time.Hour {
+		t.Errorf("officers are told of an absence since %s; want a day ago", since)
+	}
+
+	// A restart does not answer it, and an officer's word does so for good.
+	founder.stop()
+	founder.start()
+	founder.awaitExchange(partner)
+	wantRefusal(t, "giving out after a restart", founder.givesOut(), "witness.unwitnessed")
+	founder.ruleOutRollback()
+	founder.stop()
+	founder.start()
+	await(t, "the partner's answer", func() bool { return founder.givesOut() == nil })
+}
+
+func TestOwnClockAloneMakesNoAbsence(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, false)
+	founder, partner := all[0], all[1]
+	founder.awaitStoredContact()
+
+	founder.stop()
+	founder.ageContact("own")
+	founder.start()
+	founder.awaitExchange(partner)
 	fixture.Must(t, founder.givesOut())
 }
 

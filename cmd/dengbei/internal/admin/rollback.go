@@ -58,6 +58,7 @@ type rollbackView struct {
 	Diverged    bool   `json:"diverged,omitempty"`
 	Unwitnessed bool   `json:"unwitnessed,omitempty"` // only --rule-out ends the wait
 	SeenLaterBy string `json:"seen_later_by,omitempty"`
+	AbsentSince string `json:"absent_since,omitempty"`
 }
 
 type putBackView struct {
@@ -117,6 +118,9 @@ func (v rollbackView) printWithholding(w io.Writer) {
 		if v.SeenLaterBy != "" {
 			fmt.Fprintf(w, "中心 %s 见过本服务器更晚的状态，它很可能被回滚过 that centre has seen this server run later, so it was probably put back\n", term.Safe(v.SeenLaterBy))
 		}
+		if v.AbsentSince != "" {
+			fmt.Fprintf(w, "与其他中心最后一次联系 last contact with another centre: %s\n", v.AbsentSince)
+		}
 		fmt.Fprintln(w, "它在失去联系期间办的事，其他中心无从确认，暂不提供档案 no other centre can confirm what it did out of reach, so it gives out nothing")
 		fmt.Fprintln(w, "快照之后单独发过登记号的，请关机并恢复本中心 if it has issued numbers alone since a restored snapshot, switch it off and recover the centre")
 		fmt.Fprintln(w, "确知没有回滚，或已补办此后的封存的 if it was not put back, or its later blocks are entered again: dengbei node rollback --rule-out")
@@ -130,6 +134,9 @@ func printRollback(a *cli.App, r *nodepb.RollbackReply, restricted bool) error {
 	v := rollbackView{Restricted: restricted, ID: r.GetId(), Complete: r.GetComplete(), Receipts: lostEntryViews(r.GetReceipts()), Changes: lostEntryViews(r.GetChanges())}
 	v.Unconfirmed, v.Diverged = r.GetUnconfirmed(), r.GetDiverged()
 	v.Unwitnessed, v.SeenLaterBy = r.GetUnwitnessed(), r.GetSeenLaterBy()
+	if r.GetAbsentSinceMillis() != 0 {
+		v.AbsentSince = term.Instant(r.GetAbsentSinceMillis())
+	}
 	if r.GetDetectedAtMillis() != 0 {
 		v.Detected = term.Instant(r.GetDetectedAtMillis())
 	}

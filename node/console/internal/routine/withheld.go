@@ -30,6 +30,9 @@ func withheld(r *Request) error {
 	if witness, _, _ := strings.Cut(reply.GetSeenLaterBy(), "-"); witness != "" {
 		s.Mood, s.Text = bad, []string{r.Text("withheld.seen_later", r.Centre(witness))}
 	}
+	if since := reply.GetAbsentSinceMillis(); since != 0 {
+		s.Text = []string{r.Text("withheld.absent", moment(since))}
+	}
 
 	f := r.form()
 	if reply.GetUnwitnessed() {

@@ -207,6 +207,7 @@ func (s Server) Show(ctx context.Context, _ *nodepb.RollbackRequest) (_ *nodepb.
 	if w := s.cfg.Witnessing; w.Stopped() == nil {
 		reply.Unconfirmed, reply.Diverged = w.Unconfirmed(), w.Diverged()
 		reply.Unwitnessed, reply.SeenLaterBy = w.Unwitnessed()
+		reply.AbsentSinceMillis = w.AbsentSince()
 	}
 	reply.PutBack, err = s.putBackView(ctx)
 	return reply, err

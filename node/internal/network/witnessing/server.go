@@ -6,6 +6,7 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"fmt"
+	"time"
 
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -88,6 +89,7 @@ func (s *Service) evidenceAbout(serverID string) (*nodepb.ServerEvidence, error)
 	return &nodepb.ServerEvidence{
 		Witness: &nodepb.WitnessState{
 			PeerAddress: s.c.Node.Peer.Advertise, PutBack: s.PutBack() != nil, RegisteredAlone: len(alone) > 0, Heartbeat: s.currentRun().heartbeat,
+			ClockMillis: time.Now().UnixMilli(),
 		},
 		Positions: k.Positions, Checkpoint: published.GetNote(), ForkedCheckpoint: k.Forked, Loss: loss,
 		RefusedAsLeader: serverID != "" && serverID == s.c.Raft.RefusedLeader(),

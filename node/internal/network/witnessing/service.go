@@ -80,6 +80,7 @@ type Service struct {
 	thisRun      run
 	aloneAfter   time.Duration
 	confirmation confirmation
+	lastContact  contact
 }
 
 // Open reads what this server keeps, and stops it if an earlier run has found proof. Close the service after use.
@@ -90,6 +91,7 @@ func Open(c Config) (*Service, error) {
 	}
 
 	s := &Service{c: c, kept: kept, witnesses: map[string]*witness{}, nonces: map[nonce]bool{}, changed: make(chan struct{})}
+	s.lastContact = kept.of(c.ServerID).Contact
 	if err := s.resumeStop(); err != nil {
 		return nil, err
 	}

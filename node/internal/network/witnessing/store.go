@@ -29,6 +29,7 @@ type kept struct {
 
 	Heartbeat *nodepb.Heartbeat `json:"heartbeat,omitempty"` // the newest
 	Question  question          `json:"question,omitzero"`   // only of this server
+	Contact   contact           `json:"contact,omitzero"`    // likewise
 }
 
 // covers reports whether a position under the same key is kept that is as new.

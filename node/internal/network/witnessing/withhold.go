@@ -32,8 +32,12 @@ type confirmation struct {
 	awaited  bool     // it had other members then, and none has answered
 	members  []string // of that time; a later one knows only what this server has told it
 	question          // only an officer can answer it
+	absent   bool     // no member had answered for long before, which only an officer can explain too
+	answered contact  // the last answer since
 	ruledOut bool     // an officer has said that it was not put back
 }
+
+func (c confirmation) asksOfficer() bool { return c.question != question{} || c.absent }
 
 // awaitConfirmation is called with s.mu held. A lone centre has nobody to wait for.
 func (s *Service) awaitConfirmation() {
@@ -42,6 +46,7 @@ func (s *Service) awaitConfirmation() {
 	}
 	members, _ := s.memberIDs()
 	s.confirmation = confirmation{awaited: s.hasOthers(), members: members, question: s.kept.of(s.c.ServerID).Question}
+	s.confirmation.absent = s.confirmation.awaited && s.lastContact.isLongAgo()
 }
 
 // hasOthers counts a centre whose new server has yet to enrol.
@@ -74,11 +79,12 @@ func (s *Service) noteAnswer(id string, e *nodepb.ServerEvidence) {
 			s.confirmation.awaited = false
 		}
 		s.thisRun.contactAt = time.Now()
+		s.heedClock(e.GetWitness())
 	})
 	s.keepHeartbeat(id, e.GetWitness().GetHeartbeat())
 }
 
-// storeQuestion writes down what the next start has to ask: what is unanswered now, and whether this server runs alone.
+// storeQuestion writes down what the next start has to ask: what is unanswered now, whether this server runs alone, and its last contact.
 func (s *Service) storeQuestion() {
 	s.storing.Lock()
 	defer s.storing.Unlock()
@@ -89,13 +95,15 @@ func (s *Service) storeQuestion() {
 	open := s.confirmation.question
 	runsAlone := hasOthers && time.Since(s.thisRun.contactAt) >= s.aloneAfter
 	open.RanAlone = open.RanAlone || runsAlone || s.awaitsBesideNewMember()
-	serves := s.callWait > 0
+	serves, last := s.callWait > 0, s.lastContact
 	s.mu.Unlock()
 
-	if !serves || open == s.kept.of(s.c.ServerID).Question {
+	stored := s.kept.of(s.c.ServerID)
+	isCurrent := open == stored.Question && apart(last.OwnMillis, stored.Contact.OwnMillis) < storeContactEvery
+	if !serves || isCurrent {
 		return
 	}
-	if err := s.kept.change(s.c.ServerID, func(k *kept) { k.Question = open }); err != nil {
+	if err := s.kept.change(s.c.ServerID, func(k *kept) { k.Question, k.Contact = open, last }); err != nil {
 		s.c.Log.Warn("the next start will not know whether this server has run alone", "err", err)
 	}
 }
@@ -113,7 +121,7 @@ func (s *Service) Unconfirmed() bool {
 	s.noticeResume()
 
 	contradicted := slices.ContainsFunc(judges, func(id string) bool { return s.witnesses[id] != nil && s.witnesses[id].contradicts })
-	return s.confirmation.question != question{} || (s.confirmation.awaited || contradicted) && !s.confirmation.ruledOut
+	return s.confirmation.asksOfficer() || (s.confirmation.awaited || contradicted) && !s.confirmation.ruledOut
 }
 
 // Unwitnessed reports whether the members in reach cannot end the wait, and names a member that has seen this server run later, if any.
@@ -122,7 +130,7 @@ func (s *Service) Unwitnessed() (is bool, seenLaterBy string) {
 	defer s.mu.Unlock()
 
 	s.noticeResume()
-	return s.confirmation.question != question{} || s.awaitsBesideNewMember(), s.confirmation.SeenLaterBy
+	return s.confirmation.asksOfficer() || s.awaitsBesideNewMember(), s.confirmation.SeenLaterBy
 }
 
 // RuleOutRollback takes an officer's word. It is not stored, since a snapshot would bring it back. Proof still stops the server.
@@ -133,6 +141,7 @@ func (s *Service) RuleOutRollback() {
 
 	s.mu.Lock()
 	s.confirmation.ruledOut, s.confirmation.question = true, question{}
+	s.endAbsence()
 	s.mu.Unlock()
 	s.storeQuestion()
 }
@@ -144,6 +153,7 @@ func (s *Service) DropQuestion() {
 		s.confirmation.awaited = false
 	}
 	s.confirmation.question = question{}
+	s.endAbsence()
 	s.mu.Unlock()
 	s.storeQuestion()
 }
