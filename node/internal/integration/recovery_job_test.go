@@ -16,16 +16,19 @@ import (
 
 	"google.golang.org/grpc"
 
+	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
 	"dengbei/node/internal/disaster/recovery"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/store/filestore"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
+	"dengbei/replication/manifest"
 )
 
 type recoverStream struct {
@@ -132,6 +135,27 @@ func TestRecoveryReportCoversEveryAttempt(t *testing.T) {
 	}
 	if seconds := r.GetSeconds(); seconds <= 0 || seconds > took.Seconds() {
 		t.Errorf("the recovery took %f s; want the time of the first attempt, at most %s", seconds, took)
+	}
+}
+
+// A reader or the item index may open a repository as soon as its password is back, and fetches its config for that.
+func TestRecoveryWaitsForAReaderOfTheSameFile(t *testing.T) {
+	t.Parallel()
+	c, _ := restartedRecovery(t)
+	repos, err := c.Ledger.State().Repositories(c.Config.Centre)
+	must(t, err)
+	store, err := c.Holdings.Store(repos[0].GetId(), true)
+	must(t, err)
+
+	known := repos[0].GetFiles()[0]
+	file := manifest.File{Name: known.GetName(), SizeBytes: int64(len(known.GetContent())), SHA256: digest.Of(known.GetContent())}
+	reading, err := filestore.RepairingStore{Store: store}.Receive(t.Context(), file)
+	must(t, err)
+	time.AfterFunc(time.Second, func() { reading.Close() })
+
+	must(t, c.runRecoveryJob(t))
+	if c.Recovery.UnderWay() {
+		t.Error("the first attempt has not ended the recovery")
 	}
 }
 

@@ -95,10 +95,8 @@ func (s *Service) storeWithKeys(ctx context.Context, repo *registrypb.Repository
 	if err != nil {
 		return nil, err
 	}
-	for _, f := range repo.GetFiles() {
-		if err := (filestore.RepairingStore{Store: store}).Take(ctx, f); err != nil {
-			return nil, message.New("about.repository", "repository", repo.GetId()).Wrap(err)
-		}
+	if err := s.repos.Fetcher.TakeRegistered(ctx, repo, store); err != nil {
+		return nil, message.New("about.repository", "repository", repo.GetId()).Wrap(err)
 	}
 	return store, nil
 }

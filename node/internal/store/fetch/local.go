@@ -33,6 +33,19 @@ func (f *Fetcher) Carriers(repository string) []carrier.Loaded {
 	return slices.DeleteFunc(carrier.FindLoaded(f.CarrierDirs...), func(c carrier.Loaded) bool { return c.Repository != repository })
 }
 
+// TakeRegistered stores the config and the keys of a repository, which the registry has. A reader may be fetching them too.
+func (f *Fetcher) TakeRegistered(ctx context.Context, r *registrypb.Repository, store *filestore.Store) error {
+	req := Request{Store: filestore.RepairingStore{Store: store}}
+	for _, known := range r.GetFiles() {
+		content := known.GetContent()
+		file := manifest.File{Name: known.GetName(), SizeBytes: int64(len(content)), SHA256: digest.Of(content)}
+		if _, err := f.takeWhenFree(ctx, r, nil, req, file); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // takeLocal stores what needs no line, and returns the files that the store still lacks.
 func (f *Fetcher) takeLocal(ctx context.Context, r *registrypb.Repository, req Request) (left []manifest.File, _ error) {
 	carriers := f.Carriers(r.GetId())

@@ -15,7 +15,6 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/registry"
-	"dengbei/registry/registrypb"
 	"dengbei/replication"
 	"dengbei/replication/manifest"
 )
@@ -227,24 +226,6 @@ func (s RepairingStore) Receive(ctx context.Context, f manifest.File) (replicati
 		return nil, StoreError(err)
 	}
 	return incomingFile{in}, nil
-}
-
-// Take stores a file whose content the registry has, unless it is here.
-func (s RepairingStore) Take(ctx context.Context, r *registrypb.RepositoryFile) error {
-	_, ok, err := s.Has(ctx, r.GetName())
-	if ok || err != nil {
-		return err
-	}
-	content := r.GetContent()
-	in, err := s.Receive(ctx, manifest.File{Name: r.GetName(), SizeBytes: int64(len(content)), SHA256: digest.Of(content)})
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	if _, err := in.Write(content[in.Offset():]); err != nil {
-		return err
-	}
-	return in.Commit(ctx)
 }
 
 // Content opens a file for serving.

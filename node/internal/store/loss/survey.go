@@ -22,10 +22,8 @@ import (
 
 // survey works out what the set is to have, and fetches what is not here.
 func (r *round) survey(ctx context.Context) error {
-	for _, f := range r.repository.GetFiles() {
-		if err := (filestore.RepairingStore{Store: r.store}).Take(ctx, f); err != nil {
-			return err
-		}
+	if err := r.Repositories.Fetcher.TakeRegistered(ctx, r.repository, r.store); err != nil {
+		return err
 	}
 
 	if err := r.readManifests(ctx); err != nil {

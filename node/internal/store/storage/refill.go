@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"dengbei/node/internal/store/fetch"
-	"dengbei/node/internal/store/filestore"
 	"dengbei/node/rpc"
 	"dengbei/registry"
 )
@@ -31,10 +30,8 @@ func (s *Service) Refill(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
-	for _, f := range r.GetFiles() { // no manifest names them before the first backup
-		if err := (filestore.RepairingStore{Store: store}).Take(ctx, f); err != nil {
-			return err
-		}
+	if err := s.repos.Fetcher.TakeRegistered(ctx, r, store); err != nil { // no manifest names them before the first backup
+		return err
 	}
 	set, gap, err := s.repos.ExpectedAt(ctx, id, math.MaxUint64)
 	if err != nil || gap != nil && !errors.Is(gap, rpc.ErrLost) {
