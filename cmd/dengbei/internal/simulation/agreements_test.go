@@ -102,6 +102,7 @@ func (w *world) awaitSurplusOrder(former *centre, r *record) {
 	// The hourly job gets one run for that day, in the moment when running members look silent. Its order must precede the waiting period.
 	w.awaitIdle()
 	clock.step(time.Hour)
+	w.vouchWhereCutOff()
 	w.awaitJobs()
 	w.pass(disposalWait + day)
 

@@ -78,6 +78,7 @@ func (w *world) holiday() {
 	w.passed += length
 	clock.step(length)
 	w.disconnect()
+	w.vouchWhereCutOff()
 
 	if running := filter(w.centres, (*centre).up); len(running) == 1 {
 		c := running[0]

@@ -125,7 +125,7 @@ func (w *world) putBackCutOff() {
 }
 
 // vouchWhereCutOff has the officers of a member that reaches no other say that it was not put back, and let it certify alone.
-// To a node, a move of the clock is a resume, which ends both. One that has run alone before its start asks even when the others are back.
+// To a node, a move of the clock is a resume, which ends both. One that has run alone, or was long absent, asks even when the others are back.
 func (w *world) vouchWhereCutOff() {
 	running := filter(w.centres, func(c *centre) bool { return c.up() && c.Centre != nil && c.Running() })
 	if len(w.centres) < 2 {
