@@ -40,24 +40,6 @@ func (r *Raft) vet(req *raft.InstallSnapshotRequest) error {
 	return nil
 }
 
-// receiveSnapshot takes a snapshot in one call, from a leader of an earlier release. A refused snapshot is not read.
-func (r *Raft) receiveSnapshot(rpc raft.RPC, req *raft.InstallSnapshotRequest) {
-	if !r.vetted.mu.TryLock() {
-		refuse(rpc, errSnapshotBusy)
-		return
-	}
-	r.wg.Go(func() { // so that this member goes on voting
-		defer r.vetted.mu.Unlock()
-		if req.Term >= r.trans.term() { // Raft refuses any other
-			if _, err := r.admit(req, ""); err != nil {
-				refuse(rpc, err)
-				return
-			}
-		}
-		r.trans.deliver(rpc)
-	})
-}
-
 // admit vets a snapshot, removes every partial file but its own and checks the free space. It returns the size of that file.
 func (r *Raft) admit(req *raft.InstallSnapshotRequest, part string) (has int64, err error) {
 	if err := r.vet(req); err != nil {

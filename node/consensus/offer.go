@@ -9,8 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// offerProtocol marks an AppendEntries call that carries an offer. So offers use Raft's connections, which only voters may open, and Raft
-// in an earlier release refuses them with [raft.ErrUnsupportedProtocol].
+// offerProtocol marks an AppendEntries call that carries an offer. So offers use Raft's connections, which only voters may open.
 const offerProtocol raft.ProtocolVersion = 1000
 
 // offer is one step in the transfer of a snapshot. The answer has the member's Term, in LastLog how many bytes it has, and Success once the

@@ -27,14 +27,7 @@ func (t *transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress,
 		return err
 	}
 	defer x.file.Close()
-	if err := x.run(resp); !errors.Is(err, raft.ErrUnsupportedProtocol) {
-		return err
-	}
-	// A member of an earlier release takes it in one call.
-	if err := x.offer.verify(x.file, x.obstacle); err != nil {
-		return err
-	}
-	return t.NetworkTransport.InstallSnapshot(id, target, req, resp, checkedReader{x.file, x.obstacle})
+	return x.run(resp)
 }
 
 // installed is the last snapshot that a member has taken.
@@ -107,8 +100,6 @@ func (x *transfer) run(resp *raft.InstallSnapshotResponse) error {
 		answer, err := x.step()
 		has := int64(min(answer.LastLog, uint64(o.Request.Size)))
 		switch {
-		case err != nil && err.Error() == raft.ErrUnsupportedProtocol.Error(): // only its text travels
-			return raft.ErrUnsupportedProtocol
 		case err != nil:
 			t.log.Warn("the transfer of a snapshot waits", "peer", x.id, "bytes", o.Offset, "size", o.Request.Size, "error", err)
 			t.sleep(pause)

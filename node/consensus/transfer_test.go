@@ -319,38 +319,15 @@ func TestSnapshotIsCheckedWhenItIsRead(t *testing.T) {
 	}
 }
 
-// Earlier releases leave snapshots to Raft's own transport.
-func TestSnapshotsPassToAndFromPlainRaft(t *testing.T) {
+// Raft's own call would pass by the vetting of an offer.
+func TestSnapshotInOneCallIsRefused(t *testing.T) {
 	t.Parallel()
 	n := newNetwork(t)
-	cred := n.credential(n.ca, "330100", identity.Centre, identity.Voter)
-	port, err := net.Listen("tcp", "127.0.0.1:0")
-	must(t, err)
-	mux := identity.NewMux(port, identity.ServerTLS(cred, n.trust, identity.ProtoRaft), nil)
-	defer mux.Close()
-	mux.Allow(identity.ProtoRaft, func(identity.Peer) error { return nil })
-	n.addresses["330100-1"] = mux.Addr().String()
-	leader := n.start("330000", identity.Voter)
-	cfg, sum, store := leader.cfg, openSum(t, filepath.Join(n.dir, "plain.json")), raft.NewInmemStore()
-	cfg.ServerID, cfg.Listener, cfg.Dial = "330100-1", mux.Listener(identity.ProtoRaft), n.dial(cred)
-	log := newHCLog(cfg.Logger)
-	trans := raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{Stream: newStreams(cfg), Timeout: untilLimit, Logger: log})
-	plain, err := raft.NewRaft(cfg.raftConfig(log, nil), sum, store, store, raft.NewInmemSnapshotStore(), trans)
-	must(t, err)
-	defer func() { must(t, plain.Shutdown().Error()) }()
-
-	must(t, leader.Bootstrap(leader.id))
-	index := propose(t, awaitLeader(t, leader), 7)
-	must(t, leader.Erase(t.Context(), index))
-	must(t, leader.AddNonvoter(t.Context(), cfg.ServerID))
-	until(t, "plain Raft has the snapshot", func() bool { return sum.sum() == 7 })
-
-	county, content := n.start(countyCode), newestContent(t, leader)
-	must(t, trans.InstallSnapshot(raft.ServerID(county.id), raft.ServerAddress(county.id), &raft.InstallSnapshotRequest{
-		RPCHeader: raft.RPCHeader{ProtocolVersion: 3}, SnapshotVersion: 1, Term: 9, LastLogIndex: index, LastLogTerm: 2,
-		Configuration: raft.EncodeConfiguration(raft.Configuration{}), Size: int64(len(content)),
-	}, &raft.InstallSnapshotResponse{}, bytes.NewReader(content)))
-	sees(t, county, index, 7)
+	county := n.start(countyCode)
+	errs := n.speak(n.credential(n.ca, "330100", identity.Centre, identity.Voter), county)
+	if errs["AppendEntries"] != nil || errs["InstallSnapshot"] == nil || county.snapshotIndex() != 0 {
+		t.Errorf("a voter's calls end with %v, and leave snapshot %d; want only the snapshot refused", errs, county.snapshotIndex())
+	}
 }
 
 func TestOfferThatIsRepeatedOrOfAnEarlierTerm(t *testing.T) {

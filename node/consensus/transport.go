@@ -2,6 +2,7 @@ package consensus
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync/atomic"
 	"time"
@@ -19,8 +20,7 @@ type transport struct {
 	accept     func(entry []byte) error                                              // see Config.Accept
 	unfit      func() error                                                          // see Raft.unfit
 	logFault   func() error                                                          // see diskWatch.logFault
-	snapshot   func(raft.RPC, *raft.InstallSnapshotRequest)                          // takes one that arrives
-	offer      func(raft.RPC, *raft.AppendEntriesRequest)                            // takes a piece of one
+	offer      func(raft.RPC, *raft.AppendEntriesRequest)                            // takes a piece of a snapshot
 	pace       func(ctx context.Context, peer string, sending bool, bytes int) error // see Config.PaceSnapshot
 	recovering func(serverID string) bool                                            // see Config.Recovering
 	check      func(*raft.AppendEntriesRequest) error                                // see Raft.checkAppend
@@ -43,7 +43,7 @@ type transport struct {
 
 func newTransport(cfg *raft.NetworkTransportConfig, r *Raft) *transport {
 	return &transport{NetworkTransport: raft.NewNetworkTransportWithConfig(cfg), accept: r.cfg.Accept, timeout: cfg.Timeout,
-		unfit: r.unfit, logFault: r.disk.logFault, snapshot: r.receiveSnapshot, offer: r.receiveOffer, pace: r.cfg.PaceSnapshot,
+		unfit: r.unfit, logFault: r.disk.logFault, offer: r.receiveOffer, pace: r.cfg.PaceSnapshot,
 		recovering: r.cfg.Recovering, log: cfg.Logger, running: r.streams.ctx, turns: make(chan struct{}, turns), heartbeat: r.cfg.Timing.Heartbeat,
 		lines: lines{to: map[raft.ServerID]line{}, off: map[raft.ServerID]bool{}, installed: map[raft.ServerID]installed{}}, entries: r.entries,
 		check: r.checkAppend, name: r.nameCommandBefore, refused: r.RefusedLeader,
@@ -172,8 +172,8 @@ func (t *transport) relay() {
 		case <-t.stop:
 			return
 		}
-		if req, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
-			t.snapshot(rpc, req)
+		if _, ok := rpc.Command.(*raft.InstallSnapshotRequest); ok {
+			refuse(rpc, errors.New("a snapshot is taken only as an offer")) // Raft would store it unvetted
 		} else if rpc.Command != nil {
 			t.deliver(rpc)
 		}
