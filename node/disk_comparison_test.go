@@ -312,24 +312,6 @@ func TestLostPackCostsOnlyItsOwnRecords(t *testing.T) {
 	w.wantCopies(t, second, 0)
 }
 
-func TestIncompleteCopyStopsCountingBesideAnOlderMember(t *testing.T) {
-	t.Parallel()
-	w := newPair(t, func(c *config.Config) { c.Level = 7 })
-	audit := func() {
-		fixture.Must(t, errors.Join(w.Offsite.AskUnreported(t.Context()), w.Offsite.AuditRound(t.Context(), time.Now(), []byte("seed"))))
-	}
-	reconnect := w.cutOff(w.holder)
-	spoil(t, w.rec, lossKind{name: "snapshot"}, w.holder)
-
-	audit()
-	w.wantCopies(t, w.rec, 0)
-
-	reconnect()
-	w.repair(t, w.holder)
-	audit()
-	w.wantCopies(t, w.rec, 1)
-}
-
 func TestEachFurtherLossOfAHeldCopyRaisesTheAlarmOnce(t *testing.T) {
 	t.Parallel()
 	w := newPair(t)

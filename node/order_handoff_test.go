@@ -101,27 +101,19 @@ func (neverBusy) WhilePaused(_ string, f func() error) error { return f() }
 
 func TestDestructionOutlivesTheNodeThatOrderedIt(t *testing.T) {
 	t.Parallel()
-	for name, level := range map[string]func(*config.Config){
-		"among equal builds":    func(*config.Config) {},
-		"beside an older build": func(c *config.Config) { c.Level = 6 },
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			w := newOrderNetwork(t, level)
-			records := w.Expired(t, "goes", "stays")
-			holder := w.addHolder(t, "330100", 0)
-			released := w.orderOnly(t, records[0])
-			successor := w.replaceOwner(t, holder, released)
+	w := newOrderNetwork(t)
+	records := w.Expired(t, "goes", "stays")
+	holder := w.addHolder(t, "330100", 0)
+	released := w.orderOnly(t, records[0])
+	successor := w.replaceOwner(t, holder, released)
 
-			fixture.Must(t, successor.base.Storage.FollowAll(t.Context()))
-			w.fetch(t)
-			fixture.Must(t, holder.base.Storage.FollowAll(t.Context()))
+	fixture.Must(t, successor.base.Storage.FollowAll(t.Context()))
+	w.fetch(t)
+	fixture.Must(t, holder.base.Storage.FollowAll(t.Context()))
 
-			own, _ := successor.onDisk(t, fixture.Owned)
-			if held, _ := holder.onDisk(t, fixture.Owned); len(released) == 0 || !slices.Equal(own, held) {
-				t.Errorf("the holder has %v; want %v, without %v", held, own, released)
-			}
-		})
+	own, _ := successor.onDisk(t, fixture.Owned)
+	if held, _ := holder.onDisk(t, fixture.Owned); len(released) == 0 || !slices.Equal(own, held) {
+		t.Errorf("the holder has %v; want %v, without %v", held, own, released)
 	}
 }
 
@@ -185,19 +177,6 @@ func TestSuccessorDoesNotConfirmAnOrderOfAThief(t *testing.T) {
 		if now, _ := n.onDisk(t, fixture.Owned); !slices.Equal(now, all) {
 			t.Errorf("%s has %v; want %v", n.serverID, now, all)
 		}
-	}
-}
-
-func TestOrderNamesNoIssuerBesideAnOlderBuild(t *testing.T) {
-	t.Parallel()
-	w := newOrderNetwork(t, func(c *config.Config) { c.Level = 6 })
-	records := w.Expired(t, "goes", "stays")
-	w.addHolder(t, "330100", 0)
-	w.orderOnly(t, records[0])
-
-	orders, err := w.ledger.State().Releases(fixture.Owned)
-	if err != nil || len(orders) != 1 || orders[0].GetTerms().GetIssuerSerial() != 0 {
-		t.Errorf("orders %v, %v; want one that level 6 reads", orders, err)
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/chunkstore/repository"
-	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/custody/preservation"
 	"dengbei/node/internal/fixture"
@@ -23,7 +22,6 @@ import (
 	"dengbei/node/internal/host/datadir"
 	"dengbei/node/internal/render"
 	"dengbei/node/nodepb"
-	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -255,24 +253,6 @@ func TestOnlyFinishedItemsThatAreNotWithheldAreBackedUp(t *testing.T) {
 		Item: id, Marks: []string{status.GetWithheld()[0].GetMarks()[0].GetId()}, Answer: "cleared", Reason: "已解密",
 	})
 	fixture.Must(t, err)
-	ocr.BackUp(t)
-	w.wantStored(t, "欧阳明", true)
-}
-
-func TestTextStaysHereWhileAMemberIsOlder(t *testing.T) {
-	t.Parallel()
-	cfg := servicetest.FoundNetwork(t, func(c *config.Config) { c.Level = 6 })
-	cfg.Level = 0 // the registry still has the level that it was founded with
-	w := orderNetworkOf(startTestCentre(t, cfg))
-	w.scans(t, "欧阳明")
-	ocr := w.WithOCR()
-	ocr.BackUp(t)
-	w.wantStored(t, "欧阳明", false)
-	w.wantHits(t, map[string]int{"欧阳明": 1})
-
-	w.Propose(t, &registrypb.Command{Kind: &registrypb.Command_ReportLevel{
-		ReportLevel: &registrypb.ReportLevel{Code: w.cfg.Centre, Serial: w.RegisteredMember().GetSerial(), Level: registry.BuildLevel},
-	}})
 	ocr.BackUp(t)
 	w.wantStored(t, "欧阳明", true)
 }

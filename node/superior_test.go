@@ -212,13 +212,6 @@ func TestAppointments(t *testing.T) {
 		t.Errorf("after a recovery the city has the former names %v; want those of the lost node", names)
 	}
 
-	earlier := rpc.NewInside()
-	serveInside(t, rpc.ServerConfig{}, earlier, func(grpc.ServiceRegistrar) {})
-	fromNext = dialAs(t, earlier, next, "", identity.Centre)
-	_, err = recovered.Officers(ctx)
-	if recovered.Report(ctx); !errors.Is(err, rpc.ErrState) || !strings.Contains(err.Error(), "earlier release") || len(x.alarms.Incidents()) > 0 {
-		t.Errorf("a superior of an earlier release: %v, with the incidents %v", err, x.alarms.Incidents())
-	}
 	_, err = nodepb.NewSuperiorsClient(dialAs(t, x.atCity, "330203-7", "", identity.Centre).Conn()).Officers(ctx, &nodepb.SuperiorOfficersRequest{})
 	wantError(t, "a county of another city lists the officers", err, rpc.ErrDenied)
 }

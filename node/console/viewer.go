@@ -63,12 +63,12 @@ func (v *visit) count(name string) uint32 {
 	return uint32(min(n, math.MaxInt32))
 }
 
-// newFileList returns nil if the person may not see the files, or the node is too old to list them.
+// newFileList returns nil if the person may not see the files.
 func newFileList(r *nodepb.FileListReply, err error, offset uint32) *fileList {
 	switch {
 	case err == nil:
 		return &fileList{FileListReply: r, Offset: offset}
-	case rpc.Refused(err), status.Code(err) == codes.Unimplemented:
+	case rpc.Refused(err):
 		return nil
 	}
 	return &fileList{Failure: messageOf(err)}

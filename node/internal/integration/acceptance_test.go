@@ -9,6 +9,7 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/rpc"
+	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 )
@@ -82,7 +83,8 @@ func TestARefusalHoldsUntilAnOfficerAcceptsTheContent(t *testing.T) {
 	cfg.Level = 0
 	c := servicetest.StartCentre(t, cfg)
 	refused, waiting := waitingTable(t, c, "", "J-1,甲,a.txt"), waitingTable(t, c, "", "J-2,乙,a.txt")
-	must(t, c.Pipeline.Decide(refused, "refuse", c.Officer("registrar"), []string{"不得登记"}), c.Exclusions.CatchUp(t.Context()))
+	must(t, c.Pipeline.Decide(refused, "refuse", c.Officer("registrar"), []string{"不得登记"}))
+	wantErrors(t, []refusal{{"before the upgrade", c.Exclusions.CatchUp(t.Context()), registry.ErrLevel}})
 	acceptAll(t, c)
 	must(t, c.Pipeline.Inspect(t.Context(), waiting), c.Pipeline.Inspect(t.Context(), waiting))
 	c.Phase(t, waiting, intake.Inspected)

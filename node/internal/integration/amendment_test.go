@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/amendment"
 	"dengbei/node/internal/fixture/servicetest"
@@ -91,20 +90,6 @@ func TestLeftOutItemsStayUntilTheyAreWithdrawn(t *testing.T) {
 	must(t, withdraw(true, "误收"))
 	wantInHoldings(t, c.Centre, "退休")
 	must(t, errorOf(c.Decide(appraisal.Destroy, old.GetNumber())))
-}
-
-func TestLeftOutItemsReturnOnceAllMembersAreUpgraded(t *testing.T) {
-	cfg := servicetest.FoundNetwork(t, func(c *config.Config) { c.Level = 6 })
-	cfg.Level = 0
-	c := servicetest.StartCentre(t, cfg)
-	amendOneOfThree(t, c)
-	must(t, errorOf(c.Amendments.KeepDeferred(t.Context())))
-	wantInHoldings(t, c, "退休")
-
-	level := &registrypb.ReportLevel{Code: "330000", Serial: c.RegisteredMember().GetSerial(), Level: registry.BuildLevel}
-	c.Propose(t, &registrypb.Command{Kind: &registrypb.Command_ReportLevel{ReportLevel: level}})
-	must(t, errorOf(c.Amendments.KeepDeferred(t.Context())))
-	wantInHoldings(t, c, "招工* 调资* 退休")
 }
 
 func TestAmendmentIsComparedItemByItem(t *testing.T) {

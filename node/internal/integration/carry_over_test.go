@@ -157,19 +157,6 @@ func TestWorkOutlivesACancelledImport(t *testing.T) {
 	}
 }
 
-func TestAnAppraisedItemIsAskedAboutUntilAllAreUpgraded(t *testing.T) {
-	fixture.Slow(t)
-	t.Parallel()
-	h := newHoldingsAt(t, 2, 7)
-	h.register()
-	h.changeTerms()
-	h.again()
-	h.awaitLists()
-	must(t, errorOf(servicetest.NewItemDisposal(t, h.Centre).Decide(appraisal.Permanent, servicetest.ItemID(h.newest(), 2))))
-	h.cancel(false)
-	h.want("planned 0/1/1/0 after_deletion:3")
-}
-
 // purging takes the steps of one record's purge, with the ordinals of its classified items.
 type purging struct {
 	*servicetest.Centre

@@ -3,7 +3,6 @@ package integration
 import (
 	"bytes"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -15,7 +14,6 @@ import (
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
 	"dengbei/chunkstore/restore"
-	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/custody/correction"
@@ -27,7 +25,6 @@ import (
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/use"
-	"dengbei/registry"
 	"dengbei/registry/certificate"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
@@ -194,15 +191,6 @@ func TestCorrectionsThatAreRefused(t *testing.T) {
 	})
 }
 
-func TestCorrectionsWaitForOlderMembers(t *testing.T) {
-	t.Parallel()
-	cfg := servicetest.FoundNetwork(t, func(c *config.Config) { c.Level = 6 })
-	cfg.Level = 0 // the registry still has the level that it was founded with
-	if err := servicetest.StartCentre(t, cfg).Corrections.Apply(t.Context(), correction.Batch{}); !errors.Is(err, registry.ErrLevel) {
-		t.Errorf("Apply = %v; want it to wait for the upgrade", err)
-	}
-}
-
 func TestConversionIsClosedWithItsItem(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)
@@ -249,24 +237,6 @@ func TestReaderGetsACorrectionOnlyAfterItsReview(t *testing.T) {
 	wantTitle(false)
 	review()
 	wantTitle(true)
-}
-
-func TestCancelledImportDoesNotUndoARestrictionUnasked(t *testing.T) {
-	fixture.Slow(t)
-	t.Parallel()
-	h := newHoldingsAt(t, 3, 7) // later, the restriction carries over
-	h.register()
-	h.again()
-	h.awaitLists()
-	h.wantOnce(1, 2, 3)
-	h.Corrected(t, servicetest.ItemID(h.records()[0], 1), "密级=商业秘密")
-	h.Corrected(t, servicetest.ItemID(h.records()[0], 2), "责任者=乙科")
-
-	h.cancel(false)
-	h.want("planned 0/2/1/0 after_deletion:2")
-	h.answer("after_deletion", 2, "cleared")
-	h.planAll()
-	h.want("planned 0/3/0/0")
 }
 
 func TestLongerTermStopsTheAppraisalAndKeepsTheRecord(t *testing.T) {

@@ -23,7 +23,6 @@ import (
 	"dengbei/node/logbook"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 	"dengbei/registry/intake"
 	"dengbei/registry/item"
 	"dengbei/registry/papers/reconciliation"
@@ -46,16 +45,10 @@ type holdings struct {
 
 func holdingCode(n int) string { return fmt.Sprintf("J001-WS·1990-Y-%04d", n) }
 
-func newHoldings(t *testing.T, items int) *holdings {
-	return newHoldingsAt(t, items, registry.BuildLevel)
-}
-
-// newHoldingsAt is newHoldings at a centre that the registry has at some level.
-func newHoldingsAt(t *testing.T, items int, level uint32, change ...func(*config.Config)) *holdings {
+func newHoldings(t *testing.T, items int, change ...func(*config.Config)) *holdings {
 	t.Helper()
 	h := &holdings{t: t, folder: filepath.Join(t.TempDir(), "旧馆藏"), rows: map[int]string{}}
-	cfg := servicetest.FoundNetwork(t, append(change, func(c *config.Config) { c.Import.Folders, c.Level = []string{h.folder}, level })...)
-	cfg.Level = 0
+	cfg := servicetest.FoundNetwork(t, append(change, func(c *config.Config) { c.Import.Folders = []string{h.folder} })...)
 	h.Centre = servicetest.StartCentre(t, cfg)
 	h.ctx = h.Caller(t, "custodian", identity.Custodian)
 	h.free.Store(1 << 40)

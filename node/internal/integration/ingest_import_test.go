@@ -14,12 +14,10 @@ import (
 	"time"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/custody/opening"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/render"
 	"dengbei/node/internal/trust/approval"
@@ -163,16 +161,6 @@ func TestAnImportedRecordIsInTheArchivesCustody(t *testing.T) {
 	if _, err := c.Ingest.Import(t.Context(), r); !errors.Is(err, registry.ErrBlocked) {
 		t.Errorf("the purged record is imported again: %v; want %v", err, registry.ErrBlocked)
 	}
-}
-
-func TestImportNeedsEveryCentreUpgraded(t *testing.T) {
-	t.Parallel()
-	cfg := servicetest.FoundNetwork(t, func(cfg *config.Config) { cfg.Level = 5 })
-	cfg.Level = 0 // the registry still has it at the level of release 0.3
-	c := &testCentre{servicetest.StartCentre(t, cfg)}
-	_, err := c.Ingest.Import(t.Context(), importRecordOf(oldItem{code: "J009-1", title: "章程", file: "1.txt", content: "一"}))
-	wantSaid(t, err, "once every centre of the network is upgraded", "330000-1")
-	c.RegisteredRecords(t, "a unit's record")
 }
 
 func TestImportTracesFaultsToItems(t *testing.T) {

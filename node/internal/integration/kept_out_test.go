@@ -202,34 +202,6 @@ func TestABlankPageOfAPurgedItemHoldsNoOther(t *testing.T) {
 	h.wantOnce(2, 3, 4, 5, 6, 11)
 }
 
-func TestWhatWasKeptOutBeforeTheUpgradeReachesTheRegistry(t *testing.T) {
-	fixture.Slow(t)
-	t.Parallel()
-	h := newHoldingsAt(t, 4, 6)
-	h.register()
-	h.row(4, "布防方案（机密）", "无")
-	h.again()
-	h.answer("question", 5, "confirmed")
-	h.purgeFirst()
-	if err := errorOf(h.imports.Discard(h.ctx, &nodepb.ImportRequest{Id: h.id})); !errors.Is(err, rpc.ErrState) {
-		t.Fatalf("discarding the only note of a confirmed secret: %v; want it refused", err)
-	}
-
-	// As in release 0.4, the index has not read the last record of the run.
-	must(t, h.imports.Close(), os.RemoveAll(h.Config.Path("imports", "index")))
-	reportLevel(t, h.Centre)
-	h.restart()
-	must(t, h.Exclusions.CatchUp(h.ctx))
-	h.planAll()
-
-	h.add(4, "正文4")
-	h.add(5, "正文2")
-	h.add(6, "正文6")
-	h.changeTerms()
-	h.again()
-	h.want("done 1/0/5/0 after_deletion:2 after_deletion:3 after_deletion:4 after_deletion:6 classified:5")
-}
-
 func TestARunThatWasApprovedWithOCRWaitsForIt(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()

@@ -19,8 +19,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/config"
@@ -55,7 +53,6 @@ type seeded struct {
 	ctx                      context.Context // of its custodian
 	line                     atomic.Int64    // bytes that it has fetched
 	stop                     func()
-	old                      atomic.Bool // it runs an earlier release
 }
 
 func callerAt(ctx context.Context, code string) context.Context {
@@ -92,9 +89,6 @@ func (h *seeded) Invoke(ctx context.Context, _ string, request, reply any, _ ...
 	case *nodepb.ProgressRequest:
 		answer, err = offsite.TransportServer{Service: n.Offsite}.Progress(ctx, req)
 	case *nodepb.AwaitDrivesRequest:
-		if h.old.Load() {
-			return status.Error(codes.Unimplemented, "unknown service")
-		}
 		answer, err = n.Offline.SeedingsServer().Await(ctx, req)
 	case *nodepb.CountersignRequest:
 		order := &registrypb.ReleaseRecords{}
@@ -367,9 +361,6 @@ func TestSeedingRefusals(t *testing.T) {
 	refused("own disk", rpc.ErrState)(owner.Write(v.ctx, &nodepb.WriteDrivesRequest{Holder: seededCode, Folder: v.dir}))
 	refused("no such drives", rpc.ErrNotFound)(owner.GiveUp(v.ctx, &nodepb.GiveUpDrivesRequest{Holder: seededCode}))
 	refused("", rpc.ErrDenied)(owner.Announce(h.ctx, &nodepb.AnnounceDrivesRequest{Holder: seededCode}))
-	h.old.Store(true)
-	refused("upgrade", rpc.ErrState)(owner.Write(v.ctx, &nodepb.WriteDrivesRequest{Holder: seededCode, Folder: v.dir, OwnDisk: true}))
-	h.old.Store(false)
 	holder := h.node.Load().Offline.SeedingsServer()
 	refused("no agreement", rpc.ErrState)(holder.Await(callerAt(t.Context(), "330200"), &nodepb.AwaitDrivesRequest{}))
 	refused("no carrier", rpc.ErrNotFound)(holder.Load(h.ctx, &nodepb.LoadDrivesRequest{}))

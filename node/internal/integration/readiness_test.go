@@ -179,18 +179,6 @@ func TestRecoverableFromASet(t *testing.T) {
 	c.wantRecoverable("blocked no_set keep_earlier", 1)
 }
 
-func TestAnOlderMemberWithoutACopyIsNoPartner(t *testing.T) {
-	t.Parallel()
-	c := withTwoHolders(t, servicetest.NewCentre(t, func(c *config.Config) { c.Level = 6 }))
-	c.RegisteredRecords(t, "one")
-	c.splitAndCollect()
-	m := fixture.MemberOf(t, "330100")
-	m.Level = 6
-	id := c.Enrol(t, m)
-	c.Readiness.Online = func() []string { return []string{id} }
-	c.wantRecoverable("blocked loss.older_build no_copy", 1)
-}
-
 func TestThreeCentresAreLedToThreeVoters(t *testing.T) {
 	t.Parallel()
 	c := newTestCentre(t)

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/accession/amendment"
 	"dengbei/node/internal/custody/transfer"
@@ -59,20 +58,6 @@ func TestLeftOutItemsReachTheArchive(t *testing.T) {
 	wantEqual(t, "the signed form after a withdrawal", later, form)
 	wantEqual(t, "the export after it", wordsIn(export, "a.txt的正文", "c.txt的正文"), "a.txt的正文")
 	wantEqual(t, "the public catalogue", c.published(), `addRows([["招工表"]]);`)
-}
-
-func TestLeftOutItemsHoldUpNoTransferBesideOlderMembers(t *testing.T) {
-	t.Parallel()
-	cfg := servicetest.FoundNetwork(t, func(c *config.Config) { c.Level = 7 })
-	cfg.Level = 0
-	c := servicetest.StartCentre(t, cfg)
-	old := amendOneOfThree(t, c)
-	c.Catalogued(t)
-	c.Transferred(t)
-
-	named := &nodepb.OpenTransferRequest{Unit: "330000/unit", Numbers: []string{old.GetNumber()}}
-	_, err := transfer.Server{Service: c.Transfers}.Open(c.Caller(t, "registrar", identity.Registrar), named)
-	wantErrors(t, []refusal{{"the superseded record", err, registry.ErrLevel}})
 }
 
 func TestLeftOutItemsOfADissolvedUnitComeWithTheAmendment(t *testing.T) {

@@ -20,7 +20,6 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/trust/approval"
-	"dengbei/registry"
 	"dengbei/registry/inspection/structure/structuretest"
 	"dengbei/registry/intake"
 	"dengbei/registry/registrypb"
@@ -86,7 +85,7 @@ func acceptAll(t *testing.T, c *servicetest.Centre) {
 
 // withHistory returns a centre that has purged, refused and registered what [arrivals] repeat, and a record in its custody.
 func withHistory(t *testing.T, scheme string) (*holdings, *registrypb.Record) {
-	h := newHoldingsAt(t, 0, registry.BuildLevel, func(c *config.Config) { c.Inspection.Scheme = scheme })
+	h := newHoldings(t, 0, func(c *config.Config) { c.Inspection.Scheme = scheme })
 	h.RealReports = true
 	purged := h.Delivered(t, intake.Record{Title: "甲"}, map[string]string{"a.txt": "布防", "b.zip": zipOf(t, "b.txt", "附图")})
 	rec := h.Delivered(t, intake.Record{Title: "乙", Form: "table"}, amendedTable("A-1,一,a.txt", "A-2,二,b.txt", "A-3,三,c.txt", "A-4,四,d.txt"))

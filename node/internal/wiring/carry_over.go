@@ -22,8 +22,6 @@ func (s *Services) buildCarryOver(p *Parts) {
 // laterCarryOver stands for that service in those that are built before it.
 type laterCarryOver struct{ s *Services }
 
-func (l laterCarryOver) Available() bool { return l.s.CarryOver.Available() }
-
 func (l laterCarryOver) FinishAll(ctx context.Context) error { return l.s.CarryOver.FinishAll(ctx) }
 
 func (l laterCarryOver) recognise(ctx context.Context, a ingest.Arrival) (ingest.Returning, error) {

@@ -49,7 +49,7 @@ type Service struct {
 // New returns the service.
 func New(c Config) *Service { return &Service{c: c} }
 
-// sealedDeferred is the sealed field of an amendment that has its left-out items while the registry cannot note them.
+// sealedDeferred is the sealed field of an amendment in which releases 0.5 and 0.6 kept its left-out items beside an older member.
 const sealedDeferred = "left_out"
 
 // What becomes of left-out items. The values are public: add, never rename.
@@ -59,24 +59,12 @@ const (
 	outcomeLeave  = "leave"
 )
 
-// outcomeFor says what would become of the items that an amendment of a record leaves out now.
-func (s *Service) outcomeFor(old *registrypb.Record) (string, error) {
+// outcomeFor says what would become of the items that an amendment of a record leaves out.
+func outcomeFor(old *registrypb.Record) string {
 	if old.GetSeries() != "" || old.GetContent().GetReportYear() != 0 { // each version stands for the whole
-		return outcomeLeave, nil
+		return outcomeLeave
 	}
-	if ready, err := s.ready(); !ready {
-		return outcomeReturn, err
-	}
-	return outcomeStay, nil
-}
-
-// ready reports whether every member's build can keep left-out items.
-func (s *Service) ready() (bool, error) {
-	err := s.c.Ledger.State().AdmitLevel(commandOf(&registrypb.ChangeLeftOut{}))
-	if errors.Is(err, registry.ErrLevel) || errors.Is(err, registry.ErrUnknownKind) {
-		return false, nil
-	}
-	return err == nil, err
+	return outcomeStay
 }
 
 // MayAccept refuses an amendment of imported holdings to the officer who has issued the key that signed it. She may have done so alone,
@@ -103,10 +91,8 @@ func (s *Service) MayAccept(sub *intake.Submission, officer identity.Subject) er
 	return nil
 }
 
-// Sign returns the authority's word that a record of an accepted submission takes the place of a registered one. It may add to the record's
-// hidden fields.
-func (s *Service) Sign(ctx context.Context, keys *keyring.SigningKeys, id digest.Digest, sub *intake.Submission, ordinal int,
-	hidden keyring.Hidden) (*registrypb.Amendment, error) {
+// Sign returns the authority's word that a record of an accepted submission takes the place of a registered one.
+func (s *Service) Sign(ctx context.Context, keys *keyring.SigningKeys, id digest.Digest, sub *intake.Submission, ordinal int) (*registrypb.Amendment, error) {
 	state := s.c.Ledger.State()
 	network, err := state.Network()
 	if err != nil {
@@ -123,7 +109,7 @@ func (s *Service) Sign(ctx context.Context, keys *keyring.SigningKeys, id digest
 
 	out := &registrypb.Amendment{Number: old.GetNumber(), Seq: old.GetSeq(), Seed: make([]byte, tlog.SeedSize)}
 	rand.Read(out.Seed)
-	if out.LeftOut, err = s.leftOut(ctx, old, id, sub, ordinal, hidden); err != nil {
+	if out.LeftOut, err = s.leftOut(ctx, old, id, sub, ordinal); err != nil {
 		return nil, err
 	}
 	statement := tlog.SupersessionStatement(network.GetOrigin(), old.GetNumber(), old.GetSeq(), id.Hex()+"/"+strconv.Itoa(ordinal))
@@ -131,25 +117,16 @@ func (s *Service) Sign(ctx context.Context, keys *keyring.SigningKeys, id digest
 	return out, err
 }
 
-// leftOut returns the items of old that stay in force when a record of an accepted submission is registered. Beside a member of an
-// earlier release it adds them to that record's hidden fields instead.
-func (s *Service) leftOut(ctx context.Context, old *registrypb.Record, id digest.Digest, sub *intake.Submission, ordinal int,
-	hidden keyring.Hidden) ([]*registrypb.ItemRange, error) {
-	outcome, err := s.outcomeFor(old)
-	if err != nil || outcome == outcomeLeave {
-		return nil, err
+// leftOut returns the items of old that stay in force when a record of an accepted submission is registered.
+func (s *Service) leftOut(ctx context.Context, old *registrypb.Record, id digest.Digest, sub *intake.Submission, ordinal int) ([]*registrypb.ItemRange, error) {
+	if outcomeFor(old) == outcomeLeave {
+		return nil, nil
 	}
 	c, err := s.compareSubmitted(ctx, old, id, sub, ordinal)
 	if err != nil {
 		return nil, err
 	}
-
-	staying := c.staying()
-	if outcome == outcomeReturn && len(staying) > 0 {
-		hidden.Fields[sealedDeferred] = formatRanges(staying)
-		return nil, nil
-	}
-	return staying, nil
+	return c.staying(), nil
 }
 
 // compareSubmitted compares a record in the quarantine with the one that it amends.

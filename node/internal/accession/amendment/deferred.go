@@ -28,9 +28,6 @@ func (s *Service) Job() job.Job {
 // KeepDeferred brings back the items that amendments have left out while a member of an earlier release kept the registry from noting them.
 // It returns how many ended records it has looked at. One goroutine at a time may call it.
 func (s *Service) KeepDeferred(ctx context.Context) (int, error) {
-	if ready, err := s.ready(); !ready {
-		return 0, err
-	}
 	if recovering, err := s.c.Repositories.Recovering(); err != nil || recovering {
 		return 0, err
 	}

@@ -89,9 +89,7 @@ func (s *Service) amendedBySubmission(ctx context.Context, id digest.Digest) (al
 			if a.record, err = s.c.Ledger.State().RecordByNumber(sub.Records[i].Amends); err != nil {
 				return err
 			}
-			if a.outcome, err = s.outcomeFor(a.record); err != nil {
-				return err
-			}
+			a.outcome = outcomeFor(a.record)
 			if a.comparison, err = s.compareSubmitted(ctx, a.record, id, sub, i); err != nil {
 				return err
 			}

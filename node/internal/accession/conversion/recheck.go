@@ -189,9 +189,6 @@ func (s *Service) mark(ctx context.Context, rec *registrypb.Record, original ite
 		return err
 	}
 	_, err := s.c.Ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: event}})
-	if errors.Is(err, registry.ErrLevel) { // the other conversions are compared meanwhile
-		return s.c.Outbox.Keep(event)
-	}
 	return err
 }
 

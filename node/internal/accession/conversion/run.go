@@ -131,7 +131,7 @@ func (s *Service) work(ctx context.Context) error {
 
 // selected returns the records that a run has not finished with, in order.
 func (s *Service) selected(ctx context.Context, r run) (seqs []uint64, err error) {
-	if err := errors.Join(s.c.Ingest.MayConvert(), s.c.Records.CatalogueCurrent(ctx)); err != nil {
+	if err := errors.Join(s.c.Ingest.MaySubmitOwn(), s.c.Records.CatalogueCurrent(ctx)); err != nil {
 		return nil, err
 	}
 	numbers := slices.Clone(r.Records)
@@ -249,7 +249,7 @@ func (s *Service) submit(ctx context.Context, seq uint64, c *candidate) (id dige
 	if earlier := s.c.Quarantine.List(intake.Filter{Phases: recordinfo.WaitingPhases(), Batch: recordinfo.ConversionBatch(c.id)}); len(earlier) > 0 {
 		return earlier[0].ID, nil
 	}
-	if err := errors.Join(s.c.Ingest.MayConvert(), s.c.Records.CatalogueCurrent(ctx)); err != nil {
+	if err := errors.Join(s.c.Ingest.MaySubmitOwn(), s.c.Records.CatalogueCurrent(ctx)); err != nil {
 		return id, err
 	}
 	if done, err := s.converted(ctx, c.id); done || err != nil {

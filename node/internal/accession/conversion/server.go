@@ -67,7 +67,7 @@ func (s *Service) plan(ctx context.Context, req *nodepb.StartConversionRequest) 
 	if r := s.current(); r.active() {
 		return r, errRunning
 	}
-	if err := s.c.Ingest.MayConvert(); err != nil {
+	if err := s.c.Ingest.MaySubmitOwn(); err != nil {
 		return r, err
 	}
 	if r.Formats = req.GetFormats(); len(r.Formats) > 0 {

@@ -62,7 +62,7 @@ func (s *Service) advance(p pending) error {
 
 // decide accepts a result in the name of the run's registrar, erases it, or leaves it to a person.
 func (s *Service) decide(p pending, state intake.State) error {
-	if err := s.c.Ingest.MayConvert(); err != nil {
+	if err := s.c.Ingest.MaySubmitOwn(); err != nil {
 		return err
 	}
 	original, err := s.c.Ledger.State().RecordByNumber(p.Item.Record)

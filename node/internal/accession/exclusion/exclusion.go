@@ -94,14 +94,6 @@ func (s *Service) writingKey() (key, error) {
 	return keyOf(current.Keys[len(current.Keys)-1].Secret()), nil
 }
 
-// Available reports whether every member's build can read exclusions.
-func (s *Service) Available() bool { return s.admits() }
-
-func (s *Service) admits(items ...*registrypb.Exclusion) bool {
-	c := &registrypb.Command{Kind: &registrypb.Command_ExcludeItems{ExcludeItems: &registrypb.ExcludeItems{Items: items}}}
-	return s.c.Ledger.State().AdmitLevel(c) == nil
-}
-
 // entry is an exclusion before it is keyed.
 type entry struct {
 	subject string // with the reason, it gives the ID

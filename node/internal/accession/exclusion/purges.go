@@ -57,11 +57,10 @@ func (v *View) PurgedWith(it *item.Item) (seqs []uint64, _ error) {
 	return seqs, nil
 }
 
-// ExcludeRecord registers the codes and files of a blocked record before its purge makes them unreadable. A purge does not wait
-// for an upgrade: [Service.CatchUp] then registers what is left.
+// ExcludeRecord registers the codes and files of a blocked record before its purge makes them unreadable.
 func (s *Service) ExcludeRecord(ctx context.Context, rec *registrypb.Record) error {
 	v, err := s.View()
-	if err != nil || !s.Available() {
+	if err != nil {
 		return err
 	}
 	if covered, err := v.Covers(rec); covered || err != nil {
@@ -144,7 +143,7 @@ func (s *Service) Job() job.Job {
 func (s *Service) CatchUp(ctx context.Context) error {
 	s.catchingUp.Lock()
 	defer s.catchingUp.Unlock()
-	if recovering, err := s.c.Repositories.Recovering(); err != nil || recovering || !s.Available() {
+	if recovering, err := s.c.Repositories.Recovering(); err != nil || recovering {
 		return err
 	}
 

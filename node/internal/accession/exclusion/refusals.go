@@ -117,16 +117,13 @@ func (s *Service) submittedTags(ctx context.Context, id digest.Digest, sub *inta
 	return tags
 }
 
-// registerRefusals registers those that every member's build can read.
+// registerRefusals registers those that the registry lacks.
 func (s *Service) registerRefusals(ctx context.Context) error {
 	if err := s.noteRefusals(ctx); err != nil {
 		return err
 	}
 
 	for _, e := range s.refusals.pending() {
-		if !s.admits(e.note) {
-			continue
-		}
 		if err := s.register(ctx, e); err != nil {
 			return err
 		}

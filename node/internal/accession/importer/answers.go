@@ -316,10 +316,6 @@ func (s *Service) answer(ctx context.Context, t *task, plan *importplan.Plan, qu
 
 // excludeConfirmed registers the items of some outcomes, and gives each the problem by which two officers can still let it in.
 func (s *Service) excludeConfirmed(ctx context.Context, t *task, plan *importplan.Plan, outcomes []importplan.Outcome) error {
-	if !s.c.Exclusions.Available() {
-		return nil
-	}
-
 	items := make([]exclusion.Item, len(outcomes))
 	for i, o := range outcomes {
 		items[i] = exclusion.Item{Key: o.Key, Reason: registrypb.Exclusion_CONFIRMED}

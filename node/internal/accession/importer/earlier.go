@@ -12,8 +12,6 @@ import (
 
 // CarryOver gives items that are imported again what staff had done to them.
 type CarryOver interface {
-	// Available reports whether every member's build can do that.
-	Available() bool
 	// FinishAll registers the corrections and scans that records await, as far as that needs no person.
 	FinishAll(context.Context) error
 }

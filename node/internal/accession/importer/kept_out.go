@@ -102,7 +102,7 @@ func (r *run) excludeQuestions(ctx context.Context, b *batch, outcomes []importp
 		x.Files = b.digestsOf(it)
 		items = append(items, x)
 	}
-	if len(items) == 0 || !r.c.Exclusions.Available() {
+	if len(items) == 0 {
 		return nil
 	}
 
@@ -130,12 +130,9 @@ func (t *task) forgetClearances(items []exclusion.Item) error {
 }
 
 // excludeOpen registers what an import keeps out and the registry lacks: the questions of its plan, and what was asked or confirmed
-// before all members were upgraded. It comes before anything deletes the plan or the answers.
+// under an earlier release. It comes before anything deletes the plan or the answers.
 func (s *Service) excludeOpen(ctx context.Context, t *task) error {
 	now := t.current()
-	if !s.c.Exclusions.Available() {
-		return nil
-	}
 	view, err := s.c.Exclusions.View()
 	if err != nil {
 		return err
@@ -260,10 +257,6 @@ func readDigests(ctx context.Context, source *importplan.Source, files []importp
 
 // excludeAll is [Service.excludeOpen] for the imports that were not looked at since the start of the node, or since the upgrade.
 func (s *Service) excludeAll(ctx context.Context) error {
-	if !s.c.Exclusions.Available() {
-		return nil
-	}
-
 	for _, t := range s.all() {
 		if t.current().excluded {
 			continue
@@ -276,22 +269,12 @@ func (s *Service) excludeAll(ctx context.Context) error {
 	return nil
 }
 
-// mayDiscard refuses to delete answers and questions that the registry cannot take yet.
+// mayDiscard registers the answers and questions that would be deleted.
 func (s *Service) mayDiscard(ctx context.Context, t *task) error {
 	if numbers := s.toPurge(t.current()); len(numbers) > 0 { // their task would go with it
 		return message.New("imports.discard_classified", "record", numbers[0]).Wrap(rpc.ErrState)
 	}
-	if s.c.Exclusions.Available() {
-		return s.excludeOpen(ctx, t)
-	}
-
-	asked := slices.ContainsFunc(s.status(t).GetProblems(), func(c *nodepb.ImportProblemCount) bool {
-		return c.GetKind() == importplan.KindQuestion && c.GetCount() > 0
-	})
-	if asked || slices.ContainsFunc(slices.Collect(maps.Values(t.current().Answers)), func(a answer) bool { return a.Confirmed }) {
-		return message.New("imports.discard_waits").Wrap(rpc.ErrState)
-	}
-	return nil
+	return s.excludeOpen(ctx, t)
 }
 
 // missingKeys counts the keys of exclusions that the centre lacks.

@@ -25,7 +25,6 @@ type standings struct {
 	answers    map[string]answer
 	confirmed  []map[string]answer // those of all imports
 	exclusions *exclusion.View
-	carries    bool // see [CarryOver.Available]
 
 	// What was looked up so far:
 	records   map[uint64]*registrypb.Record
@@ -45,7 +44,6 @@ func (s *Service) standingsOf(ctx context.Context, t *task) (v *standings, err e
 		}
 	}
 
-	v.carries = s.c.CarryOver.Available()
 	v.exclusions, err = s.c.Exclusions.View()
 	return v, err
 }
@@ -100,7 +98,7 @@ func (v *standings) of(key importplan.Key, code string) (st standing, err error)
 	}
 	a := v.answers[key.String()]
 	if ended != nil {
-		if st.Known, err = v.afterEnd(ended, e.ordinal, a, v.carries && own == key); err != nil || st.Standing != importplan.New {
+		if st.Known, err = v.afterEnd(ended, e.ordinal, a, own == key); err != nil || st.Standing != importplan.New {
 			return st, err
 		}
 		st.Mentioned = true

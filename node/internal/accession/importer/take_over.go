@@ -104,7 +104,7 @@ func (s *Service) toTakeOver(ctx context.Context, req *nodepb.TakeOverRequest) (
 		!slices.Equal(req.GetToConfirm(), summary.GetToConfirm()):
 		return nil, errPlanChanged
 	}
-	return t, s.c.Ingest.MayScan()
+	return t, s.c.Ingest.MaySubmitOwn()
 }
 
 // maxTakeOverReason is a length that both corrections and scans take.

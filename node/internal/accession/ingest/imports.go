@@ -61,11 +61,7 @@ var ErrImportAgain = errors.New("its items have to be imported again")
 
 // MayImport refuses while the centre cannot register imported records. It does not ask whether the archive's unit is entered.
 func (s *Service) MayImport() error {
-	err := s.maySubmitOwn(&registrypb.RegisterSubmission{Import: &registrypb.Import{}})
-	if errors.Is(err, registry.ErrLevel) {
-		return message.New("submission.import_level").Wrap(err)
-	}
-	if err != nil {
+	if err := s.MaySubmitOwn(); err != nil {
 		return err
 	}
 	return s.ledger.State().MayHandIn(registry.ArchiveUnit(s.cfg.Centre), time.Now().UnixMilli())

@@ -20,26 +20,15 @@ import (
 // What the centre converts, scans or imports itself takes the way of every submission, under a unit's name. It is known by its batch, which no
 // unit may use, and the centre signs it in the unit's place.
 
-// MayConvert refuses while the centre cannot register its own conversions.
-func (s *Service) MayConvert() error {
-	return s.maySubmitOwn(&registrypb.RegisterSubmission{Converts: "any"})
-}
-
-// MayScan refuses while the centre cannot register new scans.
-func (s *Service) MayScan() error {
-	return s.maySubmitOwn(&registrypb.RegisterSubmission{ScanOf: &registrypb.ScanOf{}})
-}
-
-// maySubmitOwn refuses while the centre cannot register a submission of its own that is like c.
-func (s *Service) maySubmitOwn(c *registrypb.RegisterSubmission) error {
-	state := s.ledger.State()
-	if own, err := state.MemberByServerID(s.serverID); err == nil && own.GetDrainingSinceMillis() != 0 {
+// MaySubmitOwn refuses while the centre cannot register its own conversions, scans and imports.
+func (s *Service) MaySubmitOwn() error {
+	if own, err := s.ledger.State().MemberByServerID(s.serverID); err == nil && own.GetDrainingSinceMillis() != 0 {
 		return message.New("about.centre", "centre", s.cfg.Centre).Wrap(registry.ErrDraining)
 	}
 	if s.pipeline.isRestricted() {
 		return fmt.Errorf("this node is restricted after a rollback: %w", rpc.ErrState)
 	}
-	return state.AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_RegisterSubmission{RegisterSubmission: c}})
+	return nil
 }
 
 // SubmitDerived puts a conversion, or new scans, into the quarantine: all of it durably, or nothing.

@@ -226,7 +226,7 @@ func (d *Pipeline) prepareRecord(ctx context.Context, a *Accepted, ordinal int, 
 	}
 	n := &registrypb.NewRecord{OpenSeed: openSeed, Path: snapshotpath.Bag(a.ID, ordinal)[1:], ReportYear: uint32(rec.Report)}
 	if rec.Amends != "" {
-		if n.Amendment, err = d.amendments.Sign(ctx, a.keys, a.ID, a.Sub, ordinal, hidden); err != nil {
+		if n.Amendment, err = d.amendments.Sign(ctx, a.keys, a.ID, a.Sub, ordinal); err != nil {
 			return nil, bag, err
 		}
 	}

@@ -64,7 +64,7 @@ func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ erro
 	if b.Reason == "" || utf8.RuneCountInString(b.Reason) > maxReasonRunes || slices.ContainsFunc(b.Scans, badCount) {
 		return id, errRequest
 	}
-	if err := s.c.Ingest.MayScan(); err != nil {
+	if err := s.c.Ingest.MaySubmitOwn(); err != nil {
 		return id, err
 	}
 

@@ -28,10 +28,6 @@ func Admit(state *registry.State, unit, name string) error {
 	if err := intake.CheckSeries(name); err != nil {
 		return err
 	}
-	probe := &registrypb.RegisterSubmission{Series: name}
-	if err := state.AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_RegisterSubmission{RegisterSubmission: probe}}); err != nil {
-		return fmt.Errorf("series: %w", err)
-	}
 	if _, err := state.Series(unit, name); !errors.Is(err, registry.ErrNotFound) {
 		return err
 	}

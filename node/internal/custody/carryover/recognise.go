@@ -24,9 +24,6 @@ type match struct {
 
 // Recognise is the [ingest.Recogniser].
 func (s *Service) Recognise(ctx context.Context, a ingest.Arrival) (found ingest.Returning, _ error) {
-	if !s.Available() {
-		return found, nil
-	}
 	earlier, err := s.candidates(ctx, a)
 	if err != nil {
 		return found, err

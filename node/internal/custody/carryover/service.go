@@ -59,11 +59,6 @@ type Service struct {
 // New returns the service.
 func New(c Config) *Service { return &Service{c: c, onlyScans: map[uint64]bool{}} }
 
-// Available reports whether every member's build knows the commands.
-func (s *Service) Available() bool {
-	return s.c.Ledger.State().AdmitLevel(s.finishCommand(0, nil)) == nil
-}
-
 func (s *Service) finishCommand(seq uint64, left []uint64) *registrypb.Command {
 	return &registrypb.Command{Kind: &registrypb.Command_FinishWork{FinishWork: &registrypb.FinishWork{Authority: s.c.Centre, Seq: seq, LeftScans: left}}}
 }

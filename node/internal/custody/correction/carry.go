@@ -9,6 +9,7 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/internal/holdings/itemlist"
+	"dengbei/node/nodepb"
 	"dengbei/registry"
 	"dengbei/registry/item"
 	"dengbei/registry/registrypb"
@@ -133,7 +134,7 @@ func (e CarriedElement) put(metadata []item.Element) []item.Element {
 func (s *Service) Carry(ctx context.Context, rec *registrypb.Record, all map[int][]Carried) error {
 	s.correcting.Lock()
 	defer s.correcting.Unlock()
-	if err := s.ready(ctx); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return err
 	}
 

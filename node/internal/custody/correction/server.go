@@ -109,7 +109,7 @@ func (s *Service) read(ctx context.Context, req *nodepb.CorrectItemRequest) (*re
 	if !validReason(req.GetReason()) || len(req.GetChanges()) > maxChanges {
 		return nil, message.New("correction.request").Wrap(rpc.ErrInvalid)
 	}
-	if err := s.ready(ctx); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return nil, err
 	}
 

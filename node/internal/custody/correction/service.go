@@ -68,19 +68,11 @@ func (s *Service) Apply(ctx context.Context, b Batch) error {
 	s.correcting.Lock()
 	defer s.correcting.Unlock()
 
-	if err := s.ready(ctx); err != nil {
+	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return err
 	}
 	_, err := s.apply(ctx, b)
 	return err
-}
-
-// ready brings the replica up to date, and refuses while the build of some member knows no corrections.
-func (s *Service) ready(ctx context.Context) error {
-	if err := s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
-		return err
-	}
-	return s.c.Ledger.State().AdmitLevel(s.command(nil, nil))
 }
 
 func (s *Service) command(m *registrypb.Manifest, lists []*registrypb.Corrections) *registrypb.Command {

@@ -118,9 +118,6 @@ func (s *Service) decidable(ctx context.Context, req *nodepb.DecideOpeningReques
 	if err != nil {
 		return nil, err
 	}
-	if err := s.events.Ready(); err != nil { // else it might not be possible to withdraw it
-		return nil, err
-	}
 	for _, id := range ids {
 		if !slices.ContainsFunc(found, func(e entry) bool { return e.id.String() == id }) {
 			return nil, notListed(id)

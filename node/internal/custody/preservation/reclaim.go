@@ -47,8 +47,8 @@ func (s *Service) Reclaim(ctx context.Context) (waits bool, err error) {
 	if recovering, err := s.repos.Recovering(); err != nil || recovering {
 		return false, err
 	}
-	err = errors.Join(s.storage.CanIssue(), s.storage.Objection(s.cfg.Centre, nil), s.ledger.CheckDecisions(s.cfg.Centre))
-	if errors.Is(err, registry.ErrLevel) || errors.Is(err, rpc.ErrState) {
+	err = errors.Join(s.storage.Objection(s.cfg.Centre, nil), s.ledger.CheckDecisions(s.cfg.Centre))
+	if errors.Is(err, rpc.ErrState) {
 		return false, nil
 	} else if errors.Is(err, registry.ErrRebuilding) || errors.Is(err, rpc.ErrRolledBack) { // this server may lack a hold
 		return true, nil

@@ -127,7 +127,7 @@ func (s *Service) undeleted(r *registrypb.Repository, holders orderHolders) (out
 			continue
 		}
 		id := registry.ServerID(c.GetHolder(), serial)
-		obeys, err := s.obeysOrders(r, id)
+		obeys, err := s.obeysOrders(id)
 		if err != nil {
 			return nil, err
 		}
@@ -141,7 +141,7 @@ func (s *Service) undeleted(r *registrypb.Repository, holders orderHolders) (out
 		if slices.ContainsFunc(deletions, signed) || slices.ContainsFunc(out, func(c *nodepb.DisposalCopy) bool { return c.GetCentre() == id }) {
 			continue
 		}
-		obeys, err := s.obeysOrders(r, id)
+		obeys, err := s.obeysOrders(id)
 		if err != nil {
 			return nil, err
 		}
@@ -156,22 +156,10 @@ func (s *Service) undeleted(r *registrypb.Repository, holders orderHolders) (out
 	return out, err
 }
 
-// formerHolderLevel is that of the first build that obeys orders after its agreement has ended.
-const formerHolderLevel = 8
-
-// obeysOrders reports whether the orders about a repository reach a machine. If not, people must destroy its copy.
-func (s *Service) obeysOrders(r *registrypb.Repository, serverID string) (bool, error) {
-	state := s.ledger.State()
-	m, err := state.MemberByServerID(serverID)
-	if err != nil || !registry.Active(m) {
-		return false, err
-	}
-
-	agreements, err := state.Agreements(r.GetOwner(), m.GetCode())
-	agreed := slices.ContainsFunc(agreements, func(a *registrypb.Agreement) bool {
-		return registry.InForce(a, state.NowMillis()) && registry.Covers(a, r.GetClass())
-	})
-	return agreed || registry.LevelOf(m) >= formerHolderLevel, err
+// obeysOrders reports whether orders reach a machine. If not, people must destroy its copy.
+func (s *Service) obeysOrders(serverID string) (bool, error) {
+	m, err := s.ledger.State().MemberByServerID(serverID)
+	return err == nil && registry.Active(m), err
 }
 
 // formerMachines returns the members that had what an order released, and were closed, removed or replaced without signing for it. No order

@@ -29,9 +29,6 @@ func (s *Service) ordinalsOf(ctx context.Context, rec *registrypb.Record, ids []
 	if len(ids) == 0 {
 		return nil, nil
 	}
-	if !s.c.CarryOver.Available() {
-		return nil, message.New("purge.items_level").Wrap(registry.ErrLevel)
-	}
 	last, err := s.lastOrdinal(ctx, rec)
 	if err != nil {
 		return nil, err

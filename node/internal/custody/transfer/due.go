@@ -73,7 +73,6 @@ func (s *Service) due(ctx context.Context, unit, custody string, by time.Time) (
 	if err := s.follow(ctx, unit, b); err != nil {
 		return nil, err
 	}
-	withLeftOut := s.admitsLeftOut() // until then they must not hold up the other records
 	b.waiting = slices.DeleteFunc(b.waiting, func(t term) bool {
 		if err != nil || t.until(custody) > by.UnixMilli() {
 			return false
@@ -82,7 +81,7 @@ func (s *Service) due(ctx context.Context, unit, custody string, by time.Time) (
 		if rec, err = s.c.Ledger.State().RecordBySeq(t.seq); err != nil {
 			return false
 		}
-		if registry.Transferable(rec) == nil && registry.CurrentUnit(rec) == unit && (withLeftOut || len(rec.GetLeftOut()) == 0) {
+		if registry.Transferable(rec) == nil && registry.CurrentUnit(rec) == unit {
 			due = append(due, t)
 		}
 		return settled(rec)

@@ -23,12 +23,6 @@ func takes(in *registrypb.TransferredRecord, ordinal int) bool {
 	return !isPart(in) || registry.ItemLeftOut(&registrypb.Record{LeftOut: in.GetLeftOut()}, ordinal)
 }
 
-// admitsLeftOut reports whether all members can read a transfer of left-out items.
-func (s *Service) admitsLeftOut() bool {
-	step := &registrypb.TransferStep{WithLeftOut: true}
-	return s.c.Ledger.State().AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_PutTransferStep{PutTransferStep: step}}) == nil
-}
-
 func (s *Service) hasLeftOut(seq uint64) bool {
 	rec, _ := s.c.Ledger.State().RecordBySeq(seq) // the registry refuses an unknown one
 	return len(rec.GetLeftOut()) > 0

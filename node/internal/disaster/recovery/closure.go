@@ -91,7 +91,7 @@ func (s *Service) nextStep(ctx context.Context, code string) (*registrypb.Closur
 		return nil, err
 	}
 	c := &registrypb.ClosureStep{Code: code, By: s.cfg.Centre, Number: s.ledger.State().Closure(code).GetOffer().GetNumber() + 1}
-	return c, s.ledger.State().AdmitLevel(closureCommand(c))
+	return c, nil
 }
 
 func closureCommand(c *registrypb.ClosureStep) *registrypb.Command {

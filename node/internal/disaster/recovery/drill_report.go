@@ -66,9 +66,7 @@ func (s *Service) registerDrill(ctx context.Context, r *drill.Report) (*registry
 	if err != nil {
 		return nil, err
 	}
-	if s.ledger.CountsPasses() || r.By != drill.System || len(r.Trials) > drill.MaxTrials {
-		r = r.Summarised()
-	}
+	r = r.Summarised()
 	raw, err := r.Sign(now.VKey, func(position uint64, statement []byte) (string, error) {
 		return now.SignFor(state, position, statement)
 	})

@@ -264,15 +264,12 @@ func (s *Service) prepare(ctx context.Context, secret *identity.Secret, without 
 	return task{By: by, Without: without, NoKey: r.NoKey, Split: r.Report.GetSplit(), Splits: r.Report.GetSplits()}, nil
 }
 
-// giveUpHolders brings the registry up to date, and registers the decision if every member's release can read it.
+// giveUpHolders brings the registry up to date, and registers the decision.
 func (s *Service) giveUpHolders(ctx context.Context, codes []string) error {
 	if err := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return fmt.Errorf("bring the registry up to date: %w", err)
 	}
-	if err := s.loss.GiveUpHolders(ctx, codes); !errors.Is(err, registry.ErrLevel) {
-		return err
-	}
-	return nil
+	return s.loss.GiveUpHolders(ctx, codes)
 }
 
 // sessionOf returns the next attempt at a task. save, which may be nil, keeps its tally for the attempts after it.

@@ -19,9 +19,6 @@ type retirement struct {
 }
 
 func (s *Service) checkRetirement(ctx context.Context, req *nodepb.SplitAmongRequest) error {
-	if err := s.ledger.State().AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_RetireKeys{}}); err != nil {
-		return err
-	}
 	if err := s.requireRecovered(); err != nil || len(req.GetHolders()) == 0 {
 		return err
 	}

@@ -70,8 +70,7 @@ func (s *Service) mayPublish() bool {
 		return false
 	}
 	earlier, err := s.earlier()
-	return err == nil && (len(earlier) == 0 || !s.current().RecoveredAt.IsZero()) &&
-		state.AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_PutProfile{}}) == nil
+	return err == nil && (len(earlier) == 0 || !s.current().RecoveredAt.IsZero())
 }
 
 func (s *Service) publish(ctx context.Context) error {

@@ -2,7 +2,6 @@ package itemlist
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"time"
@@ -78,15 +77,8 @@ func (l *Lists) Again(number string) {
 	}
 }
 
-// ready reports whether lists can be registered: every centre's build reads the command, and this centre has its keys and repositories.
+// ready reports whether lists can be registered: this centre has its keys and repositories.
 func (l *Lists) ready() (bool, error) {
-	err := l.ledger.State().AdmitLevel(l.command(nil, nil))
-	if errors.Is(err, registry.ErrLevel) || errors.Is(err, registry.ErrUnknownKind) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
 	recovering, err := l.repos.Recovering()
 	return !recovering, err
 }

@@ -159,15 +159,8 @@ func (b *Backups) read(ctx context.Context, f storedFile) (content []byte, faile
 	return content, errors.Join(failed, ctx.Err())
 }
 
-// Ready reports whether text can be backed up: every centre's build would purge it, and this centre has its repositories.
+// Ready reports whether text can be backed up: this centre has its repositories.
 func (b *Backups) Ready() (bool, error) {
-	err := b.ledger.State().AdmitLevel(b.command(nil, nil))
-	if errors.Is(err, registry.ErrLevel) || errors.Is(err, registry.ErrUnknownKind) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
 	recovering, err := b.repos.Recovering()
 	return !recovering, err
 }

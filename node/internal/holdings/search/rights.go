@@ -104,8 +104,6 @@ func forward[R any](ctx context.Context, s *Service, code string, ask func(conte
 		return reply, nil
 	case codes.InvalidArgument:
 		return nil, fmt.Errorf("%w: %s: %w", message.New("about.centre", "centre", code), answer.Message(), rpc.ErrInvalid)
-	case codes.Unimplemented:
-		return nil, fmt.Errorf("centre %s runs a version without item search: %w", code, rpc.ErrAway)
 	default:
 		return nil, fmt.Errorf("%w: %s: %w", message.New("about.centre", "centre", code), answer.Message(), rpc.ErrAway)
 	}

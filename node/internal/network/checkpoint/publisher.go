@@ -169,9 +169,6 @@ func (p *Publisher) noteKeys(ctx context.Context) error {
 	if err == nil && due {
 		_, err = p.ledger.ProposeOne(ctx, &registrypb.Command{Kind: &registrypb.Command_NoteKeys{NoteKeys: &registrypb.NoteKeys{}}})
 	}
-	if errors.Is(err, registry.ErrLevel) || errors.Is(err, registry.ErrUnknownKind) {
-		return nil // until every centre has this build, the log knows no keys
-	}
 	if err == nil {
 		p.noted, p.notedSince = state, roster
 	}

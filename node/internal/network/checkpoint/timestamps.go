@@ -159,9 +159,6 @@ func (s *Stamper) Stamp(ctx context.Context) (wait time.Duration, err error) {
 		return 0, errors.Join(fmt.Errorf("time_stamps is configured, and centre %s does not vote: configure it at a voter", s.centre), err)
 	}
 	c := &registrypb.Timestamp{Authority: s.centre, LogSize: now.LogSize, Size: now.Size, Root: now.Root[:]}
-	if err := ledger.TooNew(state, &registrypb.Command{Kind: &registrypb.Command_PutTimestamp{PutTimestamp: c}}); err != nil {
-		return 0, err
-	}
 	token, until, err := s.AskEach(ctx, tlog.TimelineStatement(network.GetOrigin(), now.LogSize, now.Size, now.Root))
 	if err != nil {
 		return 0, err

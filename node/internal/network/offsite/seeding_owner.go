@@ -8,8 +8,6 @@ import (
 	"slices"
 	"sync"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/node/internal/host/call"
@@ -82,10 +80,7 @@ func (s *Service) TellHolder(ctx context.Context, holder string, req *nodepb.Awa
 	if err == nil {
 		x, err = nodepb.NewSeedingsClient(conn).Await(ctx, req)
 	}
-	switch {
-	case status.Code(err) == codes.Unimplemented:
-		return nil, message.New("seeding.old_release", "centre", holder).Wrap(rpc.ErrState)
-	case err != nil:
+	if err != nil {
 		return nil, fmt.Errorf("%w (%v): %w", message.New("seeding.untold", "centre", holder), err, rpc.ErrAway)
 	}
 	return x, s.noteSeeding(holder, x)

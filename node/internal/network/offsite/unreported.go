@@ -16,14 +16,14 @@ var errDoubtWaits = errors.New("the doubt about a copy is not registered")
 
 const doubtAgain = 15 * time.Second
 
-// AskUnreported has the holders compare their copies while they cannot register the result themselves: beside a member of release 0.5,
-// and without a quorum. A copy that lacks files is put in doubt, which every release understands.
+// AskUnreported has the holders compare their copies while they cannot register the result themselves, for want of a quorum.
+// A copy that lacks files is put in doubt.
 func (s *Service) AskUnreported(ctx context.Context) error {
 	repositories, err := s.ledger.State().Repositories(s.cfg.Centre)
 	if err != nil || len(repositories) == 0 {
 		return err
 	}
-	canReport := s.storage.CanReport() && s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE) == nil
+	canReport := s.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE) == nil
 
 	for _, r := range repositories {
 		err = errors.Join(err, s.askHolders(ctx, r, canReport))
@@ -62,7 +62,7 @@ func (s *Service) askHolders(ctx context.Context, r *registrypb.Repository, canR
 	return nil
 }
 
-// isComplete gets no answer from a holder that is away, or runs release 0.5.
+// isComplete gets no answer from a holder that is away.
 func (s *Service) isComplete(ctx context.Context, x *registrypb.Receipt) (complete, answered bool) {
 	ctx, cancel := context.WithTimeout(ctx, auditAnswer)
 	defer cancel()

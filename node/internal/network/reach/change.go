@@ -1,7 +1,6 @@
 package reach
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"strings"
@@ -116,9 +115,7 @@ func (s *Service) announce(ctx context.Context, to []*registrypb.Member, address
 	defer cancel()
 	return each(to, func(m *registrypb.Member) (found *nodepb.Connection) {
 		if client, err := s.client(m); err == nil {
-			if found, err = client.Announce(ctx, &nodepb.AnnounceAddressRequest{PeerAddress: address, Instance: s.instance}); olderRelease(err) {
-				return &nodepb.Connection{}
-			}
+			found, _ = client.Announce(ctx, &nodepb.AnnounceAddressRequest{PeerAddress: address, Instance: s.instance})
 		}
 		return found
 	})
@@ -138,20 +135,13 @@ func (s *Service) confirm(ctx context.Context, own *registrypb.Member, address s
 		}
 	}
 	if !confirmed {
-		return cmp.Or[error](s.checkLevel(), message.New("address.nobody_answers"))
+		return message.New("address.nobody_answers")
 	}
-	return s.checkLevel()
+	return nil
 }
 
 func command(c *registrypb.ChangeAddress) *registrypb.Command {
 	return &registrypb.Command{Kind: &registrypb.Command_ChangeAddress{ChangeAddress: c}}
-}
-
-func (s *Service) checkLevel() error {
-	if s.c.Ledger.State().AdmitLevel(command(&registrypb.ChangeAddress{})) != nil {
-		return message.New("address.older_members")
-	}
-	return nil
 }
 
 func (s *Service) propose(ctx context.Context, own *registrypb.Member, c *registrypb.ChangeAddress) (err error) {

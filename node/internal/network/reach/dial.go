@@ -8,8 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"google.golang.org/grpc/codes"
-
 	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
@@ -84,7 +82,7 @@ func (s *Service) answers(ctx context.Context, m *registrypb.Member) bool {
 	return err == nil
 }
 
-// instanceAt returns which process answers as a member at an address: "" for none, and "?" for one that does not say.
+// instanceAt returns which process answers as a member at an address, or "".
 func (s *Service) instanceAt(ctx context.Context, m *registrypb.Member, address string) string {
 	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
 	defer cancel()
@@ -94,16 +92,8 @@ func (s *Service) instanceAt(ctx context.Context, m *registrypb.Member, address 
 	if err != nil {
 		return ""
 	}
-	reply, err := nodepb.NewReachabilityClient(conn).Ping(ctx, &nodepb.PingRequest{})
-	if olderRelease(err) {
-		return "?"
-	}
+	reply, _ := nodepb.NewReachabilityClient(conn).Ping(ctx, &nodepb.PingRequest{})
 	return reply.GetInstance()
-}
-
-func olderRelease(err error) bool {
-	e, ok := errors.AsType[*rpc.Error](err)
-	return ok && e.Code == codes.Unimplemented
 }
 
 // mayDial reports whether a caller may have this node connect to an address. Link-local addresses are never dialled, and loopback only for a

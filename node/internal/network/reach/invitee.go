@@ -44,7 +44,7 @@ func (e *InviteeError) Error() string { return e.cause.Error() + "; the invitati
 func (e *InviteeError) Unwrap() error { return e.cause }
 
 // CheckInvitee tests both directions between an invited centre and the one that invites at an address, and then with each other voter that
-// is up. Release 0.2 cannot call back, and is tested in one direction.
+// is up.
 func CheckInvitee(ctx context.Context, cfg config.Config, token identity.Token, inviter string) error {
 	l, err := forwarded.Listen(cfg, "peer", cfg.Peer.Listen, slog.Default())
 	if err != nil {
@@ -109,7 +109,7 @@ func (i invitee) check(ctx context.Context, member *nodepb.Connection) (voters [
 	hash, own := i.token.SecretHash(), i.cfg.Peer.Advertise
 	reply, err := client.Reachability.CallBack(ctx, &nodepb.CallBackRequest{TokenSha256: hash[:], PeerAddress: own, Nonce: i.nonce, ListVoters: isInviter})
 	switch {
-	case olderRelease(err), rpc.Reason(err) == "INVITATION_USED": // a lost reply is asked for again
+	case rpc.Reason(err) == "INVITATION_USED": // a lost reply is asked for again
 		return nil, nil
 	case err != nil && (isInviter || rpc.Reason(err) == ""): // a voter may be behind
 		return nil, err

@@ -44,7 +44,7 @@ func (s *Service) notifyAll(ctx context.Context) error {
 
 	for _, r := range s.c.Accounts.Replacements() {
 		for _, code := range r.Unnotified {
-			if s.notify(ctx, code, view(r)) != nil { // it is away, or runs an earlier release
+			if s.notify(ctx, code, view(r)) != nil { // it is away
 				continue
 			}
 			if err := s.c.Accounts.MarkNotified(r, code); err != nil {

@@ -31,7 +31,7 @@ type sentReport struct {
 	until  time.Time // it is not sent again before
 }
 
-// Job keeps the superiors informed. One that is away or runs an earlier release is no failure.
+// Job keeps the superiors informed. One that is away is no failure.
 func (s *Service) Job() job.Job {
 	return job.Job{Name: "staff-report", Every: 3 * time.Second, Run: job.Plain(func(ctx context.Context) error {
 		s.Report(ctx)

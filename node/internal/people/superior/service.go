@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"dengbei/node/durable"
 	"dengbei/node/internal/host/incident"
@@ -135,16 +133,13 @@ func (s *Service) Officers(ctx context.Context) ([]*nodepb.Named, error) {
 	return officers, nil
 }
 
-// invoke calls another centre, and says in words if that is away or runs an earlier release.
+// invoke calls another centre, and says in words if that is away.
 func (s *Service) invoke(ctx context.Context, at *registrypb.Member, method string, request, reply any) error {
 	conn, err := s.c.Dial(registry.MemberID(at))
 	if err == nil {
 		err = conn.Invoke(ctx, method, request, reply)
 	}
-	switch {
-	case status.Code(err) == codes.Unimplemented:
-		return message.New("superior.earlier_release", "centre", at.GetCode()).Wrap(rpc.ErrState)
-	case err != nil && rpc.Reason(err) == "":
+	if err != nil && rpc.Reason(err) == "" {
 		return fmt.Errorf("%w: %w", message.New("about.centre", "centre", at.GetCode()), rpc.ErrAway)
 	}
 	return err

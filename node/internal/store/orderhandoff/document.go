@@ -22,12 +22,9 @@ import (
 // sendTimeout bounds the call to one holder, because registration is paused meanwhile.
 const sendTimeout = 10 * time.Second
 
-// keepLevel is that of the first release that takes a document ahead of its order.
-const keepLevel = 7
-
-// CanTake reports whether a member's release takes a document, and whether that fits into a call.
-func CanTake(m *registrypb.Member, document []byte) bool {
-	return registry.LevelOf(m) >= keepLevel && proto.Size(&nodepb.KeepDocumentRequest{Document: document}) <= rpc.MaxMessageBytes
+// Fits reports whether a document fits into a call.
+func Fits(document []byte) bool {
+	return proto.Size(&nodepb.KeepDocumentRequest{Document: document}) <= rpc.MaxMessageBytes
 }
 
 // Dialer reaches another centre.

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 
-	"dengbei/node/internal/trust/keyring"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -16,45 +15,19 @@ func issuerStatement(serverID string, manifest []byte) []byte {
 	return registry.Lines("dengbei/order-issuer/v1", [2]string{"node", serverID}, [2]string{"manifest", hex.EncodeToString(manifest)})
 }
 
-// hiddenIssuer is the sealed field of an order with the issuer's serial and signature, while a member's build could not read them in the terms.
+// hiddenIssuer is the sealed field of an order in which release 0.6 kept the issuer's serial and signature beside an older member.
 const hiddenIssuer = "issuer"
 
-// Sign marks an order as issued by this node. One without terms needs no mark.
+// Sign marks an order as issued by this node.
 func (s *Service) Sign(c *registrypb.ReleaseRecords) error {
-	if c.GetTerms() == nil {
-		return nil
-	}
 	keys, err := s.Keys.Signing()
 	if err != nil {
 		return err
 	}
-	signature := ed25519.Sign(keys.Receipt, issuerStatement(registry.ServerID(s.Centre, s.Serial), c.GetManifest().GetDigest()))
 
-	signed := &registrypb.ReleaseRecords{Terms: &registrypb.OrderTerms{IssuerSerial: s.Serial}}
-	err = s.Ledger.State().AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_ReleaseRecords{ReleaseRecords: signed}})
-	if errors.Is(err, registry.ErrLevel) || errors.Is(err, registry.ErrUnknownKind) {
-		return s.sealIssuer(c, signature)
-	}
-	if err == nil {
-		c.Terms.IssuerSerial, c.Terms.IssuerSignature = s.Serial, signature
-	}
-	return err
-}
-
-func (s *Service) sealIssuer(c *registrypb.ReleaseRecords, signature []byte) (err error) {
-	var hidden keyring.Hidden
-	if len(c.GetSealed()) > 0 {
-		if hidden, err = s.Keys.OpenHidden(c.GetSealed()); err != nil {
-			return err
-		}
-	}
-	if hidden.Fields == nil {
-		hidden.Fields = map[string]string{}
-	}
-
-	hidden.Fields[hiddenIssuer] = fmt.Sprintf("%d %x", s.Serial, signature)
-	c.Sealed, err = s.Keys.SealHidden(s.Ledger.State(), hidden)
-	return err
+	statement := issuerStatement(registry.ServerID(s.Centre, s.Serial), c.GetManifest().GetDigest())
+	c.Terms.IssuerSerial, c.Terms.IssuerSignature = s.Serial, ed25519.Sign(keys.Receipt, statement)
+	return nil
 }
 
 // issuerOf returns the mark of an order. The serial is 0 if it has none that can be read here.

@@ -219,7 +219,7 @@ func (s *Service) stillLacks(ctx context.Context, id string, f *MissingFile) boo
 	return err == nil && (!here || size != f.SizeBytes)
 }
 
-// report registers whether a copy lacks files, unless the registry takes that view already, or a member's build could not read it.
+// report registers whether a copy lacks files, unless the registry takes that view already.
 func (s *Service) report(ctx context.Context, c localCopy, incomplete bool) error {
 	state := s.ledger.State()
 	standing, errStanding := s.standingHere(c.GetId())
@@ -228,7 +228,7 @@ func (s *Service) report(ctx context.Context, c localCopy, incomplete bool) erro
 		return err
 	}
 	registered := last.GetSerial() == s.holdings.serial && last.GetIncomplete() || standing.Fault == registry.CopyUnconfirmed
-	if incomplete == registered || incomplete && standing.Centre == "" || !s.CanReport() {
+	if incomplete == registered || incomplete && standing.Centre == "" {
 		return nil
 	}
 
@@ -244,12 +244,6 @@ func (s *Service) report(ctx context.Context, c localCopy, incomplete bool) erro
 	report.Signature = ed25519.Sign(keys.Receipt, registry.CopyReportStatement(network.GetOrigin(), report))
 	_, err = s.ledger.ProposeOne(ctx, reportCommand(report))
 	return err
-}
-
-// CanReport is false while a member's build knows no reports about copies.
-func (s *Service) CanReport() bool {
-	err := s.ledger.State().AdmitLevel(reportCommand(&registrypb.CopyReport{}))
-	return !errors.Is(err, registry.ErrLevel) && !errors.Is(err, registry.ErrUnknownKind)
 }
 
 func reportCommand(report *registrypb.CopyReport) *registrypb.Command {

@@ -14,7 +14,6 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/store/volumes"
 	"dengbei/node/nodepb"
-	"dengbei/registry"
 	"dengbei/registry/registrypb"
 	"dengbei/replication/manifest"
 )
@@ -82,12 +81,11 @@ func inSet(set manifest.Set) func(chunkstore.Name) bool {
 	return func(name chunkstore.Name) bool { _, ok := set.File(name.String()); return ok }
 }
 
-// reportLock registers that an order waits here, unless the registry knows that or a member's build could not read it.
+// reportLock registers that an order waits here, unless the registry knows that.
 func (s *Service) reportLock(ctx context.Context, x *registrypb.Release, lock *volumes.LockedError) error {
 	state, d := s.ledger.State(), &registrypb.Deletion{Locked: true, LockedUntilMillis: call.MillisOf(lock.Until)}
 	known, err := state.Deferral(x, s.cfg.Centre)
-	if err != nil || known != nil && known.GetLockedUntilMillis() == d.GetLockedUntilMillis() ||
-		errors.Is(state.AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_PutDeletion{PutDeletion: d}}), registry.ErrLevel) {
+	if err != nil || known != nil && known.GetLockedUntilMillis() == d.GetLockedUntilMillis() {
 		return err
 	}
 	return s.putDeletion(ctx, x, d)

@@ -432,7 +432,7 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 	counts := role == copyCounts || role == copyFormer && !behind
 	firstCopy := counts && receipt == nil
 	withhold := (lingers || firstCopy) && IsDestruction(x)
-	if why, _ := s.unsigned.Load(keyOf(x)); why == awaitsFiles && withhold || why == awaitsLevel && !s.canNameRemains() {
+	if _, obeyed := s.unsigned.Load(keyOf(x)); obeyed && withhold {
 		return false, nil
 	}
 	if may, err := s.mayDelete(g, x, later); err != nil || !may {
@@ -476,7 +476,7 @@ func (s *Service) followHeld(ctx context.Context, r *registrypb.Repository, x *r
 		return false, err
 	}
 	if withhold {
-		s.unsigned.Store(keyOf(x), awaitsFiles)
+		s.unsigned.Store(keyOf(x), true)
 		return false, nil
 	}
 	s.unsigned.Delete(keyOf(x))

@@ -38,7 +38,7 @@ func (s *Service) Replaceable(ctx context.Context, id string) error {
 
 	var unproven []string
 	for _, c := range standings {
-		// Beside an older member a recovered owner cannot report, but it can prove its copy.
+		// A recovered owner may not have reported yet, but it can prove its copy.
 		if c.Centre == s.cfg.Centre || !c.Replaces(sequence) && c.Fault != registry.CopyUnconfirmed {
 			continue
 		}

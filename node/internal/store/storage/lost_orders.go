@@ -29,9 +29,8 @@ func (k *Repositories) AwaitsRepeat(x *registrypb.Release) bool {
 // Repeatable returns the disposals and purges of a repository from a sequence on, if their content can be taken out again. That is not
 // so for a thief's order, or for single items, whose list may be lost too.
 func (k *Repositories) Repeatable(id string, from uint64) ([]*registrypb.Release, error) {
-	repeat := orderCommand(&registrypb.ReleaseRecords{Terms: &registrypb.OrderTerms{Repeats: from}})
 	orders, err := k.Destructions(id)
-	if err != nil || k.ledger.State().AdmitLevel(repeat) != nil {
+	if err != nil {
 		return nil, err
 	}
 

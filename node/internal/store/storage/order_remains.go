@@ -174,38 +174,16 @@ func (s *Service) unlistedPacks(ctx context.Context, id string, x *registrypb.Re
 	return len(packs), nil
 }
 
-// confirmDeletion registers this centre's word that it has obeyed an order, with what remains here. While a member's build could not
-// read that, a holder says nothing and so stays open on the papers. The owner has to sign, for the holders wait for it.
+// confirmDeletion registers this centre's word that it has obeyed an order, with what remains here.
 func (s *Service) confirmDeletion(ctx context.Context, x *registrypb.Release, d *registrypb.Deletion) (signed bool, err error) {
 	if d.Remains, err = s.remains(ctx, x); err != nil {
 		return false, err
-	}
-
-	if len(d.GetRemains()) > 0 && !s.canNameRemains() {
-		if s.ledger.State().CentreOf(x.GetAuthority()) != s.cfg.Centre {
-			s.unsigned.Store(keyOf(x), awaitsLevel)
-			return false, nil
-		}
-		d.Remains = nil // its volumes are sealed with the order
 	}
 
 	if s.repos.owns(x.GetRepository()) { // a repair may have fetched a file again, and only those of confirmed orders are looked for
 		defer s.disks.request(x.GetRepository())
 	}
 	return true, s.putDeletion(ctx, x, d)
-}
-
-// unsignedReason says why a holder has obeyed a destruction and not confirmed it.
-type unsignedReason int
-
-const (
-	awaitsFiles unsignedReason = iota // of an earlier order to go, or of its first copy to come
-	awaitsLevel                       // at which it can name its remains
-)
-
-func (s *Service) canNameRemains() bool {
-	d := &registrypb.Deletion{Remains: []*registrypb.Remains{{}}}
-	return !errors.Is(s.ledger.State().AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_PutDeletion{PutDeletion: d}}), registry.ErrLevel)
 }
 
 // sparedBy returns the files that stay even if an order has released them. Only officers may have a file deleted that was declared

@@ -33,11 +33,6 @@ func NewOrderID() []byte {
 	return id
 }
 
-// CanIssue returns an error matching [registry.ErrLevel] while some centre's build knows no orders but those of a disposal.
-func (s *Service) CanIssue() error {
-	return s.ledger.State().AdmitLevel(orderCommand(&registrypb.ReleaseRecords{Terms: &registrypb.OrderTerms{}}))
-}
-
 func orderCommand(c *registrypb.ReleaseRecords) *registrypb.Command {
 	return &registrypb.Command{Kind: &registrypb.Command_ReleaseRecords{ReleaseRecords: c}}
 }
@@ -57,11 +52,6 @@ func (s *Service) Issue(ctx context.Context, c *registrypb.ReleaseRecords) (err 
 		return err
 	}
 	c.Authority, c.Terms.IssuedAtMillis = s.cfg.Centre, s.ledger.Date().UnixMilli()
-	if err := s.CanIssue(); errors.Is(err, registry.ErrLevel) && reason == registrypb.OrderReason_ORDER_REASON_DISPOSAL {
-		c.Terms = nil
-	} else if err != nil {
-		return err
-	}
 	if c.Signature, err = s.keys.SignNow(s.ledger.State(), func(origin string) []byte { return registry.OrderStatement(origin, c) }); err != nil {
 		return err
 	}
@@ -119,7 +109,7 @@ func (s *Service) ableToKeep(r *registrypb.Repository, serverIDs []string, docum
 		if err != nil {
 			return nil, err
 		}
-		if slices.Contains(holders, m.GetCode()) && orderhandoff.CanTake(m, document) {
+		if slices.Contains(holders, m.GetCode()) && orderhandoff.Fits(document) {
 			codes = append(codes, m.GetCode())
 		}
 	}

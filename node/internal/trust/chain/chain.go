@@ -138,7 +138,7 @@ func (s Server) command(ctx context.Context, req *nodepb.InstallChainRequest) (*
 		return nil, message.New("chain.other_name", "name", about.Name+" / "+about.Issuer).Wrap(rpc.ErrInvalid)
 	}
 	c := &registrypb.AuthorityChain{Authority: s.Centre, Sm2Vkey: key.vkey, Certificates: path.PEM()}
-	return c, ledger.TooNew(s.Ledger.State(), put(c))
+	return c, nil
 }
 
 func put(c *registrypb.AuthorityChain) *registrypb.Command {
