@@ -4,21 +4,15 @@ import (
 	"context"
 	"fmt"
 
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
-
 	"dengbei/node/nodepb"
 	"dengbei/registry/papers/supervision"
 )
 
-// DivisionTable returns the network's table of divisions. With an error, and from a node that is too old to have one, it returns the
-// built-in table: who only wants names can go on with that.
+// DivisionTable returns the network's table of divisions. With an error it returns the built-in table:
+// who only wants names can go on with that.
 func (c *Client) DivisionTable(ctx context.Context) (*supervision.DivisionTable, error) {
 	builtin := supervision.BuiltinDivisions()
 	r, err := c.Divisions.List(ctx, &nodepb.ListDivisionsRequest{RegisteredOnly: true})
-	if status.Code(err) == codes.Unimplemented {
-		return builtin, nil
-	}
 	var table *supervision.DivisionTable
 	if err == nil {
 		table, err = builtin.With(r.GetDivisions())

@@ -10,8 +10,6 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"dengbei/cmd/dengbei/internal/cli"
 	"dengbei/cmd/dengbei/term"
@@ -131,7 +129,7 @@ with --cleared; its secrecy question follows, since what is damaged cannot be se
 		}
 		if req.Id, req.Items, req.Answer = args[0], args[1:], "confirmed"; cleared {
 			keptOut, err := c.ImportChecks.KeptOut(ctx, &nodepb.KeptOutRequest{Id: req.GetId(), Items: req.GetItems()})
-			if err != nil && status.Code(err) != codes.Unimplemented { // a node of release 0.4 has no such method
+			if err != nil {
 				return err
 			}
 			req.Answer, req.KeptOut = "cleared", keptOut.GetKeptOut()

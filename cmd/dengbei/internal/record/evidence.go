@@ -99,9 +99,6 @@ func evidence(ctx context.Context, a *cli.App, number, permission, target, roots
 	v := evidenceView{number, target, b.restored.Files, b.restored.Bytes, b.record.State, b.missing}
 	return a.Print(v, func(w io.Writer) {
 		fmt.Fprintf(w, "%s and all that proves it are in %s: %d files, %s\nread README.txt there\n", v.Number, v.Target, v.Files, term.ByteCount(v.Bytes))
-		if b.record.EventsCut {
-			fmt.Fprintln(w, cutHistory)
-		}
 		if v.Missing != "" {
 			fmt.Fprintf(w, "the inspection report is not among it: %s\n", term.Safe(v.Missing))
 		}

@@ -7,11 +7,8 @@ import (
 	"dengbei/node/nodepb"
 )
 
-// eventsAtOnce is a page of a history, and all that a node of release 0.3 or earlier gives.
+// eventsAtOnce is a page of a history.
 const eventsAtOnce = 1000
-
-// cutHistory is said of a history that an older node may have cut.
-const cutHistory = "older events may be missing from the history: this node gives only the newest 1,000; upgrade it"
 
 // showRecord returns a record, and with history all its events.
 func showRecord(ctx context.Context, records nodepb.RecordsClient, number string, level nodepb.ReadLevel, history bool) (recordView, error) {
@@ -33,7 +30,5 @@ func showRecord(ctx context.Context, records nodepb.RecordsClient, number string
 		}
 		r.Events = append(page.GetEvents(), r.GetEvents()...)
 	}
-	v := recordOf(r)
-	v.EventsCut = r.EarlierEvents == nil && len(r.GetEvents()) >= eventsAtOnce
-	return v, nil
+	return recordOf(r), nil
 }

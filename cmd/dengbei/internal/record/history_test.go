@@ -10,47 +10,38 @@ import (
 	"strconv"
 	"testing"
 
-	"google.golang.org/grpc"
-
 	"dengbei/node/nodepb"
 )
 
 // longHistory is a node that has a record with 2,500 events.
-type longHistory struct {
-	nodepb.RecordsClient
-	pages bool
-}
+type longHistory struct{ nodepb.RecordsClient }
 
-func (n longHistory) Show(_ context.Context, req *nodepb.ShowRecordRequest, _ ...grpc.CallOption) (*nodepb.Record, error) {
+func (longHistory) Show(_ context.Context, req *nodepb.ShowRecordRequest, _ ...grpc.CallOption) (*nodepb.Record, error) {
 	end, err := strconv.Atoi(cmp.Or(req.GetEventsBefore(), "2500"))
 	r, start := &nodepb.Record{}, max(0, end-int(req.GetEvents()))
 	for i := start; i < end; i++ {
 		r.Events = append(r.Events, &nodepb.RecordEvent{Note: fmt.Sprint(i)})
 	}
-	if n.pages && start > 0 {
+	if start > 0 {
 		r.EarlierEvents = new(fmt.Sprintf("%04d", start))
-	} else if n.pages {
+	} else {
 		r.EarlierEvents = new("")
 	}
 	return r, err
 }
 
-func TestBundleHasEveryEventOrSaysSo(t *testing.T) {
-	for pages, want := range map[bool]string{true: "2500 from 0, cut: false", false: "1000 from 1500, cut: true"} {
-		b := bundle{dir: t.TempDir()}
-		if err := b.history(t.Context(), longHistory{pages: pages}); err != nil {
-			t.Fatal(err)
-		}
-		var v struct {
-			Events    []eventView
-			EventsCut bool `json:"events_cut"`
-		}
-		text, err := os.ReadFile(filepath.Join(b.dir, "history.json"))
-		if err != nil || json.Unmarshal(text, &v) != nil {
-			t.Fatalf("history.json = %.100s, %v", text, err)
-		}
-		if got := fmt.Sprintf("%d from %s, cut: %t", len(v.Events), v.Events[0].Note, v.EventsCut); got != want {
-			t.Errorf("events = %s; want %s", got, want)
-		}
+func TestBundleHasEveryEvent(t *testing.T) {
+	b := bundle{dir: t.TempDir()}
+	if err := b.history(t.Context(), longHistory{}); err != nil {
+		t.Fatal(err)
+	}
+
+	var v struct{ Events []eventView }
+	text, err := os.ReadFile(filepath.Join(b.dir, "history.json"))
+	if err != nil || json.Unmarshal(text, &v) != nil {
+		t.Fatalf("history.json = %.100s, %v", text, err)
+	}
+	if got := fmt.Sprintf("%d from %s", len(v.Events), v.Events[0].Note); got != "2500 from 0" {
+		t.Errorf("events = %s; want 2500 from 0", got)
 	}
 }

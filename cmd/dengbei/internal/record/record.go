@@ -87,8 +87,7 @@ type recordView struct {
 	Purged    string `json:"purged_at,omitempty"`
 
 	Cancellation *cancellationView `json:"cancellation,omitempty"`
-	Events       []eventView       `json:"events,omitempty"`     // oldest first
-	EventsCut    bool              `json:"events_cut,omitempty"` // see cutHistory
+	Events       []eventView       `json:"events,omitempty"` // oldest first
 }
 
 // total is a number that may be undisclosed, which is null in JSON.
@@ -281,9 +280,6 @@ func (v recordView) text(w io.Writer) {
 	}
 	for i, o := range v.Versions {
 		fmt.Fprintf(w, "version %d\t%s registered %s, %s\n", i+1, o.Number, o.Registered, o.State)
-	}
-	if v.EventsCut {
-		fmt.Fprintf(w, "warning\t%s\n", cutHistory)
 	}
 	for _, e := range v.Events {
 		what := e.Kind

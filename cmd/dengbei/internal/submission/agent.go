@@ -294,14 +294,10 @@ func (c *agentCentre) isNoLongerReturned(ctx context.Context, id string) bool {
 	return errors.Is(err, rpc.ErrNotFound) || err == nil && !strings.EqualFold(word.State, string(intake.Returned))
 }
 
-// series returns the series that a job's next delivery goes into, or none if the network knows no series.
+// series returns the series that a job's next delivery goes into.
 func (c *agentCentre) series(ctx context.Context, name string) upload.Series {
-	s, err := upload.FindSeries(ctx, c.client, name)
-	if errors.Is(err, upload.ErrNoSeries) {
-		c.log.Warn("submitted as an ordinary record", "series", name, "why", err)
-		return upload.Series{}
-	}
-	return s // also while the centre is out of reach: sending reports that
+	s, _ := upload.FindSeries(ctx, c.client, name) // sending reports a centre that is out of reach
+	return s
 }
 
 // Send implements [agent.Centre].
@@ -320,7 +316,7 @@ func (c *agentCentre) Send(ctx context.Context, p *agent.Parcel) ([]byte, error)
 
 // agentReceipt turns what came of a delivery into what the agent wants to know.
 func agentReceipt(r *nodepb.SubmitReply, err error) ([]byte, error) {
-	if upload.IsRefusedInput(err) || cli.IsRefusedByNode(err) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, upload.ErrNoSeries) {
+	if upload.IsRefusedInput(err) || cli.IsRefusedByNode(err) || errors.Is(err, fs.ErrNotExist) {
 		err = fmt.Errorf("%w: %w", agent.ErrRefused, err)
 	}
 	if err != nil || r.GetReceipt() == nil {

@@ -352,9 +352,7 @@ func (o Options) submitOne(ctx context.Context, a *cli.App, c *rpc.Client, d upl
 	until Stage) (*submitResult, error) {
 	if name := d.Series.Name; name != "" {
 		var err error
-		if d.Series, err = upload.FindSeries(ctx, c, name); errors.Is(err, upload.ErrNoSeries) {
-			return nil, term.Falsef("%v; submit without --series meanwhile", err)
-		} else if err != nil {
+		if d.Series, err = upload.FindSeries(ctx, c, name); err != nil {
 			return nil, err
 		}
 	}

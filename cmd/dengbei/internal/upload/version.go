@@ -12,8 +12,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/restic/chunker"
 	"golang.org/x/sync/errgroup"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
 	"dengbei/chunkstore/boundary"
@@ -22,9 +20,6 @@ import (
 	"dengbei/node/rpc"
 	"dengbei/registry/intake"
 )
-
-// ErrNoSeries is returned when the centre, or another one of its network, runs a release that knows no series.
-var ErrNoSeries = errors.New("this network takes no series until all its centres are upgraded")
 
 // errTooManyChunks is returned for a version that has to be sent whole.
 var errTooManyChunks = errors.New("more chunks than the centre takes")
@@ -46,19 +41,9 @@ func FindSeries(ctx context.Context, c *rpc.Client, name string) (Series, error)
 		s.follows, err = ParseID(r.GetFollows())
 	}
 	if err != nil {
-		return s, fmt.Errorf("series %s: %w", name, orNoSeries(err))
+		return s, fmt.Errorf("series %s: %w", name, err)
 	}
 	return s, nil
-}
-
-func orNoSeries(err error) error {
-	switch {
-	case status.Code(err) == codes.Unimplemented:
-		return fmt.Errorf("%w: the centre's node is of an earlier release", ErrNoSeries)
-	case rpc.Reason(err) == "LEVEL":
-		return fmt.Errorf("%w: %w", ErrNoSeries, err)
-	}
-	return err
 }
 
 // place makes sub the next version. Content that is the latest version already gets that one's ID, so that repeating a command adds
@@ -120,8 +105,7 @@ func (s *transfer) sendVersion(ctx context.Context, c *rpc.Client) (*nodepb.Subm
 		return nil, err
 	}
 	v := &versionTransfer{transfer: s, root: root, encoder: encoder}
-	r, err := v.retry(ctx, func(ctx context.Context) (*nodepb.SubmitReply, error) { return v.try(ctx, c) })
-	return r, orNoSeries(err)
+	return v.retry(ctx, func(ctx context.Context) (*nodepb.SubmitReply, error) { return v.try(ctx, c) })
 }
 
 func (v *versionTransfer) try(ctx context.Context, c *rpc.Client) (*nodepb.SubmitReply, error) {
