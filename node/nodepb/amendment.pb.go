@@ -152,7 +152,7 @@ type AmendedRecord struct {
 	Unchanged  uint32                 `protobuf:"varint,4,opt,name=unchanged,proto3" json:"unchanged,omitempty"`
 	LeftOut    uint32                 `protobuf:"varint,5,opt,name=left_out,json=leftOut,proto3" json:"left_out,omitempty"` // wholly, or some of their files
 	Uncompared bool                   `protobuf:"varint,6,opt,name=uncompared,proto3" json:"uncompared,omitempty"`          // an item list cannot be read, so nothing is counted and all items count as left out
-	// What becomes of left-out items. stay: they stay in the holdings. return: they leave, and return once every centre is upgraded.
+	// What becomes of left-out items. stay: they stay in the holdings. return: an earlier release has left them out, and a job brings them back.
 	// leave: the record is a version of a series or an annual report, or an earlier release has registered the amendment.
 	Outcome       string `protobuf:"bytes,7,opt,name=outcome,proto3" json:"outcome,omitempty"`
 	unknownFields protoimpl.UnknownFields

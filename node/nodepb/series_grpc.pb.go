@@ -33,8 +33,7 @@ const (
 //
 // Series receives the versions of a unit's data sets as their changes, and lists them.
 type SeriesClient interface {
-	// Latest says which version of the caller's series the next one follows. It fails with the reason LEVEL while a centre of the network runs
-	// a build that knows no series.
+	// Latest says which version of the caller's series the next one follows.
 	Latest(ctx context.Context, in *LatestVersionRequest, opts ...grpc.CallOption) (*LatestVersionReply, error)
 	// Submit is Submissions.Submit for a description that names a series. After the description the client lists the chunks of its files, and
 	// sends those that the centre asks for, until the answer comes.
@@ -102,8 +101,7 @@ func (c *seriesClient) Versions(ctx context.Context, in *ListVersionsRequest, op
 //
 // Series receives the versions of a unit's data sets as their changes, and lists them.
 type SeriesServer interface {
-	// Latest says which version of the caller's series the next one follows. It fails with the reason LEVEL while a centre of the network runs
-	// a build that knows no series.
+	// Latest says which version of the caller's series the next one follows.
 	Latest(context.Context, *LatestVersionRequest) (*LatestVersionReply, error)
 	// Submit is Submissions.Submit for a description that names a series. After the description the client lists the chunks of its files, and
 	// sends those that the centre asks for, until the answer comes.
