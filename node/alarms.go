@@ -77,6 +77,7 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	})
 	add(alarm.Diverged, s.Witnessing.Complaints)
 	add(alarm.PeerPutBack, s.Witnessing.OtherHistories)
+	add(alarm.PeerBuild, s.Upgrade.Alarms)
 	addAt(alarm.CatchUp, s.CatchUp.Alarms)
 	add(alarm.Clock, s.Cluster.ClockAlarms)
 	try(alarm.Recovering, func() ([]error, error) {
@@ -130,7 +131,6 @@ func (n *Node) alarmSources(now time.Time) (all []incident.Source) {
 	try(alarm.Purge, s.Guard.PurgeAlarms)
 	add(alarm.Rollback, s.Rollbacks.Alarms)
 	add(alarm.Lost, n.losses.Alarms)
-	add(alarm.Damaged, s.Loss.Alarms)
 	try(alarm.Version, func() ([]error, error) {
 		if n.isClosed() { // findings from an old state would stay in the cache
 			return nil, nil

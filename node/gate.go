@@ -3,9 +3,12 @@ package node
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/network/witnessing"
+	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 )
 
 // Raft starts before the services are built, and everything else after that. The gate is therefore set in between.
@@ -30,7 +33,22 @@ func (n *Node) readyForPublic(ctx context.Context) error {
 	return n.ledger.CheckDecisions(n.cfg.Centre)
 }
 
+// mayConnect keeps Raft from a member whose program is too old. Whether a server is a member at all is decided elsewhere.
+func (n *Node) mayConnect(serverID string) error {
+	if m, unknown := n.members.Member(serverID); unknown == nil {
+		return n.services.Programs.MayConnect(m)
+	}
+	return nil
+}
+
 func (n *Node) mayCall(ctx context.Context, method string) error {
+	// Witnessing stays open, since an upgraded member shows itself there.
+	if caller := rpc.CallerOf(ctx).Subject; caller.Has(identity.Centre) && !strings.HasPrefix(method, "/"+nodepb.Witnessing_ServiceDesc.ServiceName+"/") {
+		if err := n.services.Programs.MayCall(caller.ServerID()); err != nil {
+			return err
+		}
+	}
+
 	if gate := n.gate.Load(); gate != nil {
 		return gate.MayCall(ctx, method)
 	}

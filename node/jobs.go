@@ -23,7 +23,7 @@ func (n *Node) ungatedJobs() []job.Job {
 		n.reserveJob(), n.sessionsJob(), n.alarmsJob(), n.notificationsJob(), s.Syslog.Job(), n.keys.SignerJob(), s.Superior.Job(),
 		n.webCertificate.Job(n.cfg.Web.Advertise, n.network.GetMember().GetWebAddress()), s.Successors.Job(),
 	}
-	return slices.Concat(own, s.Cluster.Jobs(), s.Reach.Jobs())
+	return slices.Concat(own, s.Cluster.Jobs(), s.Upgrade.Jobs(), s.Reach.Jobs())
 }
 
 func (n *Node) gatedJobs() []job.Job {

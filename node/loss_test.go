@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"dengbei/chunkstore/digest"
-	"dengbei/node/config"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/verification"
 	"dengbei/node/internal/accession/ingest"
@@ -259,8 +258,7 @@ func TestRecoveryRegistersItsLosses(t *testing.T) {
 // Releases before 0.5 left only marks on the owner's disk.
 func TestRepositoryThatAnEarlierReleaseLeftFrozen(t *testing.T) {
 	t.Parallel()
-	cfg := servicetest.FoundNetwork(t, servicetest.Waiting(0), func(c *config.Config) { c.Level = 6 })
-	cfg.Level = 0 // upgraded, which the registry does not know yet
+	cfg := servicetest.FoundNetwork(t, servicetest.Waiting(0))
 	w := orderNetworkOf(startTestCentre(t, cfg))
 	old, newest := w.Expired(t, doomedText)[0], w.Expired(t, largeText(1, "no copy"))[0]
 	var paths []string
@@ -275,11 +273,6 @@ func TestRepositoryThatAnEarlierReleaseLeftFrozen(t *testing.T) {
 	w.losses.Mark(newest, true)
 	w.base.Repos.Forget(fixture.Owned)
 
-	if err := w.services.Loss.RegisterAll(t.Context()); !errors.Is(err, registry.ErrLevel) || len(w.services.Loss.Alarms()) != 1 {
-		t.Fatalf("while a member runs 0.4: %v, alarms %v; want the loss to wait, and an alarm", err, w.services.Loss.Alarms())
-	}
-
-	fixture.Must(t, w.services.Cluster.TellLevel(t.Context()))
 	fixture.Must(t, w.services.Loss.RegisterAll(t.Context()))
 	w.giveUpRecords(t, newest) // its directories are lost, so the purge would wait for it
 	w.wantAt(t, byPurge(t, w, old)(), w.Node, false)

@@ -119,6 +119,7 @@ func (l *left) open(t *testing.T, f func(*stopped)) {
 
 // answers are the survivors that answer, with the log of those that have more.
 type answers struct {
+	tooOld    map[string]error
 	positions map[string]*nodepb.PositionReply
 	log       []consensus.Entry
 	broken    error // after the log
@@ -135,6 +136,8 @@ func (a answers) Positions(_ context.Context, ids []string) map[string]cluster.P
 	}
 	return out
 }
+
+func (a answers) CheckProgram(_ context.Context, id string) error { return a.tooOld[id] }
 
 func (a answers) Commit(_ context.Context, id string, _ *nodepb.CommitToRecoveryRequest) (*nodepb.RecoveryCommitment, error) {
 	voters := []string{"330000-1", "330100-2", "330200-3", "330300-4", "330400-5"}
@@ -264,35 +267,39 @@ func TestWhoMayGoOn(t *testing.T) {
 	})
 }
 
-// The centre without a vote is silent in every row, and stays a member.
+// The centre without a vote holds the recovery up while it answers with an old program. When it is silent, it stays a member.
 func TestNetworkRecoverSkipsNumbers(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	for _, tt := range []struct {
 		name  string
 		level uint32
-		jumps bool
 	}{
-		{"records wait for the lost decisions", registry.BuildLevel, true},
-		{"a member on 0.4 could not read a jump", 6, false},
+		{"records wait for the lost decisions", registry.BuildLevel},
+		{"the registry still has the members on 0.4", 6},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			l := leftWith(t, tt.level)
 			o := RecoverOptions{Lost: []string{"330100", "330200", "330300", "330400"}, Reason: "fire", Act: true}
+			old := answers{
+				positions: map[string]*nodepb.PositionReply{"330282-6": l.as(func(*nodepb.PositionReply) {})},
+				tooOld:    map[string]error{"330282-6": errors.New("330282 is too old")},
+			}
+			if s, err := l.recover(t, o, old); err != nil || s.Done || !slices.Equal(s.Obstacles, []string{"330282 is too old"}) {
+				t.Fatalf("beside an old program: survey %+v, %v; want that obstacle", s, err)
+			}
+
 			s, err := l.recover(t, o, answers{})
-			if err != nil || !s.Done || len(s.Revoked) != 4 || (s.SkippedSerials >= 1_000_000) != tt.jumps || s.NumbersMayRepeat == tt.jumps {
-				t.Fatalf("survey %+v, %v; want it done, with a jump: %t", s, err, tt.jumps)
+			if err != nil || !s.Done || len(s.Revoked) != 4 || s.SkippedSerials < 1_000_000 || s.NumbersMayRepeat {
+				t.Fatalf("survey %+v, %v; want it done, with a jump", s, err)
 			}
 
 			c := startTestCentre(t, l.cfg)
-			if u, err := c.ledger.Unconfirmed("330282"); err != nil || (u.Recoveries == 1) != tt.jumps || !u.Restricts || u.SinceMillis == 0 {
+			if u, err := c.ledger.Unconfirmed("330282"); err != nil || u.Recoveries != 1 || !u.Restricts || u.SinceMillis == 0 {
 				t.Errorf("Unconfirmed = %+v, %v; want a question and a restriction", u, err)
 			}
-			if policy, err := c.ledger.State().Policy(); err != nil || (policy.Spec().Logs[0].VKey != l.vkey) != tt.jumps {
-				t.Errorf("Policy = %v, %v; want a new key of the log: %t", policy, err, tt.jumps)
-			}
-			if !tt.jumps {
-				c.confirmShown(c.Caller(t, "registrar", identity.Registrar), t)
+			if policy, err := c.ledger.State().Policy(); err != nil || policy.Spec().Logs[0].VKey == l.vkey {
+				t.Errorf("Policy = %v, %v; want a new key of the log", policy, err)
 			}
 		})
 	}

@@ -208,7 +208,7 @@ func (n *Node) serve(ctx context.Context, ready func(Addresses)) (err error) {
 	n.mux = identity.NewMux(peerListener, identity.ServerTLS(n.cred, n.trust, identity.ProtoRaft, identity.ProtoGRPC), log)
 	onClose(n.mux.Close)
 	n.mux.Allow(identity.ProtoRaft, func(p identity.Peer) error {
-		return errors.Join(n.members.MayVote(p), n.services.Declared.MayAccept(p))
+		return errors.Join(n.members.MayVote(p), n.services.Declared.MayAccept(p), n.mayConnect(p.Subject.ServerID()))
 	})
 	n.mux.Known(n.known)
 	n.mux.Refused(n.oversight.Credential)
@@ -399,7 +399,7 @@ func (n *Node) startRaft(onClose func(func() error)) error {
 	r, err := consensus.Start(consensus.Config{
 		Dir: datadir.Raft.Path(n.cfg), StateDir: datadir.State.Path(n.cfg), ServerID: n.serverID, FSM: n.fsm, Listener: n.mux.Listener(identity.ProtoRaft),
 		Dial: func(ctx context.Context, serverID string) (net.Conn, error) {
-			if err := n.services.Declared.MayDial(serverID); err != nil {
+			if err := errors.Join(n.services.Declared.MayDial(serverID), n.mayConnect(serverID)); err != nil {
 				return nil, err
 			}
 			address, err := n.members.Resolve(serverID)

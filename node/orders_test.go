@@ -121,17 +121,17 @@ func TestHeir(t *testing.T) {
 // A node tells the network once it was upgraded, and nobody joins with a build that cannot read the log, or a key that nothing can be sealed to.
 func TestBuildsAreKnown(t *testing.T) {
 	t.Parallel()
-	c := newTestCentre(t, func(cfg *config.Config) { cfg.Level = 1 })
+	c := newTestCentre(t, func(cfg *config.Config) { cfg.Level = registry.MinLevel })
 	level := func(want uint32) {
 		t.Helper()
 		if m, err := c.ledger.State().Member("330000"); err != nil || registry.LevelOf(m) != want {
 			t.Errorf("registered level %d, %v; want %d", registry.LevelOf(m), err, want)
 		}
 	}
-	level(1)
-	drain := &registrypb.Command{Kind: &registrypb.Command_DrainMember{DrainMember: &registrypb.DrainMember{Code: "330000", Serial: 1}}}
-	if _, err := c.ledger.ProposeOne(t.Context(), drain); !errors.Is(err, registry.ErrUnknownKind) {
-		t.Errorf("a command of level 2 by a build of level 1 = %v; want ErrUnknownKind", err)
+	level(registry.MinLevel)
+	step := &registrypb.GuardStep{Kind: registrypb.GuardStep_ADD_HOLDERS}
+	if _, err := c.ledger.ProposeOne(t.Context(), &registrypb.Command{Kind: &registrypb.Command_PutGuardStep{PutGuardStep: step}}); !errors.Is(err, registry.ErrUnknownKind) {
+		t.Errorf("a command of level 9 by a build of level 8 = %v; want ErrUnknownKind", err)
 	}
 	c.cfg.Level = 0
 	c.rewireServices(t)

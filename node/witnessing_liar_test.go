@@ -5,13 +5,11 @@ import (
 	"crypto/ed25519"
 	"errors"
 	"net"
-	"os"
 	"sync"
 	"testing"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/fixture"
-	"dengbei/node/internal/host/datadir"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
@@ -45,30 +43,15 @@ func (l *liar) Exchange(ctx context.Context, req *nodepb.ExchangeEvidenceRequest
 	}}, err
 }
 
-type lyingPeer struct {
-	nodepb.UnimplementedPeeringServer
-	refuses bool
-}
-
-func (l lyingPeer) Position(context.Context, *nodepb.PositionRequest) (*nodepb.PositionReply, error) {
-	if l.refuses {
-		return nil, rpc.ErrDenied
-	}
-	return &nodepb.PositionReply{CosignedSize: 1 << 40, PublishedSize: 1 << 40}, nil
-}
-
-// lie takes the place of a centre's node. As an older release, it lacks the Witnessing service.
-func (c *liveCentre) lie(refuses, older bool) {
+// lie takes the place of a centre's node.
+func (c *liveCentre) lie(refuses bool) {
 	n := c.node()
 	c.stop()
 
 	trust := identity.NewTrust("test", n.cred.Load().CA)
 	l := &liar{refuses: refuses, peers: rpc.NewPeers(n.cred, trust, "", n.members.Resolve)}
 	server := rpc.NewServer(rpc.ServerConfig{Current: func(identity.Peer) error { return nil }, Logger: n.log})
-	nodepb.RegisterPeeringServer(server, lyingPeer{refuses: refuses})
-	if !older {
-		nodepb.RegisterWitnessingServer(server, l)
-	}
+	nodepb.RegisterWitnessingServer(server, l)
 
 	listener, err := net.Listen("tcp", c.cfg.Peer.Listen)
 	fixture.Must(c.t, err)
@@ -92,10 +75,10 @@ func TestVoterThatLiesStopsNobody(t *testing.T) {
 	settle(t, all...)
 
 	for _, tt := range []struct {
-		refuses, older bool
-		alarm          message.Code
-	}{{false, false, "witness.contradicts"}, {true, false, "witness.refuses"}, {true, true, "witness.refuses"}} {
-		captured.lie(tt.refuses, tt.older)
+		refuses bool
+		alarm   message.Code
+	}{{false, "witness.contradicts"}, {true, "witness.refuses"}} {
+		captured.lie(tt.refuses)
 		founder.stop()
 		founder.start()
 		founder.awaitAlarm(tt.alarm)
@@ -110,10 +93,4 @@ func TestVoterThatLiesStopsNobody(t *testing.T) {
 		})
 		fixture.Must(t, errors.Join(founder.givesOut(), all[1].givesOut()))
 	}
-
-	// A voter that was never seen with a later release cannot give proof, and is believed.
-	founder.stop()
-	fixture.Must(t, os.Remove(datadir.Positions.Path(founder.cfg)))
-	founder.start()
-	founder.wantStopped("network.left_out")
 }

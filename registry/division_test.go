@@ -135,13 +135,7 @@ func TestCentreOfMergedDivisionEnrolsAgain(t *testing.T) {
 	if rows, err := l.s.DivisionEntry(shangcheng, "", "", ""); err != nil || len(rows) > 0 {
 		t.Errorf("entry of the merged division: %v, %v; want none needed", rows, err)
 	}
-	l.reportLevel(4, hangzhou, shangcheng, wenzhou)
-	for _, kind := range []any{testInvitation(shangcheng, 2, true), testEnrolment(shangcheng, 2), testRegistrant(shangcheng + "/new"), testUnit(shangcheng + "/new")} {
-		if err := l.s.Admit(cmd(started, kind)); !errors.Is(err, ErrLevel) {
-			t.Errorf("%T while a build of level 4 may lead: %v; want ErrLevel", kind, err)
-		}
-	}
-	l.reportLevel(5, hangzhou, wenzhou) // the machine that is replaced does not count
+	l.reportLevel(5, hangzhou, wenzhou)
 	for _, kind := range []any{testInvitation(shangcheng, 2, true), testEnrolment(shangcheng, 2)} {
 		if err := errors.Join(l.s.Admit(cmd(started, kind)), l.apply(cmd(started, kind))[0].Err()); err != nil {
 			t.Errorf("%T: %v", kind, err)

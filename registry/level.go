@@ -13,6 +13,15 @@ import (
 // cannot read; what came with it is then named in levelOf.
 const BuildLevel = 9
 
+// MinLevel is that of the preceding release. A member whose program is older is refused, so no service asks about a level up to this one.
+// Apply must not use it: old logs have to replay as they did.
+const MinLevel = 8
+
+// RaisingCommand returns a command of [MinLevel] that Apply refuses, and that so changes nothing but the level of the log.
+func RaisingCommand() *registrypb.Command {
+	return &registrypb.Command{Kind: &registrypb.Command_ReportCopy{ReportCopy: &registrypb.CopyReport{}}}
+}
+
 // divisionsLevel is the level from which on the table of divisions is in the registry.
 const divisionsLevel = 4
 
@@ -211,35 +220,41 @@ func (s *State) acceptable(entry []byte, latest int64) ([]*registrypb.Command, e
 	return commands, s.readable(commands...)
 }
 
-// AdmitLevel refuses what some member's build cannot read, which would stop that node, or would not admit as the leader.
-// Once the log has commands of a level, nobody is below it.
+// AdmitLevel refuses what some member's build cannot read, which would stop that node.
 func (s *State) AdmitLevel(c *registrypb.Command) error {
 	if err := s.readable(c); err != nil {
 		return err
 	}
-	level := max(levelOf(c), s.leaderLevel(c))
-	if level == 1 {
-		return nil
-	}
-	n, err := s.Network()
-	if errors.Is(err, ErrNotFound) || err == nil && n.GetLevel() >= level {
-		return nil
-	}
-	if err != nil {
-		return err
-	}
-	older, err := s.members(func(m *registrypb.Member) bool {
-		lost := MemberID(m) == c.GetInviteMember().GetReplaces() || slices.Contains(c.GetRecoverNetwork().GetLost(), MemberID(m))
-		return Active(m) && LevelOf(m) < level && !lost // a lost machine cannot be upgraded
-	})
+	older, err := s.HeldUpBy(c)
 	if err != nil || len(older) == 0 {
 		return err
 	}
+
 	var names []string
 	for _, m := range older {
 		names = append(names, fmt.Sprintf("%s (level %d)", MemberID(m), LevelOf(m)))
 	}
-	return fmt.Errorf("this needs level %d at every centre, and is held up by %s: %w", level, strings.Join(names, ", "), ErrLevel)
+	return fmt.Errorf("this needs level %d at every centre, and is held up by %s: %w", levelOf(c), strings.Join(names, ", "), ErrLevel)
+}
+
+// HeldUpBy returns the members whose upgrade a command waits for. Once the log has commands of a level, it waits for nobody.
+func (s *State) HeldUpBy(c *registrypb.Command) ([]*registrypb.Member, error) {
+	level := levelOf(c)
+	if level == 1 {
+		return nil, nil
+	}
+	n, err := s.Network()
+	if errors.Is(err, ErrNotFound) || err == nil && n.GetLevel() >= level {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+
+	return s.members(func(m *registrypb.Member) bool {
+		lost := MemberID(m) == c.GetInviteMember().GetReplaces() || slices.Contains(c.GetRecoverNetwork().GetLost(), MemberID(m))
+		return Active(m) && LevelOf(m) < level && !lost // a lost machine cannot be upgraded
+	})
 }
 
 // LevelOf returns the level of the build that a member runs. Who has never told it runs the first.

@@ -7,7 +7,6 @@ import (
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 
-	"dengbei/registry/life"
 	"dengbei/registry/registrypb"
 )
 
@@ -95,22 +94,20 @@ func (l *log) reportLevel(level uint32, codes ...string) {
 	}
 }
 
-func TestNewEventsWaitWithoutRaisingTheLog(t *testing.T) {
-	for kind, level := range map[life.Event]uint32{life.OpeningDecided: 5, life.MarkReviewed: 6} {
-		l := newLog(t, append(testNetwork(), cmd(started, testSubmission("s", 1, 1)))...)
-		event := cmd(started, about(0, testEvent(kind, 1)))
-		l.reportLevel(level, hangzhou, shangcheng, wenzhou)
-		upgraded := l.s.Admit(event)
-		l.reportLevel(level-1, wenzhou)
-		if mixed := l.s.Admit(event); upgraded != nil || !errors.Is(mixed, ErrLevel) {
-			t.Errorf("Admit(%s) = %v, and beside an older member %v; want only the second refused", kind, upgraded, mixed)
-		}
-		l.done(event) // as a released leader let it in
-		if got := must(l.s.Network())(t).GetLevel(); got > 1 {
-			t.Errorf("%s raises the log to level %d", kind, got)
-		}
-		if err := l.s.Admit(event); (err == nil) != (kind == life.OpeningDecided) {
-			t.Errorf("Admit of a second %s = %v; want only a possible withdrawal admitted", kind, err)
-		}
+func TestRaisingCommandOnlyRaisesTheLog(t *testing.T) {
+	l := newLog(t, testNetwork()...)
+	l.reportLevel(5, hangzhou, shangcheng, wenzhou)
+	c := RaisingCommand()
+	if older := must(l.s.HeldUpBy(c))(t); len(older) != 3 {
+		t.Fatalf("a command of level %d waits for %d members; want all 3", MinLevel, len(older))
+	}
+
+	c.AtMillis = l.s.NowMillis()
+	result := l.s.Apply([]LogEntry{{Index: l.s.Applied() + 1, Data: must(EncodeEntry(c))(t)}})[0][0]
+	if level := must(l.s.Network())(t).GetLevel(); result.Reject == RejectNone || level != MinLevel {
+		t.Errorf("result %v, level %d; want a refusal and level %d", result, level, MinLevel)
+	}
+	if err := l.s.AdmitLevel(c); err != nil {
+		t.Errorf("after the raise it still waits: %v", err)
 	}
 }

@@ -169,7 +169,11 @@ func (e *examination) versions(running *nodepb.SettingsReply, members []*nodepb.
 	e.find("versions", verdict(false, running.GetVersion() != version.String()), "restart the node", "this program is %s, the node runs %s",
 		version.String(), running.GetVersion())
 	for _, m := range members {
-		if level := registry.LevelOf(m.GetMember()); level != registry.BuildLevel {
+		switch level := registry.LevelOf(m.GetMember()); {
+		case level < registry.MinLevel:
+			e.find("versions", Bad, "install the present release there: upgraded centres refuse it, and under a leader on 0.6 their work may wait for it",
+				"%s has level %d, this program needs %d", m.GetServerId(), level, registry.MinLevel)
+		case level != registry.BuildLevel:
 			e.find("versions", Look, "upgrade the lower one: new functions wait for it", "%s has level %d, this program %d", m.GetServerId(), level,
 				registry.BuildLevel)
 		}

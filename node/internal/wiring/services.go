@@ -53,6 +53,7 @@ import (
 	"dengbei/node/internal/network/integrity"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
+	"dengbei/node/internal/network/upgrade"
 	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/people/matters"
 	"dengbei/node/internal/people/settings"
@@ -213,10 +214,14 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner,
 		LastUse: func(old *keyring.SigningKeys) error { return s.Witnessing.SignLastPosition(old) },
 	})
+	s.Upgrade = upgrade.New(upgrade.Config{
+		Log: c.Log, ServerID: c.ServerID, Answers: &s.Programs, Members: p.Members, Mux: p.Mux, Peers: p.Peers, Ledger: c.Ledger,
+	})
 	s.Witnessing, err = witnessing.Open(witnessing.Config{
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Origin: p.Network.GetOrigin(), Keys: c.Keys, CA: p.CA,
 		Trust: p.Trust, Members: p.Members, Peers: p.Peers, Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner, Cluster: s.Cluster,
 		Commitment: s.Declared.Commitment, CheckAuditHead: p.CheckAuditHead, Diverged: s.Verdict.Diverged, Outbox: s.Base.Outbox,
+		Upgrade: s.Upgrade,
 	})
 	if err != nil {
 		return err

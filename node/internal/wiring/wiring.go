@@ -53,6 +53,7 @@ import (
 	"dengbei/node/internal/network/integrity"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/network/reach"
+	"dengbei/node/internal/network/upgrade"
 	"dengbei/node/internal/network/witnessing"
 	"dengbei/node/internal/people/features"
 	"dengbei/node/internal/people/matters"
@@ -152,6 +153,8 @@ type Services struct {
 	Lister         *itemlist.Lister
 	Cluster        *cluster.Service
 	Declared       replacement.Store // loaded by the caller, before Raft starts
+	Programs       upgrade.Answers   // asked by the caller, once Raft starts
+	Upgrade        *upgrade.Service
 	Witnessing     *witnessing.Service
 	Replacement    *replacement.Service
 	Reach          *reach.Service

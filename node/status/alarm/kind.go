@@ -40,6 +40,7 @@ const (
 	Interrupted Kind = "interrupted"
 	Clock       Kind = "clock"
 	Build       Kind = "build"
+	PeerBuild   Kind = "peer-build"
 	Failure     Kind = "failure"
 	Undelivered Kind = "undelivered"
 	Forged      Kind = "forged"
@@ -111,6 +112,7 @@ var kinds = map[Kind]struct {
 	Web:   {Warning, Network}, // not the node's: it casts no doubt on records
 	Space: {Critical, Node}, Healed: {Warning, Node}, Clock: {Warning, Node}, Build: {Critical, Node}, Failure: {Warning, Node}, Undelivered: {Warning, Node},
 	MassDamage:  {Critical, Records},
+	PeerBuild:   {Critical, Network},
 	KeyFile:     {Critical, Node},
 	Disk:        {Critical, Node},
 	Reduced:     {Warning, Node},

@@ -16,9 +16,7 @@ import (
 	"dengbei/node/officer/account"
 )
 
-const repeatWarning = `warning: registration numbers can repeat. The last entries may be missing, and numbers are skipped only if the registry has every
-remaining member at release 0.5 or later. Only centres on 0.6 or later withhold their records: at the others, enter later purges, blocks and
-holds again first.`
+const repeatWarning = "warning: registration numbers can repeat. The last entries may be missing, and numbers are skipped only if a centre is given up."
 
 func networkRecoverCommand(a *cli.App) *cobra.Command {
 	var file string
@@ -44,8 +42,7 @@ asked; --operator and --security name others.
 
 The centres that answer commit to this recovery, and the public log gets a new key. If the last registrations may be missing, the numbers
 jump, and each centre gives out and destroys nothing until it has entered later purges, blocks and holds again, and confirmed that.
-While a remaining member runs a release before 0.5, centres on 0.6 or later still wait for that confirmation, but nothing else of this happens: the
-command then warns that numbers can repeat.
+It refuses while a centre answers with a release before 0.6: install the present release there first.
 
 Registrants may have certificates of records that only the lost voters had. Bring the newest ones (--certificate): if one proves that this
 centre's registry is not the newest, the command refuses.

@@ -8,9 +8,13 @@ import (
 	"slices"
 	"strings"
 
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
 	"dengbei/node/config"
 	"dengbei/node/officer/review"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 )
 
 // hinted is an error whose text has a more complete command than the node knew.
@@ -23,8 +27,12 @@ func (h hinted) Error() string { return h.text }
 func (h hinted) Unwrap() error { return h.error }
 
 // CompleteHint adds the flags that name the node and the second officer to the command in an error that asks for an approval, so that
-// it works when pasted. Other errors are returned as they are.
+// it works when pasted. It explains a method that the node lacks, and returns other errors as they are.
 func (a *App) CompleteHint(err error) error {
+	if status.Code(err) == codes.Unimplemented && rpc.Reason(err) == "" {
+		return message.New("upgrade.node_lacks_method").Wrap(err)
+	}
+
 	p, ok := review.PendingOf(err)
 	if !ok {
 		return err

@@ -7,9 +7,23 @@ import (
 	"strings"
 
 	"dengbei/node/internal/holdings/inspection"
+	"dengbei/node/internal/network/upgrade"
 	"dengbei/registry/inspection/delivery"
 	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/intake"
 )
+
+// checkSender refuses a package without a mapping from a program that would have dropped it. A column that restricts items would go
+// unread, and nothing in the package need show that.
+func checkSender(ctx context.Context, sub *intake.Submission) error {
+	for _, rec := range sub.Records {
+		isPackage := strings.HasPrefix(rec.Form, delivery.FormBag) || strings.HasPrefix(rec.Form, delivery.FormTransfer)
+		if isPackage && len(delivery.Columns(rec.Metadata)) == 0 {
+			return upgrade.CheckCaller(ctx)
+		}
+	}
+	return nil
+}
 
 // noteDroppedMapping leaves a bag to an officer if it came without a mapping, and the one that is saved for its unit would read some of
 // its headings. Senders up to release 0.5 drop it. The saved one cannot stand in, since the unit has not signed it.

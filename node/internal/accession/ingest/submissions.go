@@ -289,6 +289,9 @@ func (s *Service) Admit(ctx context.Context, sub *intake.Submission, signature [
 	if _, reserved := recordinfo.ConvertedItem(sub.Batch); reserved || isOwn(sub) {
 		return id, &intake.RuleError{Rule: intake.RuleForm, Item: "batch", What: "is kept for the centre's own conversions and imports", Way: "give another name"}
 	}
+	if err := checkSender(ctx, sub); err != nil {
+		return id, err
+	}
 	if sub.Class != "" && !registry.ValidClass(sub.Class) {
 		return id, &intake.RuleError{Rule: intake.RuleForm, Item: "class", What: fmt.Sprintf("%.80q names no protection class", sub.Class),
 			Way: "give a class of the centre, such as " + storage.DefaultClass}

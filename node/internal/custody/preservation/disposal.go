@@ -389,10 +389,8 @@ func (s DisposalsServer) Approve(ctx context.Context, req *nodepb.DecideDisposal
 	if c.Signature, err = s.keys.SignNow(s.ledger.State(), func(origin string) []byte { return registry.AppraisalStatement(origin, a) }); err != nil {
 		return nil, err
 	}
+	c.RegistryAhead = s.ledger.RegistryAhead()
 	approval := &registrypb.Command{Kind: &registrypb.Command_DecideAppraisal{DecideAppraisal: c}}
-	if c.RegistryAhead = s.ledger.RegistryAhead(); s.ledger.State().AdmitLevel(approval) != nil {
-		c.RegistryAhead = false // it waits for the registry's date
-	}
 	extended := extendedBy(a)
 	if err := s.readTermsLater(ctx, extended...); err != nil {
 		return nil, err

@@ -50,7 +50,7 @@ func WithCode(ctx context.Context, cfg config.Config, code string, shares Shares
 		}
 	}
 
-	// An enrolment also serves with earlier releases, and says which connection fails.
+	// An enrolment says which connection fails.
 	_, err = cluster.Enrol(ctx, cfg, code, true)
 	return err
 }

@@ -117,13 +117,19 @@ func (s *Service) checkRoute(ctx context.Context, route Route, voters []string) 
 		}
 	}
 
+	if route.Way != WayInvite {
+		if err := s.checkPrograms(ctx, alive); err != nil {
+			return err
+		}
+	}
+
 	switch {
 	case !route.NeedsCAShares() && holder != s.c.ServerID:
 		return message.New("loss.elsewhere", "centre", codeOf(holder)).Wrap(rpc.ErrState)
 	case route.Way == WayContinue && s.c.Diverged():
 		return message.New("loss.diverged").Wrap(rpc.ErrState)
 	case route.Forced():
-		// Without a quorum this replica may lack a bundle or an upgrade, so the recovery itself finds out.
+		// Without a quorum this replica may lack a bundle, so the recovery itself finds out.
 		return nil
 	}
 	return route.Obstacle(s.c.Ledger.State())

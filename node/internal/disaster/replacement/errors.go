@@ -1,10 +1,6 @@
 package replacement
 
 import (
-	"errors"
-
-	"google.golang.org/grpc/codes"
-
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
 )
@@ -20,25 +16,14 @@ func errSilent(code string) error {
 	return message.New("loss.silent", "centre", code).Wrap(rpc.ErrState)
 }
 
-func errOlderBuild(code string) error {
-	return message.New("loss.older_build", "centre", code).Wrap(rpc.ErrState)
-}
-
 // answered reports whether a centre gave this answer itself. A refusal is one too.
 func answered(err error) bool { return err == nil || rpc.Reason(err) != "" }
-
-func unimplemented(err error) bool {
-	e, ok := errors.AsType[*rpc.Error](err)
-	return ok && e.Code == codes.Unimplemented
-}
 
 // fromSurvivor says which survivor a call has failed at. Passed on as it is, the failure would read as this node's own.
 func fromSurvivor(serverID string, err error) error {
 	switch code := codeOf(serverID); {
 	case err == nil:
 		return nil
-	case unimplemented(err):
-		return errOlderBuild(code)
 	case !answered(err):
 		return errSilent(code)
 	default:

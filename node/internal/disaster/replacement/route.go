@@ -31,9 +31,6 @@ func (w Way) needsCAShares() bool { return w != WayInvite && w != WayContinue }
 
 func (w Way) forced() bool { return w != WayInvite && w != WayJoin }
 
-// level is that of the builds which take part in a recovery other than by invitation.
-const level = 7
-
 // Route is what the loss of some centres leaves, and what follows from that.
 type Route struct {
 	Way             Way
@@ -100,18 +97,6 @@ func (r Route) Forced() bool { return r.Way.forced() }
 
 // Obstacle returns what the registry knows against this route, or nil.
 func (r Route) Obstacle(state *registry.State) error {
-	if err := r.checkCABundle(state); err != nil {
-		return err
-	}
-	for _, m := range r.Survivors {
-		if r.Way != WayInvite && registry.LevelOf(m) < level {
-			return errOlderBuild(m.GetCode())
-		}
-	}
-	return nil
-}
-
-func (r Route) checkCABundle(state *registry.State) error {
 	if !r.NeedsCAShares() {
 		return nil
 	}

@@ -11,6 +11,7 @@ import (
 	"google.golang.org/grpc"
 
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/network/upgrade"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 )
@@ -31,7 +32,20 @@ func (s *Service) best(ctx context.Context, lost []string, above func(a, b *node
 			best = id
 		}
 	}
-	return best, nil
+	return best, s.checkPrograms(ctx, ids)
+}
+
+// checkPrograms refuses while a survivor's program is too old. It would not withhold its records after a jump, if it could read one.
+func (s *Service) checkPrograms(ctx context.Context, ids []string) error {
+	others := without(ids, []string{s.c.ServerID})
+	failures := make([]error, len(others))
+
+	var asking sync.WaitGroup
+	for i, id := range others {
+		asking.Go(func() { failures[i] = upgrade.Check(ctx, s.c.Peers, id) })
+	}
+	asking.Wait()
+	return errors.Join(failures...)
 }
 
 // hasBetterState prefers a state that the voters have not contradicted, and then a newer one.
@@ -79,6 +93,7 @@ func (s *Service) bestEntries(ctx context.Context, lost []string, after *nodepb.
 // Others are the other centres, as a [StoppedVoter] asks them.
 type Others interface {
 	Positions(ctx context.Context, ids []string) map[string]cluster.Position
+	CheckProgram(ctx context.Context, id string) error
 	Entries(ctx context.Context, id string, after *nodepb.EntriesRequest, send func(*nodepb.EntriesReply) error) error
 	Commit(ctx context.Context, id string, req *nodepb.CommitToRecoveryRequest) (*nodepb.RecoveryCommitment, error)
 }
@@ -91,6 +106,11 @@ type remote struct{ peers *rpc.Peers }
 // Positions implements [Others].
 func (r remote) Positions(ctx context.Context, ids []string) map[string]cluster.Position {
 	return cluster.PositionsOf(ctx, r.peers, ids)
+}
+
+// CheckProgram implements [Others].
+func (r remote) CheckProgram(ctx context.Context, id string) error {
+	return upgrade.Check(ctx, r.peers, id)
 }
 
 // Entries implements [Others].

@@ -69,6 +69,9 @@ func (v StoppedVoter) Recover(ctx context.Context, r Request) (_ *Survey, err er
 	if err := a.askOthers(ctx); err != nil {
 		return nil, err
 	}
+	if a.blocked() {
+		return &a.survey, nil
+	}
 	if err := a.takeLongestLog(ctx); err != nil || a.blocked() {
 		return &a.survey, err
 	}
@@ -166,8 +169,13 @@ func (a *attempt) askOthers(ctx context.Context) error {
 		id := registry.MemberID(m)
 		x := Survivor{ServerID: id, Voter: m.GetVoter(), Position: at[id].PositionReply, Silence: at[id].Err}
 		a.survey.Others = append(a.survey.Others, x)
-		if x.Silence == nil {
-			a.answering = append(a.answering, x)
+		if x.Silence != nil {
+			continue
+		}
+
+		a.answering = append(a.answering, x)
+		if err := a.others.CheckProgram(ctx, id); err != nil {
+			a.block("%v", err)
 		}
 	}
 	return ctx.Err() // a cancelled call proves no silence
@@ -249,8 +257,8 @@ func (a *attempt) continueLog(ctx context.Context, ca *identity.CA) error {
 	return err
 }
 
-// command returns the recovery by this voter. It has no continuation if a survivor's build could not read one, or if nobody is lost,
-// as when a diverged voter only prevents an election.
+// command returns the recovery by this voter. It has no continuation if nobody is lost, as when a diverged voter only
+// prevents an election.
 func (a *attempt) command(ca *identity.CA, t Terms) (*registrypb.RecoverNetwork, error) {
 	state := a.draft.state
 	own, err := state.MemberByServerID(a.ServerID)
@@ -258,12 +266,7 @@ func (a *attempt) command(ca *identity.CA, t Terms) (*registrypb.RecoverNetwork,
 		return nil, err
 	}
 	c, err := a.draft.command(ca, own, t)
-	if err != nil {
-		return nil, err
-	}
-
-	err = state.AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_RecoverNetwork{RecoverNetwork: c}})
-	if len(t.Lost) > 0 && !errors.Is(err, registry.ErrLevel) {
+	if err != nil || len(t.Lost) > 0 {
 		return c, err
 	}
 

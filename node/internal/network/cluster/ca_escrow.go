@@ -44,13 +44,10 @@ type Split struct {
 	Holders           []string // names, by share; may be nil
 }
 
-// PutEscrow registers a bundle. While older builds are members, the registry does not learn its split and holders.
+// PutEscrow registers a bundle.
 func (s *Service) PutEscrow(ctx context.Context, bundle []byte, x Split) error {
 	put := &registrypb.PutEscrow{Code: s.cfg.Centre, Bundle: bundle, Threshold: x.Threshold, Shares: x.Shares, Split: x.Secret.SplitID(), Holders: x.Holders}
 	c := &registrypb.Command{Kind: &registrypb.Command_PutEscrow{PutEscrow: put}}
-	if s.ledger.State().AdmitLevel(c) != nil {
-		put.Split, put.Holders = "", nil
-	}
 	_, err := s.ledger.ProposeOne(ctx, c)
 	return err
 }

@@ -2,7 +2,6 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -189,9 +188,9 @@ func (s NetworkServer) ConfirmDate(ctx context.Context, req *nodepb.ConfirmDateR
 		return nil, message.New("node.other_date", "time", inBeijing(now)).Wrap(rpc.ErrState)
 	}
 
-	// The command makes the step durable. Beside a member too old for it, the next one of any kind does.
+	// The command makes the step durable.
 	s.ledger.TrustClock()
-	if err := s.noteTime(ctx); err != nil && !errors.Is(err, registry.ErrLevel) {
+	if err := s.noteTime(ctx); err != nil {
 		return nil, err
 	}
 	return &nodepb.ConfirmDateReply{RegistryMillis: s.ledger.State().NowMillis()}, nil

@@ -178,9 +178,7 @@ func (s DivisionsServer) Import(ctx context.Context, req *nodepb.ImportDivisions
 func (s *Service) divisionsCommand(rows []*registrypb.Division) (_ *registrypb.Command, err error) {
 	c := &registrypb.ChangeDivisions{Sequence: s.ledger.State().DivisionState().GetSequence() + 1, Rows: rows, KeepNames: true}
 	c.By, c.Signature, err = s.keys.SignStatement(func(origin string) []byte { return registry.DivisionsStatement(origin, c) })
-	command := &registrypb.Command{Kind: &registrypb.Command_ChangeDivisions{ChangeDivisions: c}}
-	c.KeepNames = s.ledger.State().AdmitLevel(command) == nil // a member with an older build does not hold up the change
-	return command, err
+	return &registrypb.Command{Kind: &registrypb.Command_ChangeDivisions{ChangeDivisions: c}}, err
 }
 
 // changeDivisions is called with s.orders held.

@@ -91,7 +91,7 @@ func Found(cfg config.Config, o FoundOptions) (*Founded, error) {
 	}
 	founding, err := proto.MarshalOptions{Deterministic: true}.Marshal(&registrypb.FoundNetwork{
 		Name: o.Name, Origin: o.Origin, CaCertificate: ca.Cert.Raw, LogVkey: logVKey, Quorum: o.Quorum, Founder: member, Divisions: divisions,
-		CountersignDisposal: BuildLevel(cfg) >= countersignLevel,
+		CountersignDisposal: true,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("found network %s: %w", o.Name, err)
@@ -191,9 +191,6 @@ func CredentialKey(cfg config.Config, name string) (crypto.Signer, error) {
 	}
 	return identity.LoadOrCreateKey(datadir.CredentialsDir(cfg), name)
 }
-
-// countersignLevel is the level from which a new network needs its disposals countersigned.
-const countersignLevel = 4
 
 // BuildLevel is how new this node's build is.
 func BuildLevel(cfg config.Config) uint32 { return cmp.Or(cfg.Level, registry.BuildLevel) }

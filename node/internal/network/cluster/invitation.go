@@ -60,8 +60,8 @@ func (s EnrolmentServer) Enrol(ctx context.Context, req *nodepb.EnrolRequest) (*
 	if sum, err := identity.RequestKeySHA256(req.GetNodeCsr()); err != nil || string(sum[:]) != string(member.GetCredentialSha256()) {
 		return nil, fmt.Errorf("centre %s does not ask for a credential for the key that it announces: %w", member.GetCode(), errors.Join(rpc.ErrInvalid, err))
 	}
-	if level := registry.LevelOf(member); level < network.GetLevel() {
-		return nil, fmt.Errorf("centre %s has a build of level %d, the network's log is of level %d: %w", member.GetCode(), level, network.GetLevel(), registry.ErrUnknownKind)
+	if level, needed := registry.LevelOf(member), max(network.GetLevel(), registry.MinLevel); level < needed {
+		return nil, fmt.Errorf("centre %s has a build of level %d, the network needs level %d: %w", member.GetCode(), level, needed, registry.ErrUnknownKind)
 	}
 	recipient, err := identity.ParseRecipient(member.GetSealingRecipient())
 	if err == nil {

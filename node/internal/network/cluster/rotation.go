@@ -17,7 +17,6 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/trust/approval"
 	"dengbei/node/internal/trust/keyring"
-	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
@@ -340,9 +339,6 @@ func (s *Service) registerSM2(ctx context.Context) error {
 		return err
 	}
 	command := &registrypb.Command{Kind: &registrypb.Command_PutSm2Key{PutSm2Key: c}}
-	if ledger.TooNew(state, command) != nil {
-		return nil
-	}
 	if _, err := s.ledger.ProposeOne(ctx, command); err != nil {
 		return fmt.Errorf("register the SM2 key of this authority: %w", err)
 	}

@@ -7,11 +7,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc"
-	"google.golang.org/grpc/codes"
-	"google.golang.org/grpc/status"
 
 	"dengbei/node/identity"
-	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/trust/vouch"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
@@ -39,9 +36,7 @@ type witness struct {
 	contradicts  bool     // it refuses this server as its leader
 	restrictions []string // the names of those that it keeps for this centre
 
-	watched  *grpc.ClientConn // the connection whose return is awaited
-	searched uint64           // its applied index when its log was last read for proof in vain
-	compared uint64           // its applied index when that entry was last found in this server's log
+	watched *grpc.ClientConn // the connection whose return is awaited
 }
 
 // note calls f on a witness, under the lock.
@@ -170,21 +165,16 @@ func (s *Service) ask(ctx context.Context, id string, options ...grpc.CallOption
 	}
 
 	evidence, err := s.exchange(ctx, id, options...)
+	s.c.Upgrade.Note(id, evidence, err)
 	s.note(id, func(w *witness) { w.exchanges = err == nil })
 	exchanged, denied := err == nil, errors.Is(err, rpc.ErrDenied)
 
 	// A new connection without a credential gets through where the old connection is dead, or the credential was replaced.
-	if err != nil && status.Code(err) != codes.Unimplemented {
+	if err != nil {
 		err = s.withoutCredential(id, func(c *rpc.Client) (err error) {
 			evidence, err = c.Witnessing.Evidence(ctx, &nodepb.ServerEvidenceRequest{ServerId: s.c.ServerID})
 			return err
 		})
-	}
-	if status.Code(err) == codes.Unimplemented {
-		if err = s.askOlderRelease(ctx, id); err == nil {
-			s.noteAnswer(id, nil)
-		}
-		return err
 	}
 
 	s.heed(id, evidence)
@@ -248,51 +238,4 @@ func (s *Service) callAddress(address string, f func(*rpc.Client) error) error {
 	defer client.Close()
 
 	return f(client)
-}
-
-// askOlderRelease asks a member on 0.5 or earlier. It has notices of recoveries, and the checkpoints in its log.
-func (s *Service) askOlderRelease(ctx context.Context, id string) error {
-	_ = s.withoutCredential(id, func(c *rpc.Client) error { // before 0.5 there were none
-		reply, err := c.Survivors.Notice(ctx, &nodepb.LossNoticeRequest{ServerId: s.c.ServerID})
-		s.heed(id, &nodepb.ServerEvidence{Loss: reply})
-		return err
-	})
-
-	at := cluster.PositionsOf(ctx, s.c.Peers, []string{id})[id]
-	if errors.Is(at.Err, rpc.ErrDenied) {
-		s.heedOlderRefusal(id)
-		return nil
-	}
-	if at.Err != nil {
-		return at.Err
-	}
-
-	contradicts := func() bool { return errors.Is(cluster.Agrees(s.c.Ledger.State(), at.PositionReply), rpc.ErrDiverged) }
-	if s.c.Raft.IsOnlyVoter() && contradicts() {
-		if err := s.searchOlderLog(ctx, id, at.PositionReply); err != nil {
-			s.c.Log.Warn("the log of a member that contradicts this server was not read", "centre", id, "err", err)
-		}
-	}
-
-	if err := s.heedOlderPosition(ctx, id, at.PositionReply); err != nil {
-		return err
-	}
-
-	var complaint error
-	if s.c.Raft.IsLeader() && contradicts() && s.c.Ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE) == nil && contradicts() {
-		complaint = message.New("witness.contradicts", "centre", id) // it would let its log be overwritten
-	}
-	s.complain(id, complaint)
-	return complaint
-}
-
-// heedOlderRefusal believes a voter that cannot give proof: two dead voters of three that return may meet no other member.
-// One that has left a position here only pretends to be of an earlier release.
-func (s *Service) heedOlderRefusal(id string) {
-	refusal := message.New("witness.refuses", "centre", id)
-	if _, voters := s.memberIDs(); slices.Contains(voters, id) && len(s.kept.of(id).Positions) == 0 {
-		s.leave(refusal)
-		return
-	}
-	s.complain(id, refusal)
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"time"
 
+	"dengbei/node/internal/network/cluster"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
 	"dengbei/registry"
@@ -22,6 +23,7 @@ type Server struct {
 // Exchange implements [nodepb.WitnessingServer]. The caller's evidence matters where this server no longer knows the caller or its address.
 func (s Server) Exchange(ctx context.Context, req *nodepb.ExchangeEvidenceRequest) (*nodepb.ExchangeEvidenceReply, error) {
 	caller := rpc.CallerOf(ctx).Subject.ServerID()
+	s.c.Upgrade.Note(caller, req.GetEvidence(), nil)
 	s.heed(caller, req.GetEvidence())
 	s.takeBack(caller, req.GetRestrictions())
 	s.noteAnswer(caller, req.GetEvidence())
@@ -90,6 +92,7 @@ func (s *Service) evidenceAbout(serverID string) (*nodepb.ServerEvidence, error)
 		Witness: &nodepb.WitnessState{
 			PeerAddress: s.c.Node.Peer.Advertise, PutBack: s.PutBack() != nil, RegisteredAlone: len(alone) > 0, Heartbeat: s.currentRun().heartbeat,
 			ClockMillis: time.Now().UnixMilli(),
+			BuildLevel:  cluster.BuildLevel(s.c.Node),
 		},
 		Positions: k.Positions, Checkpoint: published.GetNote(), ForkedCheckpoint: k.Forked, Loss: loss,
 		RefusedAsLeader: serverID != "" && serverID == s.c.Raft.RefusedLeader(),

@@ -16,6 +16,7 @@ import (
 	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/checkpoint"
 	"dengbei/node/internal/network/cluster"
+	"dengbei/node/internal/network/upgrade"
 	"dengbei/node/internal/trust/keyring"
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/rpc"
@@ -39,6 +40,7 @@ type Config struct {
 	Outbox    *ledger.Outbox
 	Cosigner  *checkpoint.Cosigner
 	Cluster   *cluster.Service
+	Upgrade   *upgrade.Service
 
 	// Commitment returns the notice of the unfinished recovery to which this centre has committed, or nil.
 	Commitment func() *registrypb.LossNotice

@@ -20,13 +20,13 @@ func (s *Service) takeDefaults(ctx context.Context) error {
 	}
 
 	err := s.takeIf(ctx, s.dueDefault) // which looks again: this replica may have lacked an officer's decision
-	if ledger.Unavailable(err) {
-		return nil // a new leader changes the ledger, and nothing is deleted without one
+	if ledger.Waits(err) {
+		return nil // a new leader or an upgrade changes the ledger, which runs this again
 	}
 	return err
 }
 
-// dueDefault returns the next step that this centre's guard lacks, or nil. It waits while a member cannot read that step.
+// dueDefault returns the next step that this centre's guard lacks, or nil.
 func (s *Service) dueDefault() (*registrypb.GuardStep, error) {
 	state, own := s.c.Ledger.State(), s.c.Node.Centre
 	if _, notYet := state.Member(own); notYet != nil {
@@ -48,10 +48,6 @@ func (s *Service) dueDefault() (*registrypb.GuardStep, error) {
 		}
 		step.Kind = registrypb.GuardStep_ADD_HOLDERS
 	default:
-		return nil, nil
-	}
-
-	if state.AdmitLevel(command(step)) != nil {
 		return nil, nil
 	}
 	return step, nil

@@ -136,9 +136,6 @@ func (s Server) Revert(ctx context.Context, req *nodepb.RevertCentreRequest) (*n
 		return nil, err
 	}
 	c := &registrypb.GuardStep{Kind: registrypb.GuardStep_REVERT, Centre: req.GetCentre(), SinceMillis: sinceOf(req), NotesBreakIn: true}
-	if errors.Is(s.c.Ledger.State().AdmitLevel(command(c)), registry.ErrLevel) { // a revert cannot wait for upgrades
-		c.NotesBreakIn = false
-	}
 	return s.step(ctx, c)
 }
 

@@ -149,7 +149,7 @@ func (s *Service) takeIf(ctx context.Context, next func() (*registrypb.GuardStep
 
 	state := s.c.Ledger.State()
 	g, err := state.Guard(c.GetCentre())
-	if err := errors.Join(err, state.AdmitLevel(command(c))); err != nil {
+	if err != nil {
 		return err
 	}
 	c.By, c.Number = s.c.Node.Centre, 1

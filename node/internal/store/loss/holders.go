@@ -70,10 +70,6 @@ func (r *round) awaitSilent(ctx context.Context) error {
 
 // collectLacks adds each holder's word that it lacks the lost files of c.
 func (r *round) collectLacks(ctx context.Context, c *registrypb.DeclareLoss) error {
-	if err := r.Ledger.State().AdmitLevel(wrap(c)); err != nil { // an older holder would seem silent
-		return err
-	}
-
 	if err := r.awaitSilent(ctx); err != nil {
 		return err
 	}
@@ -102,9 +98,6 @@ func (r *round) collectLacks(ctx context.Context, c *registrypb.DeclareLoss) err
 
 // unlistedAtHolders returns the unknown files of the holders that have signed for a skipped manifest.
 func (r *round) unlistedAtHolders(ctx context.Context) (files []manifest.File, _ error) {
-	if err := r.Ledger.State().AdmitLevel(wrap(r.command())); err != nil {
-		return nil, err
-	}
 	if err := r.awaitSilent(ctx); err != nil {
 		return nil, err
 	}

@@ -130,11 +130,6 @@ func (r *round) declare(ctx context.Context, c *registrypb.DeclareLoss) error {
 		r.forgetDamage(c)
 		return nil
 	}
-	if r.changesFiles() {
-		if err := r.Ledger.State().AdmitLevel(wrap(c)); err != nil {
-			return err
-		}
-	}
 
 	var verdicts []verdict
 	err = r.Storage.Exclusive(ctx, r.id, func(propose func(*registrypb.Command) error) error {

@@ -7,7 +7,6 @@ package loss
 import (
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
@@ -24,7 +23,6 @@ import (
 	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/rpc"
 	"dengbei/node/status/message"
-	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -59,14 +57,13 @@ type Service struct {
 	exhausted map[string]digest.Digest // by withheld file: the newest manifest when it was last salvaged
 
 	mu      sync.Mutex          // guards the rest, for an instant
-	waits   map[string]error    // by repository: why its loss is not registered
 	silent  map[string][]string // by repository: codes of the holders that its loss waits for
 	unasked map[string]bool     // repositories of which a holder that did not answer may have a lost file
 }
 
 // New returns the service.
 func New(c Config) *Service {
-	return &Service{c: c, exhausted: map[string]digest.Digest{}, waits: map[string]error{}, silent: map[string][]string{}, unasked: map[string]bool{}}
+	return &Service{c: c, exhausted: map[string]digest.Digest{}, silent: map[string][]string{}, unasked: map[string]bool{}}
 }
 
 // Jobs returns the background job of the service.
@@ -134,14 +131,14 @@ func (s *Service) affected() ([]string, error) {
 		if why != "" || damaged || slices.ContainsFunc(records, func(rec *registrypb.Record) bool { return rec.GetRepository() == id }) {
 			ids = append(ids, id)
 		} else {
-			s.note(id, nil, nil)
+			s.note(id, nil)
 		}
 	}
 	return ids, nil
 }
 
 // Register fetches what a repository of this centre lacks, and registers what no centre has and what is back. The error matches
-// [rpc.ErrAway] while a holder does not answer, and [registry.ErrLevel] while a member runs an older release.
+// [rpc.ErrAway] while a holder does not answer.
 func (s *Service) Register(ctx context.Context, id string) (err error) {
 	s.working.Lock()
 	defer s.working.Unlock()
@@ -159,7 +156,7 @@ func (s *Service) Register(ctx context.Context, id string) (err error) {
 	if err != nil {
 		err = message.New("about.repository", "repository", id).Wrap(err)
 	}
-	s.note(id, silent, err)
+	s.note(id, silent)
 	return err
 }
 
@@ -171,17 +168,12 @@ func (s *Service) noteUnasked(id string, unasked bool) {
 	}
 }
 
-func (s *Service) note(id string, silent []string, err error) {
+func (s *Service) note(id string, silent []string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	delete(s.waits, id)
 	delete(s.silent, id)
-
-	switch {
-	case len(silent) > 0:
+	if len(silent) > 0 {
 		s.silent[id] = silent
-	case errors.Is(err, registry.ErrLevel):
-		s.waits[id] = fmt.Errorf("%w: %w", message.New("data_loss.older_release"), err)
 	}
 }
 
@@ -194,17 +186,6 @@ func (s *Service) silentHolders() (codes []string) {
 	}
 	slices.Sort(codes)
 	return slices.Compact(codes)
-}
-
-// Alarms says which losses wait for an upgrade.
-func (s *Service) Alarms() (all []error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, err := range s.waits {
-		all = append(all, err)
-	}
-	slices.SortFunc(all, func(a, b error) int { return strings.Compare(a.Error(), b.Error()) })
-	return all
 }
 
 func errSilent(codes []string) error {

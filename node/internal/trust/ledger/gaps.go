@@ -166,7 +166,7 @@ func (s *Gaps) Reinstate(exported json.RawMessage) (changed bool, _ error) {
 // missingSince begins the last part of a revocation's reason. It is stored, so it never changes.
 const missingSince = "; entries may be missing since "
 
-// WithGap adds to the reason of a recovery that entries may be missing. A member on 0.4 refuses a jump, but stores any reason.
+// WithGap adds to the reason of a recovery that entries may be missing. It is for one without a continuation, which has no jump.
 func WithGap(reason string, sinceMillis int64) string {
 	return reason + missingSince + time.UnixMilli(sinceMillis).UTC().Format(time.RFC3339)
 }

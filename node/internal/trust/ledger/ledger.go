@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -106,6 +105,10 @@ func (l *Ledger) Propose(ctx context.Context, commands ...*registrypb.Command) (
 
 // propose is [Ledger.Propose] ahead of the restrictions that wait.
 func (l *Ledger) propose(ctx context.Context, commands ...*registrypb.Command) ([]*nodepb.Outcome, error) {
+	for _, c := range commands {
+		l.leaveOutOptional(c)
+	}
+
 	var all []*nodepb.Outcome
 	var last uint64
 	for len(commands) > 0 {
@@ -165,13 +168,10 @@ func (l *Ledger) proposePart(ctx context.Context, commands []*registrypb.Command
 // ProposeOne is [Ledger.Propose] of one command whose refusal is an error.
 func (l *Ledger) ProposeOne(ctx context.Context, c *registrypb.Command) (*nodepb.Outcome, error) {
 	outcomes, err := l.Propose(ctx, c)
-	if errors.Is(err, rpc.ErrDenied) { // which is all that an older leader can say of a newer command
-		err = cmp.Or(l.State().AdmitLevel(c), err)
-	}
 	if err != nil {
 		return nil, err
 	}
-	return outcomes[0], OutcomeError(outcomes[0])
+	return outcomes[0], l.withHeldUp(c, OutcomeError(outcomes[0]))
 }
 
 // OutcomeError turns a refusal into an error that matches its sentinel.
@@ -484,16 +484,7 @@ func (l *Ledger) Await(ctx context.Context, level nodepb.ReadLevel) error {
 // Check returns why the leader would not admit a command, judged by this node's state. It proposes nothing.
 func (l *Ledger) Check(c *registrypb.Command) error {
 	c.AtMillis = l.Date().UnixMilli()
-	return l.State().Admit(c)
-}
-
-// TooNew returns an error matching [registry.ErrLevel] for a command that some centre's build cannot read yet.
-func TooNew(state *registry.State, c *registrypb.Command) error {
-	c.AtMillis = time.Now().UnixMilli()
-	if err := state.Admit(c); errors.Is(err, registry.ErrLevel) {
-		return err
-	}
-	return nil
+	return l.withHeldUp(c, l.State().Admit(c))
 }
 
 // ClipNote keeps a note within what an event may take.

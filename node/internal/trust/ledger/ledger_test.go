@@ -108,20 +108,3 @@ func TestProposeRefusesWhatNoLeaderAdmits(t *testing.T) {
 		t.Errorf("Propose = %v, %v; want one refusal COMMAND_TOO_LARGE", outcomes, err)
 	}
 }
-
-// Another centre's build would stop at what it cannot read. Until all are new, nobody is asked, and records are registered as before.
-func TestOlderBuildsHoldSM2AndTimeStampsUp(t *testing.T) {
-	state := fixture.OpenLog(t, t.TempDir())
-	_, vkey := fixture.NewLogKey(t)
-	old := fixture.Founding(t, vkey)
-	old.GetFoundNetwork().GetFounder().Level = 1
-	fixture.Apply(t, state, old)
-	for _, c := range []*registrypb.Command{
-		{Kind: &registrypb.Command_PutSm2Key{PutSm2Key: &registrypb.PutSM2Key{Authority: "330000"}}},
-		{Kind: &registrypb.Command_PutTimestamp{PutTimestamp: &registrypb.Timestamp{Authority: "330000"}}},
-	} {
-		if err := TooNew(state, c); !errors.Is(err, registry.ErrLevel) {
-			t.Errorf("tooNew(%T) = %v; want ErrLevel", c.GetKind(), err)
-		}
-	}
-}

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
+	"dengbei/node/status/message"
 	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
@@ -17,8 +19,64 @@ func (l *Ledger) awaitsUpgrade(c *registrypb.Command) bool {
 	return errors.Is(l.State().AdmitLevel(c), registry.ErrLevel)
 }
 
-// forwardReady refuses the commands that wait for an upgrade, and forwards the rest. A leader of an earlier release would call such a command
-// malformed, or admit what the next leader does not.
+// leaveOutOptional takes from a command that would wait for an upgrade the unsigned fields without which it is still right.
+func (l *Ledger) leaveOutOptional(c *registrypb.Command) {
+	if approval := c.GetDecideAppraisal(); approval.GetRegistryAhead() && l.awaitsUpgrade(c) {
+		approval.RegistryAhead = false // the disposal then waits for the registry's date
+	}
+}
+
+// Waits reports whether a command was not registered only for want of a quorum, or of some centre's upgrade.
+func Waits(err error) bool { return Unavailable(err) || errors.Is(err, registry.ErrLevel) }
+
+// withHeldUp has a refusal for a command's level say for which centres it waits.
+func (l *Ledger) withHeldUp(c *registrypb.Command, err error) error {
+	if !errors.Is(err, registry.ErrLevel) {
+		return err
+	}
+
+	older, _ := l.State().HeldUpBy(c) // without them the leader's own text stands
+	var codes []string
+	for _, m := range older {
+		codes = append(codes, m.GetCode())
+	}
+	if len(codes) == 0 {
+		return err
+	}
+	return message.New("upgrade.awaited", "centres", strings.Join(codes, ", ")).Wrap(err)
+}
+
+// MustRaise reports whether this node leads a log that is below [registry.MinLevel].
+func (l *Ledger) MustRaise() bool {
+	network, err := l.State().Network()
+	return err == nil && network.GetLevel() < registry.MinLevel && l.raft.IsLeader()
+}
+
+// Raise brings the log that this node leads to [registry.MinLevel]. It passes the gate, since the members that would hold it up are
+// refused, and read the log only once they are upgraded. A leader on the preceding release then does not wait for them either.
+func (l *Ledger) Raise(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, ProposeTimeout)
+	defer cancel()
+	if err := l.fit(ctx); err != nil {
+		return err
+	}
+	if err := l.caughtUp(ctx); err != nil || !l.MustRaise() {
+		return err
+	}
+
+	c := registry.RaisingCommand()
+	now, _ := l.credible()
+	c.AtMillis = now.UnixMilli()
+	entry, err := registry.EncodeEntry(c)
+	if err != nil {
+		return err
+	}
+	_, _, err = l.raft.Begin(ctx, entry)()
+	return err
+}
+
+// forwardReady refuses the commands that wait for an upgrade, and forwards the rest. A leader of the preceding release would call such a
+// command malformed.
 func (l *Ledger) forwardReady(ctx context.Context, commands []*registrypb.Command) ([]*nodepb.Outcome, uint64, error) {
 	if !slices.ContainsFunc(commands, l.awaitsUpgrade) {
 		return l.forward(ctx, commands)

@@ -15,20 +15,15 @@ import (
 )
 
 const (
-	// passSuffix ends the name of a routine pass. The file holds a whole event, which an older build registers as such.
+	// passSuffix ends the name of a routine pass. The file holds a whole event.
 	passSuffix   = ".pass"
 	passesAtOnce = 512
 )
 
-// CountsPasses reports whether every member's build can count passes.
-func (l *Ledger) CountsPasses() bool {
-	return l.State().AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_PutPasses{}}) == nil
-}
-
 // Pass keeps a routine check that passed. The audit log gets its note, and the registry counts it within a minute. It becomes an event
-// instead if it follows a failure, if the audit log does not take it, or while the network has older members.
+// instead if it follows a failure, or if the audit log does not take it.
 func (j *Outbox) Pass(kind life.Event, about *registrypb.Event, note string) {
-	if j.AuditLog == nil || !j.ledger.CountsPasses() || j.keepPass(kind, about, note) != nil {
+	if j.AuditLog == nil || j.keepPass(kind, about, note) != nil {
 		j.Note(kind, about, SystemActor, note)
 	}
 }
@@ -57,7 +52,6 @@ func (j *Outbox) registerPasses(ctx context.Context, passes []outboxFile) (int, 
 	if err := j.ledger.Await(ctx, nodepb.ReadLevel_LINEARIZABLE); err != nil {
 		return 0, err
 	}
-	counts := j.ledger.CountsPasses()
 	summary := &registrypb.PutPasses{Centre: j.centre}
 	for _, p := range passes {
 		if err := j.ledger.placeCheck(p.command); err != nil {
@@ -68,7 +62,7 @@ func (j *Outbox) registerPasses(ctx context.Context, passes []outboxFile) (int, 
 		if err != nil {
 			return 0, err
 		}
-		if !counts || !countable {
+		if !countable {
 			return j.register(ctx, []outboxFile{p})
 		}
 		summary.Passes = append(summary.Passes, &registrypb.Pass{

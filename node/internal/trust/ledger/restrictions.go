@@ -93,7 +93,9 @@ func (l *Ledger) Restrict(ctx context.Context, all ...registry.Restriction) erro
 	defer cancel()
 	outcomes, err := l.Propose(ctx, commands...)
 	j := l.outbox.Load()
-	if j != nil && err != nil && !rpc.Refused(err) {
+	unreached := err != nil && !rpc.Refused(err)
+	heldUp := slices.ContainsFunc(outcomes, func(o *nodepb.Outcome) bool { return errors.Is(OutcomeError(o), registry.ErrLevel) })
+	if j != nil && (unreached || heldUp) {
 		defer j.share(context.WithoutCancel(ctx)) // its time may be up
 		return j.keepRestrictions(all)
 	}

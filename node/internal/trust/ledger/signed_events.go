@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
-	"math"
 	"slices"
 	"time"
 
@@ -78,12 +77,6 @@ func (s SignedEvents[T]) Each(seq uint64, visit func(e *registrypb.Event, value 
 		}
 	}
 	return nil
-}
-
-// Ready returns an error while some member's build would refuse this kind as the leader.
-func (s SignedEvents[T]) Ready() error {
-	first := &registrypb.Event{Kind: string(s.Kind), Seq: math.MaxUint64} // of a record that has none
-	return s.Outbox.ledger.State().AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_PutEvent{PutEvent: first}})
 }
 
 // New returns the command for an event that comes after all that a record has.
