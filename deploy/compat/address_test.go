@@ -4,57 +4,16 @@ package compat
 
 import (
 	"bytes"
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
-	"testing"
 	"time"
 
 	"dengbei/deploy/e2e/network"
 	"dengbei/node/client/launch"
 	"dengbei/node/nodepb"
 )
-
-// addressLevel is the format level from which on the registry takes a new address.
-const addressLevel = 5
-
-// TestMoveBesideARelease moves an upgraded county while another centre still runs a release that cannot read the change.
-func TestMoveBesideARelease(t *testing.T) {
-	eachReleaseIf(t, func(b build) bool { return b.level < addressLevel }, func(t *testing.T, old build) {
-		n := startReleased(t, old, []network.Spec{{Code: "330100", Voter: true, Bare: true}, {Code: "330200", Bare: true},
-			{Code: "330102", Name: "上城区", Voter: true}})
-		city, late, county := n.Centres[0], n.Centres[1], n.Centres[2]
-		upgrade := func(c *network.Centre) {
-			c.Stop(t)
-			c.Program = current.program("dengbei")
-			c.Start(t)
-		}
-		upgrade(city)
-		address := n.newAddress(county)
-		upgrade(county)
-		n.submit(county, "moved", "--wait", "published")
-		if learned, err := os.ReadFile(city.Config.Path("peer-addresses.json")); !bytes.Contains(learned, []byte(address)) {
-			t.Errorf("the city would forget the address: %v", err)
-		}
-
-		registered := knowsAddress(late, address)
-		network.Until(t, time.Minute, "the release goes on without the change", func(ctx context.Context) error {
-			if n.StillLeads(t, city) != city { // a release cannot reach a leader that has moved
-				n.run(county, nil, "network", "transfer-leadership", "--to", city.Code)
-			}
-			err := registered(ctx)
-			if errors.Is(err, os.ErrNotExist) {
-				return nil
-			}
-			return cmp.Or(err, errors.New("the change is registered"))
-		})
-		upgrade(late)
-		network.Until(t, time.Minute, "the address is registered", registered)
-	})
-}
 
 // newAddress gives a centre another peer address from its next start on.
 func (n *testNetwork) newAddress(c *network.Centre) string {

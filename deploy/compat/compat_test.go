@@ -18,6 +18,7 @@ import (
 	"dengbei/deploy/e2e/network"
 	"dengbei/deploy/internal/release"
 	"dengbei/node/version"
+	"dengbei/registry"
 )
 
 // build is one version of the product.
@@ -110,6 +111,12 @@ func eachRelease(t *testing.T, check func(t *testing.T, old build)) {
 	eachReleaseIf(t, func(build) bool { return true }, check)
 }
 
+// precedingRelease runs a check against the only release whose programs work beside this build.
+func precedingRelease(t *testing.T, check func(t *testing.T, old build)) {
+	t.Helper()
+	eachReleaseIf(t, func(b build) bool { return b == newest }, check)
+}
+
 // eachReleaseIf is eachRelease for the releases to which a check applies.
 func eachReleaseIf(t *testing.T, applies func(build) bool, check func(t *testing.T, old build)) {
 	t.Helper()
@@ -157,6 +164,12 @@ func TestVersionIsAfterTheReleases(t *testing.T) {
 	_, err := fmt.Sscanf(version.String()+" "+newest.name, "%d.%d %d.%d", &is[0], &is[1], &last[0], &last[1])
 	if err != nil || slices.Compare(is[:], last[:]) <= 0 {
 		t.Errorf("version = %s (%v); want a number above %d.%d", version.String(), err, last[0], last[1])
+	}
+}
+
+func TestMinLevelIsThatOfThePrecedingRelease(t *testing.T) {
+	if registry.MinLevel != newest.level {
+		t.Errorf("registry.MinLevel = %d; want %d, as in release %s", registry.MinLevel, newest.level, newest.name)
 	}
 }
 

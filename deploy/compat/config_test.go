@@ -33,7 +33,7 @@ func readKeys(dir, text string) error {
 }
 
 func TestConfigurationKeys(t *testing.T) {
-	eachRelease(t, func(t *testing.T, old build) {
+	precedingRelease(t, func(t *testing.T, old build) {
 		var text strings.Builder
 		for line := range strings.Lines(mustOutput(t, "", old.program("dengbei"), "config", "doc")) {
 			if setting, ok := strings.CutPrefix(line, "# "); ok {

@@ -26,7 +26,7 @@ import (
 // TestEitherLeader checks that each kind of command and event is refused while a member runs a release, or is admitted by that release too and
 // applied alike. Valid commands come from the registry's golden logs, and the first of each kind is varied field by field.
 func TestEitherLeader(t *testing.T) {
-	eachRelease(t, func(t *testing.T, old build) {
+	precedingRelease(t, func(t *testing.T, old build) {
 		program := filepath.Join(t.TempDir(), "leader")
 		source := filepath.Join(current.src, "deploy", "compat", "testdata", "leader", "main.go")
 		mustOutput(t, old.src, "go", slices.Concat(releaseOf(old.name).BuildArgs(program), []string{source})...)

@@ -9,30 +9,18 @@ import (
 	"testing"
 )
 
-// TestSameOutcomes gives the same inputs to a release and to this tree, each with its own client at a lone centre. The outcomes must
+// TestSameOutcomes gives the same inputs to the preceding release and to this tree, each with its own client at a lone centre. The outcomes must
 // differ exactly as [corrections] says.
 func TestSameOutcomes(t *testing.T) {
 	t.Parallel()
 	in := newInputs(t)
 	now := observe(t, current, in)
 
-	for _, old := range released {
-		if !old.since("0.4") { // earlier releases have no import
-			continue
-		}
-
-		t.Run(old.name, func(t *testing.T) {
-			wantCorrections(t, old, differences(observe(t, old, in), now))
-		})
-	}
+	wantCorrections(t, differences(observe(t, newest, in), now))
 }
 
-func wantCorrections(t *testing.T, old build, found []difference) {
+func wantCorrections(t *testing.T, found []difference) {
 	for _, c := range corrections {
-		if !slices.Contains(c.releases, old.name) {
-			continue
-		}
-
 		for _, d := range without(c.expected(), found) {
 			t.Errorf("listed as a correction, but not found: %s\n%s", d, c.reason)
 		}

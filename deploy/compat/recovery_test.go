@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"strings"
+	"testing"
 	"time"
 
 	"dengbei/deploy/e2e/network"
@@ -19,18 +20,7 @@ func (c *storedNetwork) recoveredNetwork() func() {
 	lost := c.register("lost")
 	shares := c.splitEscrow()
 
-	exported, ca := c.Path("exported"), c.Path("ca")
-	var export struct{ Digest string }
-	c.home.Stop(c.t)
-	c.run(c.home, &export, "network", "snapshot", "export", exported)
-	check(c.t, os.Rename(c.home.Config.Path("ca"), ca))
-	c.home.Destroy(c.t)
-
-	args := []string{"network", "snapshot", "import", exported, "--digest", export.Digest, "--all-lost", "--ca", ca, "--reason", "洪水"}
-	for _, s := range shares {
-		args = append(args, "--share", s.file, "--identity", s.key)
-	}
-	c.run(c.home, nil, args...)
+	c.run(c.home, nil, c.loseAfterExport(shares)...)
 	c.recoverWithout(lost, shares)
 
 	c.run(c.home, nil, "node", "later-decisions", "--entered", "1")
@@ -52,6 +42,44 @@ func (c *storedNetwork) recoveredNetwork() func() {
 
 		c.regain(lost, "lost")
 	}
+}
+
+// TestImportOfAnOldSnapshot loses the only centre of a release, of which an exported registry is left. This build continues from that.
+func TestImportOfAnOldSnapshot(t *testing.T) {
+	eachReleaseIf(t, func(b build) bool { return b.name == "0.3" || b == newest }, func(t *testing.T, old build) {
+		n := startReleased(t, old, loneCity())
+		c := &storedNetwork{testNetwork: n, old: old, home: n.Centres[0]}
+		lost := c.register("lost")
+		before := c.records(c.home)
+		shares := c.splitEscrow()
+
+		args := c.loseAfterExport(shares)
+		c.Programs, c.home.Program = current.programs(), current.program("dengbei")
+		c.run(c.home, nil, args...)
+		c.recoverWithout(lost, shares)
+		c.run(c.home, nil, "node", "later-decisions", "--entered", "1")
+
+		if after := c.records(c.home); len(after) != len(before) || after[0].registration != before[0].registration {
+			t.Errorf("the records after the import are %v; want %v", after, before)
+		}
+		c.regain(lost, "lost")
+	})
+}
+
+// loseAfterExport destroys home, and returns the command that continues from its exported registry.
+func (c *storedNetwork) loseAfterExport(shares [2]share) (args []string) {
+	exported, ca := c.Path("exported"), c.Path("ca")
+	var export struct{ Digest string }
+	c.home.Stop(c.t)
+	c.run(c.home, &export, "network", "snapshot", "export", exported)
+	check(c.t, os.Rename(c.home.Config.Path("ca"), ca))
+	c.home.Destroy(c.t)
+
+	args = []string{"network", "snapshot", "import", exported, "--digest", export.Digest, "--all-lost", "--ca", ca, "--reason", "洪水"}
+	for _, s := range shares {
+		args = append(args, "--share", s.file, "--identity", s.key)
+	}
+	return args
 }
 
 // breakIns reverts home to before an access approval, a retirement of its keys and a registration, and recovers it. Under this tree the

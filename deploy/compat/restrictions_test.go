@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"dengbei/deploy/e2e/network"
+	"dengbei/node/nodepb"
 	"dengbei/node/status/alarm"
 )
 
@@ -64,4 +65,33 @@ func TestPutBackServerStaysStopped(t *testing.T) {
 			t.Errorf("after the upgrade the voter has the alarms %q; want it still stopped", kinds)
 		}
 	})
+}
+
+func (n *testNetwork) putBack(c *network.Centre, snapshot string) {
+	c.Stop(n.t)
+	check(n.t, os.RemoveAll(c.Config.DataDir))
+	check(n.t, os.Rename(snapshot, c.Config.DataDir))
+}
+
+func (n *testNetwork) awaitPutBack(voter *network.Centre) {
+	network.Until(n.t, time.Minute, "the stop", func(context.Context) error {
+		if kinds := n.stops(voter); !slices.Contains(kinds, alarm.PutBack) {
+			return fmt.Errorf("the voter has the alarms %q", kinds)
+		}
+		return nil
+	})
+}
+
+// stops returns the kinds of those alarms that stop a centre, or dispute its registry.
+func (n *testNetwork) stops(c *network.Centre) (kinds []alarm.Kind) {
+	r, err := c.Operator.Operation.Alarms(n.t.Context(), &nodepb.AlarmsRequest{})
+	check(n.t, err)
+
+	for _, a := range r.GetAlarms() {
+		switch kind := alarm.Kind(a.GetKind()); kind {
+		case alarm.LeftOut, alarm.PutBack, alarm.Duplicate, alarm.Rollback, alarm.Diverged:
+			kinds = append(kinds, kind)
+		}
+	}
+	return kinds
 }

@@ -23,7 +23,7 @@ import (
 // TestRollingUpgrade replaces the program of one centre after the other while all of them take submissions. Then the released client
 // and verifier work with the upgraded network.
 func TestRollingUpgrade(t *testing.T) {
-	eachRelease(t, func(t *testing.T, old build) {
+	precedingRelease(t, func(t *testing.T, old build) {
 		n := startReleased(t, old, network.Five()[:4])
 		first, county := n.Centres[0], n.Centre("330102")
 		routes := append(apiRoutes(t, first), plainRoutes...)
