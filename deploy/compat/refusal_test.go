@@ -37,6 +37,7 @@ func TestDirectUpgrade(t *testing.T) {
 		// The old majority goes on, and commits what the upgraded centre lacks.
 		n.upgrade(first)
 		n.awaitRefused(first, second, last)
+		last.AwaitQuorum(t)
 		submit(last, "under the old majority", "--wait", "registered")
 		before := n.records(second)
 
@@ -44,6 +45,10 @@ func TestDirectUpgrade(t *testing.T) {
 		n.upgrade(second)
 		n.awaitRefused(first, last)
 		n.awaitRefused(second, last)
+		network.Until(t, time.Minute, "the first centre has caught up", func(ctx context.Context) error {
+			_, err := first.Registrar.Records.List(ctx, &nodepb.ListRecordsRequest{Level: nodepb.ReadLevel_LINEARIZABLE})
+			return err
+		})
 		n.Programs = current.programs()
 		submit(first, "under the new majority", "--wait", "registered")
 		n.awaitRaisedLog(first)
@@ -58,6 +63,7 @@ func TestDirectUpgrade(t *testing.T) {
 		n.upgrade(last)
 		n.Programs = current.programs()
 		awaitAgreement(n, len(receipts))
+		n.Settle(t)
 		for _, c := range n.Centres {
 			n.awaitRefused(c)
 			if kinds := n.stops(c); len(kinds) > 0 {
