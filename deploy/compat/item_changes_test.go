@@ -9,7 +9,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"testing"
 
+	"dengbei/deploy/e2e/network"
 	"dengbei/node/nodepb"
 )
 
@@ -129,17 +131,8 @@ func (c *storedNetwork) fondsNames() func() {
 
 // leftOutItems has an amendment leave out two items, and withdraws the first. This tree finds only the second, and withdraws it too.
 func (c *storedNetwork) leftOutItems() func() {
-	for _, name := range []string{"omitted-1.txt", "omitted-2.txt"} {
-		c.addFile("amended", name, []byte(name))
-	}
-	number := c.register("amended")
+	number, amendment := c.amendWithoutTwoItems()
 	first, second := number+"-0001", number+"-0002"
-
-	check(c.t, os.RemoveAll(c.Path("in", "amended")))
-	id, _ := c.submit(c.home, "amended", "--amends", number)
-	c.await(`{"state": "inspected"}`, "submission", "show", id)
-	c.run(c.home, nil, "record", "accept", id) // the policy leaves it to an officer
-	amendment := c.register("amended", "--amends", number)
 	c.run(c.home, nil, "item", "withdraw", first, "--reason", "误收")
 
 	search := []string{"item", "list", "--text", "omitted"}
@@ -152,4 +145,39 @@ func (c *storedNetwork) leftOutItems() func() {
 		c.run(c.home, nil, "item", "withdraw", second, "--reason", "误收")
 		c.await(`{"count": 0}`, search...)
 	}
+}
+
+// amendWithoutTwoItems registers a record, and an amendment that leaves out its first two items.
+func (c *storedNetwork) amendWithoutTwoItems() (number, amendment string) {
+	for _, name := range []string{"omitted-1.txt", "omitted-2.txt"} {
+		c.addFile("amended", name, []byte(name))
+	}
+	number = c.register("amended")
+
+	check(c.t, os.RemoveAll(c.Path("in", "amended")))
+	id, _ := c.submit(c.home, "amended", "--amends", number)
+	c.await(`{"state": "inspected"}`, "submission", "show", id)
+	c.run(c.home, nil, "record", "accept", id) // the policy leaves it to an officer
+	return number, c.register("amended", "--amends", number)
+}
+
+// TestDeferredItemsReturn has 0.6 register an amendment beside a member on 0.4, whose registry could not note left-out items.
+func TestDeferredItemsReturn(t *testing.T) {
+	eachReleaseIf(t, func(b build) bool { return b.name == "0.4" }, func(t *testing.T, old build) {
+		n := startReleased(t, old, append(loneCity(), network.Spec{Code: districtCode, Name: "西湖区", Bare: true}))
+		between := released[slices.IndexFunc(released, func(b build) bool { return b.name == "0.6" })]
+		c := &storedNetwork{testNetwork: n, old: between, home: n.Centres[0]}
+		c.home.Stop(t)
+		c.Programs, c.home.Program = between.programs(), between.program("dengbei")
+		c.home.Start(t)
+		c.Settle(t)
+
+		number, amendment := c.amendWithoutTwoItems()
+		search := []string{"item", "list", "--text", "omitted"}
+		c.await(`{"count": 0}`, search...)
+
+		n.KillAll(t)
+		n.startUpgraded()
+		c.await(fmt.Sprintf(`{"count": 2, "items": [{"id": %q, "left_out_by": %q}]}`, number+"-0001", amendment), search...)
+	})
 }
