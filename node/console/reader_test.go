@@ -53,6 +53,7 @@ func TestPagesOfferOnlyWhatLeadsSomewhere(t *testing.T) {
 		{"use", usePage{Use: &nodepb.Use{State: "open", Unsearched: []string{formRecord}}}, "not searched for secrecy marks", `id="unchecked"`},
 		{"use", usePage{Use: &nodepb.Use{State: "open", UncheckedItems: []string{formRecord + "-0001"}}}, "are not confirmed", `id="scan-ended"`},
 		{"use", usePage{Use: &nodepb.Use{State: "open", ScanEndedItems: []string{formRecord + "-0001"}}}, "cancelled or purged", `id="unsearched"`},
+		{"use", usePage{Use: &nodepb.Use{State: "approved", Items: []*nodepb.Item{{Opening: "CONTROLLED"}}}, GetsItems: true}, "Controlled", `id="download"`},
 		{"print", printed, `id="rest"`, `class="bad"`},
 	} {
 		w, c := httptest.NewRecorder(), &console{me: &nodepb.MeReply{Code: "330100", Account: "wang", Role: "custodian"}}

@@ -76,6 +76,45 @@ func TestAPersonLooksAtAnItemOfAnUncheckedVolume(t *testing.T) {
 	}
 }
 
+func TestAnApproverIsToldTheSameHoweverItemsAreAskedFor(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := newHoldings(t, 0)
+	h.put("目录.csv", "档号,题名,年度,保管期限,页号,开放利用意见\nZ1-1-7-1,甲,1990,永久,1,控制\nZ1-1-7-2,乙,1990,永久,3,控制\n",
+		"Z1-1-7/1.txt", "封面", "Z1-1-7/2.txt", "海塘", "Z1-1-7/3.txt", "续页", "Z1-1-7/4.txt", "报告")
+	h.register()
+	h.importAll()
+	h.ListItems(t)
+	(&testCentre{h.Centre}).staffMember(t, "wang", identity.Custodian)
+	c := &scanning{ItemDisposal: servicetest.NewItemDisposal(t, h.Centre), t: t, staff: h.Caller(t, "registrar", identity.Registrar), rec: h.records()[0]}
+	c.Catalogued(t)
+
+	second, err := c.Lists.FindCurrent(t.Context(), c.rec, 2)
+	must(t, err)
+	file, number, both := second[0].Item.Files[0], []string{c.rec.GetNumber()}, c.id(1)+" "+c.id(2)
+	for how, x := range map[string]struct {
+		selection *nodepb.Selection
+		want      string
+	}{
+		"items":      {&nodepb.Selection{Items: []string{c.id(1), c.id(2)}}, both},
+		"record":     {&nodepb.Selection{Numbers: number}, both},
+		"everything": {&nodepb.Selection{All: true}, both},
+		"path":       {&nodepb.Selection{Numbers: number, Files: []string{file.Path}}, c.id(2)},
+		"digest":     {&nodepb.Selection{Numbers: number, Files: []string{"sm3:" + file.SM3}}, c.id(2)},
+	} {
+		u := c.shownUse(c.approveReader(x.selection))
+		var controlled []string
+		for _, it := range u.GetItems() {
+			if it.GetOpening() == "CONTROLLED" {
+				controlled = append(controlled, it.GetId())
+			}
+		}
+		wantEqual(t, "unchecked, asked by "+how, strings.Join(u.GetUncheckedItems(), " "), x.want)
+		wantEqual(t, "控制, asked by "+how, strings.Join(controlled, " "), x.want)
+		wantEqual(t, "more, asked by "+how, u.GetMoreRestricted(), false)
+	}
+}
+
 func TestAnApproverIsToldOfImportedPagesThatWereNotSearched(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
@@ -131,6 +170,9 @@ func TestReplacedFilesDoNotGoBackToReadersWithoutALook(t *testing.T) {
 			if u := c.shownUse(c.serve(c.id(1)).GetId()); u.GetOpened() || !slices.Equal(u.GetScanEndedItems(), []string{c.id(1)}) {
 				t.Errorf("the counter makes %v; want a request whose approver is told", u)
 			}
+			c.Catalogued(t)
+			whole := c.shownUse(c.approveReader(&nodepb.Selection{Numbers: []string{c.rec.GetNumber()}}))
+			wantEqual(t, "the approver of the whole record is told", strings.Join(whole.GetScanEndedItems(), " "), c.id(1))
 			wantEqual(t, "its neighbour is still opened", c.serve(c.id(2)).GetOpened(), true)
 			c.wantGiven(c.approvedRequest(c.id(1)), "A.txt=一")
 

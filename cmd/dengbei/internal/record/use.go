@@ -50,7 +50,7 @@ type useView struct {
 
 	Items          []askedItemView `json:"items,omitempty"`
 	Restricted     []string        `json:"restricted_numbers,omitempty"` // records in which it covers a restricted item, or one that cannot be read
-	MoreRestricted bool            `json:"more_restricted,omitempty"`    // it covers further records, whose labels were not looked at
+	MoreRestricted bool            `json:"more_restricted,omitempty"`    // it covers further records or items, whose labels and warnings are not given
 	Unsearched     []string        `json:"unsearched,omitempty"`         // imported items or records with pages that were not searched for secrecy marks
 	Unchecked      []string        `json:"unchecked_items,omitempty"`
 	ScanEnded      []string        `json:"scan_ended_items,omitempty"`
@@ -137,7 +137,7 @@ func (v useView) text(w io.Writer) {
 		fmt.Fprintf(w, "restricted\titems that are 内部, or whose label cannot be read now, in %s\n", term.Safe(strings.Join(v.Restricted, " ")))
 	}
 	if v.MoreRestricted {
-		fmt.Fprintln(w, "restricted\tit covers more records than could be looked at, which may have items that are 内部")
+		fmt.Fprintln(w, "restricted\tit covers more than could be looked at or listed, which may have items that are 内部, or pages that need a look")
 	}
 	if len(v.Unsearched) > 0 {
 		fmt.Fprintf(w, "look at\tpages that were not searched for secrecy marks, in %s\n", term.Safe(strings.Join(v.Unsearched, " ")))

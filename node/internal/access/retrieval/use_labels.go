@@ -13,6 +13,9 @@ import (
 	"dengbei/registry/item"
 )
 
+// maxRecordsRead is in how many records the items of a wide request are looked at.
+const maxRecordsRead = 200
+
 // describeLabels tells the approver of a request in which records it covers a restricted item. What cannot be read counts as restricted.
 // [Service.describeItems] has run.
 func (s *Service) describeLabels(ctx context.Context, v *nodepb.Use) {
@@ -39,7 +42,7 @@ func (s *Service) describeLabels(ctx context.Context, v *nodepb.Use) {
 // describeWideLabels is for a request for a unit, a fonds, a case or everything. That can cover millions of items, so it looks at the first
 // records, and says whether there are more.
 func (s *Service) describeWideLabels(ctx context.Context, v *nodepb.Use) {
-	const maxRead, maxNamed = 200, 20
+	const maxNamed = 20
 	if v.GetRequest() == nil || rpc.CallerOf(ctx).Subject.Has(identity.Registrant) { // who decides on nothing, and polls
 		return
 	}
@@ -53,7 +56,7 @@ func (s *Service) describeWideLabels(ctx context.Context, v *nodepb.Use) {
 
 	for i, seq := range found.records {
 		rec, err := s.ledger.State().RecordBySeq(seq)
-		if err != nil || i == maxRead || len(v.GetRestrictedNumbers()) == maxNamed {
+		if err != nil || i == maxRecordsRead || len(v.GetRestrictedNumbers()) == maxNamed {
 			v.MoreRestricted = true
 			return
 		}

@@ -30,6 +30,9 @@ func (s *Service) describePages(ctx context.Context, a *asked, v *nodepb.Use) {
 			s.describeItemPages(ctx, found[0], v)
 		}
 	}
+	if len(selection.GetItems()) == 0 {
+		s.describeCovered(ctx, a, v)
+	}
 
 	// No officer has looked through an import, and its inspection has read only the first pages of each item.
 	named := 0
