@@ -54,6 +54,7 @@ func (e *eraser) eraseSteps() map[datadir.Store]eraseStep {
 		datadir.RaftSnapshots:  withAnother, // Raft
 		datadir.Catalogue:      e.eraseCatalogue,
 		datadir.RecognisedText: eachOwn(e.eraseText),
+		datadir.OldCatalogues:  eachOwn(func(rec ownRecord) error { return e.c.Lists.Erase(rec.Record) }),
 		datadir.Quarantine:     eachOwn(e.eraseSubmission),
 		datadir.Summaries:      withAnother, // the quarantine
 		datadir.Reviews:        eachOwn(e.eraseReviews),

@@ -1,6 +1,7 @@
 package itemlist
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
@@ -21,12 +22,14 @@ import (
 // Releases up to 0.5 listed a submitted item without the label, opinion and term that only its volume or its sheet states. The list is
 // certified and stays as it is. The item gets them whenever it is read, where they close it further or keep it longer.
 
-// inheritance is what the items of a record have from their volumes. The zero value has nothing.
+// inheritance is what the items of a record have from their volumes. The zero value has nothing. It is stored.
 type inheritance struct {
-	elements map[int][][]item.Element // by ordinal, from each row that may be the item's
-	closed   map[int]bool             // the items with a stricter label or opinion
-	terms    bool                     // some item is kept longer
-	unknown  error                    // why the catalogue cannot be read: it is lost, blocked or destroyed
+	List     []byte                   `json:"list,omitempty"`     // root of the list that the ordinals are those of
+	Elements map[int][][]item.Element `json:"elements,omitempty"` // by ordinal, from each row that may be the item's
+	Closed   map[int]bool             `json:"closed,omitempty"`   // the items with a stricter label or opinion
+	Terms    bool                     `json:"terms,omitempty"`    // some item is kept longer
+
+	unknown error // why it cannot be worked out: the catalogue is lost, blocked or destroyed
 }
 
 // MayLackVolumes reports, without reading its files, whether a record's list may lack what its volumes state.
@@ -51,53 +54,58 @@ func (l *Lists) mayInherit(rec *registrypb.Record) bool {
 // HasInheritedTerms reports whether a volume or a sheet keeps some item of a record longer than it was registered for. If nobody can
 // tell, it reports true with the reason.
 func (l *Lists) HasInheritedTerms(ctx context.Context, rec *registrypb.Record) (bool, error) {
-	h, err := l.readInheritance(ctx, rec)
+	h, err := l.inheritanceOf(ctx, rec)
 	if h.unknown != nil {
 		return true, h.unknown
 	}
-	return h.terms, err
+	return h.Terms, err
 }
 
 // ClosedByInheritance returns a test for the items of a record that may have a stricter label or opinion than they were registered with,
 // or nil if there is none. Renditions follow their originals.
 func (l *Lists) ClosedByInheritance(ctx context.Context, rec *registrypb.Record) (func(ordinal int) bool, error) {
 	o, errOriginal := l.Original(rec)
-	own, errOwn := l.readInheritance(ctx, rec)
-	original, err := l.readInheritance(ctx, o.Record)
+	own, errOwn := l.inheritanceOf(ctx, rec)
+	original, err := l.inheritanceOf(ctx, o.Record)
 	if err := errors.Join(errOriginal, errOwn, err); err != nil {
 		return nil, err
 	}
 
-	all := own.unknown != nil || original.unknown != nil || o.ByUnit && len(original.closed) > 0 // a unit's conversion may have any item's pages
-	if !all && len(own.closed) == 0 && !slices.ContainsFunc(o.Ordinals(), func(ordinal int) bool { return original.closed[ordinal] }) {
+	all := own.unknown != nil || original.unknown != nil || o.ByUnit && len(original.Closed) > 0 // a unit's conversion may have any item's pages
+	if !all && len(own.Closed) == 0 && !slices.ContainsFunc(o.Ordinals(), func(ordinal int) bool { return original.Closed[ordinal] }) {
 		return nil, nil
 	}
-	return func(ordinal int) bool { return all || own.closed[ordinal] || original.closed[o.Ordinal(ordinal)] }, nil
+	return func(ordinal int) bool { return all || own.Closed[ordinal] || original.Closed[o.Ordinal(ordinal)] }, nil
 }
 
-// readInheritance reads a record's catalogue once.
-func (l *Lists) readInheritance(ctx context.Context, rec *registrypb.Record) (h inheritance, _ error) {
+// inheritanceOf returns what is stored for a record, and works it out if nothing is.
+func (l *Lists) inheritanceOf(ctx context.Context, rec *registrypb.Record) (inheritance, error) {
 	if !l.mayInherit(rec) {
-		return h, nil
+		return inheritance{}, nil
+	}
+
+	root, _ := l.ledger.State().ItemRootOf(rec.GetSeq()) // without one, reading says why
+	if h, ok := loadFinding[inheritance](l, rec, foundVolumes); ok {
+		if len(h.List) == 0 || bytes.Equal(h.List, root.GetRoot()) { // a list that was made again may have other ordinals
+			return h, nil
+		}
 	}
 	if gone := storage.NotDestroyed(rec); gone != nil {
 		return inheritance{unknown: gone}, nil
 	}
-	if known, ok := l.inherited.Load(rec.GetSeq()); ok {
-		return known.(inheritance), nil
-	}
 
+	var h inheritance
 	rows, err := l.readInheritingRows(ctx, rec)
 	switch {
 	case ctx.Err() != nil:
 		return h, ctx.Err()
-	case errors.Is(err, rpc.ErrLost) && !errors.Is(err, rpc.ErrVolume): // it may come back, so this is not remembered
+	case errors.Is(err, rpc.ErrLost) && !errors.Is(err, rpc.ErrVolume): // it may come back, so this is not stored
 		return inheritance{unknown: err}, nil
 	case err == nil && len(rows) > 0:
 		h, err = l.matchRows(ctx, rec, rows)
 	}
 	if err == nil {
-		l.inherited.Store(rec.GetSeq(), h)
+		saveFinding(l, rec, foundVolumes, h)
 	}
 	return h, err
 }
@@ -111,7 +119,7 @@ type inheritingRows map[rowKey][][]item.Element
 func (rows inheritingRows) add(it *delivery.Item) error {
 	var elements []item.Element
 	for _, e := range it.Metadata {
-		if slices.Contains(it.Advisory, e.Name) {
+		if slices.Contains(it.Advisory, e.Name) && canBeInherited(item.Element(e)) {
 			elements = append(elements, item.Element(e))
 		}
 	}
@@ -130,6 +138,12 @@ func (rows inheritingRows) add(it *delivery.Item) error {
 		rows[key] = append(rows[key], elements)
 	}
 	return nil
+}
+
+// canBeInherited keeps a volume's title and other text out of what is stored, which outlasts a disposal.
+func canBeInherited(e item.Element) bool {
+	stated := fieldsOf(nil, []item.Element{e})
+	return stated.Restricted || stated.TradeSecret || stated.Opening != "" || stated.Retention != "" || stated.Year != 0
 }
 
 func (rows inheritingRows) of(it *item.Item) [][]item.Element {
@@ -167,8 +181,8 @@ func (l *Lists) readInheritingRows(ctx context.Context, rec *registrypb.Record) 
 
 // matchRows keeps of the rows what changes a registered item.
 func (l *Lists) matchRows(ctx context.Context, rec *registrypb.Record, rows inheritingRows) (inheritance, error) {
-	h := inheritance{elements: map[int][][]item.Element{}, closed: map[int]bool{}}
-	_, _, err := l.read(ctx, rec, func(ordinal int, line []byte) error {
+	h := inheritance{Elements: map[int][][]item.Element{}, Closed: map[int]bool{}}
+	root, _, err := l.read(ctx, rec, func(ordinal int, line []byte) error {
 		it, err := parse(rec, line)
 		if err != nil || it.Accompanying {
 			return err
@@ -177,15 +191,16 @@ func (l *Lists) matchRows(ctx context.Context, rec *registrypb.Record, rows inhe
 		for _, elements := range rows.of(it) {
 			closed, extended := inherit(it, elements)
 			if closed || extended {
-				h.elements[ordinal] = append(h.elements[ordinal], elements)
+				h.Elements[ordinal] = append(h.Elements[ordinal], elements)
 			}
 			if closed {
-				h.closed[ordinal] = true
+				h.Closed[ordinal] = true
 			}
-			h.terms = h.terms || extended
+			h.Terms = h.Terms || extended
 		}
 		return nil
 	})
+	h.List = root.GetRoot()
 	return h, err
 }
 
@@ -194,10 +209,10 @@ func (h inheritance) applyTo(it *item.Item, ordinal int) bool {
 	if h.unknown != nil && !hasOrHad(it, isRestricted) { // nobody knows any more whether it was public
 		it.Restricted = true
 	}
-	for _, elements := range h.elements[ordinal] {
+	for _, elements := range h.Elements[ordinal] {
 		inherit(it, elements)
 	}
-	return h.unknown != nil || len(h.elements[ordinal]) > 0
+	return h.unknown != nil || len(h.Elements[ordinal]) > 0
 }
 
 // inherit adds the stricter ones of some elements to an item. A correction lifts only what its officers have seen.

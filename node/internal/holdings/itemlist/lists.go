@@ -1,7 +1,8 @@
 // Package itemlist makes, registers and reads the item lists of this centre's records.
 //
 // A delivery is parsed once, when its list is made. A new record's list is in the record's own snapshot; an older record is read again, and its
-// list gets a snapshot of its own. Whatever is read from a list later is checked against the root in the log.
+// list gets a snapshot of its own. Whatever is read from a list later is checked against the root in the log. What the catalogues of early
+// releases state beside their lists is worked out once, and stored in the data directory.
 package itemlist
 
 import (
@@ -9,7 +10,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 
 	"dengbei/chunkstore/digest"
 	"dengbei/chunkstore/repository"
@@ -40,8 +40,6 @@ type Lists struct {
 	sharing    listCache[Sharing]
 	unchecked  listCache[[][]int]
 	controlled listCache[map[int]uint64]
-	termCodes  sync.Map // by position, whether a record that was read for it states one
-	inherited  sync.Map // by position, the inheritance of a record that was read for it
 }
 
 // New returns the lists. A [Lister] registers them.
@@ -90,7 +88,7 @@ func (l *Lists) describer(ctx context.Context, rec *registrypb.Record) (func(ord
 	if err != nil {
 		return nil, err
 	}
-	inherited, err := l.readInheritance(ctx, rec)
+	inherited, err := l.inheritanceOf(ctx, rec)
 	if err != nil {
 		return nil, err
 	}

@@ -46,7 +46,7 @@ type originals struct {
 	items  map[int]*item.Item // their fields by ordinal, as far as they matter and can be read
 	byCode map[string]int     // for a unit's conversion
 	closed item.Item          // the strictest label that a correction or a volume has given to any
-	unread bool               // they are gone, and with them what their volumes may have stated
+	stored inheritance        // what their volumes stated, if their list is gone
 
 	termCorrected map[int]bool // by ordinal
 }
@@ -75,7 +75,12 @@ func (l *Lists) readOriginals(ctx context.Context, rec *registrypb.Record) (*ori
 	// Nobody knows any more how far these were closed.
 	clear(o.items)
 	clear(o.byCode)
-	o.unread = l.mayInherit(o.Record)
+	if o.stored, err = l.inheritanceOf(ctx, o.Record); err != nil {
+		o.stored = inheritance{unknown: err}
+	}
+	for ordinal := range o.stored.Closed {
+		o.stored.applyTo(&o.closed, ordinal)
+	}
 	for _, ordinal := range closed {
 		o.items[ordinal] = &item.Item{Title: item.ID{Record: o.Record.GetNumber(), Ordinal: ordinal}.String(), TradeSecret: true, Restricted: true}
 		o.closed = *o.items[ordinal]
@@ -182,7 +187,12 @@ func (o *originals) link(e *Entry) {
 			it.Retention = original.Retention
 		}
 	}
-	e.Item.Restricted = e.Item.Restricted || o.unread
+
+	for _, elements := range o.stored.Elements[e.Of.Ordinal] {
+		inherit(e.Item, elements)
+		e.inherits = true
+	}
+	e.Item.Restricted = e.Item.Restricted || o.stored.unknown != nil
 }
 
 // addLabel makes an item at least as closed as another.

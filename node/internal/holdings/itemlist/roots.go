@@ -30,7 +30,8 @@ func NewLister(lists *Lists, keys *keyring.Keys, s *storage.Service, signer *che
 	return &Lister{Lists: lists, log: log, keys: keys, storage: s, signer: signer}
 }
 
-// Jobs returns the jobs that register lists: those that came with their records, and those that must be made first.
+// Jobs returns the jobs that register lists: those that came with their records, and those that must be made first. A third reads
+// old catalogues.
 func (l *Lister) Jobs() []job.Job {
 	retry := job.Backoff{First: time.Second, Max: time.Minute}
 	return []job.Job{
@@ -41,6 +42,10 @@ func (l *Lister) Jobs() []job.Job {
 		{
 			Name: "item-lists", Every: time.Minute, Changed: func() <-chan struct{} { return l.queue.wake }, Settle: 200 * time.Millisecond, Retry: retry,
 			Failure: job.Warn("item lists are not made"), Run: job.Batches(l.MakeSome),
+		},
+		{
+			Name: "old-catalogues", Every: unreadPause, Retry: retry,
+			Failure: job.Warn("old catalogues are not worked out"), Run: job.Batches(l.ReadOldCatalogues),
 		},
 	}
 }

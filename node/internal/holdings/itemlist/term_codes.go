@@ -55,17 +55,26 @@ func (l *Lists) HasTermCodes(ctx context.Context, rec *registrypb.Record) (bool,
 	if err != nil {
 		return false, err
 	}
-	if storage.NotDestroyed(original) != nil || original.GetSeq() >= rec.GetSeq() { // nobody can tell any more
+	if original.GetSeq() >= rec.GetSeq() { // that is no original of it
 		return true, nil
 	}
-	return l.HasTermCodes(ctx, original)
+
+	found, err = l.HasTermCodes(ctx, original)
+	if err != nil && storage.NotDestroyed(original) != nil { // it went before it was worked out, so nobody can tell any more
+		return true, nil
+	}
+	return found, err
 }
 
 // statesTermCode reports whether a record or one of its items has a code as its term.
 func (l *Lists) statesTermCode(ctx context.Context, rec *registrypb.Record) (bool, error) {
-	if found, known := l.termCodes.Load(rec.GetSeq()); known {
-		return found.(bool), nil
+	if found, ok := loadFinding[bool](l, rec, foundTermCode); ok {
+		return found, nil
 	}
+	if err := storage.NotDestroyed(rec); err != nil {
+		return false, err
+	}
+
 	bag, err := l.repos.OpenReadableBag(ctx, rec)
 	if err != nil {
 		return false, err
@@ -85,7 +94,7 @@ func (l *Lists) statesTermCode(ctx context.Context, rec *registrypb.Record) (boo
 	if err != nil {
 		return false, filestore.Unreadable(err)
 	}
-	l.termCodes.Store(rec.GetSeq(), found)
+	saveFinding(l, rec, foundTermCode, found)
 	return found, nil
 }
 

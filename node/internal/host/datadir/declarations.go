@@ -178,6 +178,13 @@ func recordStores() []Declaration {
 		Damage:   Damage{Effect: "deleted and refilled", InPlace: true, Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Rebuilt, Purge: Followed,
 	}, {
+		Store: OldCatalogues, Name: "[what old catalogues state](../formats/items.md#lists-of-early-releases) beside their lists", Kind: Cache,
+		Damage: Damage{
+			Effect:     "worked out again; if the catalogue is gone by then, its items count as restricted and not due",
+			Unreported: AnyDamage,
+		},
+		Recovery: MadeAgain, Merger: Rebuilt, Purge: Erased,
+	}, {
 		Store: Sets, Name: "sets of files in manifests", Kind: Cache,
 		Damage:   Damage{Effect: "checked when read, and made again", Unreported: AnyDamage},
 		Recovery: MadeAgain, Merger: Rebuilt, Purge: NoContent,

@@ -35,6 +35,7 @@ const (
 	Catalogue           Store = "catalogue.db"
 	ItemIndex           Store = "items/"
 	ImportIndex         Store = "imports/index/"
+	OldCatalogues       Store = "old-catalogues/"
 	Sets                Store = "sets/"
 	Tables              Store = "tables/"
 	Summaries           Store = "quarantine/summaries-1.part/"
