@@ -13,8 +13,10 @@ import (
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/holdings/itemindex"
+	"dengbei/node/internal/trust/ledger"
 	"dengbei/node/nodepb"
 	"dengbei/registry/intake"
+	"dengbei/registry/life"
 )
 
 func TestTheCounterLeavesOutUnnumberedLeaves(t *testing.T) {
@@ -189,25 +191,59 @@ func TestALateMarkWithholdsItsUncheckedVolume(t *testing.T) {
 	}
 }
 
+// newSplitVolumes has two unchecked volumes, each with an item in each of two records. The first item has a mark that OCR will find.
+func newSplitVolumes(t *testing.T) *holdings {
+	h := newHoldings(t, 0)
+	h.put("目录.csv", "档号,题名,年度,保管期限,页号\nZ1-1-7-1,甲,1990,永久,1\nZ1-1-7-2,乙,1991,永久,3-4\nZ1-1-8-1,丙,1990,永久,1\nZ1-1-8-2,丁,1991,永久,3-4\n",
+		"Z1-1-7/1.txt", "封面", "Z1-1-7/2.txt", servicetest.Scanned(servicetest.MarkedPage), "Z1-1-7/3.txt", "续页", "Z1-1-7/4.txt", "报告",
+		"Z1-1-8/1.txt", "海塘", "Z1-1-8/2.txt", "水闸", "Z1-1-8/3.txt", "泵站", "Z1-1-8/4.txt", "堤防")
+	h.register()
+	h.registerAsRelease04(func(items []*importplan.Item) { // which divided unchecked volumes by year too
+		for _, it := range items {
+			for i, e := range it.Metadata {
+				it.Metadata[i].Value = strings.Replace(e.Value, "3-4", "3", 1)
+			}
+		}
+	})
+	h.ListItems(t)
+	wantEqual(t, "records", len(h.records()), 2)
+	return h
+}
+
+func TestAMarkInACancelledRecordWithholdsTheRestOfItsVolume(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	h := newSplitVolumes(t)
+	marked, other, officer := h.records()[0], h.records()[1], h.Caller(t, "registrar", identity.Registrar)
+	h.Indexed(t, h.Search)
+
+	// Release 0.5 asked only about the marked item.
+	earlier := ledger.SignedEvents[map[string]any]{Outbox: h.Outbox, Keys: h.Keys, Kind: life.MarkReviewed, Domain: "dengbei/mark/v1"}
+	q := itemindex.Question{Record: marked.GetSeq(), Ordinal: 1, Marks: []itemindex.Mark{{Place: itemindex.Place{File: 1, Page: 1}}}, Registered: true}
+	asked, err := earlier.New(q.Record, map[string]any{"state": "open", "item": q.Ordinal, "marks": q.Marks}, ledger.SystemActor, "")
+	must(t, err)
+	h.Propose(t, asked)
+	must(t, h.SearchConfig(&h.Services.Parts).Index.PutQuestion(officer, q))
+
+	prepared, err := h.RecordsServer().PrepareCancellation(officer, &nodepb.PrepareCancellationRequest{Number: marked.GetNumber(), Reason: "误登"})
+	must(t, err)
+	decision := &nodepb.CancelRequest{Number: marked.GetNumber(), Seed: prepared.GetRecord().GetCancellation().GetSeed()}
+	must(t, errorOf(h.RecordsServer().Cancel(h.Caller(t, "deputy", identity.Registrar), decision)))
+	h.Indexed(t, h.Search)
+
+	must(t, errorOf(h.WithOCR().RegisterQuestions(officer))) // as after the upgrade
+	wantEqual(t, "found", (&testCentre{h.Centre}).titlesFound(t, officer, &nodepb.ListItemsRequest{}), "丁")
+	withheld, err := h.Search.Withheld(officer, other)
+	if must(t, err); !withheld.Has(1) || withheld.Has(2) {
+		t.Errorf("withheld are %v; want only the item of the marked volume", withheld)
+	}
+}
+
 func TestALateMarkWithholdsAVolumeInSeveralRecords(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	for answer, shown := range map[string]int{"cleared": 4, "confirmed": 2} {
-		h := newHoldings(t, 0)
-		h.put("目录.csv", "档号,题名,年度,保管期限,页号\nZ1-1-7-1,甲,1990,永久,1\nZ1-1-7-2,乙,1991,永久,3-4\nZ1-1-8-1,丙,1990,永久,1\nZ1-1-8-2,丁,1991,永久,3-4\n",
-			"Z1-1-7/1.txt", "封面", "Z1-1-7/2.txt", servicetest.Scanned(servicetest.MarkedPage), "Z1-1-7/3.txt", "续页", "Z1-1-7/4.txt", "报告",
-			"Z1-1-8/1.txt", "海塘", "Z1-1-8/2.txt", "水闸", "Z1-1-8/3.txt", "泵站", "Z1-1-8/4.txt", "堤防")
-		h.register()
-		h.registerAsRelease04(func(items []*importplan.Item) { // which divided unchecked volumes by year too
-			for _, it := range items {
-				for i, e := range it.Metadata {
-					it.Metadata[i].Value = strings.Replace(e.Value, "3-4", "3", 1)
-				}
-			}
-		})
-		h.ListItems(t)
-		wantEqual(t, "records", len(h.records()), 2)
-
+		h := newSplitVolumes(t)
 		officer, ocr := h.Caller(t, "registrar", identity.Registrar), h.WithOCR()
 		want := func(when string, shown int) {
 			t.Helper()

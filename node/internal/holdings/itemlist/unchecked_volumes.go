@@ -76,15 +76,23 @@ func (all *pagedItems) add(ordinal int, it *item.Item) {
 func (all pagedItems) unchecked() (volumes [][]int) {
 	for _, volume := range all.volumes() {
 		var ordinals []int
-		holders, stated := Holders{}, map[int]StatedPages{}
 		for _, p := range volume {
-			ordinals, holders, stated[p.Ordinal] = append(ordinals, p.Ordinal), append(holders, p.Holder), p.stated
+			ordinals = append(ordinals, p.Ordinal)
 		}
-		if volume.wasDivided() && (volume.restarts() || !RangesChecked(holders, stated)) {
+		if volume.wasDivided() && !volume.rangesChecked() {
 			volumes = append(volumes, ordinals)
 		}
 	}
 	return volumes
+}
+
+// rangesChecked is [RangesChecked] for the items of one volume.
+func (all pagedItems) rangesChecked() bool {
+	holders, stated := Holders{}, map[int]StatedPages{}
+	for _, p := range all {
+		holders, stated[p.Ordinal] = append(holders, p.Holder), p.stated
+	}
+	return !all.restarts() && RangesChecked(holders, stated)
 }
 
 // volumes groups items by the document that they share, or else by the folder of their scans. Codes tell volumes in one folder apart.

@@ -57,6 +57,7 @@ func (s *Service) withholdBlocked(ctx context.Context) error {
 	return withhold(s.blocks.Get(state, registry.PurgesRevision, "", func() ([]*registrypb.Purge, error) {
 		all, err := state.Purges()
 		err = withhold(all, err)
+		s.volumesSettled.Store(false)
 		return slices.DeleteFunc(all, func(p *registrypb.Purge) bool { return p.GetUnblocking() != nil || p.GetPurgedAtMillis() != 0 }), err
 	}))
 }

@@ -20,6 +20,12 @@ func originOf(q itemindex.Question, m itemindex.Mark) string {
 	return fmt.Sprintf("%d.%d.%s", q.Record, q.Ordinal, markID(m))
 }
 
+func (s *Service) recordsOfVolume(ctx context.Context) itemlist.Candidates {
+	return func(k itemlist.VolumeKey) ([]uint64, error) {
+		return s.cfg.Index.RecordsOfVolume(ctx, k.Volume, k.Folder, k.CodePrefix)
+	}
+}
+
 // askSplitVolume asks about the rest of a marked item's volume.
 func (s *Service) askSplitVolume(ctx context.Context, q itemindex.Question) error {
 	at := slices.IndexFunc(q.Marks, func(m itemindex.Mark) bool { return m.Of == "" })
@@ -35,9 +41,7 @@ func (s *Service) askSplitVolume(ctx context.Context, q itemindex.Question) erro
 		return err
 	}
 
-	volume, failed := s.cfg.Lists.SplitVolume(ctx, rec, q.Ordinal, func(k itemlist.VolumeKey) ([]uint64, error) {
-		return s.cfg.Index.RecordsOfVolume(ctx, k.Volume, k.Folder, k.CodePrefix)
-	})
+	volume, failed := s.cfg.Lists.SplitVolumes(ctx, rec, func(ordinal int) bool { return ordinal == q.Ordinal }, s.recordsOfVolume(ctx))
 
 	// It quotes nothing of the marked page, since a purge of that record does not reach it.
 	mark := itemindex.Mark{
@@ -63,10 +67,19 @@ func (s *Service) clearSplitVolume(ctx context.Context, q itemindex.Question, cl
 		return err
 	}
 
+	var origins []string
+	for _, m := range cleared {
+		origins = append(origins, originOf(q, m))
+	}
+	return s.clearRaisedBy(ctx, origins, by, reason)
+}
+
+// clearRaisedBy clears the unconfirmed questions that have one of some origins.
+func (s *Service) clearRaisedBy(ctx context.Context, origins []string, by, reason string) error {
 	all, err := s.cfg.Index.AllQuestions(ctx)
 	for _, other := range all {
 		for _, m := range other.Marks {
-			if err != nil || m.Of == "" || other.Confirmed || !slices.ContainsFunc(cleared, func(c itemindex.Mark) bool { return originOf(q, c) == m.Of }) {
+			if err != nil || other.Confirmed || !slices.Contains(origins, m.Of) {
 				continue
 			}
 			note := message.New("note.mark_cleared", "n", strconv.Itoa(other.Ordinal))

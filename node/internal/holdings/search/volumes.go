@@ -48,13 +48,15 @@ func keepVolumes(all map[int]itemindex.Question, indexed []itemindex.Question) {
 }
 
 // settleVolumes settles each record with a question once after a start, since a crash or an earlier release may have hidden only a part
-// of a volume, and again while a list cannot be read.
+// of a volume, and again after a block and while a list cannot be read.
 func (s *Service) settleVolumes(ctx context.Context) error {
 	if s.volumesSettled.Swap(true) {
 		return nil
 	}
 
-	all, failed := s.cfg.Index.AllQuestions(ctx)
+	failed := s.followBlocks(ctx)
+	all, err := s.cfg.Index.AllQuestions(ctx)
+	failed = errors.Join(failed, err)
 	for _, q := range all {
 		failed = errors.Join(failed, s.askSplitVolume(ctx, q))
 	}
