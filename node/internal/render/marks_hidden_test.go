@@ -16,6 +16,8 @@ import (
 
 	"dengbei/node/internal/render/document"
 	"dengbei/registry/inspection/fournature"
+	"dengbei/registry/inspection/structure"
+	"dengbei/registry/inspection/structure/structuretest"
 )
 
 func blankSample(fonts []*opentype.Font, seed uint64, paper color.Color) samplePage {
@@ -105,6 +107,39 @@ func TestAMarkThatIsDrawnOnAPageOfTextIsFound(t *testing.T) {
 		got, err := r.ReadHeads(t.Context(), name, strings.NewReader(content), int64(len(content)), HeadQuery{Every: true})
 		if err != nil || len(got.Heads) != 1 || fournature.RecognisedMark(got.Heads[0].Text) != "机密" {
 			t.Errorf("%s: %+v, %v; want the mark", name, got, err)
+		}
+	}
+}
+
+// Each dot is a path of its own here, so that no single object of the page looks like a character.
+func TestOCRReadsThePagesInWhichTheInspectionSeesLettering(t *testing.T) {
+	r := openWithOCR(t)
+	p := blankSample(sampleFonts(t), 1, color.White)
+	p.print("机密", 10, 20, 0, 16, 0, blackInk, 0)
+
+	var ofdDots, pdfDots strings.Builder
+	for y := range 120 {
+		for x := range 200 {
+			if p.img.RGBAAt(x, y).R < 128 {
+				fmt.Fprintf(&pdfDots, "%.1f %.1f .4 .4 re f ", 30+0.4*float64(x), 820-0.4*float64(y))
+				fmt.Fprintf(&ofdDots, `<ofd:PathObject Boundary="%v %v 1 1" Fill="true" Stroke="false"><ofd:FillColor Value="0 0 0"/>`+
+					`<ofd:AbbreviatedData>M 0 0 L .125 0 L .125 .125 L 0 .125 C</ofd:AbbreviatedData></ofd:PathObject>`, 10+float64(x)/8, 5+float64(y)/8)
+			}
+		}
+	}
+	const ruled = "BT /F 16 Tf 72 400 Td <901A77E5> Tj ET 72 600 450 2 re f "
+
+	for name, content := range map[string]string{
+		"a.pdf": string(structuretest.DrawnPDF(ruled, ruled+pdfDots.String())),
+		"a.ofd": string(structuretest.DrawnOFD(ofdDots.String(), "通知", "通知")),
+	} {
+		file := structure.File{Name: name, Content: strings.NewReader(content), Size: int64(len(content))}
+		if !structure.Examine(t.Context(), file, func(string) {}).MayHaveScans {
+			t.Errorf("%s: the inspection does not ask for OCR", name)
+		}
+		got := headsOf(t, r, name, []byte(content), HeadQuery{Every: true})
+		if got.TextPages != 1 || len(got.Heads) != 1 || got.Heads[0].Page != 2 || fournature.RecognisedMark(got.Heads[0].Text) != "机密" {
+			t.Errorf("%s: %+v; want the mark on page 2, and page 1 taken for text", name, got)
 		}
 	}
 }

@@ -127,6 +127,9 @@ func (x *examiner) markedXML(r io.Reader, at secrecy.Position) (hasText bool, er
 	before := x.text.mentions
 	hasText, err = x.readXML(io.MultiReader(io.TeeReader(io.LimitReader(r, maxLayoutBytes), &kept), r))
 	x.textLeft = x.textLeft || at.Part != "" && hasInlinePicture(kept.Bytes())
+	if at.Part != "" && hasOFDLettering(kept.Bytes()) {
+		x.noteLettering(at.Page)
+	}
 	hasSign := func(sign string) bool { return bytes.Contains(kept.Bytes(), []byte(sign)) }
 	if x.text.mentions > before || slices.ContainsFunc(markSigns, hasSign) {
 		x.textLeft = x.textLeft || kept.Len() == maxLayoutBytes

@@ -92,16 +92,12 @@ func (x *examiner) pdf(whole File, head []byte) []Remark {
 	case f.Size > maxPDFBytes:
 		return x.largePDF(f)
 	}
-	conf := model.NewStatelessConfiguration()
-	conf.Cmd, conf.Offline, conf.Optimize = model.VALIDATE, true, false
-	conf.Limits.MaxStreamBytes, conf.Limits.MaxDecodeBytes = maxPDFBytes, 2*maxPDFBytes
-	conf.Limits.MaxObjectCount, conf.Limits.MaxXRefEntries = maxPDFObjects, maxPDFObjects
 	ctx, cancel := context.WithCancel(x.ctx)
 	if x.scan != nil { // [Scans] has no time limit
 		defer time.AfterFunc(PatienceFor(f.Size), cancel).Stop()
 	}
 	defer cancel()
-	doc, err := readPDF(ctx, f.File, conf)
+	doc, err := readPDF(ctx, f.File, pdfConfiguration())
 	switch {
 	case errors.Is(err, pdfcpu.ErrWrongPassword), err != nil && isLocked(f.File):
 		return encrypted("PDF")
@@ -120,9 +116,17 @@ func (x *examiner) pdf(whole File, head []byte) []Remark {
 	}
 	remarks = append(remarks, x.pdfObjects(f, doc)...)
 	if x.scan == nil {
-		x.pdfText(doc, pages)
+		x.pdfText(doc, pages, 1)
 	}
 	return remarks
+}
+
+func pdfConfiguration() *model.Configuration {
+	conf := model.NewStatelessConfiguration()
+	conf.Cmd, conf.Offline, conf.Optimize = model.VALIDATE, true, false
+	conf.Limits.MaxStreamBytes, conf.Limits.MaxDecodeBytes = maxPDFBytes, 2*maxPDFBytes
+	conf.Limits.MaxObjectCount, conf.Limits.MaxXRefEntries = maxPDFObjects, maxPDFObjects
+	return conf
 }
 
 // readPDF returns an error for a panic too. The library takes objects in map order, so a file with two faults may give either.

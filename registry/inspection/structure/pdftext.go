@@ -31,10 +31,12 @@ type pdfTextReader struct {
 	spans    []secrecy.Span // of the page, or of the form that is read
 	codes    []string       // of each span in a simple font, else ""
 	page     int
+	shapes   shapes // of the page
 }
 
-// pdfText reads pages, the forms that they draw and their annotations. Pictures, pages without text and codes without a meaning leave text unread.
-func (x *examiner) pdfText(doc *model.Context, pages []pdfPage) {
+// pdfText reads pages, the forms that they draw and their annotations. Pictures, lettering, pages without text and codes without a meaning
+// leave text unread. first is the number of the first of the pages.
+func (x *examiner) pdfText(doc *model.Context, pages []pdfPage, first int) {
 	t := &pdfTextReader{x: x, doc: doc, fonts: map[types.IndirectRef]*pdfFont{}, forms: map[types.IndirectRef]bool{}, room: maxPageContentBytes, mappings: maxMappings}
 	for i, p := range pages {
 		if x.ctx.Err() != nil {
@@ -52,12 +54,15 @@ func (x *examiner) pdfText(doc *model.Context, pages []pdfPage) {
 				break
 			}
 		}
-		t.page, t.position = i+1, pdfPosition{page: secrecy.Identity}
+		t.page, t.position, t.shapes = first+i, pdfPosition{page: secrecy.Identity}, shapes{}
 		t.read(content, t.dict(p.resources), nil, 0)
 		x.textLeft = x.textLeft || t.shown == before
 		annotations, _ := doc.DereferenceArray(page["Annots"])
 		for _, a := range annotations {
 			t.annotation(t.dict(a))
+		}
+		if t.shapes.lettered {
+			x.noteLettering(t.page)
 		}
 	}
 }
@@ -93,8 +98,13 @@ func (t *pdfTextReader) annotation(a types.Dict) {
 			t.x.finder.Page(t.page, []secrecy.Span{{Text: text}})
 		}
 	}
+	if kind := a.Subtype(); kind != nil && *kind == "Ink" { // handwriting, which needs no appearance
+		t.shapes.lettered = true
+	}
+
 	look := t.dict(a["AP"])["N"]
 	if _, ok := t.stream(look); ok {
+		t.shapes.squares = nil // each appearance has coordinates of its own
 		t.form(look, nil, nil, 0)
 	}
 }
@@ -114,7 +124,22 @@ func (t *pdfTextReader) form(o types.Object, resources types.Dict, font *pdfFont
 	if own := t.dict(sd.Dict["Resources"]); own != nil {
 		resources = own
 	}
+
+	outer := t.position.page
+	t.position.page = t.matrix(sd.Dict["Matrix"]).Then(outer)
 	t.read(t.content(o), resources, font, depth+1)
+	t.position.page = outer
+}
+
+func (t *pdfTextReader) matrix(o types.Object) (m secrecy.Matrix) {
+	numbers, _ := t.doc.DereferenceArray(o)
+	if len(numbers) != len(m) {
+		return secrecy.Identity
+	}
+	for i, number := range numbers {
+		m[i], _ = t.doc.DereferenceNumber(number) // 0 for what is none
+	}
+	return m
 }
 
 func (t *pdfTextReader) font(o types.Object) *pdfFont {
@@ -158,6 +183,7 @@ func (t *pdfTextReader) read(l pdfLexer, resources types.Dict, font *pdfFont, de
 			first = operands[0].value
 		}
 		t.position.apply(token.value, operands)
+		t.shapes.applyPDF(t.position.page, token.value, operands)
 		switch string(token.value) {
 		case "Tf":
 			if font = fonts[string(first)]; font == nil {

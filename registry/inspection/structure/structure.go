@@ -110,7 +110,8 @@ type Result struct {
 	Remarks []Remark // in an order that the same file always gives
 	// AllText says that all the text a person would see was read. It is false for pictures, and for documents that contain some.
 	AllText bool
-	// MayHaveScans says that it is or holds a picture, or a PDF or OFD page whose text was not all read. Only OCR can search those.
+	// MayHaveScans says that it is or holds a picture, or a PDF or OFD page whose text was not all read or may be drawn as shapes.
+	// Only OCR can search those.
 	MayHaveScans bool
 	// Searched says that all of the file was searched for encryption and active content.
 	Searched bool
@@ -147,6 +148,7 @@ type examiner struct {
 	depth                int   // archives and documents around the current file
 	room                 int64 // bytes that may still be unpacked, so that ratios do not multiply
 	largest              int64
+	lettered             Lettering // for [LetteringOf]
 
 	at        Location       // of the current file
 	inArchive bool           // the current file is one

@@ -1,9 +1,13 @@
 package document
 
 import (
+	"context"
 	"errors"
 	"image"
 	"strings"
+	"sync"
+
+	"dengbei/registry/inspection/structure"
 )
 
 // HeadQuery says which pages of a file are searched for a secrecy mark. The zero value means the first two.
@@ -55,9 +59,16 @@ func (e *Engine) ReadHeads(f File, q HeadQuery) (h Heads, err error) {
 	case q.Later && f.Kind.IsImage() && h.Pages == 1:
 		return h, nil
 	}
+
+	// The inspection takes a file for searched once its pages are read or found to be text, so its own account of them has to count here.
+	lettering := sync.OnceValue(func() structure.Lettering {
+		ctx, cancel := context.WithTimeout(context.Background(), e.cfg.Timeout/2)
+		defer cancel()
+		return structure.LetteringOf(ctx, structure.File{Content: f.Content, Size: f.Content.Size()}, q.From+1, end)
+	})
 	for page := q.From; page < min(end, h.Pages); page++ {
 		e.cfg.Step(e.cfg.Timeout)
-		switch text, scanned, err := e.readHead(doc, page, q.Every); {
+		switch text, scanned, err := e.readHead(doc, page, q.Every, lettering); {
 		case err != nil:
 			h.Heads = append(h.Heads, Head{Page: page + 1, Text: text, Failure: err.Error()})
 		case scanned:
@@ -72,14 +83,17 @@ func (e *Engine) ReadHeads(f File, q HeadQuery) (h Heads, err error) {
 	return h, nil
 }
 
-func (e *Engine) readHead(doc document, page int, every bool) (_ string, scanned bool, err error) {
+func (e *Engine) readHead(doc document, page int, every bool, lettering func() structure.Lettering) (_ string, scanned bool, err error) {
 	defer blame(&err)
 	text, errText := doc.text(page)
 	graphics, err := graphicsOf(doc, page)
 	if err := errors.Join(errText, err); err != nil {
 		return "", false, err
 	}
-	if isRead := graphics.scanned(text) || every && (graphics.pictures > 0 || graphics.segments > 0 || isStamped(doc, page)); !isRead {
+	showsMore := func() bool {
+		return graphics.pictures > 0 || graphics.segments > 0 || isStamped(doc, page) || lettering().Has(page+1)
+	}
+	if isRead := graphics.scanned(text) || every && showsMore(); !isRead {
 		return "", false, nil
 	}
 

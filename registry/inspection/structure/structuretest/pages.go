@@ -49,7 +49,10 @@ func DrawnPDF(pages ...string) []byte {
 }
 
 // TextOFD returns an OFD document with one line of text on each page.
-func TextOFD(pages ...string) []byte {
+func TextOFD(pages ...string) []byte { return DrawnOFD("", pages...) }
+
+// DrawnOFD is [TextOFD] with further objects on its last page.
+func DrawnOFD(objects string, pages ...string) []byte {
 	var out bytes.Buffer
 	z := zip.NewWriter(&out)
 	add := func(name, root, attributes, content string) {
@@ -60,11 +63,14 @@ func TextOFD(pages ...string) []byte {
 	add("Doc_0/PublicRes.xml", "Res", ` BaseLoc="Res"`, `<ofd:Fonts><ofd:Font ID="1" FontName="宋体"/></ofd:Fonts>`)
 	var list strings.Builder
 	for i, text := range pages {
-		id := 2 + 3*i
+		id, further := 2+3*i, ""
+		if i == len(pages)-1 {
+			further = objects
+		}
 		fmt.Fprintf(&list, `<ofd:Page ID="%d" BaseLoc="Pages/Page_%d/Content.xml"/>`, id, i)
 		add(fmt.Sprintf("Doc_0/Pages/Page_%d/Content.xml", i), "Page", "", fmt.Sprintf(`<ofd:Content><ofd:Layer ID="%d">`+
 			`<ofd:TextObject ID="%d" Boundary="25 25 160 12" Font="1" Size="8"><ofd:TextCode X="0" Y="8" DeltaX="g %d 8">%s</ofd:TextCode></ofd:TextObject>`+
-			`</ofd:Layer></ofd:Content>`, id+1, id+2, len([]rune(text)), html.EscapeString(text)))
+			`%s</ofd:Layer></ofd:Content>`, id+1, id+2, len([]rune(text)), html.EscapeString(text), further))
 	}
 	add("Doc_0/Document.xml", "Document", "", fmt.Sprintf(`<ofd:CommonData><ofd:MaxUnitID>%d</ofd:MaxUnitID><ofd:PageArea><ofd:PhysicalBox>0 0 210 297`+
 		`</ofd:PhysicalBox></ofd:PageArea><ofd:PublicRes>PublicRes.xml</ofd:PublicRes></ofd:CommonData><ofd:Pages>%s</ofd:Pages>`, 1+3*len(pages), &list))

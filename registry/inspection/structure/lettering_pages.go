@@ -1,0 +1,88 @@
+package structure
+
+import (
+	"archive/zip"
+	"context"
+	"io"
+
+	"dengbei/registry/internal/unpack"
+)
+
+// Lettering says which pages of a PDF or OFD file have shapes that may be characters. The key 0 stands for all pages.
+type Lettering map[int]bool
+
+// Has reports that of a page, from 1.
+func (l Lettering) Has(page int) bool { return l[page] || l[0] }
+
+// LetteringOf looks at the pages from first to last, counted from 1, as [Examine] does. So OCR can read each page for which the inspection
+// would ask for it. A file that is too large or too slow has lettering everywhere. A damaged one has none: no OCR makes up for damage.
+func LetteringOf(ctx context.Context, f File, first, last int) (found Lettering) {
+	ctx, cancel := context.WithTimeout(ctx, PatienceFor(f.Size))
+	defer cancel()
+	defer func() {
+		if recover() != nil || ctx.Err() != nil {
+			found = Lettering{0: true}
+		}
+	}()
+
+	x := newExaminer(ctx, f, func(string) {})
+	defer x.text.close()
+	head := make([]byte, min(f.Size, headBytes))
+	n, _ := f.Content.ReadAt(head, 0) // what cannot be read is of neither format
+
+	if unpack.KindOf(f.Content, f.Size) == unpack.Zip {
+		x.ofdLettering(f, first, last)
+	} else if pdfStart(head[:n]) >= 0 {
+		x.pdfLettering(openPDF(f, head[:n]).File, first, last)
+	}
+	return x.lettered
+}
+
+func (x *examiner) pdfLettering(f File, first, last int) {
+	if f.Size > maxPDFBytes {
+		x.noteLettering(0)
+		return
+	}
+	if followPDF(f) != "" {
+		return
+	}
+	doc, err := readPDF(x.ctx, f, pdfConfiguration())
+	if err != nil || !canUnpack(doc) {
+		return
+	}
+
+	pages, _ := pagesOf(doc)
+	if last = min(last, len(pages)); first <= last {
+		x.pdfText(doc, pages[first-1:last], first)
+	}
+}
+
+func (x *examiner) ofdLettering(f File, first, last int) {
+	z, err := unpack.OpenZip(f.Content, f.Size)
+	if err != nil {
+		return
+	}
+	o, _ := openOFD(x.ctx, parts{unpack.NewParts(z)}, nil)
+
+	for _, e := range z.File {
+		name := unpack.PartName(e.Name)
+		page := o.pageNumber(name)
+		if x.ctx.Err() != nil || page != 0 && (page < first || page > last) || !o.pages[name] && !isXMLEntry(e, name) {
+			continue
+		}
+		if content, err := readEntry(e); err != nil || hasOFDLettering(content) {
+			x.noteLettering(page)
+		}
+	}
+}
+
+func isXMLEntry(e *zip.File, name string) bool {
+	content, err := e.Open()
+	if err != nil {
+		return false
+	}
+	defer content.Close()
+
+	head, _ := io.ReadAll(io.LimitReader(content, 16)) // the inspection reports damage
+	return len(head) > 0 && isXMLPart(name, head)
+}
