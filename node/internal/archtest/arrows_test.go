@@ -64,8 +64,8 @@ func arrows() map[string][]string {
 		"registry/papers/plan":           {"registry", "registry/papers/page", "registry/registrypb"},
 		"registry/text/divisionlist":     {"registry", "registry/internal/table", "registry/registrypb", "registry/text/typed"},
 		"registry/certificatepdf":        {"registry/certificate"},
-		"registry/papers/form":           {"registry/papers/page", "registry/text/locale", "chunkstore/digest", "registry/inspection/fournature"},                                // prints what an inspection has found
-		"registry/inspection/reading":    {"registry/text/typed", "registry/inspection/delivery", "registry/inspection/fournature", "registry/intake", "registry/internal/dump"}, // brings the two together
+		"registry/papers/form":           {"registry/papers/page", "registry/text/locale", "chunkstore/digest", "registry/inspection/fournature"},                                                            // prints what an inspection has found
+		"registry/inspection/reading":    {"registry/text/typed", "registry/inspection/delivery", "registry/inspection/fournature", "registry/intake", "registry/internal/dump", "registry/internal/litter"}, // brings the two together
 		"registry/catalogue":             {"chunkstore/digest", "registry", "registry/internal/checkeddb", "registry/internal/pagesum", "registry/registrypb", "registry/tlog"},
 
 		"registry/restored":            {}, // names that a restore writes and the verifier reads

@@ -85,7 +85,7 @@ func TestWhoeverVerifiesIsToldOfACaveat(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	v := newVault(t)
-	id := v.Submitted(t, intake.Record{Title: "社保库"}, map[string]string{"名册.sql": "CREATE TABLE a (i int);\n"})
+	id := v.Submitted(t, intake.Record{Title: "社保库"}, map[string]string{"名册.xyz": strings.Repeat("\x00\x93\xc1", 99)})
 	must(t, v.Pipeline.Inspect(t.Context(), id))
 	must(t, v.Pipeline.Decide(id, "accept", v.Officer("registrar"), nil))
 	v.Register(t)
@@ -123,12 +123,13 @@ func TestWhoeverVerifiesIsToldOfACaveat(t *testing.T) {
 	}
 
 	media, _ := v.fill("r", 0)
-	pages := 0
+	pages, naming := 0, 0
 	must(t, filepath.WalkDir(filepath.Join(v.dir, media[0]), func(name string, _ fs.DirEntry, err error) error {
 		if page, _ := os.ReadFile(name); filepath.Base(name) == "index.html" && strings.Contains(string(page), told) { // a folder has no content
-			pages++
+			pages, naming = pages+1, naming+strings.Count(string(page), "未能检测是否完整（名册.xyz）")
 		}
 		return err
 	}))
 	wantEqual(t, "the pages of a readable set that say so", pages, 2)
+	wantEqual(t, "those that name the file", naming, 1)
 }

@@ -64,7 +64,7 @@ func (r *reading) stream() error {
 		r.warn("dump_unproven", f.Path)
 	case end == dump.Whole:
 		r.out.WholeDump = true
-	case end == dump.Unchecked: // a file in an archive
+	case end == dump.Unchecked, !dump.IsDocument(f.Path): // what is not understood may have broken off like anything else
 		r.warn("dump_unchecked", f.Path)
 	}
 	return nil

@@ -37,7 +37,7 @@ func TestStream(t *testing.T) {
 		"a gzip file cut off":           {map[string]string{"a.gz": gzipOf(t, saved+rows+restored)[:60]}, "stream_cut!"},
 		"a damaged gzip file":           {map[string]string{"a.sql.gz": gzipOf(t, saved+rows+restored) + "not another member"}, "stream_unmarked"},
 		"cut between databases":         {map[string]string{"a": "-- PostgreSQL database cluster dump\n" + dump + "-- PostgreSQL database dump complete\n"}, "stream_cut!"},
-		"a TAR file of dumps":           {map[string]string{"a.tgz": gzipOf(t, "a.sql"+strings.Repeat("\x00", 507)+dump)}, ""},
+		"a TAR file of dumps":           {map[string]string{"a.tgz": gzipOf(t, "a.sql"+strings.Repeat("\x00", 507)+dump)}, "dump_unchecked"},
 		"whole from SQLite":             {map[string]string{"a": sqlite + rows + "COMMIT;\n"}, ""},
 		"SQLite has failed":             {map[string]string{"a": sqlite + rows + "ROLLBACK; -- due to errors\n"}, "stream_cut!"},
 		"whole, with a key":             {map[string]string{"a": "\\restrict k1\n" + rows + "\\unrestrict k1\n\n"}, ""},
@@ -59,7 +59,7 @@ func TestStream(t *testing.T) {
 		"whole XML":                     {map[string]string{"a": xml + "</mysqldump>\n"}, ""},
 		"XML cut off":                   {map[string]string{"a": xml}, "stream_cut!"},
 		"nothing":                       {map[string]string{"a.sql": ""}, "stream_cut!"},
-		"what says nothing":             {map[string]string{"a.bin": "x"}, ""},
+		"what says nothing":             {map[string]string{"a.bin": "x"}, "dump_unchecked"},
 		"no closing comment":            {map[string]string{"a": title + saved + rows + restored}, ""},
 		"only a title, and another":     {map[string]string{"a": title + title + "--\n-- Host: a\n" + saved + rows + restored + "-- Dump completed\n"}, "stream_cut!"},
 		"whole from openGauss":          {map[string]string{"a": strings.ReplaceAll(dump+rows+complete, "PostgreSQL", "openGauss")}, ""},
@@ -86,7 +86,7 @@ func gzipOf(t *testing.T, text string) string {
 // TestStreamOfAnArchive: what a program wrote is one file, also if it could be unpacked.
 func TestStreamOfAnArchive(t *testing.T) {
 	files := map[string]string{"db.zip": zipped(t, map[string]string{"toc.dat": "a", "1.dat": "b"})}
-	if d := read(t, files, Options{Form: FormStream}); d.Form != FormStream || len(d.Faults) > 0 {
+	if d := read(t, files, Options{Form: FormStream}); d.Form != FormStream || codes(d) != "dump_unchecked" {
 		t.Errorf("Read = %+v%s", d, faults(d))
 	}
 }

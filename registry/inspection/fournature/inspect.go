@@ -73,6 +73,8 @@ type Package struct {
 	ScanPages ScanPages
 	// ScanSearched reports whether OCR was given every scanned page of a file, which may be an [Inner] one. Nil: of none.
 	ScanSearched func(record int, path string) bool
+	// Unidentified returns what item 2-7 says of a file of no known format, or nil. It may be nil itself.
+	Unidentified func(record int, path string, sizeBytes int64) *Finding
 	// KeptOut are the files that an officer is asked about because of an earlier decision.
 	KeptOut []KeptOutFile
 	// Registered returns the number of the record in force, but for one that the given record amends, that has an archival code (档号) without
@@ -205,6 +207,7 @@ type inspection struct {
 	unsearchedScans int // see noteUnsearched
 	firstUnsearched fileOf
 	dataFiles       map[fileOf]bool // see [Reading.DataFiles]
+	unidentified    []Finding       // see [Package.Unidentified]
 
 	engineTool   Tool
 	engineFrom   time.Time
@@ -713,6 +716,11 @@ func (in *inspection) note(e *examined) {
 	for _, p := range e.problems {
 		if p.doubtsFormat() && in.dataFiles[fileOf{e.record, e.file.Path}] {
 			continue
+		}
+		if p.leavesUnidentified(e.file.Path) && in.p.Unidentified != nil {
+			if f := in.p.Unidentified(e.record, e.file.Path, e.size); f != nil {
+				in.unidentified = append(in.unidentified, *f)
+			}
 		}
 		in.hiddenContent = in.hiddenContent || p.item == "3-8" && p.result == Open && p.code != unsearched.code
 		if in.lists(p.item, p.code) {

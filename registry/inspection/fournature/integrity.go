@@ -67,4 +67,10 @@ func (in *inspection) presence(i *ItemResult) {
 			i.find("file_empty", Warn, e.record, e.file.Path, nil)
 		}
 	}
+
+	for _, f := range in.unidentified {
+		if i.lacksCaveat(f) || in.lists(i.ID, f.Code) {
+			i.add(f)
+		}
+	}
 }

@@ -9,6 +9,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"hash"
+	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -49,6 +50,12 @@ func dataFiles(readings []Reading) map[fileOf]bool {
 // doubtsFormat reports a warning that the signatures do not confirm what a file's name says.
 func (p problem) doubtsFormat() bool {
 	return slices.Contains([]string{"format_unknown", "format_name_only", "format_ambiguous", "format_extension"}, p.code)
+}
+
+// leavesUnidentified reports a file of no known format. One that is known only by an ending which any data can have counts too.
+func (p problem) leavesUnidentified(name string) bool {
+	isGeneric := slices.Contains([]string{".bin", ".dat", ".data", ".db", ".img", ".out", ".raw", ".tmp"}, strings.ToLower(path.Ext(name)))
+	return p.code == "format_unknown" || isGeneric && p.doubtsFormat() && p.code != "format_extension"
 }
 
 // Extent is how much was looked at for an item.

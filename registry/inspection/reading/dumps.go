@@ -11,6 +11,7 @@ import (
 	"dengbei/registry/inspection/fournature"
 	"dengbei/registry/intake"
 	"dengbei/registry/internal/dump"
+	"dengbei/registry/internal/litter"
 )
 
 // dumpUnchecked is the code for a dump of which nothing shows whether it is whole. It keeps item 2-7 from passing, and holds nothing up.
@@ -25,7 +26,7 @@ func mayBeDump(r *intake.Record, f intake.File) bool {
 func addDumps(ctx context.Context, p *fournature.Package) error {
 	found := dumpFindings{Reading: fournature.Reading{
 		Tool: fournature.Tool{Name: "dengbei-delivery", Version: version}, Items: []string{"2-7"}, DataFiles: map[int][]string{},
-	}}
+	}, judged: map[recordFile]bool{}}
 	for n := range p.Submission.Records {
 		r := &p.Submission.Records[n]
 		if r.Form == delivery.FormStream {
@@ -40,13 +41,34 @@ func addDumps(ctx context.Context, p *fournature.Package) error {
 	if len(found.Faults) > 0 || len(found.DataFiles) > 0 {
 		p.Readings = append(p.Readings, found.Reading)
 	}
+
+	records := p.Submission.Records
+	p.Unidentified = func(record int, name string, sizeBytes int64) *fournature.Finding {
+		isOpen := !found.judged[recordFile{record, name}] && !dump.IsName(name) && dump.MayBe(name, sizeBytes, true)
+		if !isOpen || !isUndescribed(&records[record]) {
+			return nil
+		}
+		return new(finding(&delivery.Fault{Code: dumpUnchecked, Path: name}, record, fournature.Open))
+	}
 	return nil
+}
+
+// isUndescribed reports a record in which no catalogue says that the files are documents.
+func isUndescribed(r *intake.Record) bool {
+	form, _, _ := strings.Cut(r.Form, "+")
+	return slices.Contains([]string{"", "zip", "tar", delivery.FormFolder, delivery.FormBag}, form)
+}
+
+type recordFile struct {
+	record int
+	path   string
 }
 
 // dumpFindings is what was found in the dumps of a submission.
 type dumpFindings struct {
 	fournature.Reading
 	warnings int
+	judged   map[recordFile]bool // the dumps, their parts, and the files that are named as unchecked
 }
 
 func (all *dumpFindings) add(record int, f delivery.Fault, result fournature.Result) {
@@ -58,8 +80,7 @@ func (all *dumpFindings) add(record int, f delivery.Fault, result fournature.Res
 
 func (all *dumpFindings) addRecord(ctx context.Context, n int, d *dumps) error {
 	var data, logs, tableless []string
-	var largest intake.File // of those that are not recognised
-	hasTables, hasDump := false, false
+	hasTables, folders := false, map[string]bool{} // that have a dump
 	for _, f := range d.record.Files {
 		if path.Ext(f.Path) == ".log" {
 			logs = append(logs, f.Path)
@@ -75,8 +96,8 @@ func (all *dumpFindings) addRecord(ctx context.Context, n int, d *dumps) error {
 		if end == dump.None && d.isOpaque(f) {
 			end = dump.Unchecked
 		}
-		if hasDump = hasDump || end != dump.None; end == dump.None && f.SizeBytes > largest.SizeBytes {
-			largest = f
+		if end != dump.None {
+			all.judged[recordFile{n, f.Path}], folders[path.Dir(f.Path)] = true, true
 		}
 
 		if code, result := dumpFinding(end); code != "" {
@@ -91,10 +112,6 @@ func (all *dumpFindings) addRecord(ctx context.Context, n int, d *dumps) error {
 		hasTables = hasTables || end == dump.Whole
 	}
 
-	// A version is an export, whatever its format. If nothing in it is recognised, nothing has shown that it is whole.
-	if isUnrecognised := !hasDump && !d.directories.HasContents(); d.isVersion && isUnrecognised && largest.Path != "" {
-		all.add(n, delivery.Fault{Code: dumpUnchecked, Path: largest.Path}, fournature.Open)
-	}
 	if missing := d.directories.Missing(); missing != "" && all.warnings < fournature.MaxFindings {
 		all.add(n, delivery.Fault{Code: "dump_cut", Path: missing}, fournature.Warn)
 	}
@@ -112,13 +129,41 @@ func (all *dumpFindings) addRecord(ctx context.Context, n int, d *dumps) error {
 			all.add(n, f, fournature.Open)
 		}
 		if isDescriptor {
-			data = append(data, descriptorName)
+			data, all.judged[recordFile{n, descriptorName}] = append(data, descriptorName), true
 		}
 	}
 	if len(data) > 0 {
 		all.DataFiles[n] = append(data, logs...)
 	}
+
+	all.addUnrecognised(n, d, folders)
 	return nil
+}
+
+// addUnrecognised names the files of an export that are not recognised as dumps, since nothing has shown that they are whole. A version
+// of a series is an export whatever its format, and so is a folder with a dump.
+func (all *dumpFindings) addUnrecognised(n int, d *dumps, withDump map[string]bool) {
+	named := 0
+	for _, f := range d.record.Files {
+		file := recordFile{n, f.Path}
+		if d.joined[f.Path] || d.directories.Has(f.Path) {
+			all.judged[file] = true
+		}
+
+		inExport := d.isVersion && mayBeDump(d.record, f)
+		if !inExport && isUndescribed(d.record) {
+			inExport = d.isVersion || withDump[path.Dir(f.Path)] || dump.SaysExport(f.Path)
+		}
+		if !inExport || all.judged[file] || f.SizeBytes == 0 || !dump.MayBe(f.Path, f.SizeBytes, true) || litter.Is(f.Path, f.SizeBytes) {
+			continue
+		}
+
+		all.judged[file] = true
+		all.add(n, delivery.Fault{Code: dumpUnchecked, Path: f.Path}, fournature.Open)
+		if named++; named == fournature.MaxFindings {
+			return
+		}
+	}
 }
 
 func dumpFinding(end dump.End) (code string, result fournature.Result) {

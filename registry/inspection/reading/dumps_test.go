@@ -169,7 +169,7 @@ func TestWhichDumpsPassTheDefaultPolicy(t *testing.T) {
 		"an error":                {"", files{"a.sql": title + table + "mysqldump: Got error: 1044\n" + end}, false, "dump_failed"},
 		"encrypted":               {"", files{"a.sql": noise}, false, "dump_unchecked"},
 		"not recognised":          {"", files{"a.xyz": noise}, false, "dump_unchecked"},
-		"something else with one": {"", files{"a.sql": title + table + end, "b.xyz": noise}, false, ""},
+		"something else with one": {"", files{"a.sql": title + table + end, "b.xyz": noise}, false, "dump_unchecked"},
 	} {
 		p := packageOf(tt.form, tt.give)
 		p.Submission.Series = "社保库"
@@ -182,6 +182,48 @@ func TestWhichDumpsPassTheDefaultPolicy(t *testing.T) {
 		warns := slices.ContainsFunc(report.Items, func(i fournature.ItemResult) bool { return i.ID == "3-3" && i.Result == fournature.Warn })
 		if passes := !warns && !report.Doubted(); passes != tt.passes || strings.Join(codes, " ") != tt.codes {
 			t.Errorf("%s: passes: %t, with %q; want %t, with %q", name, passes, codes, tt.passes, tt.codes)
+		}
+	}
+}
+
+func TestWhatIsNotUnderstoodDoesNotCountAsComplete(t *testing.T) {
+	const whole, rows = "-- MySQL dump 10.13\nCREATE TABLE `a` (`i` int);\n-- Dump completed\n", "id,name\n1,a\n2,"
+	const catalogue = "档号,题名\nA1,通知\n"
+	noise := strings.Repeat("\x00\x93\xc1\x07\xfe", 200)
+
+	for name, tt := range map[string]struct {
+		form, series string
+		give         files
+		want         string // the files that are named as unchecked
+	}{
+		"of no known format":         {"", "", files{"a.bin": noise, "a.dat": noise, "a.db": noise, "a.xyz": noise, "night/b": noise}, "a.bin a.dat a.db a.xyz night/b"},
+		"from SQL Server":            {"", "", files{"night/a.bak": noise}, "night/a.bak"},
+		"in another dialect":         {"", "", files{"a": "insert into a values (1);\ninsert into a val"}, "a"},
+		"compressed":                 {"", "", files{"a.gz": gzipped(t, rows)}, "a.gz"},
+		"named as an export":         {"", "", files{"export_0105.csv": rows}, "export_0105.csv"},
+		"in an archive":              {"", "", files{"a.zip": zipped(t, files{"a.bak": noise})}, "a.zip"},
+		"with a catalogue":           {"table", "", files{"目录.csv": catalogue, "A1.bak": noise}, "A1.bak"},
+		"a stream":                   {"stream", "", files{"a.csv": rows}, "a.csv"},
+		"a stream of no known kind":  {"stream", "社保库", files{"a.xyz": noise}, "a.xyz"},
+		"beside a whole dump":        {"", "", files{"night/a.sql": whole, "night/b.csv": rows, "other/c.csv": rows}, "night/b.csv"},
+		"beside one in an archive":   {"", "", files{"a.tgz": gzipped(t, tarOf(t, "a.sql", whole)), "b.zip": zipped(t, files{"a.sql": whole, "b": rows})}, "b.zip"},
+		"in a version's subfolder":   {"", "社保库", files{"db/a.csv": rows, "db/b.csv": rows}, "db/a.csv db/b.csv"},
+		"a whole dump and its notes": {"", "社保库", files{"a.sql": whole, "a.log": "ok\n", "a.sql.md5": "0\n", "说明.txt": "每夜导出"}, ""},
+		"documents":                  {"", "", files{"通知.txt": "通知", "名册.csv": rows, "a.log.gz": gzipped(t, "ok\n")}, ""},
+		"a catalogued drawing":       {"table", "", files{"导出目录.csv": catalogue, "A1.xyz": noise}, ""},
+	} {
+		p := packageOf(tt.form, tt.give)
+		p.Submission.Series = tt.series
+		_, report := findingsOf(t, p)
+
+		var unchecked []string
+		for _, f := range contentItem(report).Findings {
+			if f.Code == dumpUnchecked {
+				unchecked = append(unchecked, f.Path)
+			}
+		}
+		if got := strings.Join(unchecked, " "); got != tt.want || !contentItem(report).Routine() && tt.want != "" {
+			t.Errorf("%s: unchecked are %q, routine: %t; want %q, and nothing held up", name, got, contentItem(report).Routine(), tt.want)
 		}
 	}
 }

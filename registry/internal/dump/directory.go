@@ -42,6 +42,9 @@ func (d *Directories) Missing() string {
 // HasContents reports whether a table of contents has listed any file.
 func (d *Directories) HasContents() bool { return len(d.listed) > 0 }
 
+// Has reports whether there is a dump in the directory format, and a file is named like a part of it.
+func (d *Directories) Has(name string) bool { return d.HasContents() && inDirectory(name) }
+
 func (d *Directories) add(c *check, in *bufio.Reader) error {
 	name := directoryName.FindStringSubmatch(c.Name)[1]
 	if path.Base(name) == tarContents {

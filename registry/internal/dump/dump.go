@@ -137,9 +137,15 @@ func (c *check) plain(from io.Reader) (End, error) {
 		}
 	}
 
+	head, _ := in.Peek(headBytes) // an error comes again
+	isForeign := len(head) > 0 && (opaqueName.MatchString(c.Name) || foreignDump.Match(head))
+
 	rest, err := c.text(in)
-	if end = max(end, rest); end == None && IsName(c.Name) {
+	switch end = max(end, rest); {
+	case end == None && IsName(c.Name):
 		end = c.unmarked()
+	case end == None && isForeign:
+		end = Unchecked
 	}
 	return end, err
 }

@@ -36,7 +36,7 @@ func TestAFailingDiskIsNoTruncatedDump(t *testing.T) {
 }
 
 func TestWithinLZ4(t *testing.T) {
-	for text, want := range map[string]End{opening: Cut, opening + table + closing: Whole, "a letter": None} {
+	for text, want := range map[string]End{opening: Cut, opening + table + closing: Whole, "a letter": Unchecked} {
 		var b bytes.Buffer
 		z := lz4.NewWriter(&b)
 		if _, err := z.Write([]byte(text)); err != nil || z.Close() != nil {

@@ -22,6 +22,7 @@ type members struct {
 	files        int
 	skippedBytes int64
 	lastEmpty    bool // the last file is an empty dump
+	hasOther     bool // a file that may be a dump was not recognised
 	directories  Directories
 }
 
@@ -33,7 +34,9 @@ func (all *members) add(m unpack.Member) error {
 	name := path.Clean(unpack.CleanName(m.Name))
 	all.files, all.lastEmpty = all.files+1, m.SizeBytes == 0 && IsName(name)
 	if MayBe(name, m.SizeBytes, all.files <= FewFiles) {
-		return all.of.member(File{Name: name, SizeBytes: m.SizeBytes, Content: m.Content, Directories: &all.directories})
+		end, err := all.of.member(File{Name: name, SizeBytes: m.SizeBytes, Content: m.Content, Directories: &all.directories})
+		all.hasOther = all.hasOther || end == None && m.SizeBytes > 0 && !inDirectory(name)
+		return err
 	}
 
 	if all.skippedBytes += m.SizeBytes; all.solid && !all.of.Piped && all.skippedBytes > maxSkippedBytes {
@@ -46,17 +49,22 @@ func (all *members) finish() {
 	if all.files == 1 && all.lastEmpty || all.directories.Missing() != "" {
 		all.of.noteMember(Cut)
 	}
+	if hasDump := all.of.ofMembers != None || all.directories.HasContents(); hasDump && all.hasOther {
+		all.of.noteMember(Unchecked) // a whole dump says nothing about its neighbours
+	}
 }
 
 // member judges a file within c. An error is one of reading c.
-func (c *check) member(f File) error {
+func (c *check) member(f File) (end End, _ error) {
 	inner := &check{File: f, ctx: c.ctx, depth: c.depth + 1}
 	if inner.depth > maxDepth {
-		c.noteMember(inner.result(Unknown, unpack.ErrLimit))
+		end = inner.result(Unknown, unpack.ErrLimit)
 	} else {
-		c.noteMember(inner.result(inner.file()))
+		end = inner.result(inner.file())
 	}
-	return inner.failed
+
+	c.noteMember(end)
+	return end, inner.failed
 }
 
 func (c *check) noteMember(end End) {

@@ -50,9 +50,14 @@ func (c *check) decompressed(from io.Reader) (end End, err error) {
 	in := c.buffered(from)
 	head, _ := in.Peek(headBytes) // an error comes again
 	if kindOf(head) != "" {
-		err = c.member(File{Name: c.Name, SizeBytes: c.SizeBytes, Content: in})
+		_, err = c.member(File{Name: c.Name, SizeBytes: c.SizeBytes, Content: in})
 	} else {
 		end, err = c.plain(in)
+
+		// A compressor ends its file properly even if the program before it has failed.
+		if end == None && len(head) > 0 && !IsName(c.Name) && !IsDocument(c.Name) && !inDirectory(c.Name) {
+			end = Unchecked
+		}
 	}
 
 	if err == nil && c.Piped { // the compressor may have broken off, whatever it was given

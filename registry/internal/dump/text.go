@@ -49,6 +49,8 @@ var (
 
 	statement = regexp.MustCompile(`(?m)^(?:CREATE (?:TABLE|DATABASE) |INSERT INTO |DROP TABLE |SET \w+ = )`)
 	generated = regexp.MustCompile(`(?m)^(?:COPY \S+ .*FROM stdin;|/\*M?!\d{5})`) // nobody types these
+	// foreignDump matches SQL as other programs write it, and the signatures of exports from Oracle, SQL Server and Redis.
+	foreignDump = regexp.MustCompile(`(?im)^[ \t]*(?:create table|drop table|insert into|replace into|insert \[\w+\]\S*) .*[(;]|\A(?-i:...EXPORT:V\d|TAPE\x00|REDIS\d{4})`)
 	// hasContent matches a line that defines or fills a table, or the roles of a PostgreSQL cluster.
 	hasContent = regexp.MustCompile(`\A\s*(?:CREATE (?:\w+ ){0,2}TABLE |CREATE ROLE |INSERT |REPLACE |COPY |<table_(?:structure|data) )`)
 

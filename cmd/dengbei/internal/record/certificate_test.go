@@ -2,6 +2,7 @@ package record
 
 import (
 	"io"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -20,5 +21,19 @@ func TestCertificateWithALocalAddressIsWarnedOf(t *testing.T) {
 		if err != nil || strings.Contains(notes.String(), address) != want {
 			t.Errorf("%s: %v, with the notes %q; want a warning: %v", address, err, &notes, want)
 		}
+	}
+}
+
+func TestCertificateThatIsPrintedOfflineSaysWhatADumpMayLack(t *testing.T) {
+	const golden = "../../../../registry/certificate/testdata/"
+	a := &cli.App{Console: &term.Console{Out: io.Discard, Err: io.Discard}}
+	out := filepath.Join(t.TempDir(), "certificate.html")
+	if err := printCertificate(a, golden+"dump/certificate.tlog-proof", golden+"policy.txt", "", out, certificate.Page{}, nil); err != nil {
+		t.Fatal(err)
+	}
+
+	const want = "可能不完整：未能检测是否完整（社保库.bak）"
+	if page, err := os.ReadFile(out); err != nil || !strings.Contains(string(page), want) {
+		t.Errorf("%v; want %q on the page", err, want)
 	}
 }
