@@ -129,11 +129,12 @@ type ImportChangeCounts struct {
 	state          protoimpl.MessageState `protogen:"open.v1"`
 	Fields         uint64                 `protobuf:"varint,1,opt,name=fields,proto3" json:"fields,omitempty"`                                       // that would get another value
 	Emptied        uint64                 `protobuf:"varint,2,opt,name=emptied,proto3" json:"emptied,omitempty"`                                     // of those, the ones that would lose it
-	Corrected      uint64                 `protobuf:"varint,3,opt,name=corrected,proto3" json:"corrected,omitempty"`                                 // of those, the ones whose present value is from a correction
+	Corrected      uint64                 `protobuf:"varint,3,opt,name=corrected,proto3" json:"corrected,omitempty"`                                 // of those, the ones whose present value is from an earlier take-over
 	ShortenedTerms uint64                 `protobuf:"varint,4,opt,name=shortened_terms,json=shortenedTerms,proto3" json:"shortened_terms,omitempty"` // items that may be due for destruction earlier
 	NewFiles       uint64                 `protobuf:"varint,5,opt,name=new_files,json=newFiles,proto3" json:"new_files,omitempty"`                   // items whose files differ
-	ReplacedScans  uint64                 `protobuf:"varint,6,opt,name=replaced_scans,json=replacedScans,proto3" json:"replaced_scans,omitempty"`    // of those, the ones with a scan that was added since their registration
+	ReplacedScans  uint64                 `protobuf:"varint,6,opt,name=replaced_scans,json=replacedScans,proto3" json:"replaced_scans,omitempty"`    // of those, the ones with a scan from an earlier take-over, and none by staff
 	Digest         string                 `protobuf:"bytes,7,opt,name=digest,proto3" json:"digest,omitempty"`                                        // hex, of which fields and which versions of the items these are
+	StaffWork      uint64                 `protobuf:"varint,8,opt,name=staff_work,json=staffWork,proto3" json:"staff_work,omitempty"`                // items that differ in a correction or a scan by staff, which stays
 	unknownFields  protoimpl.UnknownFields
 	sizeCache      protoimpl.SizeCache
 }
@@ -217,18 +218,27 @@ func (x *ImportChangeCounts) GetDigest() string {
 	return ""
 }
 
+func (x *ImportChangeCounts) GetStaffWork() uint64 {
+	if x != nil {
+		return x.StaffWork
+	}
+	return 0
+}
+
 // ImportChange is how a row and its files differed from a registered item when the plan was made.
 type ImportChange struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Item          string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"` // ID
-	Fields        []*ImportFieldChange   `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`
-	ShortensTerm  bool                   `protobuf:"varint,3,opt,name=shortens_term,json=shortensTerm,proto3" json:"shortens_term,omitempty"` // the item may be due for destruction earlier
-	Files         bool                   `protobuf:"varint,4,opt,name=files,proto3" json:"files,omitempty"`                                   // they differ
-	LastScan      string                 `protobuf:"bytes,5,opt,name=last_scan,json=lastScan,proto3" json:"last_scan,omitempty"`              // ID of the item's newest scan, which other files would replace
-	Corrections   uint32                 `protobuf:"varint,6,opt,name=corrections,proto3" json:"corrections,omitempty"`                       // that the item had
-	TradeSecret   bool                   `protobuf:"varint,7,opt,name=trade_secret,json=tradeSecret,proto3" json:"trade_secret,omitempty"`    // the item is one, or would become one
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	Item           string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`                                              // ID
+	Fields         []*ImportFieldChange   `protobuf:"bytes,2,rep,name=fields,proto3" json:"fields,omitempty"`                                          // that only the source has changed
+	ShortensTerm   bool                   `protobuf:"varint,3,opt,name=shortens_term,json=shortensTerm,proto3" json:"shortens_term,omitempty"`         // the item may be due for destruction earlier
+	Files          bool                   `protobuf:"varint,4,opt,name=files,proto3" json:"files,omitempty"`                                           // they differ
+	LastScan       string                 `protobuf:"bytes,5,opt,name=last_scan,json=lastScan,proto3" json:"last_scan,omitempty"`                      // ID of the item's newest scan, which other files would replace unless scanned_by_staff
+	Corrections    uint32                 `protobuf:"varint,6,opt,name=corrections,proto3" json:"corrections,omitempty"`                               // that the item had
+	TradeSecret    bool                   `protobuf:"varint,7,opt,name=trade_secret,json=tradeSecret,proto3" json:"trade_secret,omitempty"`            // the item is one, or would become one
+	Kept           []*ImportFieldChange   `protobuf:"bytes,8,rep,name=kept,proto3" json:"kept,omitempty"`                                              // fields that staff have corrected, which stay
+	ScannedByStaff bool                   `protobuf:"varint,9,opt,name=scanned_by_staff,json=scannedByStaff,proto3" json:"scanned_by_staff,omitempty"` // since the source last gave files; that scan stays
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ImportChange) Reset() {
@@ -310,6 +320,20 @@ func (x *ImportChange) GetTradeSecret() bool {
 	return false
 }
 
+func (x *ImportChange) GetKept() []*ImportFieldChange {
+	if x != nil {
+		return x.Kept
+	}
+	return nil
+}
+
+func (x *ImportChange) GetScannedByStaff() bool {
+	if x != nil {
+		return x.ScannedByStaff
+	}
+	return false
+}
+
 type ImportFieldChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Name          string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
@@ -317,6 +341,7 @@ type ImportFieldChange struct {
 	To            string                 `protobuf:"bytes,3,opt,name=to,proto3" json:"to,omitempty"`                // empty = its cell is empty
 	Corrected     bool                   `protobuf:"varint,4,opt,name=corrected,proto3" json:"corrected,omitempty"` // from is the result of a correction, by hand or by a take-over
 	Earlier       bool                   `protobuf:"varint,5,opt,name=earlier,proto3" json:"earlier,omitempty"`     // the item has had to before
+	Conflict      bool                   `protobuf:"varint,6,opt,name=conflict,proto3" json:"conflict,omitempty"`   // staff and the source have both changed it, so a take-over leaves the item
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -382,6 +407,13 @@ func (x *ImportFieldChange) GetCorrected() bool {
 func (x *ImportFieldChange) GetEarlier() bool {
 	if x != nil {
 		return x.Earlier
+	}
+	return false
+}
+
+func (x *ImportFieldChange) GetConflict() bool {
+	if x != nil {
+		return x.Conflict
 	}
 	return false
 }
@@ -474,7 +506,7 @@ func (x *ImportTakeOver) GetOutdated() bool {
 type ImportLeft struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Item          string                 `protobuf:"bytes,1,opt,name=item,proto3" json:"item,omitempty"`     // ID
-	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // row, code, shared, description, files, desk, unseen or earlier
+	Reason        string                 `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"` // row, code, shared, description, files, desk, unseen, earlier or conflict
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3421,7 +3453,7 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\n" +
 	"to_confirm\x18\x06 \x03(\tR\ttoConfirm\x12>\n" +
 	"\achanges\x18\xca\x02 \x01(\v2#.dengbei.node.v1.ImportChangeCountsR\achanges\x12\x1a\n" +
-	"\bonly_new\x18\xcb\x02 \x01(\bR\aonlyNew\"\xe9\x01\n" +
+	"\bonly_new\x18\xcb\x02 \x01(\bR\aonlyNew\"\x88\x02\n" +
 	"\x12ImportChangeCounts\x12\x16\n" +
 	"\x06fields\x18\x01 \x01(\x04R\x06fields\x12\x18\n" +
 	"\aemptied\x18\x02 \x01(\x04R\aemptied\x12\x1c\n" +
@@ -3429,7 +3461,9 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x0fshortened_terms\x18\x04 \x01(\x04R\x0eshortenedTerms\x12\x1b\n" +
 	"\tnew_files\x18\x05 \x01(\x04R\bnewFiles\x12%\n" +
 	"\x0ereplaced_scans\x18\x06 \x01(\x04R\rreplacedScans\x12\x16\n" +
-	"\x06digest\x18\a \x01(\tR\x06digest\"\xfb\x01\n" +
+	"\x06digest\x18\a \x01(\tR\x06digest\x12\x1d\n" +
+	"\n" +
+	"staff_work\x18\b \x01(\x04R\tstaffWork\"\xdd\x02\n" +
 	"\fImportChange\x12\x12\n" +
 	"\x04item\x18\x01 \x01(\tR\x04item\x12:\n" +
 	"\x06fields\x18\x02 \x03(\v2\".dengbei.node.v1.ImportFieldChangeR\x06fields\x12#\n" +
@@ -3437,13 +3471,16 @@ const file_node_nodepb_import_proto_rawDesc = "" +
 	"\x05files\x18\x04 \x01(\bR\x05files\x12\x1b\n" +
 	"\tlast_scan\x18\x05 \x01(\tR\blastScan\x12 \n" +
 	"\vcorrections\x18\x06 \x01(\rR\vcorrections\x12!\n" +
-	"\ftrade_secret\x18\a \x01(\bR\vtradeSecret\"\x83\x01\n" +
+	"\ftrade_secret\x18\a \x01(\bR\vtradeSecret\x126\n" +
+	"\x04kept\x18\b \x03(\v2\".dengbei.node.v1.ImportFieldChangeR\x04kept\x12(\n" +
+	"\x10scanned_by_staff\x18\t \x01(\bR\x0escannedByStaff\"\x9f\x01\n" +
 	"\x11ImportFieldChange\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04from\x18\x02 \x01(\tR\x04from\x12\x0e\n" +
 	"\x02to\x18\x03 \x01(\tR\x02to\x12\x1c\n" +
 	"\tcorrected\x18\x04 \x01(\bR\tcorrected\x12\x18\n" +
-	"\aearlier\x18\x05 \x01(\bR\aearlier\"\xce\x01\n" +
+	"\aearlier\x18\x05 \x01(\bR\aearlier\x12\x1a\n" +
+	"\bconflict\x18\x06 \x01(\bR\bconflict\"\xce\x01\n" +
 	"\x0eImportTakeOver\x12\x18\n" +
 	"\arunning\x18\x01 \x01(\bR\arunning\x12\x1c\n" +
 	"\tcorrected\x18\x02 \x01(\x04R\tcorrected\x12\x18\n" +
@@ -3812,83 +3849,84 @@ var file_node_nodepb_import_proto_goTypes = []any{
 var file_node_nodepb_import_proto_depIdxs = []int32{
 	1,  // 0: dengbei.node.v1.TakeOverRequest.changes:type_name -> dengbei.node.v1.ImportChangeCounts
 	3,  // 1: dengbei.node.v1.ImportChange.fields:type_name -> dengbei.node.v1.ImportFieldChange
-	5,  // 2: dengbei.node.v1.ImportTakeOver.first_left:type_name -> dengbei.node.v1.ImportLeft
-	15, // 3: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
-	10, // 4: dengbei.node.v1.ImportSettings.values:type_name -> dengbei.node.v1.ImportValue
-	9,  // 5: dengbei.node.v1.ImportSettings.leaves:type_name -> dengbei.node.v1.ImportLeaves
-	12, // 6: dengbei.node.v1.ImportReadings.values:type_name -> dengbei.node.v1.ImportReading
-	14, // 7: dengbei.node.v1.ImportExamples.examples:type_name -> dengbei.node.v1.ImportExample
-	17, // 8: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
-	11, // 9: dengbei.node.v1.ImportPreview.readings:type_name -> dengbei.node.v1.ImportReadings
-	15, // 10: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
-	18, // 11: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
-	44, // 12: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
-	8,  // 13: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
-	29, // 14: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
-	28, // 15: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	31, // 16: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
-	11, // 17: dengbei.node.v1.StartImportRequest.readings:type_name -> dengbei.node.v1.ImportReadings
-	28, // 18: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
-	8,  // 19: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
-	28, // 20: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
-	31, // 21: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
-	33, // 22: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
-	34, // 23: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
-	44, // 24: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
-	30, // 25: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
-	11, // 26: dengbei.node.v1.ImportStatus.readings:type_name -> dengbei.node.v1.ImportReadings
-	1,  // 27: dengbei.node.v1.ImportStatus.changes:type_name -> dengbei.node.v1.ImportChangeCounts
-	4,  // 28: dengbei.node.v1.ImportStatus.take_over:type_name -> dengbei.node.v1.ImportTakeOver
-	32, // 29: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
-	32, // 30: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
-	32, // 31: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
-	32, // 32: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
-	32, // 33: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
-	32, // 34: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
-	37, // 35: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
-	44, // 36: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
-	2,  // 37: dengbei.node.v1.ImportProblem.change:type_name -> dengbei.node.v1.ImportChange
-	42, // 38: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
-	42, // 39: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
-	6,  // 40: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
-	8,  // 41: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
-	19, // 42: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
-	24, // 43: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
-	20, // 44: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
-	35, // 45: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
-	26, // 46: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
-	27, // 47: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
-	38, // 48: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
-	39, // 49: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
-	20, // 50: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
-	20, // 51: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
-	20, // 52: dengbei.node.v1.ImportChecks.Examples:input_type -> dengbei.node.v1.ImportRequest
-	40, // 53: dengbei.node.v1.ImportChecks.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
-	20, // 54: dengbei.node.v1.ImportChecks.Records:input_type -> dengbei.node.v1.ImportRequest
-	23, // 55: dengbei.node.v1.ImportChecks.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
-	0,  // 56: dengbei.node.v1.ImportChanges.TakeOver:input_type -> dengbei.node.v1.TakeOverRequest
-	7,  // 57: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
-	16, // 58: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
-	29, // 59: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
-	25, // 60: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
-	29, // 61: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
-	36, // 62: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
-	29, // 63: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
-	29, // 64: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
-	45, // 65: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
-	29, // 66: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
-	43, // 67: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
-	21, // 68: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
-	13, // 69: dengbei.node.v1.ImportChecks.Examples:output_type -> dengbei.node.v1.ImportExamples
-	41, // 70: dengbei.node.v1.ImportChecks.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
-	22, // 71: dengbei.node.v1.ImportChecks.Records:output_type -> dengbei.node.v1.ImportRecords
-	29, // 72: dengbei.node.v1.ImportChecks.Cancel:output_type -> dengbei.node.v1.ImportStatus
-	29, // 73: dengbei.node.v1.ImportChanges.TakeOver:output_type -> dengbei.node.v1.ImportStatus
-	57, // [57:74] is the sub-list for method output_type
-	40, // [40:57] is the sub-list for method input_type
-	40, // [40:40] is the sub-list for extension type_name
-	40, // [40:40] is the sub-list for extension extendee
-	0,  // [0:40] is the sub-list for field type_name
+	3,  // 2: dengbei.node.v1.ImportChange.kept:type_name -> dengbei.node.v1.ImportFieldChange
+	5,  // 3: dengbei.node.v1.ImportTakeOver.first_left:type_name -> dengbei.node.v1.ImportLeft
+	15, // 4: dengbei.node.v1.ImportSettings.columns:type_name -> dengbei.node.v1.ImportColumn
+	10, // 5: dengbei.node.v1.ImportSettings.values:type_name -> dengbei.node.v1.ImportValue
+	9,  // 6: dengbei.node.v1.ImportSettings.leaves:type_name -> dengbei.node.v1.ImportLeaves
+	12, // 7: dengbei.node.v1.ImportReadings.values:type_name -> dengbei.node.v1.ImportReading
+	14, // 8: dengbei.node.v1.ImportExamples.examples:type_name -> dengbei.node.v1.ImportExample
+	17, // 9: dengbei.node.v1.ImportPreview.sheets:type_name -> dengbei.node.v1.ImportSheet
+	11, // 10: dengbei.node.v1.ImportPreview.readings:type_name -> dengbei.node.v1.ImportReadings
+	15, // 11: dengbei.node.v1.ImportSheet.columns:type_name -> dengbei.node.v1.ImportColumn
+	18, // 12: dengbei.node.v1.ImportSheet.samples:type_name -> dengbei.node.v1.ImportSample
+	44, // 13: dengbei.node.v1.ImportSheet.unread:type_name -> dengbei.node.v1.MessagePart
+	8,  // 14: dengbei.node.v1.PlanImportRequest.settings:type_name -> dengbei.node.v1.ImportSettings
+	29, // 15: dengbei.node.v1.ListImportsReply.imports:type_name -> dengbei.node.v1.ImportStatus
+	28, // 16: dengbei.node.v1.StartImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	31, // 17: dengbei.node.v1.StartImportRequest.sums:type_name -> dengbei.node.v1.ImportSums
+	11, // 18: dengbei.node.v1.StartImportRequest.readings:type_name -> dengbei.node.v1.ImportReadings
+	28, // 19: dengbei.node.v1.LimitImportRequest.limits:type_name -> dengbei.node.v1.ImportLimits
+	8,  // 20: dengbei.node.v1.ImportStatus.settings:type_name -> dengbei.node.v1.ImportSettings
+	28, // 21: dengbei.node.v1.ImportStatus.limits:type_name -> dengbei.node.v1.ImportLimits
+	31, // 22: dengbei.node.v1.ImportStatus.sums:type_name -> dengbei.node.v1.ImportSums
+	33, // 23: dengbei.node.v1.ImportStatus.groups:type_name -> dengbei.node.v1.ImportGroup
+	34, // 24: dengbei.node.v1.ImportStatus.problems:type_name -> dengbei.node.v1.ImportProblemCount
+	44, // 25: dengbei.node.v1.ImportStatus.why_parts:type_name -> dengbei.node.v1.MessagePart
+	30, // 26: dengbei.node.v1.ImportStatus.rule:type_name -> dengbei.node.v1.ImportRule
+	11, // 27: dengbei.node.v1.ImportStatus.readings:type_name -> dengbei.node.v1.ImportReadings
+	1,  // 28: dengbei.node.v1.ImportStatus.changes:type_name -> dengbei.node.v1.ImportChangeCounts
+	4,  // 29: dengbei.node.v1.ImportStatus.take_over:type_name -> dengbei.node.v1.ImportTakeOver
+	32, // 30: dengbei.node.v1.ImportSums.total:type_name -> dengbei.node.v1.ImportCount
+	32, // 31: dengbei.node.v1.ImportSums.registered:type_name -> dengbei.node.v1.ImportCount
+	32, // 32: dengbei.node.v1.ImportSums.waiting:type_name -> dengbei.node.v1.ImportCount
+	32, // 33: dengbei.node.v1.ImportSums.set_aside:type_name -> dengbei.node.v1.ImportCount
+	32, // 34: dengbei.node.v1.ImportSums.missing:type_name -> dengbei.node.v1.ImportCount
+	32, // 35: dengbei.node.v1.ImportGroup.count:type_name -> dengbei.node.v1.ImportCount
+	37, // 36: dengbei.node.v1.ListImportProblemsReply.problems:type_name -> dengbei.node.v1.ImportProblem
+	44, // 37: dengbei.node.v1.ImportProblem.detail_parts:type_name -> dengbei.node.v1.MessagePart
+	2,  // 38: dengbei.node.v1.ImportProblem.change:type_name -> dengbei.node.v1.ImportChange
+	42, // 39: dengbei.node.v1.AnswerImportRequest.kept_out:type_name -> dengbei.node.v1.KeptOut
+	42, // 40: dengbei.node.v1.KeptOutReply.kept_out:type_name -> dengbei.node.v1.KeptOut
+	6,  // 41: dengbei.node.v1.Imports.Browse:input_type -> dengbei.node.v1.BrowseImportRequest
+	8,  // 42: dengbei.node.v1.Imports.Preview:input_type -> dengbei.node.v1.ImportSettings
+	19, // 43: dengbei.node.v1.Imports.Plan:input_type -> dengbei.node.v1.PlanImportRequest
+	24, // 44: dengbei.node.v1.Imports.List:input_type -> dengbei.node.v1.ListImportsRequest
+	20, // 45: dengbei.node.v1.Imports.Show:input_type -> dengbei.node.v1.ImportRequest
+	35, // 46: dengbei.node.v1.Imports.Problems:input_type -> dengbei.node.v1.ListImportProblemsRequest
+	26, // 47: dengbei.node.v1.Imports.Start:input_type -> dengbei.node.v1.StartImportRequest
+	27, // 48: dengbei.node.v1.Imports.Limit:input_type -> dengbei.node.v1.LimitImportRequest
+	38, // 49: dengbei.node.v1.Imports.Page:input_type -> dengbei.node.v1.ImportPageRequest
+	39, // 50: dengbei.node.v1.Imports.Answer:input_type -> dengbei.node.v1.AnswerImportRequest
+	20, // 51: dengbei.node.v1.Imports.Report:input_type -> dengbei.node.v1.ImportRequest
+	20, // 52: dengbei.node.v1.Imports.Discard:input_type -> dengbei.node.v1.ImportRequest
+	20, // 53: dengbei.node.v1.ImportChecks.Examples:input_type -> dengbei.node.v1.ImportRequest
+	40, // 54: dengbei.node.v1.ImportChecks.KeptOut:input_type -> dengbei.node.v1.KeptOutRequest
+	20, // 55: dengbei.node.v1.ImportChecks.Records:input_type -> dengbei.node.v1.ImportRequest
+	23, // 56: dengbei.node.v1.ImportChecks.Cancel:input_type -> dengbei.node.v1.CancelImportRequest
+	0,  // 57: dengbei.node.v1.ImportChanges.TakeOver:input_type -> dengbei.node.v1.TakeOverRequest
+	7,  // 58: dengbei.node.v1.Imports.Browse:output_type -> dengbei.node.v1.ImportFolder
+	16, // 59: dengbei.node.v1.Imports.Preview:output_type -> dengbei.node.v1.ImportPreview
+	29, // 60: dengbei.node.v1.Imports.Plan:output_type -> dengbei.node.v1.ImportStatus
+	25, // 61: dengbei.node.v1.Imports.List:output_type -> dengbei.node.v1.ListImportsReply
+	29, // 62: dengbei.node.v1.Imports.Show:output_type -> dengbei.node.v1.ImportStatus
+	36, // 63: dengbei.node.v1.Imports.Problems:output_type -> dengbei.node.v1.ListImportProblemsReply
+	29, // 64: dengbei.node.v1.Imports.Start:output_type -> dengbei.node.v1.ImportStatus
+	29, // 65: dengbei.node.v1.Imports.Limit:output_type -> dengbei.node.v1.ImportStatus
+	45, // 66: dengbei.node.v1.Imports.Page:output_type -> dengbei.node.v1.FilePageReply
+	29, // 67: dengbei.node.v1.Imports.Answer:output_type -> dengbei.node.v1.ImportStatus
+	43, // 68: dengbei.node.v1.Imports.Report:output_type -> dengbei.node.v1.ImportReport
+	21, // 69: dengbei.node.v1.Imports.Discard:output_type -> dengbei.node.v1.DiscardImportReply
+	13, // 70: dengbei.node.v1.ImportChecks.Examples:output_type -> dengbei.node.v1.ImportExamples
+	41, // 71: dengbei.node.v1.ImportChecks.KeptOut:output_type -> dengbei.node.v1.KeptOutReply
+	22, // 72: dengbei.node.v1.ImportChecks.Records:output_type -> dengbei.node.v1.ImportRecords
+	29, // 73: dengbei.node.v1.ImportChecks.Cancel:output_type -> dengbei.node.v1.ImportStatus
+	29, // 74: dengbei.node.v1.ImportChanges.TakeOver:output_type -> dengbei.node.v1.ImportStatus
+	58, // [58:75] is the sub-list for method output_type
+	41, // [41:58] is the sub-list for method input_type
+	41, // [41:41] is the sub-list for extension type_name
+	41, // [41:41] is the sub-list for extension extendee
+	0,  // [0:41] is the sub-list for field type_name
 }
 
 func init() { file_node_nodepb_import_proto_init() }
