@@ -151,7 +151,7 @@ func TestChangedItemsAreTakenOverInOneStep(t *testing.T) {
 	h.takeOver("0/0 description")
 }
 
-func TestAnOldRowUndoesACorrectionOnlyIfOfficersSeeThat(t *testing.T) {
+func TestAnOldRowUndoesNoCorrection(t *testing.T) {
 	fixture.Slow(t)
 	t.Parallel()
 	h := importedHoldings(t, 3)
@@ -166,13 +166,14 @@ func TestAnOldRowUndoesACorrectionOnlyIfOfficersSeeThat(t *testing.T) {
 	correct(3, "档号", holdingCode(9))
 	h.plan(h.id)
 	h.want("planned 0/0/3/0 changed:2 changed:3 changed:4")
-	h.wantCause(2, "“手工更正” → “目录更正”", "replaces the correction of 题名")
+	h.wantCause(2, "“手工更正” → “目录更正”", "staff's correction stays")
+	h.wantChanges("0 0 0 0 0 0")
 	h.wantAgreement()
 
 	h.rows[1] = strings.Replace(h.rows[1], "示例县人民政府", "示例县档案局", 1)
 	h.row(3, "占用旧档号的另一件", "无")
 	h.plan(h.id)
-	h.takeOverNew("1/0 earlier earlier code")
+	h.takeOver("1/0 code")
 	h.wantTitle(1, "手工更正")
 	h.wantTitle(3, "题名3号")
 
@@ -183,9 +184,9 @@ func TestAnOldRowUndoesACorrectionOnlyIfOfficersSeeThat(t *testing.T) {
 	h.row(2, "题名2号", "无")
 	h.forget("")
 	h.plan("")
-	h.takeOver("3/1")
-	h.wantTitle(1, "目录更正")
-	h.want("planned 3/0/0/0")
+	h.takeOver("1/1")
+	h.wantTitle(1, "手工更正")
+	h.want("planned 1/0/2/0 changed:2 changed:3")
 	h.wantOnce(1, 2, 9)
 }
 
@@ -228,9 +229,11 @@ func TestATakeOverChangesOnlyWhatTheTableSays(t *testing.T) {
 	h.takeOverNew("0/0 earlier")
 	correctByHand(t, h.Centre, item.ID{Record: h.recordOfFirst().GetNumber(), Ordinal: 1}, "题名", "方案之后的更正")
 	h.takeOver("0/0 unseen")
-	h.wantChanges("3 0 3 0 1 1")
+	h.wantChanges("2 0 2 0 1 1")
 	h.takeOver("1/1")
-	planRow(",人名,保管期限", ",欧阳某,永久")
+	h.wantTitle(1, "方案之后的更正")
+	h.put("目录.csv", "档号,题名,人名,保管期限\n"+holdingCode(1)+",方案之后的更正,欧阳某,永久\n")
+	h.plan(h.id)
 	h.want("planned 1/0/0/0")
 }
 

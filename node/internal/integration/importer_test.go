@@ -41,6 +41,7 @@ type holdings struct {
 
 	free      atomic.Int64
 	failAudit atomic.Bool
+	meanwhile func() // if set, runs after a take-over has prepared its corrections
 }
 
 func holdingCode(n int) string { return fmt.Sprintf("J001-WS·1990-Y-%04d", n) }
@@ -92,7 +93,7 @@ func (h *holdings) restart() {
 	s, err := importer.Open(importer.Config{
 		Node: h.Config, Log: h.Log, Incidents: h.Incidents, Keys: h.Keys, Accounts: h.Accounts, Ledger: h.Ledger, Losses: h.Losses,
 		Repositories: h.Repos, Lists: h.Lists, Units: h.Units, Ingest: h.Ingest, Exclusions: h.Exclusions, Viewer: h.Viewer, Restricted: h.Rollback.Restricted,
-		Records: h.Records, Search: h.Search, Scans: h.Rescan, Correct: h.CorrectImported, CarryOver: h.CarryOver,
+		Records: h.Records, Search: h.Search, Scans: h.Rescan, Correct: h.correctImported, CarryOver: h.CarryOver,
 		FreeBytes: func() (int64, error) { return h.free.Load(), nil }, RoomBytes: h.VolumeSet.RoomForOwn,
 		Audit: func(e logbook.Entry) error {
 			if h.failAudit.Load() {
@@ -103,6 +104,13 @@ func (h *holdings) restart() {
 	})
 	must(h.t, err)
 	h.imports, h.Imports = importer.Server{Service: s}, s
+}
+
+func (h *holdings) correctImported(ctx context.Context, reason string, officers []string, all []importer.Correction) (importer.Uncorrected, error) {
+	if h.meanwhile != nil {
+		h.meanwhile()
+	}
+	return h.CorrectImported(ctx, reason, officers, all)
 }
 
 // forget restarts without the files of the imports, or with an earlier copy of them.

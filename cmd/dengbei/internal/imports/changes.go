@@ -15,13 +15,14 @@ type changeCountsView struct {
 	ShortenedTerms uint64 `json:"shortened_terms"`
 	NewFiles       uint64 `json:"new_files"`
 	ReplacedScans  uint64 `json:"replaced_scans"`
+	StaffWork      uint64 `json:"staff_work"`
 }
 
 func changeCountsOf(x *nodepb.ImportChangeCounts) *changeCountsView {
 	if x == nil {
 		return nil
 	}
-	return &changeCountsView{x.GetFields(), x.GetEmptied(), x.GetCorrected(), x.GetShortenedTerms(), x.GetNewFiles(), x.GetReplacedScans()}
+	return &changeCountsView{x.GetFields(), x.GetEmptied(), x.GetCorrected(), x.GetShortenedTerms(), x.GetNewFiles(), x.GetReplacedScans(), x.GetStaffWork()}
 }
 
 func (v *changeCountsView) text(w io.Writer) {
@@ -29,6 +30,9 @@ func (v *changeCountsView) text(w io.Writer) {
 		v.Fields, v.Emptied, v.Corrected, v.ShortenedTerms)
 	if v.NewFiles > 0 {
 		fmt.Fprintf(w, "items with other files: %d; in %d these would replace a scan that was added later\n", v.NewFiles, v.ReplacedScans)
+	}
+	if v.StaffWork > 0 {
+		fmt.Fprintf(w, "items that keep a correction or scan by staff: %d\n", v.StaffWork)
 	}
 }
 
@@ -38,6 +42,8 @@ type changeView struct {
 	ShortensTerm bool              `json:"shortens_term"`
 	Files        bool              `json:"files"`
 	ReplacedScan string            `json:"replaced_scan,omitempty"`
+	Kept         []fieldChangeView `json:"kept,omitempty"`
+	KeptScan     string            `json:"kept_scan,omitempty"`
 }
 
 type fieldChangeView struct {
@@ -46,6 +52,7 @@ type fieldChangeView struct {
 	To        string `json:"to"`
 	Corrected bool   `json:"corrected"`
 	Earlier   bool   `json:"earlier"`
+	Conflict  bool   `json:"conflict,omitempty"`
 }
 
 func changeOf(x *nodepb.ImportChange) *changeView {
@@ -55,12 +62,22 @@ func changeOf(x *nodepb.ImportChange) *changeView {
 
 	v := &changeView{Item: x.GetItem(), Fields: []fieldChangeView{}, ShortensTerm: x.GetShortensTerm(), Files: x.GetFiles()}
 	for _, f := range x.GetFields() {
-		v.Fields = append(v.Fields, fieldChangeView{f.GetName(), f.GetFrom(), f.GetTo(), f.GetCorrected(), f.GetEarlier()})
+		v.Fields = append(v.Fields, fieldChangeOf(f))
 	}
-	if v.Files {
+	for _, f := range x.GetKept() {
+		v.Kept = append(v.Kept, fieldChangeOf(f))
+	}
+
+	if v.Files && x.GetScannedByStaff() {
+		v.KeptScan = x.GetLastScan()
+	} else if v.Files {
 		v.ReplacedScan = x.GetLastScan()
 	}
 	return v
+}
+
+func fieldChangeOf(f *nodepb.ImportFieldChange) fieldChangeView {
+	return fieldChangeView{f.GetName(), f.GetFrom(), f.GetTo(), f.GetCorrected(), f.GetEarlier(), f.GetConflict()}
 }
 
 func (v *changeView) text(w io.Writer) {
@@ -73,7 +90,17 @@ func (v *changeView) text(w io.Writer) {
 		}
 		fmt.Fprintf(w, "    %s: “%s” → “%s”%s\n", term.Safe(f.Name), term.Safe(f.From), term.Safe(f.To), note)
 	}
+	for _, f := range v.Kept {
+		note := "staff's correction stays"
+		if f.Conflict {
+			note = "staff and the source have both changed it, so the item is left to an officer"
+		}
+		fmt.Fprintf(w, "    %s: “%s”, in the source “%s” (%s)\n", term.Safe(f.Name), term.Safe(f.From), term.Safe(f.To), note)
+	}
 
+	if v.KeptScan != "" {
+		fmt.Fprintf(w, "    staff's scan %s stays; if the source's files have changed too, the item is left to an officer\n", v.KeptScan)
+	}
 	if v.ShortensTerm {
 		fmt.Fprintln(w, "    it may be due for destruction earlier")
 	}

@@ -20,7 +20,7 @@ func takeOverCommand(a *cli.App) *cobra.Command {
 		Use: "take-over ID", Short: "take over the items that have changed in the source; needs a second officer",
 		Long: `Register what the plan lists as changed, once a second officer has approved: rows as corrections (更正著录), and files as new scans.
 A column that the catalogue lacks changes nothing, and an empty cell empties its field. "dengbei import problems ID --kind changed" has all
-old and new values, and marks those that would undo a correction.
+old and new values. Staff's corrections and scans stay; an item in which the source has changed the same field, or the files, is left and named.
 The items keep their IDs and their old files. This runs in the background, and a new plan follows; "dengbei import show ID" has the result.`,
 	}, func(ctx context.Context, c *rpc.Client, s *nodepb.ImportStatus) (err error) {
 		req := &nodepb.TakeOverRequest{Id: s.GetId(), Name: s.GetSettings().GetName(), Plan: s.GetPlan(), Reason: reason, ToConfirm: s.GetToConfirm()}
@@ -45,7 +45,7 @@ The items keep their IDs and their old files. This runs in the background, and a
 		return printStatus(ctx, a, c, s, false)
 	})
 	cmd.Flags().StringVar(&reason, "reason", "", "the `REASON` (required)")
-	cmd.Flags().BoolVar(&onlyNew, "only-new", false, "leave out values and files that an item has had before, so that an old catalogue undoes no correction")
+	cmd.Flags().BoolVar(&onlyNew, "only-new", false, "leave out values and files that an item has had before, so that an old catalogue undoes no earlier take-over")
 	return cmd
 }
 

@@ -59,9 +59,13 @@ func (s *Service) countChanges(plan *importplan.Plan) (*nodepb.ImportChangeCount
 		c := reader.open(p)
 		found = true
 		fmt.Fprintln(sum, p.GetItem(), c.GetItem(), c.GetCorrections(), c.GetLastScan(), c.GetFiles())
+		count(&n.StaffWork, len(c.GetKept()) > 0 || keepsScan(c))
+		if importplan.HasConflict(c.GetKept()) { // nothing of it is taken over
+			return
+		}
 		count(&n.ShortenedTerms, c.GetShortensTerm())
 		count(&n.NewFiles, c.GetFiles())
-		count(&n.ReplacedScans, c.GetFiles() && c.GetLastScan() != "")
+		count(&n.ReplacedScans, replacesScan(c))
 
 		for _, f := range c.GetFields() {
 			fmt.Fprintf(sum, "%q\n", f.GetName())
@@ -75,6 +79,12 @@ func (s *Service) countChanges(plan *importplan.Plan) (*nodepb.ImportChangeCount
 	}
 	n.Digest = fmt.Sprintf("%x", sum.Sum(nil)[:16])
 	return n, nil
+}
+
+func keepsScan(c *nodepb.ImportChange) bool { return c.GetFiles() && c.GetScannedByStaff() }
+
+func replacesScan(c *nodepb.ImportChange) bool {
+	return c.GetFiles() && c.GetLastScan() != "" && !c.GetScannedByStaff()
 }
 
 // changedItem returns the item of a change as it is now, or nil if it is gone, blocked or withheld.
@@ -139,9 +149,19 @@ const maxValueBytes = 600
 // withValues returns a message, and after it a change in words.
 func withValues(first *message.Message, c *nodepb.ImportChange) *message.Message {
 	shown := func(value string) string { return certificate.Printable(clip.Bytes(value, maxValueBytes)) }
-	var values, corrected []string
+	both := func(f *nodepb.ImportFieldChange) string {
+		return fmt.Sprintf("%s “%s” → “%s”", shown(f.GetName()), shown(f.GetFrom()), shown(f.GetTo()))
+	}
+	var values, corrected, kept, conflicts []string
+	for _, f := range c.GetKept() {
+		if f.GetConflict() {
+			conflicts = append(conflicts, both(f))
+		} else {
+			kept = append(kept, both(f))
+		}
+	}
 	for _, f := range c.GetFields() {
-		values = append(values, fmt.Sprintf("%s “%s” → “%s”", shown(f.GetName()), shown(f.GetFrom()), shown(f.GetTo())))
+		values = append(values, both(f))
 		if f.GetCorrected() {
 			corrected = append(corrected, shown(f.GetName()))
 		}
@@ -156,7 +176,10 @@ func withValues(first *message.Message, c *nodepb.ImportChange) *message.Message
 	note(len(values) > 0, message.New("imports.change_values", "value", strings.Join(values, "、")))
 	note(len(corrected) > 0, message.New("imports.change_corrected", "value", strings.Join(corrected, "、")))
 	note(c.GetShortensTerm(), message.New("imports.change_term"))
-	note(c.GetFiles() && c.GetLastScan() != "", message.New("imports.change_scan", "item", c.GetLastScan()))
+	note(replacesScan(c), message.New("imports.change_scan", "item", c.GetLastScan()))
+	note(len(kept) > 0, message.New("imports.change_kept", "value", strings.Join(kept, "、")))
+	note(len(conflicts) > 0, message.New("imports.change_conflict", "value", strings.Join(conflicts, "、")))
+	note(keepsScan(c), message.New("imports.change_scan_kept", "item", c.GetLastScan()))
 	return message.Of(whole)
 }
 

@@ -21,12 +21,19 @@ import (
 
 // Correction is the whole new metadata of an item.
 type Correction struct {
-	ID       item.ID
-	Metadata []item.Element
+	ID        item.ID
+	Metadata  []item.Element
+	Revisions int // that the item had when these were made from its description
 }
 
-// Corrector registers corrections together, and returns the items whose new description it has refused.
-type Corrector func(ctx context.Context, reason string, officers []string, all []Correction) (refused map[item.ID]bool, _ error)
+// Corrector registers corrections together, as changes of an import's source.
+type Corrector func(ctx context.Context, reason string, officers []string, all []Correction) (Uncorrected, error)
+
+// Uncorrected are the items that a [Corrector] has left as they are.
+type Uncorrected struct {
+	Refused   map[item.ID]bool // for their new description
+	Overtaken map[item.ID]bool // by another correction
+}
 
 // These bound one registration. A record of scans is inspected again in halves if one of them has a fault.
 const (
@@ -58,8 +65,18 @@ func (r *revision) correctAll(ctx context.Context, byRecord [][]*importplan.Chan
 			return err
 		}
 		for _, c := range ofRecord {
-			if v := list.VersionsAt(c.ID.Ordinal); v != nil && r.chooseFields(c, v) {
-				changes, corrections = append(changes, c), append(corrections, Correction{c.ID, c.AppliedTo(v.Now.Metadata)})
+			v := list.VersionsAt(c.ID.Ordinal)
+			if v == nil {
+				continue
+			}
+			if v.ScannedByStaff && len(c.Fields) > 0 { // if its files are left, so is its row, which may count their pages
+				if _, err := r.newFiles(ctx, c, v); err != nil {
+					return err
+				}
+			}
+			if r.chooseFields(c, v) {
+				changes = append(changes, c)
+				corrections = append(corrections, Correction{c.ID, c.AppliedTo(v.Now.Metadata), len(v.Now.Revisions())})
 			}
 		}
 		if len(changes) == 0 || len(changes) < maxCorrections && i < len(byRecord)-1 {
@@ -69,16 +86,20 @@ func (r *revision) correctAll(ctx context.Context, byRecord [][]*importplan.Chan
 		if err := r.holdChanged(ctx, changes, call.AccountOf(r.word.By)); err != nil {
 			return err
 		}
-		refused, err := r.c.Correct(ctx, r.word.Reason, []string{call.AccountOf(r.word.By), call.AccountOf(r.word.Second)}, corrections)
+		left, err := r.c.Correct(ctx, r.word.Reason, []string{call.AccountOf(r.word.By), call.AccountOf(r.word.Second)}, corrections)
 		if err != nil {
 			return err
 		}
 		for _, c := range changes {
-			if refused[c.ID] {
+			switch {
+			case left.Overtaken[c.ID]:
+				c.Left = importplan.LeftUnseen
+			case left.Refused[c.ID]:
 				c.Left = importplan.LeftDescription
+			default:
+				r.word.Corrected++
 			}
 		}
-		r.word.Corrected += len(changes) - len(refused)
 		if err := r.save(ctx); err != nil {
 			return err
 		}
@@ -127,7 +148,7 @@ func (r *revision) scanAll(ctx context.Context, changes []*importplan.Change) er
 			r.word.leave(c.ID, why)
 		}
 		if len(found) > 0 {
-			scans = append(scans, rescan.Scan{Ordinal: c.ID.Ordinal, Replaces: true, Files: found})
+			scans = append(scans, rescan.Scan{Ordinal: c.ID.Ordinal, Replaces: true, Files: found, Follows: c.Listed.GetLastScan()})
 		}
 		for _, f := range found {
 			files, sizeBytes = files+1, sizeBytes+f.SizeBytes
@@ -143,12 +164,13 @@ func (r *revision) scanAll(ctx context.Context, changes []*importplan.Change) er
 	return ctx.Err()
 }
 
-// newFiles returns the hashed files of a change, unless the item has them or the change is left. Unchanged files are among them, so
-// that the scan is the whole item; a repository stores their bytes once.
+// newFiles returns the hashed files of a change, unless the item has them, keeps a scan by staff, or the change is left.
+// Unchanged files are among them, so that the scan is the whole item; a repository stores their bytes once.
 func (r *revision) newFiles(ctx context.Context, c *importplan.Change, v *itemlist.Versions) (files []intake.File, _ error) {
 	if c.Left != "" || !c.Listed.GetFiles() || len(c.Files) == 0 || v == nil {
 		return nil, nil
 	}
+	var digests []string
 	for _, planned := range c.Files {
 		pair := digest.NewPair()
 		modTime, err := (&pacer{t: r.t, anyTime: true}).read(ctx, r.source, planned, pair)
@@ -161,13 +183,20 @@ func (r *revision) newFiles(ctx context.Context, c *importplan.Change, v *itemli
 
 		f := intake.File{Path: planned.Path, SizeBytes: planned.SizeBytes, ModTime: modTime}
 		f.SHA256, f.SM3 = pair.Sums()
-		files = append(files, f)
+		files, digests = append(files, f), append(digests, f.SHA256.Hex())
 	}
 
 	same := func(a intake.File, b item.File) bool { return a.Path == b.Path && a.SHA256.Hex() == b.SHA256 }
 	areThese := func(had []item.File) bool { return slices.EqualFunc(files, had, same) }
+	verdict := importplan.FilesAgree
+	if v.ScannedByStaff {
+		verdict = importplan.JudgeFiles(v, digests)
+	}
+
 	switch {
-	case areThese(v.NewestFiles()):
+	case areThese(v.NewestFiles()), verdict == importplan.FilesStay:
+	case verdict == importplan.FilesConflict:
+		c.Left = importplan.LeftConflict
 	case !r.word.Earlier && slices.ContainsFunc(v.Files, areThese):
 		c.Left = importplan.LeftEarlier
 	case v.LastScan != c.Listed.GetLastScan():
@@ -191,13 +220,16 @@ func (r *revision) register(ctx context.Context, number string, scans []rescan.S
 		return (&pacer{t: r.t, anyTime: true}).open(ctx, r.source, importplan.File{Path: path, SizeBytes: sizes[path]})
 	}
 
-	outcomes, err := r.c.Scans.Register(ctx, rescan.Batch{Record: number, Scans: scans, Reason: r.word.Reason, By: r.word.By, Open: open}, r.word.Second)
+	batch := rescan.Batch{Record: number, Scans: scans, Reason: r.word.Reason, By: r.word.By, FromSource: true, Open: open}
+	outcomes, err := r.c.Scans.Register(ctx, batch, r.word.Second)
 	for i, outcome := range outcomes {
 		switch id := (item.ID{Record: number, Ordinal: scans[i].Ordinal}); outcome {
 		case rescan.Registered:
 			r.word.Scanned++
 		case rescan.AtDesk:
 			r.word.leave(id, importplan.LeftDesk)
+		case rescan.Overtaken:
+			r.word.leave(id, importplan.LeftUnseen)
 		default:
 			r.word.leave(id, importplan.LeftFiles)
 		}

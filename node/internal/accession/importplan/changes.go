@@ -21,6 +21,7 @@ const (
 	LeftDesk        = "desk"
 	LeftUnseen      = "unseen"
 	LeftEarlier     = "earlier"
+	LeftConflict    = "conflict"
 )
 
 // Change is what the source has of a registered item.
@@ -29,7 +30,7 @@ type Change struct {
 	Left string // why it cannot be taken over
 	Kept string // why a part of it is not
 
-	Fields   []*nodepb.ImportFieldChange // that have new values, or have lost theirs
+	Fields   []*nodepb.ImportFieldChange // that the source has given new values, or emptied
 	Elements []item.Element              // the values of those and other fields
 	Files    []File                      // all of them
 
@@ -81,6 +82,7 @@ func (b *builder) describeChange(c *Change, d *draft, v *itemlist.Versions) erro
 	fields := slices.DeleteFunc(fieldChanges(v, metadata), followsFiles)
 	field := func(name string) *nodepb.ImportFieldChange { return fieldNamed(fields, name) }
 	mayBeAnother := slices.ContainsFunc(fields, func(f *nodepb.ImportFieldChange) bool { return !f.GetEarlier() }) || !d.hasFilesOf(v)
+	ofSource, ofStaff := splitFields(v, fields)
 	switch {
 	case field(fieldCode).GetEarlier() && mayBeAnother: // the catalogue may have given its old code to another item
 		c.Left = LeftCode
@@ -90,19 +92,21 @@ func (b *builder) describeChange(c *Change, d *draft, v *itemlist.Versions) erro
 		c.Left = LeftRow
 	case itemlist.HasLostCorrection(v.Now):
 		c.Left = LeftDescription
+	case HasConflict(ofStaff):
+		c.Left = LeftConflict
 	}
 	if c.Left != "" {
 		return nil
 	}
 
-	c.Fields = fields
+	c.Fields = ofSource
 	for _, e := range metadata {
 		c.Elements = append(c.Elements, item.Element(e))
 	}
 
 	// No take-over lifts a label. A row that only lags behind the correction of one still gives the rest.
 	if c.LiftsLabel(v.Now) {
-		c.Kept, c.Fields = LeftDescription, slices.DeleteFunc(fields, func(f *nodepb.ImportFieldChange) bool {
+		c.Kept, c.Fields = LeftDescription, slices.DeleteFunc(ofSource, func(f *nodepb.ImportFieldChange) bool {
 			return f.GetEarlier() && (f.GetName() == fieldLevel || f.GetName() == fieldTradeSecret)
 		})
 	}

@@ -102,7 +102,7 @@ func (b *builder) differences(d *draft, v *itemlist.Versions) (change *nodepb.Im
 			return nil, nil, err
 		}
 		change = changeOf(item.ID{Record: d.known.Record, Ordinal: d.known.Ordinal}, v, d.merged(v))
-		for _, f := range change.GetFields() {
+		for _, f := range slices.Concat(change.GetFields(), change.GetKept()) {
 			fields = append(fields, f.GetName())
 		}
 		change.Fields = slices.DeleteFunc(change.Fields, followsFiles)

@@ -99,20 +99,20 @@ func historyOf(v *itemlist.Versions, name, value string) (corrected, had bool) {
 	return corrected, had || corrected && joinedValue(elementsOf(v.First), name) == value
 }
 
-// redescribed returns an item with other metadata.
-func redescribed(v *itemlist.Versions, metadata []intake.Element) *item.Item {
-	elements := make([]item.Element, len(metadata))
-	for i, e := range metadata {
-		elements[i] = item.Element(e)
-	}
-	return itemlist.Redescribe(nil, v.Now, elements)
-}
-
 // changeOf compares an item's description with some metadata.
 func changeOf(id item.ID, v *itemlist.Versions, metadata []intake.Element) *nodepb.ImportChange {
-	next := redescribed(v, metadata)
+	ofSource, ofStaff := splitFields(v, fieldChanges(v, metadata))
+	taken := Change{Fields: ofSource}
+	for _, e := range metadata {
+		taken.Elements = append(taken.Elements, item.Element(e))
+	}
+	next := itemlist.Redescribe(nil, v.Now, taken.AppliedTo(v.Now.Metadata))
+
+	// The list shows the source's value of a kept field too, so the source's label protects it.
+	stated := itemlist.Redescribe(nil, v.Now, taken.Elements)
 	return &nodepb.ImportChange{
-		Item: id.String(), Fields: fieldChanges(v, metadata), ShortensTerm: itemlist.MayEndEarlier(next, itemlist.LastKnown(v.Now)),
-		LastScan: v.LastScan, Corrections: uint32(len(v.Now.Revisions())), TradeSecret: v.Now.TradeSecret || next.TradeSecret,
+		Item: id.String(), Fields: ofSource, Kept: ofStaff, ShortensTerm: itemlist.MayEndEarlier(next, itemlist.LastKnown(v.Now)),
+		LastScan: v.LastScan, ScannedByStaff: v.ScannedByStaff, Corrections: uint32(len(v.Now.Revisions())),
+		TradeSecret: v.Now.TradeSecret || stated.TradeSecret,
 	}
 }

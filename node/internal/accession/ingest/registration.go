@@ -139,6 +139,10 @@ func (d *Pipeline) batchOf(ctx context.Context, due []intake.Summary) (class str
 			d.Fault(ctx, s.ID, err)
 			continue
 		}
+		// Whether another scan has overtaken such a one is checked before its snapshot, so none may be registered with it.
+		if alone = alone || recordinfo.Follows(sub) != ""; alone && len(ready) > 0 {
+			continue
+		}
 		c := sub.Class
 		if c == "" {
 			c = storage.DefaultClass
@@ -299,6 +303,9 @@ func (d *Pipeline) snapshotFailed(ctx context.Context, class string, ready []Acc
 	return ctx.Err()
 }
 
+// ReasonOvertaken is the item of the reason with which scans are returned for [recordinfo.ErrOvertaken].
+const ReasonOvertaken = "OVERTAKEN"
+
 // Fault deals with a submission that failed by itself: it is returned if its own bytes are the reason, and else stands back.
 func (d *Pipeline) Fault(ctx context.Context, id digest.Digest, cause error) {
 	if isNoAmendment(cause) {
@@ -324,6 +331,12 @@ func (d *Pipeline) Fault(ctx context.Context, id digest.Digest, cause error) {
 	if errors.Is(cause, errSealedToThief) || errors.Is(cause, errSealedToLostKey) {
 		reason := intake.Reason{Item: "SEALED", Record: -1, Text: cause.Error(), Way: message.New("submission.as_new").Text}
 		if d.TurnBack(id, "system", reason) == nil {
+			return
+		}
+	}
+	if errors.Is(cause, recordinfo.ErrOvertaken) {
+		const text = "这一件在此期间另有新扫描件，为免将其替换，请重新生成导入方案 The item has got another scan meanwhile, which this would replace: plan the import again"
+		if d.TurnBack(id, "system", intake.Reason{Item: ReasonOvertaken, Record: -1, Text: text}) == nil {
 			return
 		}
 	}

@@ -50,6 +50,9 @@ func (d *Pipeline) Prepare(ctx context.Context, own *storage.Repository, a *Acce
 	case !errors.Is(err, registry.ErrNotFound):
 		return nil, err
 	}
+	if err := recordinfo.NotOvertaken(state, a.Sub); err != nil {
+		return nil, err
+	}
 	recipients, err := keyring.Readers(state, d.cfg.Centre)
 	if err != nil {
 		return nil, err

@@ -28,9 +28,8 @@ func describe(ctx context.Context, b Batch, items []scannedItem) (*intake.Submis
 	}
 
 	var rows []delivery.Item
-	var ordinals []int
 	for i, scan := range b.Scans {
-		rows, ordinals = append(rows, rowOf(scan, items[i], b.Reason)), append(ordinals, scan.Ordinal)
+		rows = append(rows, rowOf(scan, items[i], b))
 		record.Files = append(record.Files, scan.Files...)
 	}
 	catalogue, columns := delivery.WriteImported(cataloguePath, rows)
@@ -59,7 +58,7 @@ func describe(ctx context.Context, b Batch, items []scannedItem) (*intake.Submis
 		return nil, nil, fmt.Errorf("read back the catalogue of new scans: %w", err)
 	}
 	sub.Records[0].Metadata = found.Metadata
-	recordinfo.MarkScans(sub, b.Record, ordinals, b.By)
+	recordinfo.MarkScans(sub, b.Record, b.ordinals(), b.By)
 	return sub, catalogue, nil
 }
 
@@ -75,7 +74,7 @@ func titleOf(scan Scan, of scannedItem) string {
 }
 
 // rowOf names the item by its ID, since its description may be corrected. Terms and labels are repeated for whoever has only this record.
-func rowOf(scan Scan, of scannedItem, reason string) (row delivery.Item) {
+func rowOf(scan Scan, of scannedItem, b Batch) (row delivery.Item) {
 	for _, f := range scan.Files {
 		row.Files = append(row.Files, f.Path)
 	}
@@ -88,7 +87,10 @@ func rowOf(scan Scan, of scannedItem, reason string) (row delivery.Item) {
 	add("题名", titleOf(scan, of))
 	add("扫描自", of.ID.String())
 	add(itemlist.ScanModeElement, modeOf(scan))
-	add(itemlist.ScanReasonElement, reason)
+	add(itemlist.ScanReasonElement, b.Reason)
+	if b.FromSource {
+		add(itemlist.ScanOriginElement, itemlist.ScanFromSource)
+	}
 	add("扫描次序", strconv.Itoa(of.earlier+1)) // so the same files can come again after a cancellation
 
 	it := of.Item

@@ -8,7 +8,9 @@ import (
 
 	"dengbei/chunkstore/digest"
 	"dengbei/node/identity"
+	"dengbei/node/internal/accession/ingest"
 	"dengbei/node/internal/holdings/inspection"
+	"dengbei/node/internal/holdings/recordinfo"
 	"dengbei/node/internal/store/storage"
 	"dengbei/node/nodepb"
 	"dengbei/registry/inspection/fournature"
@@ -23,6 +25,7 @@ const (
 	Registered Outcome = iota + 1
 	AtDesk             // the inspection has found something, so it waits for a registrar
 	Refused
+	Overtaken // see [Batch.FromSource]
 )
 
 // Register submits a batch, and accepts it in the name of a second officer if the inspection finds nothing. Otherwise it tries each half,
@@ -32,6 +35,8 @@ func (s *Service) Register(ctx context.Context, b Batch, second identity.Subject
 	id, err := s.Submit(ctx, b)
 	if err == nil {
 		outcome, err = s.settle(ctx, id, b, second)
+	} else if errors.Is(err, recordinfo.ErrOvertaken) {
+		outcome = Overtaken
 	}
 	if _, refused := errors.AsType[Refusal](err); err != nil && !refused {
 		return nil, err
@@ -63,6 +68,8 @@ func (s *Service) settle(ctx context.Context, id digest.Digest, b Batch, second 
 		changed := s.c.Pipeline.Changed()
 		state, err := s.c.Quarantine.Load(id)
 		switch {
+		case slices.ContainsFunc(state.Reasons, func(r intake.Reason) bool { return r.Item == ingest.ReasonOvertaken }):
+			return Overtaken, nil
 		case storage.IsNotExist(err), state.Phase == intake.Returned, state.Phase == intake.Refused:
 			return Refused, nil
 		case err != nil:

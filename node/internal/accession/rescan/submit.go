@@ -36,8 +36,17 @@ type Batch struct {
 	Reason string
 	By     identity.Subject
 	CopyOf string // number of the record of scans that it is carried over from; it then needs no second officer
+	// FromSource says that it takes over changes in an import's source. It is not registered if an item gets another scan first.
+	FromSource bool
 	// Open is called at most once for each file, in the byte order of the paths.
 	Open func(path string) (io.ReadCloser, error)
+}
+
+func (b Batch) ordinals() (ordinals []int) {
+	for _, scan := range b.Scans {
+		ordinals = append(ordinals, scan.Ordinal)
+	}
+	return ordinals
 }
 
 // Scan is the new files of one item.
@@ -45,6 +54,7 @@ type Scan struct {
 	Ordinal  int
 	Replaces bool
 	Files    []intake.File // with sizes and both digests
+	Follows  string        // with [Batch.FromSource]: ID of the item's newest scan in force when it was compared, if it had one
 }
 
 // Refusal is an error that is due to an item or its files, and not to the node.
@@ -75,6 +85,11 @@ func (s *Service) Submit(ctx context.Context, b Batch) (id digest.Digest, _ erro
 	sub, catalogue, err := describe(ctx, b, items)
 	if err != nil {
 		return id, err
+	}
+	if b.FromSource {
+		if err := recordinfo.MarkFollowing(s.c.Ledger.State(), sub, items[0].Record, b.ordinals()); err != nil {
+			return id, err
+		}
 	}
 	if sub.Authority != s.c.Node.Centre { // the units of a closed centre get no more records
 		sub.Authority, sub.Registrant = s.c.Node.Centre, registry.ArchiveUnit(s.c.Node.Centre)
@@ -112,10 +127,7 @@ func (s *Service) itemsOf(ctx context.Context, b Batch) (items []scannedItem, _ 
 	if err != nil {
 		return nil, err
 	}
-	var ordinals []int
-	for _, scan := range b.Scans {
-		ordinals = append(ordinals, scan.Ordinal)
-	}
+	ordinals := b.ordinals()
 	if err := s.checkRecord(rec, item.ID{Record: b.Record, Ordinal: ordinals[0]}.String()); err != nil {
 		return nil, err
 	}
@@ -145,12 +157,21 @@ func (s *Service) itemsOf(ctx context.Context, b Batch) (items []scannedItem, _ 
 			return nil, refuse(message.New("scan.in_question", "item", id))
 		case e.Item.TradeSecret && ofClosedUnit: // the archive's own unit could read the scan
 			return nil, refuse(message.New("scan.inherited_secret", "item", id))
+		case b.FromSource && b.Scans[i].Follows != lastScanOf(e):
+			return nil, Refusal{recordinfo.ErrOvertaken}
 		case changesNothing(b.Scans[i], e.Renditions.Present()):
 			return nil, refuse(message.New("scan.same", "item", id))
 		}
 		items = append(items, scannedItem{e.Entry, earlier[e.ID.Ordinal]})
 	}
 	return items, nil
+}
+
+func lastScanOf(e *itemlist.Current) string {
+	if scans := e.Renditions.Scans(); len(scans) > 0 {
+		return scans[len(scans)-1].ID.String()
+	}
+	return ""
 }
 
 // checkRecord refuses a record whose items get no scans. id is one of them.

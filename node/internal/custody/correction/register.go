@@ -110,10 +110,15 @@ func (s *Service) draft(ctx context.Context, b Batch, changes recordChanges) (*d
 	}
 	d := &draft{record: rec, entry: &registrypb.Corrections{Record: rec.GetSeq(), Replaces: rec.GetCorrections()}}
 	base := item.Revision{AtMillis: s.c.Ledger.Now().UnixMilli(), Replaces: rec.GetCorrections(), Officers: b.Officers, Reason: b.Reason}
+	base.FromSource = b.TakeOver != nil
 
 	found := 0
 	err = s.c.Lists.Each(ctx, rec, func(id item.ID, it *item.Item) error {
-		if metadata, ok := changes.metadata[id.Ordinal]; ok {
+		metadata, isChanged := changes.metadata[id.Ordinal]
+		if isChanged && b.TakeOver != nil && len(it.Revisions()) != b.TakeOver.Revisions[id] {
+			found++
+			b.TakeOver.Overtaken(id)
+		} else if isChanged {
 			found++
 			r, err := s.revise(rec, label, id, it, metadata, b.carried[id]...)
 			if err == nil {

@@ -50,10 +50,19 @@ type Batch struct {
 	// Refused, if set, is told of each change that is refused, perhaps twice. The others are then registered without it.
 	Refused func(item.ID)
 
+	// TakeOver is set if the changes are those of an import's source.
+	TakeOver *TakeOver
+
 	carried map[item.ID][]Carried // see [Service.Carry]
 	codeOf  string                // as in the approved request
 	codes   *newCodes
 	uses    *nodepb.UsesOfClosed // gets the requests for the items that are closed; may be nil
+}
+
+// TakeOver keeps changes that were prepared from earlier descriptions from undoing the corrections since.
+type TakeOver struct {
+	Revisions map[item.ID]int // how many each item had then
+	Overtaken func(item.ID)   // is told of each item that has got more, perhaps twice; its change is left out
 }
 
 // Change gives an item its whole new metadata.

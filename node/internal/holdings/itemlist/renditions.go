@@ -15,8 +15,9 @@ type Rendition struct {
 	Replaced bool // by a later scan
 
 	// Of a scan:
-	Replaces bool // it takes the place of all earlier files, and else follows them
-	Reason   string
+	Replaces   bool // it takes the place of all earlier files, and else follows them
+	Reason     string
+	FromSource bool // see [ScanOriginElement]
 }
 
 // Renditions are those of one item, oldest first. The first is the registered one, even if that has no files.

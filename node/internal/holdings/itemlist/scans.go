@@ -22,6 +22,9 @@ const (
 	ScanAdds          = "补充扫描"
 )
 
+// A scan with this element and value has taken over a change in an import's source.
+const ScanOriginElement, ScanFromSource = "扫描来源", "导入来源的改动"
+
 // itemScans are those of one item, oldest first.
 type itemScans struct {
 	read   Renditions
@@ -79,6 +82,8 @@ func scanOf(e *Entry) Rendition {
 			scan.Replaces = x.Value == ScanReplaces
 		case ScanReasonElement:
 			scan.Reason = x.Value
+		case ScanOriginElement:
+			scan.FromSource = x.Value == ScanFromSource
 		}
 	}
 	return scan

@@ -13,15 +13,22 @@ type Versions struct {
 	Files      [][]item.File // its own, then those of each scan in force that has replaced them
 	Scanned    bool
 	LastScan   string // ID of the newest in force
+
+	SourceFiles    []item.File // its own, or those that the last take-over of an import's changes has given it
+	ScannedByStaff bool        // since then
+	PresentFiles   []item.File // that it consists of, with added pages
 }
 
 // Versions returns those of each item of a record, in order.
 func (l *Lists) Versions(ctx context.Context, rec *registrypb.Record) (all []*Versions, _ error) {
 	err := l.EachCurrent(ctx, rec, func(c *Current) error {
-		v := &Versions{First: c.Item, Now: c.Item, Files: [][]item.File{c.Item.Files}}
+		v := &Versions{First: c.Item, Now: c.Item, Files: [][]item.File{c.Item.Files}, SourceFiles: c.Item.Files, PresentFiles: c.Description.Files}
 		for _, scan := range c.Renditions.Scans() {
 			if v.Scanned, v.LastScan = true, scan.ID.String(); scan.Replaces {
 				v.Files = append(v.Files, scan.Item.Files)
+			}
+			if v.ScannedByStaff = !scan.FromSource; scan.FromSource {
+				v.SourceFiles = scan.Item.Files
 			}
 		}
 		if c.Item.Correction != nil {

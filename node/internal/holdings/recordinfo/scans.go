@@ -1,6 +1,7 @@
 package recordinfo
 
 import (
+	"errors"
 	"slices"
 	"strconv"
 	"strings"
@@ -21,6 +22,7 @@ const scanBatch = "dengbei/scan/"
 const (
 	scannedElement = "原件序号"
 	scannerElement = "扫描件提交人"
+	followsElement = "此前扫描位置" // see [MarkFollowing]
 )
 
 // MarkScans makes a submission of one record that of an officer's new scans, for some items of another record.
@@ -33,6 +35,60 @@ func MarkScans(sub *intake.Submission, number string, ordinals []int, by identit
 	sub.Batch = scanBatch + number
 	sub.Records[0].Metadata = append(sub.Records[0].Metadata,
 		intake.Element{Name: scannedElement, Value: strings.Join(texts, "、")}, intake.Element{Name: scannerElement, Value: call.AccountOf(by)})
+}
+
+// ErrOvertaken is returned for scans from an import's source if one of their items has got another scan since it was compared.
+var ErrOvertaken = errors.New("an item was scanned again after it was compared with the source")
+
+// MarkFollowing notes the newest scan that some items of a record have. [NotOvertaken] refuses the submission once they get a later one.
+func MarkFollowing(state *registry.State, sub *intake.Submission, rec *registrypb.Record, ordinals []int) error {
+	seq, err := newestScanOf(state, rec, func(n uint32) bool { return slices.Contains(ordinals, int(n)) })
+	sub.Records[0].Metadata = append(sub.Records[0].Metadata, intake.Element{Name: followsElement, Value: strconv.FormatUint(seq, 10)})
+	return err
+}
+
+// Follows returns the position in the log that [MarkFollowing] has noted, or "".
+func Follows(sub *intake.Submission) string {
+	if !IsScan(sub.Batch) {
+		return ""
+	}
+	metadata := sub.Records[0].Metadata
+	if at := slices.IndexFunc(metadata, func(e intake.Element) bool { return e.Name == followsElement }); at >= 0 {
+		return metadata[at].Value
+	}
+	return ""
+}
+
+// NotOvertaken returns [ErrOvertaken] if a submission would replace a scan that nobody has compared with it.
+func NotOvertaken(state *registry.State, sub *intake.Submission) error {
+	if Follows(sub) == "" {
+		return nil
+	}
+	x, err := ScanOf(state, sub)
+	if err != nil {
+		return err
+	}
+	rec, err := state.RecordBySeq(x.GetSeq())
+	if err != nil {
+		return err
+	}
+
+	seq, err := newestScanOf(state, rec, func(n uint32) bool { return slices.Contains(x.GetOrdinals(), n) })
+	if err == nil && strconv.FormatUint(seq, 10) != Follows(sub) {
+		return ErrOvertaken
+	}
+	return err
+}
+
+// newestScanOf returns the position of the last record with a scan of some items, or 0.
+func newestScanOf(state *registry.State, rec *registrypb.Record, isAmong func(ordinal uint32) bool) (seq uint64, _ error) {
+	all, err := ScanRecords(state, rec)
+	for _, scans := range all {
+		if slices.ContainsFunc(scans.GetScanOf().GetOrdinals(), isAmong) {
+			seq = scans.GetSeq()
+		}
+	}
+	return seq, err
 }
 
 // IsScan reports whether a batch is that of new scans.
