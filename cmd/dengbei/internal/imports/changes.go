@@ -26,7 +26,7 @@ func changeCountsOf(x *nodepb.ImportChangeCounts) *changeCountsView {
 }
 
 func (v *changeCountsView) text(w io.Writer) {
-	fmt.Fprintf(w, "fields that differ from the registered items: %d; a take-over would empty %d, replace %d corrected ones and shorten %d terms\n",
+	fmt.Fprintf(w, "fields that only the source has changed: %d; a take-over would empty %d, replace %d corrected ones and shorten %d terms\n",
 		v.Fields, v.Emptied, v.Corrected, v.ShortenedTerms)
 	if v.NewFiles > 0 {
 		fmt.Fprintf(w, "items with other files: %d; in %d these would replace a scan that was added later\n", v.NewFiles, v.ReplacedScans)
