@@ -158,3 +158,25 @@ func TestUnwritableFileTellsAGuesserNothing(t *testing.T) {
 	_, _, err := c.SignIn(Attempt{Account: "clerk", Password: password, From: office}, noon)
 	want(t, "the right password without a code", err, ErrSignIn)
 }
+
+func TestWhatBeganUnderAClockThatWasAheadStaysEnded(t *testing.T) {
+	c, link := newClerk(t, "key"), NewLinkSecret()
+	want(t, "a link", c.AssignByLink(Assignment{Name: "new", Role: identity.Registrar}, link, noon), nil)
+	check := func(when string, after time.Duration, session, opened error) {
+		t.Helper()
+		want(t, "the session "+when, c.use(Use{Secret: c.secret, Key: "key"}, after), session)
+		_, err := c.OpenLink(link, noon.Add(after))
+		want(t, "the link "+when, err, opened)
+	}
+
+	want(t, "under a right clock", c.EndMisdated(noon), nil)
+	check("under a right clock", 0, nil, nil)
+
+	const correction = -40 * 24 * time.Hour
+	check("after the correction", correction, ErrSession, ErrUnknown)
+	want(t, "the correction", c.EndMisdated(noon.Add(correction)), nil)
+	var err error
+	c.Store, err = Open(c.path, policy)
+	want(t, "a restart", err, nil)
+	check("when the date has come", 0, ErrSession, ErrUnknown)
+}

@@ -26,6 +26,10 @@ type link struct {
 	Code  string    `json:"code,omitempty"` // hash of the approver's code
 }
 
+func (l link) works(now time.Time) bool { return now.Before(l.Until) && !l.isAhead(now) }
+
+func (l link) isAhead(now time.Time) bool { return isAhead(l.Until.Add(-LinkValid), now) }
+
 // ValidFullName reports whether a person's name can be stored. An empty one can.
 func ValidFullName(name string) bool {
 	return utf8.ValidString(name) && utf8.RuneCountInString(name) <= maxFullName &&
@@ -50,7 +54,7 @@ func (s *Store) AssignFirst(a Assignment, secret string, now time.Time) error {
 // NeedsFirstLink reports whether an account is missing, or has never been enrolled and has no link that works.
 func (s *Store) NeedsFirstLink(name string, now time.Time) bool {
 	e, exists := s.entry(name)
-	return !exists || e.Active() && !e.claimed() && !now.Before(e.Link.Until)
+	return !exists || e.Active() && !e.claimed() && !e.Link.works(now)
 }
 
 // claimed reports whether the holder has ever set the account's factors. In a small archive that comes before the first sign-in.
@@ -91,7 +95,7 @@ func (s *Store) OpenLink(secret string, now time.Time) (Enrolment, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, e := range s.content.Accounts {
-		if equal(e.Link.Hash, hash) && now.Before(e.Link.Until) && e.Active() {
+		if equal(e.Link.Hash, hash) && e.Link.works(now) && e.Active() {
 			x := Enrolment{Account: e.Account, Sets: e.Link.Sets}
 			if x.Sets == "" {
 				x.Seed, x.NeedsPassword = e.Seed, !equal(e.password(), hashRandom(secret))

@@ -51,12 +51,16 @@ func hashOf(secret string) string {
 }
 
 func (s *Store) ended(x Session, now time.Time) bool {
+	return s.expired(x, now) || isAhead(x.Began, now)
+}
+
+func (s *Store) expired(x Session, now time.Time) bool {
 	return !now.Before(x.Until) || x.Token == nil && now.Sub(x.Seen) >= s.policy.Idle
 }
 
 // begin adds a session. One too many pushes out the one that was idle longest; a token pushes out none, for a program would stop.
 func (s *Store) begin(c *content, x *Session, mark string, now time.Time) (secret string, _ error) {
-	maps.DeleteFunc(c.Sessions, func(_ string, x Session) bool { return s.ended(x, now) })
+	maps.DeleteFunc(c.Sessions, func(_ string, x Session) bool { return s.expired(x, now) })
 	var alike []string
 	for hash, other := range c.Sessions {
 		if other.Account == x.Account && (other.Token == nil) == (x.Token == nil) {

@@ -93,10 +93,15 @@ type Referral struct {
 func (r Review) Open() bool { return r.State == Waiting || r.State == Approved }
 
 func (r Review) at(now time.Time) Review {
-	if r.Open() && !now.Before(r.Until) {
+	if r.Open() && (!now.Before(r.Until) || r.isAhead(now)) {
 		r.State = Expired
 	}
 	return r
+}
+
+// isAhead reports whether r was prepared or approved under a clock that was ahead. Its age is then not known.
+func (r Review) isAhead(now time.Time) bool {
+	return max(r.Prepared.Sub(now), r.Decided.Sub(now)) > time.Hour
 }
 
 const (
@@ -229,6 +234,21 @@ func (s *Store) decide(id, by string, next State, reason string, now time.Time) 
 		r.Until = now.Add(approvedFor)
 	}
 	return r, s.put(r)
+}
+
+// EndMisdated stores as expired the open reviews that a clock has dated ahead. They would be open again when their date comes.
+func (s *Store) EndMisdated(now time.Time) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, r := range s.all {
+		if !r.Open() || !r.isAhead(now) {
+			continue
+		}
+		if err := s.put(r.at(now)); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // Refer adds a referral to a review that waits.

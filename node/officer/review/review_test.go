@@ -44,3 +44,29 @@ func TestApprovalIsForOneActOnce(t *testing.T) {
 	take("a", ErrWaits)
 	approve(other, "security", ErrState)
 }
+
+func TestAnApprovalThatWasDatedAheadStaysExpired(t *testing.T) {
+	dir, now, stands := t.TempDir(), time.Now(), func(string) bool { return true }
+	wrong, act := now.AddDate(1, 0, 0), Act{By: "operator", Method: "Accounts/Add"}
+	s, err := Open(dir, time.Hour)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r, _ := s.Take(act, stands, wrong)
+	if _, err := s.Decide(r.ID, "security", true, "", wrong); err != nil {
+		t.Fatal(err)
+	}
+
+	if r, _ := s.Get(r.ID, now); r.State != Expired {
+		t.Errorf("after the correction it is %s", r.State)
+	}
+	if err := s.EndMisdated(now); err != nil {
+		t.Fatal(err)
+	}
+	if s, err = Open(dir, time.Hour); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := s.Take(act, stands, wrong); !errors.Is(err, ErrWaits) {
+		t.Errorf("Take when the date has come = %v; want ErrWaits", err)
+	}
+}
