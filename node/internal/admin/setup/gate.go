@@ -58,11 +58,17 @@ type gate struct {
 
 func newGate(dir string) *gate { return &gate{path: filepath.Join(dir, tokenFile), now: time.Now} }
 
-// read returns no tokens for a file that is missing or torn.
+// read returns no tokens for a file that is missing or torn. It ends those that were made under a clock that was ahead.
 func (g *gate) read() tokens {
 	var t tokens
 	if data, err := os.ReadFile(g.path); err != nil || json.Unmarshal(data, &t) != nil {
 		return tokens{}
+	}
+
+	const tolerance = time.Hour
+	if now := g.now().Add(tolerance); t.Token.Until.Sub(now) > tokenValid || t.Session.Until.Sub(now) > sessionValid {
+		t = tokens{Address: t.Address}
+		_ = g.write(t) // the next request tries again
 	}
 	return t
 }

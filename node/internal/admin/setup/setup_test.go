@@ -78,6 +78,12 @@ func TestTokenWorksOnceAndExpires(t *testing.T) {
 	}
 	now = now.Add(sessionValid)
 	refused("an expired session", get(prefix), session...)
+
+	address, wrong := issue(false), now
+	now = now.AddDate(-1, 0, 0)
+	refused("a token of a clock that was ahead", get(address))
+	now = wrong
+	refused("that token when its date has come", get(address))
 }
 
 func newWizard(t *testing.T, dir string) *Wizard {

@@ -41,6 +41,22 @@ func (s *Service) acknowledgementFile() datadir.WatchedFile[acknowledgement] {
 	}
 }
 
+// acknowledgement returns the one in force. One that was given under a clock that was ahead ends, or it would last for more than a year.
+func (s *Service) acknowledgement() *acknowledgement {
+	known := s.acknowledged.Load()
+	if !known.Until.After(time.Now().AddDate(1, 0, 1)) {
+		return known
+	}
+
+	none := &acknowledgement{}
+	if s.acknowledged.CompareAndSwap(known, none) {
+		if err := s.acknowledgementFile().Save(*none); err != nil {
+			s.log.Warn("the end of an acknowledgement that is dated ahead is not stored", "err", err)
+		}
+	}
+	return none
+}
+
 // classShortfallOf returns what a repository has, or why that cannot be acknowledged.
 func classShortfallOf(r *nodepb.RepositorySafety) (classShortfall, *message.Message) {
 	x := classShortfall{Class: r.GetClass(), Copies: r.GetCounted(), CopiesWanted: r.GetWanted() + 1, Remote: r.GetRemote(), RemoteWanted: r.GetRemoteWanted()}
@@ -66,7 +82,7 @@ func (x classShortfall) noWorseThan(known classShortfall) bool {
 
 // acknowledgedUntil returns until when a repository's shortfalls raise no warning, or 0. Alarms, tasks and pages all go by it.
 func (s *Service) acknowledgedUntil(r *nodepb.RepositorySafety, now time.Time) (millis int64) {
-	known := s.acknowledged.Load()
+	known := s.acknowledgement()
 	x, refusal := classShortfallOf(r)
 	if len(r.GetShortfalls()) == 0 || refusal != nil || !now.Before(known.Until) || !slices.ContainsFunc(known.Classes, x.noWorseThan) {
 		return 0
@@ -77,7 +93,7 @@ func (s *Service) acknowledgedUntil(r *nodepb.RepositorySafety, now time.Time) (
 // VotersAcknowledgedUntil returns until when the lack of a spare voter raises no warning, or 0. Another number of voters or members
 // ends that, since the network may then be able to do better.
 func (s *Service) VotersAcknowledgedUntil(now time.Time) (millis int64) {
-	known := s.acknowledged.Load()
+	known := s.acknowledgement()
 	if known.Network.Voters == 0 || !now.Before(known.Until) {
 		return 0
 	}
