@@ -92,6 +92,8 @@ type Node struct {
 	ledger  *ledger.Ledger
 	gate    atomic.Pointer[witnessing.Service] // nil until the node is about to serve
 
+	votersReached atomic.Int64 // the latest time of the registry that the other voters have named
+
 	dialPeer   func(serverID string) (grpc.ClientConnInterface, error) // for short calls, which dial's files would delay
 	callWait   time.Duration                                           // for a witness's call at the start; zero is the default
 	aloneAfter time.Duration                                           // without a member's answer; zero is the default
@@ -448,7 +450,16 @@ func (n *Node) accept(entry []byte) error {
 	if !n.cred.Load().Subject.Has(identity.Voter) {
 		return nil
 	}
-	err := n.fsm.State().Acceptable(entry, cluster.LatestAcceptable(n.fsm.State(), n.serverID, time.Now()))
+
+	state := n.fsm.State()
+	latest := max(cluster.LatestAcceptable(state, n.serverID, time.Now()), n.votersReached.Load())
+	err := state.Acceptable(entry, latest)
+	if errors.Is(err, registry.ErrFuture) {
+		if reached := cluster.ReachedByVoters(context.Background(), n.peers, state, n.serverID); reached > latest {
+			n.votersReached.Store(reached)
+			err = state.Acceptable(entry, reached)
+		}
+	}
 	if err != nil && n.sound.Err() == nil {
 		n.incidents.Raise(alarm.Diverged, message.New("registry.entry_rejected"), err)
 	}

@@ -179,12 +179,17 @@ func (s *stopped) attest(action string, role identity.Role, p Presence) error {
 	return errors.Join(err, s.oversight.Note(e))
 }
 
-// sessionsJob lets sessions outlive a restart.
+// sessionsJob lets sessions outlive a restart, and ends what officers have begun under a clock that was ahead.
 func (n *Node) sessionsJob() job.Job {
 	const failure = "sessions may end with the next restart"
 	return job.Job{
-		Name: "save-sessions", Delay: time.Minute, Every: time.Minute, Failure: job.Warn(failure),
-		Run: job.Plain(func(context.Context) error { return n.accounts.Flush() }),
+		Name: "save-sessions", Every: time.Minute, Failure: job.Warn(failure),
+		Run: job.Plain(func(ctx context.Context) error {
+			if now := time.Now(); n.services.Cluster.BelievesClock(ctx) {
+				return errors.Join(n.accounts.EndMisdated(now), n.reviews.EndMisdated(now), n.accounts.Flush())
+			}
+			return n.accounts.Flush()
+		}),
 		Stop: func() {
 			if err := n.accounts.Flush(); err != nil {
 				n.log.Warn(failure, "err", err)

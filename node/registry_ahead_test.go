@@ -1,10 +1,14 @@
 package node
 
 import (
+	"errors"
+	"math"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"dengbei/node/identity"
 	"dengbei/node/internal/custody/purge"
 	"dengbei/node/internal/disaster/replacement"
 	"dengbei/node/internal/fixture"
@@ -12,7 +16,9 @@ import (
 	"dengbei/node/internal/network/cluster"
 	"dengbei/node/internal/store/guard"
 	"dengbei/node/nodepb"
+	"dengbei/node/rpc"
 	"dengbei/registry"
+	"dengbei/registry/registrypb"
 )
 
 // putRegistryAhead commits an entry of a clock that is a year ahead at this node, which votes alone.
@@ -138,4 +144,119 @@ func TestAHolderWaitsItsOwnTimeForAnOrderThatIsDatedAhead(t *testing.T) {
 			t.Errorf("after %d days the holder has the files: %t", days, has)
 		}
 	}
+}
+
+// purgeWithTwoGuardians approves a purge, and returns the guardian whose turn comes second.
+func (w *guardedNetwork) purgeWithTwoGuardians(before func()) (rec *registrypb.Record, second *guardedNetwork) {
+	holder := w.addHolder(w.t, "330200", 30*oneDay)
+	second = &guardedNetwork{
+		orderNetwork: w.orderNetwork, t: w.t, holder: holder, guardian: guard.Server{Service: holder.services.Guard},
+		officer: rpc.WithCaller(w.t.Context(), identity.Peer{Subject: identity.Subject{Code: "330200", Account: "zhao"}}),
+	}
+
+	rec = w.Expired(w.t, "classified")[0]
+	before()
+	w.purge(rec, "deputy")
+	return rec, second
+}
+
+func (w *guardedNetwork) wantNoRequest() {
+	w.t.Helper()
+	if shown, err := w.guardian.Show(w.officer, nil); err != nil || len(shown.GetRequests()) > 0 {
+		w.t.Fatalf("Show = %v, %v; want no request yet", shown, err)
+	}
+}
+
+func TestAPurgePassesASilentGuardianWhileTheRegistryIsAhead(t *testing.T) {
+	t.Parallel()
+	w := newGuardedNetwork(t)
+	rec, second := w.purgeWithTwoGuardians(func() {
+		w.pass(t, 366*oneDay)
+		w.ahead.Store(0)
+	})
+
+	w.pass(t, 23*time.Hour)
+	w.orderPurges()
+	second.wantNoRequest()
+
+	w.pass(t, 2*time.Hour)
+	w.orderPurges()
+	second.agree()
+	w.orderPurges()
+	if w.current(t, rec).GetPurgedAtMillis() == 0 {
+		t.Error("the record is not purged")
+	}
+}
+
+func TestTheNextGuardianIsAskedAsSoonAsOneHasLeft(t *testing.T) {
+	t.Parallel()
+	w := newGuardedNetwork(t)
+	rec, second := w.purgeWithTwoGuardians(func() {})
+	second.wantNoRequest()
+
+	w.revoke(t, w.holder)
+	_, err := w.Purge.Jobs()[0].Run(t.Context())
+	fixture.Must(t, err)
+	second.request()
+	shown, err := purge.Server{Service: w.Purge}.Show(w.Caller(t, "registrar", identity.Registrar), &nodepb.ShowPurgeRequest{Number: rec.GetNumber()})
+	if err != nil || !strings.Contains(shown.GetWaitsFor(), "330200") {
+		t.Errorf("the purge waits for %q, %v; want the next guardian", shown.GetWaitsFor(), err)
+	}
+}
+
+func TestAVoterThatWasOffFollowsARegistryThatIsAhead(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	all, _ := newLiveNetwork(t, true, true)
+	away := all[2]
+	away.stop()
+
+	// The others take the date, as they would under wrong clocks.
+	for _, c := range all[:2] {
+		c.node().votersReached.Store(math.MaxInt64)
+	}
+	command := fixture.NoteKeys()
+	command.AtMillis = time.Now().AddDate(1, 0, 0).UnixMilli()
+	entry, err := registry.EncodeEntry(command)
+	fixture.Must(t, err)
+	await(t, "the entry", func() bool {
+		return slices.ContainsFunc(all[:2], func(c *liveCentre) bool {
+			_, _, err := c.node().raft.Propose(t.Context(), entry)
+			return err == nil
+		})
+	})
+
+	away.start()
+	await(t, "the voter's replica", func() bool { return away.node().ledger.State().NowMillis() >= command.GetAtMillis() })
+
+	command.AtMillis = time.Now().AddDate(2, 0, 0).UnixMilli()
+	entry, err = registry.EncodeEntry(command)
+	fixture.Must(t, err)
+	if err := away.node().accept(entry); !errors.Is(err, registry.ErrFuture) {
+		t.Errorf("an entry that the others have not reached: %v; want ErrFuture", err)
+	}
+}
+
+func TestOnlyARecoveryEnrolsWhileNoClockCanBeNoted(t *testing.T) {
+	fixture.Slow(t)
+	t.Parallel()
+	founder := newLiveCentre(t, "330000")
+	founder.cfg.Level = 8
+	_, err := cluster.Found(founder.cfg, cluster.FoundOptions{Name: "test"})
+	fixture.Must(t, err)
+	founder.start()
+	await(t, "the founding", func() bool { return founder.network() != nil })
+	lost := founder.admit("330100", false)
+	awaitWhole(t, founder, lost)
+	founder.node().putRegistryAhead(t)
+
+	invitation, err := founder.node().services.Cluster.InviteWith(t.Context(), &nodepb.InviteRequest{Code: "330200"}, nil)
+	fixture.Must(t, err)
+	if _, err := cluster.Enrol(t.Context(), newLiveCentre(t, "330200").cfg, invitation.GetToken(), false); !errors.Is(err, registry.ErrInvitationExpired) {
+		t.Errorf("an invitation of unknown age: %v; want ErrInvitationExpired", err)
+	}
+
+	lost.stop()
+	fixture.Must(t, founder.declare(lost))
+	fixture.Must(t, newLiveCentre(t, "330100").recoverWith(founder.recoveryCode(replacement.WayInvite), nil))
 }

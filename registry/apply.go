@@ -89,12 +89,12 @@ func (t *tx) entry(e LogEntry) []Result {
 	return results
 }
 
-// command applies one command. A refused command has changed nothing but the registry's time and the level of its log.
+// command applies one command. A refused command has changed nothing but the registry's time, its notes of clocks and the level of its log.
 func (t *tx) command(c *registrypb.Command) Result {
-	if !validMillis(c.GetAtMillis()) {
+	if !validMillis(c.GetAtMillis()) || !validMillis(c.GetClockMillis()) {
 		return refuse(RejectMalformed, "time %d", c.GetAtMillis())
 	}
-	t.meta.now = max(t.meta.now, c.GetAtMillis()) // leaders' clocks differ; the registry's time never runs back
+	t.advance(c)
 	if found, ok := c.GetKind().(*registrypb.Command_FoundNetwork); ok {
 		return t.foundNetwork(found.FoundNetwork)
 	}
@@ -178,7 +178,7 @@ func (t *tx) command(c *registrypb.Command) Result {
 	case *registrypb.Command_DecideProtection:
 		return t.decideProtection(k.DecideProtection)
 	case *registrypb.Command_NoteSilence:
-		return t.noteSilence(k.NoteSilence, c.GetAtMillis())
+		return t.noteSilence(k.NoteSilence)
 	case *registrypb.Command_DeclareLoss:
 		return t.declareLoss(k.DeclareLoss)
 	case *registrypb.Command_GiveUp:
@@ -190,7 +190,7 @@ func (t *tx) command(c *registrypb.Command) Result {
 	case *registrypb.Command_PutAppraisal:
 		return t.putAppraisal(k.PutAppraisal)
 	case *registrypb.Command_DecideAppraisal:
-		return t.decideAppraisal(k.DecideAppraisal, c.GetAtMillis())
+		return t.decideAppraisal(k.DecideAppraisal)
 	case *registrypb.Command_HoldRecord:
 		return t.holdRecord(k.HoldRecord)
 	case *registrypb.Command_LiftHold:

@@ -164,7 +164,7 @@ func (t *tx) inviteMember(c *registrypb.InviteMember) Result {
 	if active {
 		t.revoke(replaced, replacedReason)
 	}
-	t.store(k, &registrypb.Invitation{Invite: c})
+	t.store(k, &registrypb.Invitation{Invite: c, MadeAtMillis: t.notedNow()})
 	return Result{}
 }
 

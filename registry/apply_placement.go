@@ -84,8 +84,8 @@ func (t *tx) decideProtection(c *registrypb.DecideProtection) Result {
 }
 
 // noteSilence measures silence by the registry's own time, so that no leader gives a centre up sooner than the rules say.
-// While that stands still, the dates of the notes have to do.
-func (t *tx) noteSilence(c *registrypb.NoteSilence, clockMillis int64) Result {
+// While that stands still, the noted clocks have to do.
+func (t *tx) noteSilence(c *registrypb.NoteSilence) Result {
 	m, refused := t.enrolled(c.GetCode(), c.GetSerial())
 	if refused.Reject != RejectNone {
 		return refused
@@ -98,22 +98,12 @@ func (t *tx) noteSilence(c *registrypb.NoteSilence, clockMillis int64) Result {
 		patience = p.GetPatienceSeconds()
 	}
 	next := &registrypb.Silence{Code: c.GetCode(), Serial: c.GetSerial()}
-	silentMillis := t.meta.now - known.GetSinceMillis()
-	byClock := c.GetRegistryAhead() && clockMillis < t.meta.now
-	if byClock && known.GetClockSinceMillis() != 0 {
-		silentMillis = max(silentMillis, clockMillis-known.GetClockSinceMillis())
-	}
-
 	switch {
 	case c.GetHeard() && silent:
 	case !c.GetHeard() && !silent:
-		if next.SinceMillis = max(t.meta.now, 1); byClock {
-			next.ClockSinceMillis = clockMillis
-		}
-	case !c.GetHeard() && known.GetGivenUpAtMillis() == 0 && uint64(silentMillis)/1000 >= patience:
+		next.SinceMillis = max(t.meta.now, 1)
+	case !c.GetHeard() && known.GetGivenUpAtMillis() == 0 && uint64(t.waitedSince(known.GetSinceMillis()))/1000 >= patience:
 		next.SinceMillis, next.GivenUpAtMillis = known.GetSinceMillis(), t.meta.now
-	case !c.GetHeard() && known.GetGivenUpAtMillis() == 0 && byClock && known.GetClockSinceMillis() == 0:
-		next.SinceMillis, next.ClockSinceMillis = known.GetSinceMillis(), clockMillis
 	default:
 		return Result{Existing: true, Member: MemberID(m)}
 	}

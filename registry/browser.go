@@ -80,7 +80,9 @@ func (t *tx) changeBrowsers(c *registrypb.ChangeBrowsers) Result {
 	}
 	switch code, enrol, revoke := c.GetCode() != nil, c.GetEnrol() != nil, len(c.GetRevoke()) > 0; {
 	case code && !enrol && !revoke && len(c.GetCode().GetSha256()) == sha256.Size:
-		t.store(key(keyBrowserCode, id), c.GetCode())
+		made := proto.CloneOf(c.GetCode())
+		made.MadeAtMillis = t.notedNow()
+		t.store(key(keyBrowserCode, id), made)
 		return Result{}
 	case enrol && !code && !revoke:
 		return t.enrolBrowser(r, registered, c.GetEnrol())

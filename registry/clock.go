@@ -10,15 +10,12 @@ import (
 	"dengbei/registry/registrypb"
 )
 
-// clockLevel is the level from which on a waiting time or a check can be placed apart from the dates that a wrong clock has left.
+// clockLevel is the level from which on the leader's clock is noted, and a check can be placed apart from its date.
 const clockLevel = 9
 
 func usesClockLevel(c *registrypb.Command) bool {
-	if _, clockEnd := lifetimeIn(c); clockEnd != nil && *clockEnd != 0 {
-		return true
-	}
-	return c.GetDecideAppraisal().GetRegistryAhead() || c.GetPutEvent().GetAfterMillis() != 0 || c.GetNoteSilence().GetRegistryAhead() ||
-		c.GetPutGuardStep().GetCentreSerial() != 0
+	e := c.GetPutEvent()
+	return c.GetClockMillis() != 0 || e.GetAfterMillis() != 0 || e.GetMisdated() || c.GetChangeBrowsers().GetCode().GetMadeAtMillis() != 0
 }
 
 // AdmitDate is the part of the leader's admission that depends on its clock, which at_millis carries. With inDoubt, that clock has taken
@@ -58,17 +55,23 @@ func (s *State) needsDate(c *registrypb.Command) bool {
 }
 
 // ReleasableBy is [ReleasableAt] for somebody whose clock shows an instant.
-//
-// The time of a registry that is ahead stands still, so the wait counts from the leader's clock at the approval. That holds only for a
-// clock which has not reached the registry's date of the approval: for any other, it was the leader's clock that was behind.
-func ReleasableBy(d *registrypb.Disposal, clockMillis int64) int64 {
-	if d.GetWaitsFromMillis() != 0 && clockMillis < d.GetApprovedAtMillis() {
-		return d.GetWaitsFromMillis() + d.GetAppraisal().GetWaitMillis()
+func (r *Reader) ReleasableBy(d *registrypb.Disposal, clockMillis int64) int64 {
+	approved, err := r.instant(d.GetApprovedAtMillis())
+	if err != nil {
+		return ReleasableAt(d)
 	}
-	return ReleasableAt(d)
+	return releasableBy(d, approved, clockMillis)
 }
 
-// DisposalDue returns [ReleasableBy] of the appraisal that an order's ID names, or 0 if it names none that is approved.
+// releasableBy counts from the leader's clock only if the approval itself has carried that: no later correction brings a destruction nearer.
+func releasableBy(d *registrypb.Disposal, approved instant, clockMillis int64) int64 {
+	if !approved.isNoted() {
+		return ReleasableAt(d)
+	}
+	return approved.waitBegan(clockMillis) + d.GetAppraisal().GetWaitMillis()
+}
+
+// DisposalDue returns [Reader.ReleasableBy] of the appraisal that an order's ID names, or 0 if it names none that is approved.
 func (r *Reader) DisposalDue(authority string, id []byte, clockMillis int64) (int64, error) {
 	d, err := r.Disposal(authority, id)
 	if errors.Is(err, ErrNotFound) {
@@ -77,7 +80,7 @@ func (r *Reader) DisposalDue(authority string, id []byte, clockMillis int64) (in
 	if err != nil || d.GetApproval() == nil {
 		return 0, err
 	}
-	return ReleasableBy(d, clockMillis), nil
+	return r.ReleasableBy(d, clockMillis), nil
 }
 
 // appendPlace appends to a key what orders an event among those of its subject.
@@ -123,15 +126,4 @@ func (r *Reader) PlaceCheck(check *registrypb.Event, presentMillis int64) (after
 		return 0, err
 	}
 	return afterMillis, err
-}
-
-// EnrolmentToName returns the serial that an agreement to a centre's deletion needs to count as later than that centre's last
-// revocation, or 0 if its date will show that.
-func (s *State) EnrolmentToName(centre string, clockMillis int64) (serial uint64, _ error) {
-	g, err := s.Guard(centre)
-	if err != nil || g.GetRevokedAtMillis() < s.NowMillis() || !s.CountsByClock(clockMillis) {
-		return 0, err
-	}
-	m, err := s.Member(centre)
-	return m.GetSerial(), err
 }

@@ -94,7 +94,7 @@ func ReleasableAt(d *registrypb.Disposal) int64 {
 	return d.GetApprovedAtMillis() + d.GetAppraisal().GetWaitMillis()
 }
 
-func (t *tx) decideAppraisal(c *registrypb.DecideAppraisal, clockMillis int64) Result {
+func (t *tx) decideAppraisal(c *registrypb.DecideAppraisal) Result {
 	if _, ok := t.member(c.GetAuthority()); !ok {
 		return refuse(RejectNotMember, "appraisal by %q", c.GetAuthority())
 	}
@@ -123,9 +123,6 @@ func (t *tx) decideAppraisal(c *registrypb.DecideAppraisal, clockMillis int64) R
 		return refuse(RejectSignature, "appraisal %x by %s", c.GetId(), c.GetAuthority())
 	}
 	d.Approval, d.ApprovedAtMillis = proto.CloneOf(c), t.meta.now
-	if c.GetRegistryAhead() && clockMillis < t.meta.now {
-		d.WaitsFromMillis = clockMillis
-	}
 	t.store(k, d)
 	for _, x := range a.GetRecords() {
 		r := t.record(x.GetSeq())
@@ -235,7 +232,7 @@ func (t *tx) releasing(authority string, id []byte, m *registrypb.Manifest) (*re
 	if !ok || d.GetApproval() == nil || d.GetStopped() != nil || !destroysAnything(d.GetAppraisal()) {
 		return nil, nil, refuse(RejectNotAppraised, "disposal %x of %s", id, authority)
 	}
-	if d.GetWaitsFromMillis() == 0 && t.meta.now < ReleasableAt(d) { // else only clocks can tell: see AdmitDate
+	if t.meta.now < ReleasableAt(d) && t.clock < releasableBy(d, t.instant(d.GetApprovedAtMillis()), t.clock) {
 		return nil, nil, refuse(RejectWaiting, "disposal %x of %s, until %s", id, authority, FormatTime(ReleasableAt(d)))
 	}
 	p, ok := load(t, key(keyRepository, m.GetRepository()), &registrypb.Repository{})

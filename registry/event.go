@@ -44,7 +44,12 @@ func (t *tx) putEvent(e *registrypb.Event) Result {
 	return Result{}
 }
 
-func (t *tx) addEvent(e *registrypb.Event) { t.set(eventKey(e), marshal(e)) }
+func (t *tx) addEvent(e *registrypb.Event) {
+	if isCheck(e) {
+		e = t.datedCheck(e)
+	}
+	t.set(eventKey(e), marshal(e))
+}
 
 func eventKey(e *registrypb.Event) []byte {
 	return append(appendPlace(eventPrefix(e), e.GetAfterMillis(), e.GetAtMillis()), e.GetId()...)
@@ -73,11 +78,16 @@ func (s *State) admitEvent(e *registrypb.Event) error {
 // Events returns what happened to a record, or to everything in its repository since it is there: the newest events, at most
 // limit of them, oldest first. [Reader.History] has all, and the passes that were only counted.
 func (r *Reader) Events(record *registrypb.Record, limit int) ([]*registrypb.Event, error) {
+	corrected, err := r.corrections()
+	if err != nil {
+		return nil, err
+	}
+
 	var out []*registrypb.Event
 	byTime := func(a, b *registrypb.Event) int { return cmp.Compare(placeOf(a), placeOf(b)) }
 	add := func(_, v []byte) (bool, error) {
-		e, err := decode("event", v, &registrypb.Event{})
-		if err == nil && (e.GetRepository() == "" || e.GetManifestSequence() >= record.GetManifestSequence()) {
+		e, err := corrected.decodeEvent(v)
+		if err == nil && !isMisdatedPass(e) && (e.GetRepository() == "" || e.GetManifestSequence() >= record.GetManifestSequence()) {
 			out = append(out, e)
 		}
 		if len(out) > 2*limit { // a record may have been restored any number of times
@@ -86,7 +96,7 @@ func (r *Reader) Events(record *registrypb.Record, limit int) ([]*registrypb.Eve
 		}
 		return true, err
 	}
-	err := r.at(func(db keyReader) error {
+	err = r.at(func(db keyReader) error {
 		if err := scan(db, seqKey(keyRecordEvent, record.GetSeq()), nil, add); err != nil || !validID(record.GetRepository()) {
 			return err
 		}
@@ -130,14 +140,19 @@ func (r *Reader) RecordEvents(seq uint64, kinds []life.Event, f func(*registrypb
 }
 
 // RepositoryEvents calls f with the events of some kinds that happened to everything in a repository, oldest first, until f returns
-// false. f must not call the reader.
+// false. Checks with a wrong date are marked as misdated. f must not call the reader.
 func (r *Reader) RepositoryEvents(repository string, kinds []life.Event, f func(*registrypb.Event) bool) error {
-	err := r.at(func(db keyReader) error {
+	corrected, err := r.corrections()
+	if err != nil {
+		return err
+	}
+
+	err = r.at(func(db keyReader) error {
 		if !validID(repository) {
 			return ErrNotFound
 		}
 		return scan(db, key(keyRepositoryEvent, repository, byte(0)), nil, func(_, v []byte) (bool, error) {
-			e, err := decode("event", v, &registrypb.Event{})
+			e, err := corrected.decodeEvent(v)
 			return err == nil && (!slices.Contains(kinds, life.Event(e.GetKind())) || f(e)), err
 		})
 	})

@@ -32,9 +32,6 @@ func GuardStatement(origin string, c *registrypb.GuardStep) []byte {
 	if c.GetNotesBreakIn() {
 		b = appendLine(b, "break-in", "noted")
 	}
-	if serial := c.GetCentreSerial(); serial != 0 {
-		b = appendLine(b, "enrolment", fmt.Sprint(serial))
-	}
 	return b
 }
 
@@ -67,28 +64,33 @@ func guardians(table *DivisionTable, members []*registrypb.Member, centre string
 	return all
 }
 
-// inTurn returns the first guardian, and for a purge one more for each day since its approval.
-func inTurn(all []*registrypb.Member, p *registrypb.Purge, now int64) []*registrypb.Member {
-	n := int64(1)
-	if p.GetApproval() != nil {
-		n += max(now-p.GetApprovedAtMillis(), 0) / guardDay
-	}
-	return all[:min(n, int64(len(all)))]
+// inTurn returns the first guardian, and one more for each day for which a purge has waited since its approval.
+func inTurn(all []*registrypb.Member, waitedMillis int64) []*registrypb.Member {
+	return all[:min(1+max(waitedMillis, 0)/guardDay, int64(len(all)))]
 }
 
-// Guardians returns the members at which a person can agree to a centre's deletion at an instant. p is nil unless that is a purge.
-func (r *Reader) Guardians(centre string, p *registrypb.Purge, millis int64) ([]*registrypb.Member, error) {
+// Guardians returns the members at which a person can agree to a centre's deletion, by a clock. p is nil unless that is a purge.
+func (r *Reader) Guardians(centre string, p *registrypb.Purge, clockMillis int64) ([]*registrypb.Member, error) {
+	var waited int64
+	if p.GetApproval() != nil {
+		approved, err := r.instant(p.GetApprovedAtMillis())
+		if err != nil {
+			return nil, err
+		}
+		waited = approved.waited(r.NowMillis(), clockMillis)
+	}
+
 	members, err := r.Members()
 	all := guardians(r.Divisions(), slices.Clone(members), centre)
 	if err != nil || len(all) > 0 {
-		return inTurn(all, p, millis), err
+		return inTurn(all, waited), err
 	}
 
 	if g, err := r.Guard(centre); err != nil || g.GetHoldersSinceMillis() == 0 {
 		return nil, err
 	}
 	all, err = r.HoldingGuardians(centre)
-	return inTurn(all, p, millis), err
+	return inTurn(all, waited), err
 }
 
 // Guard returns the guard of a centre, nil if no step was ever about it.
@@ -231,11 +233,14 @@ func (t *tx) checkGuard(c *registrypb.ReleaseRecords) Result {
 // checkAgreed is [tx.checkCountersignature] for a disposal or purge under a guard.
 func (t *tx) checkAgreed(c *registrypb.ReleaseRecords) Result {
 	terms := c.GetTerms()
-	var p *registrypb.Purge
+	var waited int64
 	if terms.GetPurge() != nil {
-		p, _ = load(t, purgeKey(terms.GetPurge().GetSeq()), &registrypb.Purge{})
+		if p, _ := load(t, purgeKey(terms.GetPurge().GetSeq()), &registrypb.Purge{}); p.GetApproval() != nil {
+			waited = t.waitedSince(p.GetApprovedAtMillis())
+		}
 	}
-	able, by := inTurn(t.guardiansOf(c.GetAuthority()), p, t.meta.now), terms.GetCountersigner()
+
+	able, by := inTurn(t.guardiansOf(c.GetAuthority()), waited), terms.GetCountersigner()
 	if len(able) == 0 && terms != nil && by+terms.GetAgreedBy() == "" {
 		return Result{}
 	}

@@ -13,7 +13,7 @@ type AbsentGuardian struct {
 	UntilMillis int64 // 0 while it is being replaced, which no time ends
 }
 
-// AbsentGuardian returns nil unless a guarded centre has no guardian at an instant, and its last one is being replaced, or has left less
+// AbsentGuardian returns nil unless a guarded centre has no guardian by a clock, and its last one is being replaced, or has left less
 // than a disposal's waiting time before. That centre's own node applies it, as it is then the only voter. Apply does not, for earlier
 // logs have such orders.
 func (s *State) AbsentGuardian(centre string, millis int64) (*AbsentGuardian, error) {
@@ -46,6 +46,12 @@ func (s *State) AbsentGuardian(centre string, millis int64) (*AbsentGuardian, er
 		}
 	}
 
+	clocks, err := s.clocks()
+	if err != nil {
+		return nil, err
+	}
+	noted := min(clocks.GetNewest().GetClockMillis(), millis)
+
 	var last *AbsentGuardian
 	onSince := slices.Max(g.GetChangedAtMillis())
 	for _, m := range members {
@@ -56,8 +62,10 @@ func (s *State) AbsentGuardian(centre string, millis int64) (*AbsentGuardian, er
 			left = slices.Max(votes)
 		}
 
-		until := left + s.wait.Milliseconds()
-		if left >= onSince && until > millis && (last == nil || until > last.UntilMillis) {
+		// A wait that was over by the leader's clock does not begin again when the registry's date comes.
+		until := s.WaitBegan(left, millis) + s.wait.Milliseconds()
+		over := until <= millis || s.WaitBegan(left, noted)+s.wait.Milliseconds() <= noted
+		if left >= onSince && !over && (last == nil || until > last.UntilMillis) {
 			last = &AbsentGuardian{Code: m.GetCode(), UntilMillis: until}
 		}
 	}

@@ -31,8 +31,13 @@ type HistoryQuery struct {
 // History returns what happened to a record, and to its repository since it is there, oldest first. Routine passes make one line for each
 // kind and subject, whether they were counted or stored as events. earlier is the cursor for the page before, or empty.
 func (r *Reader) History(record *registrypb.Record, q HistoryQuery) (lines []HistoryLine, earlier string, err error) {
+	corrected, err := r.corrections()
+	if err != nil {
+		return nil, "", err
+	}
+
 	err = r.at(func(db keyReader) error {
-		h := history{db: db, record: record, routine: q.Routine}
+		h := history{db: db, record: record, routine: q.Routine, corrected: corrected}
 		if err := h.read(); err != nil {
 			return err
 		}
@@ -62,6 +67,8 @@ type history struct {
 	record  *registrypb.Record
 	routine func(*registrypb.Event) bool
 	lines   []HistoryLine
+
+	corrected corrections
 }
 
 func (h *history) read() error {
@@ -90,14 +97,14 @@ func (h *history) readSubject(subject *registrypb.Event) error {
 	single := map[string]*registrypb.Event{} // by kind
 	unanswered := map[life.Event]bool{}      // kinds of events that no pass has followed yet
 	err := scan(h.db, eventPrefix(subject), nil, func(_, v []byte) (bool, error) {
-		e, err := decode("event", v, &registrypb.Event{})
+		e, err := h.corrected.decodeEvent(v)
 		at, failure := e.GetAtMillis(), failureOf(e.GetKind())
 		switch {
 		case err != nil || e.GetManifestSequence() < subject.GetManifestSequence():
 		case failure == "":
 			unanswered[life.Event(e.GetKind())] = true
 			h.add(e, Passes{})
-		case at < stored || at > destroyed:
+		case at < stored || at > destroyed || e.GetMisdated():
 		case h.isRoutine(e) && !unanswered[failure]:
 			single[e.GetKind()] = e
 			sums.add(&registrypb.Tally{Kind: e.GetKind(), Centre: e.GetCentre(), FirstMillis: at, LastMillis: at, Count: 1})
@@ -112,7 +119,7 @@ func (h *history) readSubject(subject *registrypb.Event) error {
 	}
 	err = scan(h.db, tallies, from, func(_, v []byte) (bool, error) {
 		x, err := decode("tally", v, &registrypb.Tally{})
-		if err == nil && x.GetFirstMillis() <= destroyed { // the order to destroy is a manifest, and so begins other tallies
+		if x = h.corrected.trueOf(x); err == nil && x != nil && x.GetFirstMillis() <= destroyed { // the order to destroy is a manifest, and so begins other tallies
 			sums.add(x)
 		}
 		return true, err

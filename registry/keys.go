@@ -64,6 +64,9 @@ const (
 	keyTimestampEnd = 'U'  // the same → until when it is valid
 	keyRenewal      = 0xee // until when a time-stamp is valid, leaves that it covers → nothing; from renewalLevel on
 
+	keyClocks    = 0xfc // one value: Clocks
+	keyClockNote = 0xfd // its last instant → ClockNote, except the newest
+
 	keyDeclaration     = 0x80 // code → Declaration
 	keyProtection      = 0x81 // one value: Protection in force
 	keyProtectionOrder = 0x82 // one value: PrepareProtection, the newest

@@ -34,7 +34,7 @@ func levelOf(c *registrypb.Command) uint32 {
 		return clockLevel
 	}
 	enrolled := c.GetEnrolMember().GetMember().GetRemoval() // which Apply ignores, but an older build cannot read
-	if c.GetPrepareRemoval().GetReplaced() || enrolled.GetReplaced() || enrolled.GetClockEndMillis() != 0 {
+	if c.GetPrepareRemoval().GetReplaced() || enrolled.GetReplaced() {
 		return replacedRemovalLevel
 	}
 	if c.GetReleaseRecords().GetTerms().GetRepeats() != 0 {

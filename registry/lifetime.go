@@ -2,120 +2,103 @@ package registry
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 
 	"dengbei/registry/registrypb"
 )
 
-// Invitations, codes for browsers and prepared decisions expire by the registry's time. While that is far from the clocks, they also get
-// an end by the leader's clock, which the leader and the serving node check. Apply only stores it.
+// Apply ends invitations, codes for browsers and prepared decisions by the registry's time. That may stand still, so the leader and the
+// serving node also end them by their own clocks.
 
-// clockGapMillis is how far the registry's time may be from a clock, and still end what expires.
-const clockGapMillis = 60 * 60 * 1000
-
-// lifetimeIn returns when what a command makes expires, and the field for its end by the clock. That is nil if it makes no such thing.
-func lifetimeIn(c *registrypb.Command) (expiresMillis int64, clockEnd *int64) {
-	if x := c.GetInviteMember(); x != nil {
-		return x.GetExpiresAtMillis(), &x.ClockEndMillis
-	}
-	if x := c.GetChangeBrowsers().GetCode(); x != nil {
-		return x.GetUntilMillis(), &x.ClockEndMillis
-	}
-	if x := c.GetPrepareCancellation(); x != nil {
-		return x.GetExpiresAtMillis(), &x.ClockEndMillis
-	}
-	if x := c.GetPrepareRemoval(); x != nil {
-		return x.GetExpiresAtMillis(), &x.ClockEndMillis
-	}
-	if x := c.GetPrepareProtection(); x != nil {
-		return x.GetExpiresAtMillis(), &x.ClockEndMillis
-	}
-	return 0, nil
+// beginsLifetime reports whether a command makes such a thing.
+func beginsLifetime(c *registrypb.Command) bool {
+	return c.GetInviteMember() != nil || c.GetChangeBrowsers().GetCode() != nil ||
+		c.GetPrepareCancellation() != nil || c.GetPrepareRemoval() != nil || c.GetPrepareProtection() != nil
 }
 
-// readsClockLevel reports whether every member can read what is counted by the clock.
-func (s *State) readsClockLevel() bool {
-	probe := &registrypb.NoteSilence{RegistryAhead: true}
-	return s.AdmitLevel(&registrypb.Command{Kind: &registrypb.Command_NoteSilence{NoteSilence: probe}}) == nil
+// end returns when a lifetime that began at the instant ends by a clock. One that began under a clock that was ahead has no known age.
+// It is over for whoever sees that, and for good from the correction on.
+func (at instant) end(expiresMillis, clockMillis int64) int64 {
+	began := min(at.millis, at.date())
+	if k := at.correctionOf(began); k != nil {
+		return min(k.GetClockMillis(), clockMillis)
+	}
+	if isAhead(began, clockMillis) {
+		return clockMillis
+	}
+	return at.date() + expiresMillis - at.millis
 }
 
-// CountsByClock reports whether the registry's time is so far ahead of a clock that it stands still, and commands may say so.
-func (s *State) CountsByClock(clockMillis int64) bool {
-	return s.NowMillis() > clockMillis+clockGapMillis && s.readsClockLevel()
+// endByClock is [instant.end] for two instants of the registry's time. What cannot be read has ended.
+func (r *Reader) endByClock(beganMillis, expiresMillis, clockMillis int64) int64 {
+	began, err := r.instant(beganMillis)
+	if err != nil {
+		return clockMillis
+	}
+	return began.end(expiresMillis, clockMillis)
 }
 
-// NoteClockEnd is the leader's last change to a dated command. It replaces whatever end the proposer has given.
-func (s *State) NoteClockEnd(c *registrypb.Command, clockMillis int64) {
-	expires, clockEnd := lifetimeIn(c)
-	if clockEnd == nil {
-		return
+// Misdated reports whether a date that was given at an instant of the registry's time has since turned out to be ahead, or cannot be
+// checked. That stays so when the date comes.
+func (r *Reader) Misdated(atMillis, dateMillis int64) bool {
+	at, err := r.instant(atMillis)
+	return err != nil || at.correctionOf(dateMillis) != nil
+}
+
+// secretEnded reports whether an invitation or a code has ended. Of one that was made before any clock was noted, the age is not
+// known while the registry is ahead, nor after that.
+func (r *Reader) secretEnded(madeAtMillis, expiresMillis, clockMillis int64) bool {
+	if madeAtMillis != 0 {
+		return clockMillis >= r.endByClock(madeAtMillis, expiresMillis, clockMillis)
 	}
 
-	*clockEnd = 0
-	if ahead := max(c.GetAtMillis(), s.NowMillis()) - clockMillis; max(ahead, -ahead) > clockGapMillis && s.readsClockLevel() {
-		*clockEnd = expires - ahead
-	}
-}
-
-// endedByClock reports whether a lifetime is over. One that began in the future, and has no end by the clock, began under a wrong clock.
-// Its age is not known, so it is over too.
-func endedByClock(beganMillis, expiresMillis, clockEndMillis, clockMillis int64) bool {
-	misdated := clockEndMillis == 0 && beganMillis > clockMillis+clockGapMillis
-	return misdated || clockMillis >= cmp.Or(clockEndMillis, expiresMillis)
-}
-
-// secretEnded is [endedByClock] for a secret, of which it is only known that it was made by the registry's present time. Beside an older
-// member none has an end by the clock, and a recovery needs its invitation all the same.
-func (s *State) secretEnded(expiresMillis, clockEndMillis, clockMillis int64) bool {
-	var began int64
-	if s.CountsByClock(clockMillis) {
-		began = s.NowMillis()
-	}
-	return endedByClock(began, expiresMillis, clockEndMillis, clockMillis)
+	clocks, err := r.clocks()
+	ageUnknown := err != nil || len(clocks.GetCorrections()) > 0 || isAhead(r.NowMillis(), clockMillis)
+	return ageUnknown || clockMillis >= expiresMillis
 }
 
 // InvitationEnded reports whether an invitation's lifetime is over by a clock.
-func (s *State) InvitationEnded(x *registrypb.Invitation, clockMillis int64) bool {
-	return s.secretEnded(x.GetInvite().GetExpiresAtMillis(), x.GetInvite().GetClockEndMillis(), clockMillis)
+func (r *Reader) InvitationEnded(x *registrypb.Invitation, clockMillis int64) bool {
+	return r.secretEnded(x.GetMadeAtMillis(), x.GetInvite().GetExpiresAtMillis(), clockMillis)
 }
 
 // CodeEnded reports whether the lifetime of a code for a browser is over by a clock.
-func (s *State) CodeEnded(x *registrypb.BrowserCode, clockMillis int64) bool {
-	return s.secretEnded(x.GetUntilMillis(), x.GetClockEndMillis(), clockMillis)
+func (r *Reader) CodeEnded(x *registrypb.BrowserCode, clockMillis int64) bool {
+	return r.secretEnded(x.GetMadeAtMillis(), x.GetUntilMillis(), clockMillis)
 }
 
 // Preparation is one officer's half of a cancellation, a removal or a change of the rules of protection.
 type Preparation interface {
 	GetPreparedAtMillis() int64
 	GetExpiresAtMillis() int64
-	GetClockEndMillis() int64
 }
 
-// PreparedUntil returns when a preparation ends by a clock. For one that began under a wrong clock, that is now.
-func PreparedUntil(p Preparation, clockMillis int64) int64 {
-	end := cmp.Or(p.GetClockEndMillis(), p.GetExpiresAtMillis())
-	if !StillPrepared(p, clockMillis) {
-		return min(end, clockMillis)
+// PreparedUntil returns when a preparation ends by a clock. That is 0 for a nil message.
+func (r *Reader) PreparedUntil(p Preparation, clockMillis int64) int64 {
+	if p.GetExpiresAtMillis() == 0 {
+		return 0
 	}
-	return end
+	return r.endByClock(p.GetPreparedAtMillis(), p.GetExpiresAtMillis(), clockMillis)
 }
 
 // StillPrepared reports whether a preparation, which may be a nil message, can still be decided by a clock.
-func StillPrepared(p Preparation, clockMillis int64) bool {
-	return !endedByClock(p.GetPreparedAtMillis(), p.GetExpiresAtMillis(), p.GetClockEndMillis(), clockMillis)
+func (r *Reader) StillPrepared(p Preparation, clockMillis int64) bool {
+	return clockMillis < r.PreparedUntil(p, clockMillis)
 }
 
-// AdmitClockEnd refuses a command that uses an invitation or a preparation whose lifetime is over by the leader's clock. It leaves a
+// AdmitLifetime refuses a command that uses an invitation or a preparation whose lifetime is over by the leader's clock. It leaves a
 // retry, and the use of something unknown, to Apply. A code for a browser is checked where it is shown.
-func (s *State) AdmitClockEnd(c *registrypb.Command, clockMillis int64) error {
+func (s *State) AdmitLifetime(c *registrypb.Command, clockMillis int64) error {
+	// Then nothing has a known age here. A recovery must go on, and so must the removal of a member that holds up the upgrade.
+	unnoted := c.GetClockMillis() == 0 && isAhead(s.NowMillis(), clockMillis)
+
 	var prepared Preparation
 	var refusal, err error
 	switch k := c.GetKind().(type) {
 	case *registrypb.Command_EnrolMember:
 		x, err := s.Invitation(k.EnrolMember.GetTokenSha256())
-		if err == nil && x.GetUsedBySerial() == 0 && s.readsClockLevel() && s.InvitationEnded(x, clockMillis) {
+		if err == nil && x.GetUsedBySerial() == 0 && !unnoted && s.InvitationEnded(x, clockMillis) {
 			return fmt.Errorf("enrolment of %s: %w", x.GetInvite().GetCode(), ErrInvitationExpired)
 		}
 		return err
@@ -123,14 +106,14 @@ func (s *State) AdmitClockEnd(c *registrypb.Command, clockMillis int64) error {
 		prepared, err = s.openCancellation(k.CancelRecord)
 		refusal = ErrPreparationExpired
 	case *registrypb.Command_RemoveMember:
-		prepared, err = s.openRemoval(k.RemoveMember)
+		prepared, err = s.openRemoval(k.RemoveMember, unnoted)
 		refusal = ErrOrderExpired
 	case *registrypb.Command_DecideProtection:
 		prepared, err = s.openProtection(k.DecideProtection)
 		refusal = registrypb.ErrProtectionNotPrepared
 	}
 
-	if err == nil && prepared != nil && !StillPrepared(prepared, clockMillis) && s.readsClockLevel() {
+	if err == nil && prepared != nil && !s.StillPrepared(prepared, clockMillis) {
 		return refusal
 	}
 	return err
@@ -144,9 +127,9 @@ func (s *State) openCancellation(c *registrypb.CancelRecord) (Preparation, error
 	return r.GetCancellation(), nil
 }
 
-func (s *State) openRemoval(c *registrypb.RemoveMember) (Preparation, error) {
+func (s *State) openRemoval(c *registrypb.RemoveMember, unnoted bool) (Preparation, error) {
 	m, err := s.MemberByServerID(ServerID(c.GetCode(), c.GetSerial()))
-	if err != nil || m.GetRemovedBy() != "" {
+	if err != nil || m.GetRemovedBy() != "" || unnoted && LevelOf(m) < clockLevel {
 		return nil, err
 	}
 	return m.GetRemoval(), nil

@@ -150,7 +150,7 @@ func (t *tx) isRecent(millis int64) bool {
 // the leader must have noted the holder's silence too.
 func (t *tx) isGivenUp(owner string, holder *registrypb.Member) bool {
 	decision, _ := load(t, key(keyGivenUpHolder, owner, holder.GetCode()), &registrypb.GiveUp{})
-	if !giveUpHolds(decision, holder, t.meta.now) {
+	if !giveUpHolds(decision, holder, t.instant(decision.GetAtMillis()), t.clock) {
 		return false
 	}
 
@@ -158,8 +158,8 @@ func (t *tx) isGivenUp(owner string, holder *registrypb.Member) bool {
 	return !Guarded(t.guard(owner)) || silence.GetSinceMillis() != 0 && silence.GetSerial() == holder.GetSerial()
 }
 
-func giveUpHolds(decision *registrypb.GiveUp, holder *registrypb.Member, nowMillis int64) bool {
-	return decision != nil && decision.GetAtMillis() >= holder.GetEnrolledAtMillis() && nowMillis < decision.GetAtMillis()+giveUpValidMillis
+func giveUpHolds(decision *registrypb.GiveUp, holder *registrypb.Member, decided instant, clockMillis int64) bool {
+	return decision != nil && decided.millis >= holder.GetEnrolledAtMillis() && clockMillis < decided.end(decided.millis+giveUpValidMillis, clockMillis)
 }
 
 // checkLossNames checks the found files and the records. Only the owner can see which files a record needs, so a lost record needs a

@@ -91,5 +91,9 @@ func (r *Reader) GivenUp(owner string, holder *registrypb.Member) (bool, error) 
 	if errors.Is(err, ErrNotFound) {
 		return false, nil
 	}
-	return err == nil && giveUpHolds(decision, holder, r.NowMillis()), err
+	if err != nil {
+		return false, err
+	}
+	decided, err := r.instant(decision.GetAtMillis())
+	return err == nil && giveUpHolds(decision, holder, decided, r.LeaderClock()), err
 }

@@ -265,7 +265,7 @@ func (s *State) CheckOrder(c *registrypb.ReleaseRecords, atMillis int64) (err er
 		}
 	}()
 	t = newTx(s)
-	t.meta.now = max(t.meta.now, atMillis)
+	t.meta.now, t.clock = max(t.meta.now, atMillis), atMillis
 	_, refused := t.checkOrder(proto.CloneOf(c))
 	return first(refused.Err(), t.checkGuard(c).Err())
 }

@@ -37,7 +37,7 @@ func (t *tx) putPasses(c *registrypb.PutPasses) Result {
 	}
 	counted := false
 	for _, p := range c.GetPasses() {
-		if p.GetAtMillis() <= t.meta.now+dayMillis && t.keepsSubject(c.GetCentre(), p) && t.countPass(c.GetCentre(), p) {
+		if p.GetAtMillis() <= t.clock+dayMillis && t.keepsSubject(c.GetCentre(), p) && t.countPass(c.GetCentre(), p) {
 			counted = true
 		}
 	}
@@ -61,22 +61,28 @@ func (t *tx) countPass(centre string, p *registrypb.Pass) bool {
 	if p.GetRepository() != "" {
 		k = key(keyRepositoryTally, p.GetRepository(), byte(0), p.GetManifestSequence(), uint16(Year(at)), p.GetKind())
 	}
-	before, known := load(t, k, &registrypb.Tally{})
+	before, _ := load(t, k, &registrypb.Tally{})
+	before = lastingCorrections(t.clocks()).trueOf(before)
 	if at <= before.GetLastMillis() {
 		return false
 	}
-	x := &registrypb.Tally{Kind: p.GetKind(), Centre: centre, FirstMillis: at, LastMillis: at, Count: before.GetCount() + 1}
-	if known {
+	x := &registrypb.Tally{Kind: p.GetKind(), Centre: centre, FirstMillis: at, LastMillis: at, Count: before.GetCount() + 1, RegisteredAtMillis: t.notedNow()}
+	if before != nil {
 		x.FirstMillis = before.GetFirstMillis()
 	}
 	if p.GetRepository() != "" {
-		day := (at - startOfDay(x.GetFirstMillis())) / dayMillis
-		x.Days = make([]byte, day/8+1)
-		copy(x.Days, before.GetDays())
-		x.Days[day/8] |= 1 << (day % 8)
+		x.Days = withDay(before.GetDays(), (at-startOfDay(x.GetFirstMillis()))/dayMillis)
 	}
 	t.store(k, x)
 	return true
+}
+
+// withDay returns the days of a tally with one more, which is the last.
+func withDay(before []byte, day int64) []byte {
+	days := make([]byte, day/8+1)
+	copy(days, before)
+	days[day/8] |= 1 << (day % 8)
+	return days
 }
 
 // startOfDay returns the last midnight in UTC+8.
@@ -90,7 +96,7 @@ type Passes struct {
 
 // RecordPasses returns the counted passes of one kind of the record at a position alone. Those that are events are not among them.
 func (r *Reader) RecordPasses(seq uint64, kind life.Event) (Passes, error) {
-	all, err := list(r, fmt.Sprint("passes of the record at ", seq), key(keyRecordTally, seq, string(kind)), newTally, nil)
+	all, err := r.tallies(fmt.Sprint("passes of the record at ", seq), key(keyRecordTally, seq, string(kind)), kind)
 	if len(all) == 0 {
 		return Passes{}, err
 	}
@@ -100,8 +106,7 @@ func (r *Reader) RecordPasses(seq uint64, kind life.Event) (Passes, error) {
 // RepositoryPasses is [Reader.RecordPasses] for a repository, from one instant until before another. Where the period divides a
 // tally, only days are known, and both figures are lower bounds.
 func (r *Reader) RepositoryPasses(repository string, kind life.Event, fromMillis, untilMillis int64) (sum Passes, err error) {
-	all, err := list(r, "passes of "+repository, key(keyRepositoryTally, repository, byte(0)), newTally,
-		func(x *registrypb.Tally) bool { return x.GetKind() == string(kind) })
+	all, err := r.tallies("passes of "+repository, key(keyRepositoryTally, repository, byte(0)), kind)
 	for _, x := range all {
 		first, last := x.GetFirstMillis(), x.GetLastMillis()
 		if fromMillis <= first && last < untilMillis {
@@ -119,18 +124,38 @@ func (r *Reader) RepositoryPasses(repository string, kind life.Event, fromMillis
 	return sum, err
 }
 
-func newTally() *registrypb.Tally { return &registrypb.Tally{} }
+// tallies returns those of a kind under a prefix, without misdated passes.
+func (r *Reader) tallies(what string, prefix []byte, kind life.Event) (all []*registrypb.Tally, _ error) {
+	corrected, err := r.corrections()
+	if err != nil {
+		return nil, err
+	}
+
+	stored, err := list(r, what, prefix, func() *registrypb.Tally { return &registrypb.Tally{} },
+		func(x *registrypb.Tally) bool { return x.GetKind() == string(kind) })
+	for _, x := range stored {
+		if x = corrected.trueOf(x); x != nil {
+			all = append(all, x)
+		}
+	}
+	return all, err
+}
 
 // Countable reports whether a pass may be counted instead of becoming an event. It may not if it follows a failure of the same check,
 // or if it is an event already, as after a lost reply.
 func (r *Reader) Countable(pass *registrypb.Event) (bool, error) {
+	corrected, err := r.corrections()
+	if err != nil {
+		return false, err
+	}
+
 	prefix := eventPrefix(pass)
 	end := appendPlace(bytes.Clone(prefix), pass.GetAfterMillis(), pass.GetAtMillis()+1)
 	countable := true
-	err := r.reading(func() error {
+	err = r.reading(func() error {
 		return scanBack(r.db, prefix, end, func(v []byte) (bool, error) {
-			e, err := decode("event", v, &registrypb.Event{})
-			datedAhead := e.GetKind() == pass.GetKind() && e.GetAtMillis() > pass.GetAtMillis() // such a pass answers no failure
+			e, err := corrected.decodeEvent(v)
+			datedAhead := e.GetKind() == pass.GetKind() && (e.GetMisdated() || e.GetAtMillis() > pass.GetAtMillis()) // such a pass answers no failure
 			countable = life.Event(e.GetKind()) != failureOf(pass.GetKind()) && !bytes.Equal(e.GetId(), pass.GetId()) && !datedAhead
 			return countable && (e.GetKind() != pass.GetKind() || e.GetAtMillis() == pass.GetAtMillis()), err
 		})

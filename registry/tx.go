@@ -24,6 +24,7 @@ type tx struct {
 	seeker *pebble.Iterator // of seek, or nil
 	meta   meta
 	net    *registrypb.Network // nil before the founding
+	clock  int64               // the leader's at this command, if it is noted and earlier than the registry's time; else that
 
 	divisions *divisionState
 

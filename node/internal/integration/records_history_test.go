@@ -62,6 +62,9 @@ func TestHistoryIsWholeAfterThirtyYearsOfEvents(t *testing.T) {
 	add(100, life.Restored, ledger.AboutRecord(rec), "wang")
 	add(400, life.FixityFailed, ledger.AboutRecord(rec), ledger.SystemActor)
 	add(5000, life.FixityOK, ledger.AboutRecord(rec), "wang")
+
+	c.SettableClock()(30 * wholeYear) // a pass of a day to come would be left out
+	c.Ledger.TrustClock()
 	_, err := c.Ledger.Propose(t.Context(), commands...)
 	fixture.Must(t, err)
 	c.wantHistory(t, rec, "AUDITED 10950", "RESTORED 0", "FIXITY_OK 29", "FIXITY_FAILED 0", "FIXITY_OK 0", "FIXITY_OK 0")

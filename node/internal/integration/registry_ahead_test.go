@@ -6,15 +6,19 @@ import (
 	"crypto/elliptic"
 	"crypto/rand"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
+	"dengbei/node/config"
 	"dengbei/node/consensus"
+	"dengbei/node/durable"
 	"dengbei/node/identity"
 	"dengbei/node/internal/access/retrieval"
 	"dengbei/node/internal/fixture"
 	"dengbei/node/internal/fixture/servicetest"
 	"dengbei/node/internal/host/datadir"
+	"dengbei/node/internal/host/job"
 	"dengbei/node/internal/network/offsite"
 	"dengbei/node/internal/people/units"
 	"dengbei/node/internal/store/storage"
@@ -150,6 +154,75 @@ func TestWhatWasMadeUnderAWrongClockEndsWithItsCorrection(t *testing.T) {
 
 	set(0)
 	wantExpired(t, all)
+
+	// The leader notes the correction by itself, and nothing comes back with the date.
+	jobs := c.Cluster.Jobs()
+	must(t, errorOf(jobs[slices.IndexFunc(jobs, func(j job.Job) bool { return j.Name == "own-clock" })].Run(t.Context())))
+	set(wholeYear)
+	must(t, c.confirmDate(t, c.Ledger.Now()))
+	wantExpired(t, all)
+}
+
+func TestAClockThatMayBeBehindEndsNothingForGood(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	set := c.SettableClock()
+	want := func(what string, believed bool) {
+		t.Helper()
+		if c.Ledger.BelievesClock() != believed {
+			t.Errorf("%s: the clock is believed: %t", what, !believed)
+		}
+	}
+
+	set(-20 * wholeYear)
+	want("before the founding", false)
+	c.Propose(t, fixture.NoteKeys())
+	if noted := time.UnixMilli(c.Ledger.State().LeaderClock()); time.Since(noted) > time.Hour {
+		t.Errorf("the registry has noted the clock %s", noted)
+	}
+
+	set(0)
+	c.Ledger.NoteClocks([]time.Duration{wholeYear, 0})
+	want("one member agrees", true)
+	c.Ledger.NoteClocks([]time.Duration{wholeYear})
+	want("none agrees", false)
+	c.Ledger.TrustClock()
+	c.Ledger.NoteClocks([]time.Duration{wholeYear})
+	want("an officer has confirmed it", true)
+}
+
+func TestNoCodeWorksWhileItsAgeCannotBeNoted(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t, func(c *config.Config) { c.Level = 8 })
+	c.leadAhead(t, wholeYear)
+
+	browsers := units.BrowsersServer{Service: c.Units}
+	code, err := browsers.Invite(c.Caller(t, "registrar", identity.Registrar), &nodepb.InviteBrowserRequest{Unit: "330000/new", Name: "某局"})
+	must(t, err)
+	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
+	must(t, err)
+	public, _ := key.PublicKey.Bytes() // the key is valid
+
+	if _, err := browsers.Enrol(t.Context(), &nodepb.EnrolBrowserRequest{Code: code.GetSecret(), PublicKey: public}); !errors.Is(err, registry.ErrInvitation) {
+		t.Errorf("Enrol = %v; want ErrInvitation", err)
+	}
+}
+
+func TestAnAcknowledgementThatIsDatedAheadEnds(t *testing.T) {
+	t.Parallel()
+	c := newTestCentre(t)
+	file := durable.JSONFile[map[string]any]{Path: datadir.Acknowledged.Path(c.Config), Checksum: true}
+	until := time.Now().AddDate(2, 0, 0)
+	must(t, file.Save(map[string]any{"until": until, "network": map[string]int{"voters": 1, "members": 1}}))
+	c.Rewire(t)
+
+	if got := c.Offsite.VotersAcknowledgedUntil(time.Now()); got != 0 {
+		t.Errorf("it lasts until %s", time.UnixMilli(got))
+	}
+	var stored map[string]any
+	if _, err := file.Load(&stored); err != nil || stored["network"] != nil {
+		t.Errorf("%v is stored, %v; want it ended", stored, err)
+	}
 }
 
 func TestAnApprovalCoversNoLaterScanWhileTheRegistryIsAhead(t *testing.T) {

@@ -94,7 +94,7 @@ func TestADisposalInARegistryThatIsAheadWaitsByTheClock(t *testing.T) {
 	must(t, err)
 	fixture.Until(t, "the wait is over", func() bool { return time.Now().UnixMilli() > d.GetReleasableAtMillis() })
 
-	set(-time.Minute)
+	set(-2 * time.Minute) // a note of the clock serves for one
 	if _, err := disposal.Release(d); !errors.Is(err, registry.ErrDisposalWaits) {
 		t.Errorf("a release before its time by the leader's clock: %v; want ErrDisposalWaits", err)
 	}

@@ -212,7 +212,7 @@ func (s *Services) BuildServices(p *Parts, onClose func(func() error)) (err erro
 		Node: c.Config, Log: c.Log, Incidents: c.Incidents, ServerID: c.ServerID, Network: p.Network, Keys: c.Keys, CA: p.CA,
 		Credential: p.Cred, Trust: p.Trust, Accounts: p.Accounts, Members: p.Members, Mux: p.Mux, Peers: p.Peers, Gossip: p.Gossip,
 		Raft: c.Raft, Ledger: c.Ledger, Cosigner: s.Cosigner,
-		LastUse: func(old *keyring.SigningKeys) error { return s.Witnessing.SignLastPosition(old) },
+		LastUse: func(old *keyring.SigningKeys) error { return s.Witnessing.SignLastPosition(old) }, IsDeclared: s.Declared.IsDeclared,
 	})
 	s.Upgrade = upgrade.New(upgrade.Config{
 		Log: c.Log, ServerID: c.ServerID, Answers: &s.Programs, Members: p.Members, Mux: p.Mux, Peers: p.Peers, Ledger: c.Ledger,
@@ -481,7 +481,7 @@ func (s *Services) ReachConfig(p *Parts) reach.Config {
 	return reach.Config{
 		Node: c.Config, Log: c.Log, ServerID: c.ServerID, Keys: c.Keys, Credential: p.Cred, Trust: p.Trust, Members: p.Members,
 		Peers: p.Peers, Gossip: p.Gossip, Raft: c.Raft, Ledger: c.Ledger, HasQuorum: s.Cluster.HasQuorum, Audit: p.Oversight.Note,
-		IsRecoveryCode: s.Declared.IsRecoveryCode, MayAnnounce: p.MayAnnounce,
+		IsRecoveryCode: s.Declared.IsRecoveryCode, InvitationEnded: s.Cluster.InvitationEnded, MayAnnounce: p.MayAnnounce,
 	}
 }
 

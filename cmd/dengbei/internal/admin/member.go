@@ -15,7 +15,6 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 )
 
 func networkPromoteCommand(a *cli.App) *cobra.Command {
@@ -75,7 +74,7 @@ func removalOf(s *nodepb.MemberStatus) *removalView {
 		return nil
 	}
 	return &removalView{hex.EncodeToString(o.GetId()), o.GetReason(), term.Instant(o.GetPreparedAtMillis()), o.GetOfficer(),
-		term.Instant(registry.PreparedUntil(o, time.Now().UnixMilli())), term.OrEmpty(o.GetGivenUp()), s.GetMember().GetRemovedBy()}
+		term.Instant(o.GetExpiresAtMillis()), term.OrEmpty(o.GetGivenUp()), s.GetMember().GetRemovedBy()}
 }
 
 type memberCopyView struct {

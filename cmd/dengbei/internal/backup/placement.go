@@ -15,7 +15,6 @@ import (
 	"dengbei/cmd/dengbei/term"
 	"dengbei/node/nodepb"
 	"dengbei/node/rpc"
-	"dengbei/registry"
 	"dengbei/registry/registrypb"
 )
 
@@ -225,7 +224,7 @@ func protectionOf(r *nodepb.ProtectionReply) protectionView {
 	}
 	if c := r.GetPrepared(); c != nil {
 		v.Prepared = &preparedView{ID: hex.EncodeToString(c.GetId()), By: c.GetOfficer(), Reason: c.GetReason(),
-			Expires: term.Instant(registry.PreparedUntil(c, time.Now().UnixMilli()))}
+			Expires: term.Instant(c.GetExpiresAtMillis())}
 		v.Prepared.Patience, v.Prepared.Classes = rules(c.GetProtection())
 		if v.Prepared.Countersign = v.Countersign; c.GetProtection().CountersignDisposal != nil {
 			v.Prepared.Countersign = c.GetProtection().GetCountersignDisposal()

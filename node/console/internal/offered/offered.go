@@ -125,7 +125,7 @@ func MemberRole(m *nodepb.MemberStatus) string {
 func RemovalWaits(m *nodepb.MemberStatus) bool {
 	removal := m.GetMember().GetRemoval()
 	void := m.GetMember().GetRevokedAtMillis() != 0 && !removal.GetReplaced() // it was prepared before the revocation
-	return !void && registry.StillPrepared(removal, time.Now().UnixMilli())
+	return !void && removal.GetExpiresAtMillis() > time.Now().UnixMilli()
 }
 
 // ProposesVote leads to three voters. A county that joins second waits for the third centre, since two voters both have to be online.

@@ -49,9 +49,9 @@ func (s *Service) ownEnd(hidden keyring.Hidden, fromMillis, untilMillis int64) i
 	now, date := s.ledger.Now().UnixMilli(), s.ledger.Date().UnixMilli()
 	end := cmp.Or(hidden.Millis(sealedOwnEnd), untilMillis)
 
-	// If it began in the future by the clock too, that clock was wrong, and its age is not known.
+	// If it began in the future by the clock too, that clock was wrong, and its age is not known. The registry remembers that.
 	began := min(fromMillis, end-(untilMillis-fromMillis))
-	misdated := began > now+useClock.Milliseconds()
+	misdated := began > now+useClock.Milliseconds() || s.ledger.State().Misdated(cmp.Or(hidden.Millis(sealedServedAt), fromMillis), began)
 
 	if date < untilMillis && (now >= end || misdated) {
 		return min(end, now, date)

@@ -136,7 +136,7 @@ func (r *report) checks(passed, failed life.Event) measure {
 			var last life.Event
 			err := state.RepositoryEvents(id, []life.Event{passed, failed}, func(e *registrypb.Event) bool {
 				// Events are ordered by their dates, so a pass that is dated ahead would hide a later failure.
-				ahead := e.GetKind() == string(passed) && e.GetAtMillis() >= r.Until.UnixMilli()
+				ahead := e.GetKind() == string(passed) && (e.GetMisdated() || e.GetAtMillis() >= r.Until.UnixMilli())
 				if !e.GetHeld() && !ahead && r.within(e.GetAtMillis()) {
 					last = life.Event(e.GetKind())
 					all[last]++

@@ -444,7 +444,7 @@ func (s DisposalsServer) Release(ctx context.Context, req *nodepb.ReleaseDisposa
 	if err != nil {
 		return nil, err
 	}
-	switch until := registry.ReleasableBy(d, time.Now().UnixMilli()); {
+	switch until := s.ledger.State().ReleasableBy(d, time.Now().UnixMilli()); {
 	case d.GetApproval() == nil || d.GetStopped() != nil:
 		return nil, fmt.Errorf("appraisal %.12s: %w", req.GetId(), registry.ErrNotAppraised)
 	case time.Now().UnixMilli() < until:
@@ -594,7 +594,7 @@ func (s *Service) disposalOf(d *registrypb.Disposal) (*nodepb.Disposal, error) {
 		v.Report, v.PreparedBy = hidden.Fields[hiddenReport], hidden.Fields[keyring.HiddenPreparedBy]
 	}
 	if d.GetApproval() != nil {
-		v.State, v.ReleasableAtMillis = DisposalApproved, registry.ReleasableBy(d, time.Now().UnixMilli())
+		v.State, v.ReleasableAtMillis = DisposalApproved, s.ledger.State().ReleasableBy(d, time.Now().UnixMilli())
 		left := v.GetDestroyedItems() != v.GetDestroyItems()
 		if !left && v.GetDestroyed() != v.GetDestroy() {
 			var err error

@@ -84,13 +84,14 @@ func (s *Service) mayOrder() error {
 	return s.c.Storage.CheckGuardian()
 }
 
-// askAgain is how soon an unanswered request is repeated: it may be lost, or be the next guardian's turn.
+// askAgain is how soon an unanswered request is repeated: it may be lost.
 const askAgain = 10 * time.Minute
 
 // request is an attempt that has ended with a guardian's answer that a person has to agree.
 type request struct {
 	at     time.Time
 	guard  *registrypb.Guard // before it; every decision changes it
+	asked  []string          // server IDs of the guardians whose turn it was
 	answer error
 }
 
@@ -100,12 +101,23 @@ func (s *Service) orderUnlessAsked(ctx context.Context, p *registrypb.Purge, rec
 	if err != nil {
 		return err
 	}
-	if last, ok := s.asked[idOf(p)]; ok && proto.Equal(last.guard, g) && s.c.Ledger.Now().Sub(last.at).Abs() < askAgain {
+	guardians, err := s.c.Ledger.State().Guardians(s.c.Node.Centre, p, s.c.Ledger.Clock().UnixMilli())
+	if err != nil {
+		return err
+	}
+	var inTurn []string
+	for _, m := range guardians {
+		inTurn = append(inTurn, registry.MemberID(m))
+	}
+
+	last, ok := s.asked[idOf(p)]
+	unchanged := ok && proto.Equal(last.guard, g) && slices.Equal(last.asked, inTurn)
+	if unchanged && s.c.Ledger.Now().Sub(last.at).Abs() < askAgain {
 		return last.answer
 	}
 	delete(s.asked, idOf(p))
 	if err = s.order(ctx, p, rec); errors.Is(err, storage.ErrAwaitsPerson) {
-		s.asked[idOf(p)] = request{s.c.Ledger.Now(), g, err}
+		s.asked[idOf(p)] = request{s.c.Ledger.Now(), g, inTurn, err}
 	}
 	return err
 }

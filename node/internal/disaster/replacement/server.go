@@ -28,7 +28,7 @@ type Server struct {
 // declaredWith returns the valid declaration whose code has a secret with this SHA-256, or nil.
 func (s *Store) declaredWith(hash []byte) *declaration {
 	d := s.current().Declaration
-	if d == nil || time.Now().After(d.Expires) {
+	if d == nil || d.hasEnded() {
 		return nil
 	}
 
@@ -39,6 +39,9 @@ func (s *Store) declaredWith(hash []byte) *declaration {
 	}
 	return d
 }
+
+// IsDeclared reports whether a token's hash is that of a valid recovery code.
+func (s *Store) IsDeclared(hash []byte) bool { return s.declaredWith(hash) != nil }
 
 // IsRecoveryCode reports whether a token's hash is that of a code which only this centre knows, and the registry does not.
 func (s *Store) IsRecoveryCode(hash []byte) bool {

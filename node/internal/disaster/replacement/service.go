@@ -86,7 +86,7 @@ func (s *Service) advance(ctx context.Context) error {
 	switch d := s.c.Store.current().Declaration; {
 	case d == nil, d.Pending != nil:
 		return nil
-	case time.Now().After(d.Expires), s.isReplaced(ctx, d):
+	case d.hasEnded(), s.isReplaced(ctx, d):
 		return s.c.Store.declare(nil)
 	case d.Way == WayContinue && !d.Continued:
 		return s.continueHere(ctx, *d)

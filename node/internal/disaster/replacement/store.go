@@ -37,6 +37,12 @@ type declaration struct {
 	Continued bool           `json:"continued,omitempty"`
 }
 
+// hasEnded reports whether the code has expired, or was made under a clock that was ahead.
+func (d *declaration) hasEnded() bool {
+	left := time.Until(d.Expires)
+	return left < 0 || left > codeValidity+24*time.Hour
+}
+
 // stored is replacement.json. The file exists only during a recovery. Its parts are replaced, never changed.
 type stored struct {
 	Declaration *declaration           `json:"declaration,omitempty"`

@@ -6,7 +6,6 @@ import (
 	"crypto/rand"
 	"fmt"
 	"strings"
-	"time"
 
 	"dengbei/node/identity"
 	"dengbei/node/internal/host/call"
@@ -201,6 +200,6 @@ func CancellationOf(k *keyring.Keys, rec *registrypb.Record) *nodepb.Cancellatio
 	}
 	return &nodepb.Cancellation{
 		Reason: hidden.Fields[keyring.HiddenReason], PreparedBy: hidden.Fields[keyring.HiddenPreparedBy], DecidedBy: hidden.Fields[keyring.HiddenDecidedBy],
-		PreparedAtMillis: prepared.GetPreparedAtMillis(), ExpiresAtMillis: registry.PreparedUntil(prepared, time.Now().UnixMilli()),
+		PreparedAtMillis: prepared.GetPreparedAtMillis(), ExpiresAtMillis: prepared.GetExpiresAtMillis(),
 	}
 }

@@ -96,7 +96,7 @@ func (s *Service) DueSecondSteps(now, _ time.Time) (items []*nodepb.DueItem, _ e
 
 func (s *Service) secondSteps(rec *registrypb.Record, now time.Time) (items []*nodepb.DueItem) {
 	state, centre := s.c.Ledger.State(), s.c.Node.Centre
-	if c := rec.GetCancellation(); registry.StillPrepared(c, now.UnixMilli()) && rec.GetEnded() == nil && !registry.Blocked(rec) && state.Keeps(centre, rec) {
+	if c := rec.GetCancellation(); state.StillPrepared(c, now.UnixMilli()) && rec.GetEnded() == nil && !registry.Blocked(rec) && state.Keeps(centre, rec) {
 		item := &nodepb.DueItem{Kind: "cancellation", Subject: rec.GetNumber(), Title: s.titleOf(rec), SinceMillis: c.GetPreparedAtMillis()}
 		hidden, _ := s.c.Keys.OpenHidden(c.GetSealed()) // Cancel says what to do about one that cannot be read
 		items = append(items, call.Remind(item, message.New("due.cancellation", "name", hidden.Fields[keyring.HiddenPreparedBy])))

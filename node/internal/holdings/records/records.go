@@ -143,7 +143,9 @@ func (s *Service) recordViewWith(ctx context.Context, rec *registrypb.Record, hi
 	}
 	v.Published = state.Published(rec.GetSeq())
 	v.State = recordinfo.PhaseName(recordinfo.StateReached(rec, v.GetPublished()))
-	v.Cancellation = CancellationOf(s.Opener(rpc.CallerOf(ctx).Subject, rec), rec)
+	if v.Cancellation = CancellationOf(s.Opener(rpc.CallerOf(ctx).Subject, rec), rec); v.Cancellation != nil {
+		v.Cancellation.ExpiresAtMillis = s.c.Ledger.State().PreparedUntil(rec.GetCancellation(), s.c.Ledger.Now().UnixMilli()) // people go by the clock
+	}
 	if !v.GetUndisclosed() {
 		found, err := s.FindingsOf(rec)
 		if err != nil {

@@ -41,6 +41,36 @@ func LatestAcceptable(state *registry.State, serverID string, now time.Time) (mi
 	return max(now.Add(MaxAhead).UnixMilli(), state.NowMillis())
 }
 
+// ReachedByVoters returns the latest time of the registry that a majority of the voters has reached without the one that asks, or 0.
+// Entries up to that were committed while it was away, and refusing them would only keep it out. The leader's word alone is not enough.
+func ReachedByVoters(ctx context.Context, peers *rpc.Peers, state *registry.State, serverID string) (millis int64) {
+	voters, err := state.Voters()
+	majority := len(voters)/2 + 1
+	if err != nil || len(voters) <= majority {
+		return 0
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, clockAnswer)
+	defer cancel()
+	reached := make([]int64, len(voters))
+	var wg sync.WaitGroup
+	for i, m := range voters {
+		if registry.MemberID(m) == serverID {
+			continue
+		}
+		wg.Go(func() {
+			if client, err := peers.Peering(registry.MemberID(m)); err == nil {
+				reply, _ := client.Clock(ctx, &nodepb.ClockRequest{}) // who does not answer has reached nothing
+				reached[i] = reply.GetRegistryMillis()
+			}
+		})
+	}
+	wg.Wait()
+
+	slices.Sort(reached)
+	return reached[len(reached)-majority]
+}
+
 // clock keeps a leader whose clock is wrong from proposing. Registry time never runs back, so a single entry from the future
 // would stay in it for ever.
 type clock struct {

@@ -23,6 +23,7 @@ import (
 const (
 	compareEvery = time.Minute
 	compareAgain = 10 * time.Second // while clocks differ, or the date is in doubt
+	comparedFor  = 2 * compareEvery // the job renews a comparison before that
 
 	// askedFirst is how many members are asked at least. All are asked only if none of these agrees.
 	askedFirst = 3
@@ -66,8 +67,7 @@ func (s *Service) dateJob() job.Job {
 				return compareAgain, nil
 			}
 
-			idle := s.ledger.Now().Sub(time.UnixMilli(s.ledger.State().NowMillis())) > staleAfter
-			if idle && s.raft.IsLeader() && s.ledger.State().NowMillis() != 0 {
+			if s.raft.IsLeader() && !s.ledger.KnowsClock(staleAfter) {
 				if err := s.noteTime(ctx); err != nil {
 					s.log.Debug("the registry's time stays behind for now", "err", err)
 				}
@@ -79,9 +79,17 @@ func (s *Service) dateJob() job.Job {
 
 // CompareClocks asks the members for the time, unless the last answers are younger than maxAge.
 func (s *Service) CompareClocks(ctx context.Context, maxAge time.Duration) error {
+	isFresh := func() bool {
+		last := s.dates.last.Load()
+		return last != nil && s.ledger.Now().Round(0).Sub(last.at).Abs() < maxAge
+	}
+	if isFresh() { // without waiting for a comparison that is under way
+		return nil
+	}
+
 	s.dates.asking.Lock()
 	defer s.dates.asking.Unlock()
-	if last := s.dates.last.Load(); last != nil && s.ledger.Now().Round(0).Sub(last.at).Abs() < maxAge {
+	if isFresh() {
 		return nil
 	}
 
@@ -104,6 +112,11 @@ func (s *Service) CompareClocks(ctx context.Context, maxAge time.Duration) error
 	}
 	s.dates.last.Store(c)
 	return nil
+}
+
+// BelievesClock is [ledger.Ledger.BelievesClock] once the members have been asked about the clock as it is set now.
+func (s *Service) BelievesClock(ctx context.Context) bool {
+	return s.CompareClocks(ctx, comparedFor) == nil && s.ledger.BelievesClock()
 }
 
 // toCompareWith divides the other members. The first are the voters, and if those are few the members after this one by code.

@@ -108,11 +108,18 @@ func (s EnrolmentServer) Enrol(ctx context.Context, req *nodepb.EnrolRequest) (*
 	return reply, nil
 }
 
+// InvitationEnded reports whether an invitation is over by this server's clock. A recovery code ends with its declaration, whose age is
+// known even where the registry cannot tell it.
+func (s *Service) InvitationEnded(x *registrypb.Invitation) bool {
+	return s.ledger.State().InvitationEnded(x, s.ledger.Now().UnixMilli()) && !s.isDeclared(x.GetInvite().GetTokenSha256())
+}
+
 func (s *Service) enrol(ctx context.Context, ca *identity.CA, invitation *registrypb.Invitation, hash []byte, member *registrypb.Member) (*registrypb.Member, error) {
+	if s.InvitationEnded(invitation) {
+		return nil, fmt.Errorf("token: %w", registry.ErrInvitationExpired)
+	}
+
 	if used := invitation.GetUsedBySerial(); used != 0 {
-		if s.ledger.State().InvitationEnded(invitation, s.ledger.Now().UnixMilli()) {
-			return nil, fmt.Errorf("token: %w", registry.ErrInvitationExpired)
-		}
 		before, err := s.ledger.State().MemberByServerID(registry.ServerID(invitation.GetInvite().GetCode(), used))
 		if err != nil {
 			return nil, err

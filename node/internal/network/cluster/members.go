@@ -6,6 +6,8 @@ import (
 	"slices"
 	"time"
 
+	"google.golang.org/protobuf/proto"
+
 	"dengbei/node/consensus"
 	"dengbei/node/identity"
 	"dengbei/node/nodepb"
@@ -55,6 +57,11 @@ func (s *Service) memberStatus(members ...*registrypb.Member) ([]*nodepb.MemberS
 	}
 	var out []*nodepb.MemberStatus
 	for _, m := range members {
+		if m.GetRemoval() != nil { // people go by the clock
+			m = proto.CloneOf(m)
+			m.Removal.ExpiresAtMillis = s.ledger.State().PreparedUntil(m.GetRemoval(), s.ledger.Now().UnixMilli())
+		}
+
 		id := registry.MemberID(m)
 		out = append(out, &nodepb.MemberStatus{Member: m, ServerId: id, Alive: alive[id], RaftRole: cmp.Or(role[id], "none")})
 	}

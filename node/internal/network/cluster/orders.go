@@ -334,7 +334,7 @@ func (s *Service) DueRemovals(now, _ time.Time) ([]*nodepb.DueItem, error) {
 
 	var items []*nodepb.DueItem
 	for _, m := range members {
-		if o := m.GetRemoval(); registry.StillPrepared(o, now.UnixMilli()) {
+		if o := m.GetRemoval(); s.ledger.State().StillPrepared(o, now.UnixMilli()) {
 			items = append(items, call.Remind(&nodepb.DueItem{Kind: "removal", Subject: registry.MemberID(m), Target: m.GetCode(), SinceMillis: o.GetPreparedAtMillis()},
 				message.New("due.removal", "name", o.GetOfficer(), "centre", m.GetCode())))
 		}

@@ -94,8 +94,8 @@ func (s PeeringServer) Cosign(ctx context.Context, req *nodepb.CosignRequest) (*
 }
 
 // Clock tells this node's time.
-func (PeeringServer) Clock(context.Context, *nodepb.ClockRequest) (*nodepb.ClockReply, error) {
-	return &nodepb.ClockReply{NowMillis: time.Now().UnixMilli()}, nil
+func (s PeeringServer) Clock(context.Context, *nodepb.ClockRequest) (*nodepb.ClockReply, error) {
+	return &nodepb.ClockReply{NowMillis: time.Now().UnixMilli(), RegistryMillis: s.ledger.State().NowMillis()}, nil
 }
 
 // noLeader gives what consensus says a public reason.

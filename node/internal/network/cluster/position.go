@@ -204,12 +204,18 @@ const otherHistory = "most voters of this network were lost, and it went on with
 	"not have, or is too old to tell: stop this node, keep raft, state and catalogue.db* of its data directory aside, and start it; it gets the " +
 	"registry from the others"
 
-// Fit returns nil if this node's clock lets it propose while it leads. The members are first asked about a step that is in doubt.
+// Fit returns nil if this node's clock lets it propose while it leads. The members are first asked about a step that is in doubt, and
+// about a clock that is behind the registry's time.
 func (s *Service) Fit(ctx context.Context) error {
-	if err := s.clock.Fit(ctx); err != nil || !s.ledger.DateInDoubt() {
+	switch err := s.clock.Fit(ctx); {
+	case err != nil:
 		return err
+	case s.ledger.DateInDoubt():
+		return s.CompareClocks(ctx, compareAgain)
+	case s.ledger.RegistryAhead():
+		return s.CompareClocks(ctx, comparedFor)
 	}
-	return s.CompareClocks(ctx, compareAgain)
+	return nil
 }
 
 const divergenceEvery = time.Minute

@@ -42,6 +42,8 @@ type Config struct {
 	Cosigner   *checkpoint.Cosigner
 
 	LastUse func(old *keyring.SigningKeys) error // is given replaced keys before they are erased
+
+	IsDeclared func(tokenSHA256 []byte) bool // the token is the valid code of a loss that was declared here
 }
 
 // Service manages this node's part in the network. It is safe for concurrent use.
@@ -65,6 +67,8 @@ type Service struct {
 	cosigner  *checkpoint.Cosigner
 	lastUse   func(*keyring.SigningKeys) error
 
+	isDeclared func(tokenSHA256 []byte) bool
+
 	clock      *clock
 	dates      dates
 	divergence divergence
@@ -81,7 +85,7 @@ func New(c Config) *Service {
 	s := &Service{
 		cfg: c.Node, log: c.Log, incidents: c.Incidents, serverID: c.ServerID, network: c.Network, keys: c.Keys, ca: c.CA,
 		cred: c.Credential, trust: c.Trust, accounts: c.Accounts, members: c.Members, mux: c.Mux, peers: c.Peers, gossip: c.Gossip,
-		raft: c.Raft, ledger: c.Ledger, cosigner: c.Cosigner, lastUse: c.LastUse,
+		raft: c.Raft, ledger: c.Ledger, cosigner: c.Cosigner, lastUse: c.LastUse, isDeclared: c.IsDeclared,
 	}
 	s.clock = s.newClock()
 	return s

@@ -6,9 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"math"
 	"slices"
 	"strings"
+	"time"
 
 	"dengbei/chunkstore"
 	"dengbei/chunkstore/check"
@@ -304,7 +304,13 @@ func (s *Service) auditHistory(repository string) (all []*nodepb.RecordEvent, _ 
 	const most = 5
 	last := map[string][]*registrypb.Event{}
 	kinds := []life.Event{life.FixityOK, life.FixityFailed, life.Audited, life.AuditFailed}
+	tomorrow := s.ledger.Now().Add(24 * time.Hour).UnixMilli()
 	err := s.ledger.State().RepositoryEvents(repository, kinds, func(e *registrypb.Event) bool {
+		passed := e.GetKind() == string(life.FixityOK) || e.GetKind() == string(life.Audited)
+		if passed && (e.GetMisdated() || e.GetAtMillis() >= tomorrow) {
+			return true
+		}
+
 		before := last[e.GetKind()]
 		last[e.GetKind()] = append(before[max(0, len(before)-most+1):], e)
 		return true
@@ -313,7 +319,7 @@ func (s *Service) auditHistory(repository string) (all []*nodepb.RecordEvent, _ 
 		return nil, err
 	}
 	for _, kind := range []life.Event{life.FixityOK, life.Audited} {
-		passes, err := s.ledger.State().RepositoryPasses(repository, kind, 0, math.MaxInt64)
+		passes, err := s.ledger.State().RepositoryPasses(repository, kind, 0, tomorrow)
 		if err != nil {
 			return nil, err
 		}

@@ -170,7 +170,6 @@ func Silences(state *registry.State, h *consensus.Health, now time.Time) (notes 
 	}
 	patience := time.Duration(rules.GetPatienceSeconds()) * time.Second
 	long := max(min(patience/4, time.Hour), shortestSilence)
-	byClock := state.CountsByClock(now.UnixMilli())
 	for _, m := range h.Members {
 		code, serial, err := registry.ParseServerID(m.ID)
 		if err != nil {
@@ -182,13 +181,10 @@ func Silences(state *registry.State, h *consensus.Health, now time.Time) (notes 
 		}
 		heard := m.Leader || m.LastContact >= 0 && m.LastContact < long // it may be elected before its return is registered
 		silent := !heard && (m.LastContact >= long || now.Sub(m.Since) >= long)
-		since := s.GetSinceMillis()
-		if byClock {
-			since = min(since, s.GetClockSinceMillis()) // without one a note is due, which begins the count
-		}
+		since := state.WaitBegan(s.GetSinceMillis(), now.UnixMilli())
 		over := s != nil && s.GetGivenUpAtMillis() == 0 && now.Sub(time.UnixMilli(since)) >= patience
 		if heard && s != nil || silent && (s == nil || over) {
-			notes = append(notes, &registrypb.NoteSilence{Code: code, Serial: serial, Heard: heard, RegistryAhead: byClock && !heard})
+			notes = append(notes, &registrypb.NoteSilence{Code: code, Serial: serial, Heard: heard})
 		}
 	}
 	return notes, nil

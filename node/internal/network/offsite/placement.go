@@ -283,7 +283,9 @@ func (s *Service) protection() (*nodepb.ProtectionReply, error) {
 	if err != nil && !errors.Is(err, registry.ErrNotFound) {
 		return nil, err
 	}
-	if !registry.StillPrepared(prepared, s.ledger.Now().UnixMilli()) {
+	if now := s.ledger.Now().UnixMilli(); state.StillPrepared(prepared, now) {
+		prepared.ExpiresAtMillis = state.PreparedUntil(prepared, now) // people go by the clock
+	} else {
 		prepared = nil
 	}
 	return &nodepb.ProtectionReply{Protection: rules, Prepared: prepared}, nil

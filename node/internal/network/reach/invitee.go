@@ -174,7 +174,7 @@ func (s *Service) checkInvitation(ctx context.Context, hash []byte) error {
 		return err
 	case invitation.GetUsedBySerial() != 0:
 		return registry.ErrInvitationUsed
-	case s.c.Ledger.State().InvitationEnded(invitation, s.c.Ledger.Now().UnixMilli()):
+	case s.c.InvitationEnded(invitation):
 		return registry.ErrInvitationExpired
 	}
 	return nil

@@ -49,8 +49,10 @@ type Config struct {
 	Ledger         *ledger.Ledger
 	HasQuorum      func() bool
 	IsRecoveryCode func(tokenSHA256 []byte) bool // of a loss that was declared here; may be nil
-	MayAnnounce    func(context.Context) error   // this server's address; needed by the jobs
-	Audit          func(logbook.Entry) error
+
+	InvitationEnded func(*registrypb.Invitation) bool
+	MayAnnounce     func(context.Context) error // this server's address; needed by the jobs
+	Audit           func(logbook.Entry) error
 }
 
 // Service keeps this node in touch with the others. It is safe for concurrent use.

@@ -99,9 +99,6 @@ func (s Server) Decide(ctx context.Context, req *nodepb.DecideDeletionRequest) (
 			return nil, err
 		}
 		c.Kind = registrypb.GuardStep_AGREE
-		if c.CentreSerial, err = s.c.Ledger.State().EnrolmentToName(c.GetCentre(), s.c.Ledger.Now().UnixMilli()); err != nil {
-			return nil, err
-		}
 		if c.Scope, err = hex.DecodeString(all[i].GetId()); err != nil {
 			return nil, err
 		}

@@ -123,7 +123,7 @@ func (s *Service) guardOf(code string) (*nodepb.CentreGuard, error) {
 	if len(guardians) > 0 {
 		v.Guardian = guardians[0].GetCode()
 	}
-	former, errFormer := state.AbsentGuardian(code, s.c.Ledger.Date().UnixMilli())
+	former, errFormer := state.AbsentGuardian(code, s.c.Ledger.Clock().UnixMilli())
 	if former != nil {
 		v.AbsentGuardian = former.Code
 	}
@@ -223,7 +223,7 @@ func (s *Service) PurgeAlarms() (all []error, _ error) {
 			}
 			continue
 		}
-		guardians, err := state.Guardians(centre, p, s.c.Ledger.Date().UnixMilli())
+		guardians, err := state.Guardians(centre, p, s.c.Ledger.Clock().UnixMilli())
 		if err != nil {
 			return nil, err
 		}

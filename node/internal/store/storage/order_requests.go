@@ -50,7 +50,7 @@ func (s *Service) countersigners(c *registrypb.ReleaseRecords) (able []*registry
 			return nil, false, err
 		}
 	}
-	able, err = state.Guardians(c.GetAuthority(), p, s.ledger.Date().UnixMilli())
+	able, err = state.Guardians(c.GetAuthority(), p, s.ledger.Clock().UnixMilli())
 	return able, true, err
 }
 
@@ -210,7 +210,7 @@ func (s *Service) decisionOn(r *nodepb.DeletionRequest) (*registrypb.GuardStep, 
 	g, errGuard := s.ledger.State().Guard(r.GetCentre())
 	all, err := s.ledger.State().GuardDecisions(r.GetCentre(), r.GetOrder())
 	for _, d := range all {
-		agrees := d.GetBy() == s.cfg.Centre && hex.EncodeToString(d.GetScope()) == r.GetId() && s.followsRevocation(d, g)
+		agrees := d.GetBy() == s.cfg.Centre && hex.EncodeToString(d.GetScope()) == r.GetId() && d.GetAtMillis() > g.GetRevokedAtMillis()
 		if agrees || d.GetKind() == registrypb.GuardStep_REFUSE {
 			return d, errGuard
 		}

@@ -212,7 +212,7 @@ func (s OrdersServer) Countersign(ctx context.Context, req *nodepb.CountersignRe
 	if !slices.ContainsFunc(able, func(m *registrypb.Member) bool { return m.GetCode() == s.cfg.Centre }) {
 		return nil, fmt.Errorf("centre %s does not countersign this order of %s: %w", s.cfg.Centre, c.GetAuthority(), rpc.ErrDenied)
 	}
-	if err := state.CheckOrder(c, s.ledger.Date().UnixMilli()); err != nil {
+	if err := state.CheckOrder(c, s.ledger.Clock().UnixMilli()); err != nil {
 		return nil, err
 	}
 	if s.comesEarly(&registrypb.Release{Id: c.GetId(), Authority: c.GetAuthority(), Terms: c.GetTerms()}) {

@@ -29,13 +29,3 @@ func (s *Service) hasWaitedInThisRun(x *registrypb.Release) bool {
 	seen, ok := s.datedAhead.Load(string(x.GetId()))
 	return ok && now.Sub(seen.(time.Time)) >= s.cfg.Current().DisposalWait
 }
-
-// followsRevocation reports whether an agreement was given after its centre's last revocation. If the registry's time has stood still,
-// only the enrolment that it names tells.
-func (s *Service) followsRevocation(agreement *registrypb.GuardStep, g *registrypb.Guard) bool {
-	if agreement.GetCentreSerial() == 0 {
-		return agreement.GetAtMillis() > g.GetRevokedAtMillis()
-	}
-	m, err := s.ledger.State().Member(agreement.GetCentre())
-	return err == nil && m.GetSerial() == agreement.GetCentreSerial()
-}

@@ -9,7 +9,7 @@ import (
 
 // AbsentGuardian says why a centre without a guardian still deletes nothing, and names the way on. It returns nil if that is not so.
 func (l *Ledger) AbsentGuardian(centre string) (*message.Message, error) {
-	absent, err := l.State().AbsentGuardian(centre, l.Date().UnixMilli())
+	absent, err := l.State().AbsentGuardian(centre, l.Clock().UnixMilli())
 	switch {
 	case absent == nil:
 		return nil, err

@@ -22,6 +22,9 @@ type vouched struct {
 	date     time.Time  // without a monotonic reading
 	at       time.Time  // when that was the date; its monotonic reading carries the date on
 	disputed bool       // a member has contradicted the step, so that its silence later confirms nothing
+
+	alone     bool // members have answered, and none shows this clock's time
+	confirmed bool // an officer has confirmed it all the same
 }
 
 // by returns what is vouched for at a reading of the clock. v.mu is held.
@@ -66,6 +69,38 @@ func (l *Ledger) Date() time.Time {
 	return time.UnixMilli(max(date.UnixMilli(), l.State().NowMillis()))
 }
 
+// Clock returns the time by which waiting times are counted: this machine's clock, without a step forward that is in doubt.
+func (l *Ledger) Clock() time.Time {
+	date, _ := l.credible()
+	return date
+}
+
+// BelievesClock reports whether this machine's clock may end for good what is dated later. One that is behind must not.
+func (l *Ledger) BelievesClock() bool {
+	if v := l.vouched; v != nil {
+		v.mu.Lock()
+		contradicted := v.alone && !v.confirmed
+		v.mu.Unlock()
+		if contradicted {
+			return false
+		}
+	}
+	return l.State().PossibleTime(l.Now().UnixMilli())
+}
+
+// KnowsClock reports whether the registry has had this leader's time within a period, or cannot be told it.
+func (l *Ledger) KnowsClock(within time.Duration) bool {
+	state, now := l.State(), l.Now()
+	if !l.RegistryAhead() {
+		return state.NowMillis() == 0 || now.Sub(time.UnixMilli(state.NowMillis())) <= within
+	}
+
+	c := &registrypb.Command{AtMillis: now.UnixMilli()}
+	state.NoteClock(c, now.UnixMilli(), l.BelievesClock())
+	age := now.Sub(time.UnixMilli(state.LeaderClock()))
+	return c.GetClockMillis() == 0 || age >= -smallStep && age <= within
+}
+
 // RegistryAhead reports whether the registry's time is well ahead of this machine's clock. It then stands still.
 func (l *Ledger) RegistryAhead() bool {
 	return l.State().NowMillis() > l.Now().Add(smallStep).UnixMilli()
@@ -73,13 +108,22 @@ func (l *Ledger) RegistryAhead() bool {
 
 // NoteClocks takes how far the clocks of the members in reach are ahead of this one. The latest of them vouches for the time up to its own.
 func (l *Ledger) NoteClocks(offsets []time.Duration) {
-	if !l.DateInDoubt() {
+	v := l.vouched
+	if v == nil {
+		return
+	}
+	inDoubt := l.DateInDoubt()
+
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if len(offsets) > 0 {
+		v.alone = !slices.ContainsFunc(offsets, func(d time.Duration) bool { return d.Abs() <= smallStep })
+		v.confirmed = v.confirmed && v.alone
+	}
+	if !inDoubt {
 		return
 	}
 
-	v := l.vouched
-	v.mu.Lock()
-	defer v.mu.Unlock()
 	now := l.Now()
 	date := v.by(now, time.UnixMilli(l.State().NowMillis()))
 	if len(offsets) == 0 {
@@ -101,6 +145,7 @@ func (l *Ledger) TrustClock() {
 		v.mu.Lock()
 		defer v.mu.Unlock()
 		v.trust(l.Now())
+		v.confirmed = v.alone
 	}
 }
 

@@ -233,18 +233,18 @@ func (l *Ledger) ProposeHere(ctx context.Context, commands []*registrypb.Command
 	// Here and not where entries are made: signatures cost most, and callers check theirs beside each other.
 	state := l.State()
 	now, inDoubt := l.credible()
-	clock := l.Now().UnixMilli()
+	clock, believed := l.Now().UnixMilli(), l.BelievesClock()
 	outcomes := make([]*nodepb.Outcome, len(commands))
 	p := &pending{ctx: ctx, done: make(chan struct{})}
 	for i, c := range commands {
 		c.AtMillis = now.UnixMilli()
-		state.NoteClockEnd(c, clock)
+		state.NoteClock(c, clock, believed)
 		err := state.Admit(c)
 		if err == nil {
 			err = state.AdmitDate(c, inDoubt)
 		}
 		if err == nil {
-			err = state.AdmitClockEnd(c, clock)
+			err = state.AdmitLifetime(c, clock)
 		}
 		if errors.Is(err, registry.ErrClosed) { // deposed meanwhile, and given a snapshot: no refusal of the command
 			return nil, 0, fmt.Errorf("%w: %v", rpc.ErrNoLeader, err)
