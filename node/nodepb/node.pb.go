@@ -319,10 +319,11 @@ func (*ClockRequest) Descriptor() ([]byte, []int) {
 }
 
 type ClockReply struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	NowMillis     int64                  `protobuf:"varint,1,opt,name=now_millis,json=nowMillis,proto3" json:"now_millis,omitempty"` // since 1970-01-01 UTC
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state          protoimpl.MessageState `protogen:"open.v1"`
+	NowMillis      int64                  `protobuf:"varint,1,opt,name=now_millis,json=nowMillis,proto3" json:"now_millis,omitempty"`                // since 1970-01-01 UTC
+	RegistryMillis int64                  `protobuf:"varint,2,opt,name=registry_millis,json=registryMillis,proto3" json:"registry_millis,omitempty"` // the time that its replica has reached
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ClockReply) Reset() {
@@ -358,6 +359,13 @@ func (*ClockReply) Descriptor() ([]byte, []int) {
 func (x *ClockReply) GetNowMillis() int64 {
 	if x != nil {
 		return x.NowMillis
+	}
+	return 0
+}
+
+func (x *ClockReply) GetRegistryMillis() int64 {
+	if x != nil {
+		return x.RegistryMillis
 	}
 	return 0
 }
@@ -11837,11 +11845,12 @@ const file_node_nodepb_node_proto_rawDesc = "" +
 	"last_index\x18\x03 \x01(\x04R\tlastIndex\x12\x19\n" +
 	"\bcan_vote\x18\x04 \x01(\bR\acanVote\x12\x14\n" +
 	"\x05fault\x18\x05 \x01(\tR\x05fault\"\x0e\n" +
-	"\fClockRequest\"+\n" +
+	"\fClockRequest\"T\n" +
 	"\n" +
 	"ClockReply\x12\x1d\n" +
 	"\n" +
-	"now_millis\x18\x01 \x01(\x03R\tnowMillis\"\xb4\x02\n" +
+	"now_millis\x18\x01 \x01(\x03R\tnowMillis\x12'\n" +
+	"\x0fregistry_millis\x18\x02 \x01(\x03R\x0eregistryMillis\"\xb4\x02\n" +
 	"\fEnrolRequest\x12\x1b\n" +
 	"\x06secret\x18\x01 \x01(\fB\x03\x80\x01\x01R\x06secret\x123\n" +
 	"\x06member\x18\x02 \x01(\v2\x1b.dengbei.registry.v1.MemberR\x06member\x12\x19\n" +

@@ -94,13 +94,13 @@ func (x *Browser) GetEnrolledAtMillis() int64 {
 
 // BrowserCode lets one browser enrol. A unit has at most one: the next replaces it.
 type BrowserCode struct {
-	state          protoimpl.MessageState `protogen:"open.v1"`
-	Sha256         []byte                 `protobuf:"bytes,1,opt,name=sha256,proto3" json:"sha256,omitempty"`
-	UntilMillis    int64                  `protobuf:"varint,2,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`
-	First          bool                   `protobuf:"varint,3,opt,name=first,proto3" json:"first,omitempty"`                                             // one officer made it alone, so it is valid only while the unit has never had a key
-	ClockEndMillis int64                  `protobuf:"varint,310,opt,name=clock_end_millis,json=clockEndMillis,proto3" json:"clock_end_millis,omitempty"` // its end by the leader's clock, if the registry's time is far from that. Level 9
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Sha256        []byte                 `protobuf:"bytes,1,opt,name=sha256,proto3" json:"sha256,omitempty"`
+	UntilMillis   int64                  `protobuf:"varint,2,opt,name=until_millis,json=untilMillis,proto3" json:"until_millis,omitempty"`
+	First         bool                   `protobuf:"varint,3,opt,name=first,proto3" json:"first,omitempty"`                                       // one officer made it alone, so it is valid only while the unit has never had a key
+	MadeAtMillis  int64                  `protobuf:"varint,311,opt,name=made_at_millis,json=madeAtMillis,proto3" json:"made_at_millis,omitempty"` // assigned by Apply once the state has Clocks. Level 9
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *BrowserCode) Reset() {
@@ -154,9 +154,9 @@ func (x *BrowserCode) GetFirst() bool {
 	return false
 }
 
-func (x *BrowserCode) GetClockEndMillis() int64 {
+func (x *BrowserCode) GetMadeAtMillis() int64 {
 	if x != nil {
-		return x.ClockEndMillis
+		return x.MadeAtMillis
 	}
 	return 0
 }
@@ -256,12 +256,12 @@ const file_registry_registrypb_browser_proto_rawDesc = "" +
 	"\n" +
 	"public_key\x18\x02 \x01(\fR\tpublicKey\x12\x12\n" +
 	"\x04name\x18\x03 \x01(\tR\x04name\x12,\n" +
-	"\x12enrolled_at_millis\x18\x04 \x01(\x03R\x10enrolledAtMillis\"\x89\x01\n" +
+	"\x12enrolled_at_millis\x18\x04 \x01(\x03R\x10enrolledAtMillis\"\x85\x01\n" +
 	"\vBrowserCode\x12\x16\n" +
 	"\x06sha256\x18\x01 \x01(\fR\x06sha256\x12!\n" +
 	"\funtil_millis\x18\x02 \x01(\x03R\vuntilMillis\x12\x14\n" +
-	"\x05first\x18\x03 \x01(\bR\x05first\x12)\n" +
-	"\x10clock_end_millis\x18\xb6\x02 \x01(\x03R\x0eclockEndMillis\"\xec\x01\n" +
+	"\x05first\x18\x03 \x01(\bR\x05first\x12%\n" +
+	"\x0emade_at_millis\x18\xb7\x02 \x01(\x03R\fmadeAtMillis\"\xec\x01\n" +
 	"\x0eChangeBrowsers\x12\x1e\n" +
 	"\n" +
 	"registrant\x18\x01 \x01(\tR\n" +

@@ -71,8 +71,9 @@ func (x *Entry) GetCommands() []*Command {
 
 // Command is one proposal. at_millis is the leader's clock at admission, in milliseconds since 1970-01-01 UTC.
 type Command struct {
-	state    protoimpl.MessageState `protogen:"open.v1"`
-	AtMillis int64                  `protobuf:"varint,1,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
+	state       protoimpl.MessageState `protogen:"open.v1"`
+	AtMillis    int64                  `protobuf:"varint,1,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`
+	ClockMillis int64                  `protobuf:"varint,311,opt,name=clock_millis,json=clockMillis,proto3" json:"clock_millis,omitempty"` // the leader's clock, if the registry's time is far from that. Level 9
 	// Types that are valid to be assigned to Kind:
 	//
 	//	*Command_FoundNetwork
@@ -195,6 +196,13 @@ func (*Command) Descriptor() ([]byte, []int) {
 func (x *Command) GetAtMillis() int64 {
 	if x != nil {
 		return x.AtMillis
+	}
+	return 0
+}
+
+func (x *Command) GetClockMillis() int64 {
+	if x != nil {
+		return x.ClockMillis
 	}
 	return 0
 }
@@ -1986,9 +1994,8 @@ type InviteMember struct {
 	Code            string                 `protobuf:"bytes,2,opt,name=code,proto3" json:"code,omitempty"`
 	Voter           bool                   `protobuf:"varint,3,opt,name=voter,proto3" json:"voter,omitempty"`
 	ExpiresAtMillis int64                  `protobuf:"varint,5,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"`
-	Signature       []byte                 `protobuf:"bytes,6,opt,name=signature,proto3" json:"signature,omitempty"`                                      // of the CA: ECDSA with SHA-256 over the invitation statement
-	Replaces        string                 `protobuf:"bytes,7,opt,name=replaces,proto3" json:"replaces,omitempty"`                                        // server ID of the member of this code that is revoked by this very command; empty = there is none
-	ClockEndMillis  int64                  `protobuf:"varint,310,opt,name=clock_end_millis,json=clockEndMillis,proto3" json:"clock_end_millis,omitempty"` // its end by the leader's clock, if the registry's time is far from that. Level 9
+	Signature       []byte                 `protobuf:"bytes,6,opt,name=signature,proto3" json:"signature,omitempty"` // of the CA: ECDSA with SHA-256 over the invitation statement
+	Replaces        string                 `protobuf:"bytes,7,opt,name=replaces,proto3" json:"replaces,omitempty"`   // server ID of the member of this code that is revoked by this very command; empty = there is none
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -2063,13 +2070,6 @@ func (x *InviteMember) GetReplaces() string {
 		return x.Replaces
 	}
 	return ""
-}
-
-func (x *InviteMember) GetClockEndMillis() int64 {
-	if x != nil {
-		return x.ClockEndMillis
-	}
-	return 0
 }
 
 // EnrolMember uses a token up and makes the centre a member.
@@ -2354,7 +2354,6 @@ type PrepareRemoval struct {
 	Signature        string                 `protobuf:"bytes,9,opt,name=signature,proto3" json:"signature,omitempty"`                                           // base64 of its authority's signature over the member statement
 	PreparedAtMillis int64                  `protobuf:"varint,10,opt,name=prepared_at_millis,json=preparedAtMillis,proto3" json:"prepared_at_millis,omitempty"` // assigned by Apply
 	Replaced         bool                   `protobuf:"varint,11,opt,name=replaced,proto3" json:"replaced,omitempty"`                                           // an invitation has revoked the member, and no new server has come. Level 9
-	ClockEndMillis   int64                  `protobuf:"varint,310,opt,name=clock_end_millis,json=clockEndMillis,proto3" json:"clock_end_millis,omitempty"`      // its end by the leader's clock, if the registry's time is far from that. Level 9
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -2464,13 +2463,6 @@ func (x *PrepareRemoval) GetReplaced() bool {
 		return x.Replaced
 	}
 	return false
-}
-
-func (x *PrepareRemoval) GetClockEndMillis() int64 {
-	if x != nil {
-		return x.ClockEndMillis
-	}
-	return 0
 }
 
 // RemoveMember is the decision of another officer: the centre is revoked, and nobody takes its place.
@@ -4353,7 +4345,6 @@ type PrepareCancellation struct {
 	Sealed           []byte                 `protobuf:"bytes,7,opt,name=sealed,proto3" json:"sealed,omitempty"`                           // age: hidden seed and values so far, to the authority and its superiors
 	ExpiresAtMillis  int64                  `protobuf:"varint,8,opt,name=expires_at_millis,json=expiresAtMillis,proto3" json:"expires_at_millis,omitempty"`
 	PreparedAtMillis int64                  `protobuf:"varint,9,opt,name=prepared_at_millis,json=preparedAtMillis,proto3" json:"prepared_at_millis,omitempty"` // assigned by Apply
-	ClockEndMillis   int64                  `protobuf:"varint,310,opt,name=clock_end_millis,json=clockEndMillis,proto3" json:"clock_end_millis,omitempty"`     // its end by the leader's clock, if the registry's time is far from that. Level 9
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -4447,13 +4438,6 @@ func (x *PrepareCancellation) GetExpiresAtMillis() int64 {
 func (x *PrepareCancellation) GetPreparedAtMillis() int64 {
 	if x != nil {
 		return x.PreparedAtMillis
-	}
-	return 0
-}
-
-func (x *PrepareCancellation) GetClockEndMillis() int64 {
-	if x != nil {
-		return x.ClockEndMillis
 	}
 	return 0
 }
@@ -4563,8 +4547,9 @@ type Event struct {
 	ManifestSequence   uint64                 `protobuf:"varint,7,opt,name=manifest_sequence,json=manifestSequence,proto3" json:"manifest_sequence,omitempty"`
 	Sealed             []byte                 `protobuf:"bytes,8,opt,name=sealed,proto3" json:"sealed,omitempty"`                                                       // age: who did it and details, to the authority and its superiors
 	Held               bool                   `protobuf:"varint,9,opt,name=held,proto3" json:"held,omitempty"`                                                          // a FIXITY_FAILED of the copy of the repository that the centre holds for the owner
-	RegisteredAtMillis int64                  `protobuf:"varint,10,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"` // assigned by Apply to an OPENING_DECIDED or MARK_REVIEWED of a guarded centre, from level 7 on
+	RegisteredAtMillis int64                  `protobuf:"varint,10,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"` // assigned by Apply to an OPENING_DECIDED or MARK_REVIEWED of a guarded centre, from level 7 on, and to a check once the state has Clocks
 	AfterMillis        int64                  `protobuf:"varint,310,opt,name=after_millis,json=afterMillis,proto3" json:"after_millis,omitempty"`                       // of a check: it is ordered there, behind checks that a wrong clock has dated ahead; 0 = by its date
+	Misdated           bool                   `protobuf:"varint,311,opt,name=misdated,proto3" json:"misdated,omitempty"`                                                // of a check: its date is known to be too late. Assigned by Apply, and by readers after a correction. Level 9
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -4674,6 +4659,13 @@ func (x *Event) GetAfterMillis() int64 {
 		return x.AfterMillis
 	}
 	return 0
+}
+
+func (x *Event) GetMisdated() bool {
+	if x != nil {
+		return x.Misdated
+	}
+	return false
 }
 
 // Verification (查验) is a question whether files, a record or a certificate are as registered, and what its authority answered. It
@@ -7281,7 +7273,8 @@ func (*NoteKeys) Descriptor() ([]byte, []int) {
 type Invitation struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Invite        *InviteMember          `protobuf:"bytes,1,opt,name=invite,proto3" json:"invite,omitempty"`
-	UsedBySerial  uint64                 `protobuf:"varint,2,opt,name=used_by_serial,json=usedBySerial,proto3" json:"used_by_serial,omitempty"` // 0 = not used
+	UsedBySerial  uint64                 `protobuf:"varint,2,opt,name=used_by_serial,json=usedBySerial,proto3" json:"used_by_serial,omitempty"`   // 0 = not used
+	MadeAtMillis  int64                  `protobuf:"varint,311,opt,name=made_at_millis,json=madeAtMillis,proto3" json:"made_at_millis,omitempty"` // assigned by Apply once the state has Clocks
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -7326,6 +7319,13 @@ func (x *Invitation) GetInvite() *InviteMember {
 func (x *Invitation) GetUsedBySerial() uint64 {
 	if x != nil {
 		return x.UsedBySerial
+	}
+	return 0
+}
+
+func (x *Invitation) GetMadeAtMillis() int64 {
+	if x != nil {
+		return x.MadeAtMillis
 	}
 	return 0
 }
@@ -7722,9 +7722,10 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"!registry/registrypb/command.proto\x12\x13dengbei.registry.v1\x1a!registry/registrypb/browser.proto\x1a#registry/registrypb/placement.proto\x1a\"registry/registrypb/disposal.proto\x1a$registry/registrypb/credential.proto\x1a\"registry/registrypb/division.proto\x1a\x1fregistry/registrypb/drill.proto\x1a#registry/registrypb/exclusion.proto\x1a\x1fregistry/registrypb/guard.proto\x1a\x1eregistry/registrypb/item.proto\x1a!registry/registrypb/logbook.proto\x1a\x1eregistry/registrypb/loss.proto\x1a registry/registrypb/passes.proto\x1a!registry/registrypb/profile.proto\x1a\x1fregistry/registrypb/purge.proto\x1a%registry/registrypb/supervision.proto\x1a\"registry/registrypb/transfer.proto\x1a\x1eregistry/registrypb/unit.proto\x1a\x1dregistry/registrypb/use.proto\"A\n" +
 	"\x05Entry\x128\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xb3/\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1c.dengbei.registry.v1.CommandR\bcommands\"\xd7/\n" +
 	"\aCommand\x12\x1b\n" +
-	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12H\n" +
+	"\tat_millis\x18\x01 \x01(\x03R\batMillis\x12\"\n" +
+	"\fclock_millis\x18\xb7\x02 \x01(\x03R\vclockMillis\x12H\n" +
 	"\rfound_network\x18\x10 \x01(\v2!.dengbei.registry.v1.FoundNetworkH\x00R\ffoundNetwork\x12H\n" +
 	"\rinvite_member\x18\x11 \x01(\v2!.dengbei.registry.v1.InviteMemberH\x00R\finviteMember\x12E\n" +
 	"\fenrol_member\x18\x12 \x01(\v2 .dengbei.registry.v1.EnrolMemberH\x00R\venrolMember\x12K\n" +
@@ -7883,15 +7884,14 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x04site\x18\x01 \x01(\tR\x04site\x12\x14\n" +
 	"\x05power\x18\x02 \x01(\tR\x05power\x12\x14\n" +
 	"\x05array\x18\x03 \x01(\tR\x05array\x12$\n" +
-	"\radministrator\x18\x04 \x01(\tR\radministrator\"\xfe\x01\n" +
+	"\radministrator\x18\x04 \x01(\tR\radministrator\"\xd3\x01\n" +
 	"\fInviteMember\x12!\n" +
 	"\ftoken_sha256\x18\x01 \x01(\fR\vtokenSha256\x12\x12\n" +
 	"\x04code\x18\x02 \x01(\tR\x04code\x12\x14\n" +
 	"\x05voter\x18\x03 \x01(\bR\x05voter\x12*\n" +
 	"\x11expires_at_millis\x18\x05 \x01(\x03R\x0fexpiresAtMillis\x12\x1c\n" +
 	"\tsignature\x18\x06 \x01(\fR\tsignature\x12\x1a\n" +
-	"\breplaces\x18\a \x01(\tR\breplaces\x12)\n" +
-	"\x10clock_end_millis\x18\xb6\x02 \x01(\x03R\x0eclockEndMillisJ\x04\b\x04\x10\x05J\x04\b2\x103J\x04\b3\x104\"\x83\x01\n" +
+	"\breplaces\x18\a \x01(\tR\breplacesJ\x04\b\x04\x10\x05J\x04\b2\x103J\x04\b3\x104\"\x83\x01\n" +
 	"\vEnrolMember\x12!\n" +
 	"\ftoken_sha256\x18\x01 \x01(\fR\vtokenSha256\x123\n" +
 	"\x06member\x18\x02 \x01(\v2\x1b.dengbei.registry.v1.MemberR\x06member\x12\x1c\n" +
@@ -7911,7 +7911,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\vDrainMember\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x14\n" +
-	"\x05ended\x18\x03 \x01(\bR\x05ended\"\xe8\x02\n" +
+	"\x05ended\x18\x03 \x01(\bR\x05ended\"\xbd\x02\n" +
 	"\x0ePrepareRemoval\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x0e\n" +
@@ -7924,8 +7924,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\tsignature\x18\t \x01(\tR\tsignature\x12,\n" +
 	"\x12prepared_at_millis\x18\n" +
 	" \x01(\x03R\x10preparedAtMillis\x12\x1a\n" +
-	"\breplaced\x18\v \x01(\bR\breplaced\x12)\n" +
-	"\x10clock_end_millis\x18\xb6\x02 \x01(\x03R\x0eclockEndMillis\"\x92\x01\n" +
+	"\breplaced\x18\v \x01(\bR\breplaced\"\x92\x01\n" +
 	"\fRemoveMember\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x0e\n" +
@@ -8115,7 +8114,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"submission\x12\x16\n" +
 	"\x06hidden\x18\t \x03(\fR\x06hidden\x12\x16\n" +
 	"\x06sealed\x18\n" +
-	" \x01(\fR\x06sealed\"\xc7\x02\n" +
+	" \x01(\fR\x06sealed\"\x9c\x02\n" +
 	"\x13PrepareCancellation\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x16\n" +
 	"\x06number\x18\x02 \x01(\tR\x06number\x12\x10\n" +
@@ -8126,8 +8125,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"preparedBy\x12\x16\n" +
 	"\x06sealed\x18\a \x01(\fR\x06sealed\x12*\n" +
 	"\x11expires_at_millis\x18\b \x01(\x03R\x0fexpiresAtMillis\x12,\n" +
-	"\x12prepared_at_millis\x18\t \x01(\x03R\x10preparedAtMillis\x12)\n" +
-	"\x10clock_end_millis\x18\xb6\x02 \x01(\x03R\x0eclockEndMillis\"\xc1\x01\n" +
+	"\x12prepared_at_millis\x18\t \x01(\x03R\x10preparedAtMillis\"\xc1\x01\n" +
 	"\fCancelRecord\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x10\n" +
 	"\x03seq\x18\x02 \x01(\x04R\x03seq\x12\x12\n" +
@@ -8136,7 +8134,7 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\n" +
 	"decided_by\x18\x05 \x01(\fR\tdecidedBy\x12\x16\n" +
 	"\x06sealed\x18\x06 \x01(\fR\x06sealed\x12\x1c\n" +
-	"\tsignature\x18\a \x01(\tR\tsignature\"\xc1\x02\n" +
+	"\tsignature\x18\a \x01(\tR\tsignature\"\xde\x02\n" +
 	"\x05Event\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x12\n" +
 	"\x04kind\x18\x02 \x01(\tR\x04kind\x12\x16\n" +
@@ -8151,7 +8149,8 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x04held\x18\t \x01(\bR\x04held\x120\n" +
 	"\x14registered_at_millis\x18\n" +
 	" \x01(\x03R\x12registeredAtMillis\x12\"\n" +
-	"\fafter_millis\x18\xb6\x02 \x01(\x03R\vafterMillis\"\xe0\x01\n" +
+	"\fafter_millis\x18\xb6\x02 \x01(\x03R\vafterMillis\x12\x1b\n" +
+	"\bmisdated\x18\xb7\x02 \x01(\bR\bmisdated\"\xe0\x01\n" +
 	"\fVerification\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\tauthority\x18\x02 \x01(\tR\tauthority\x12\x1a\n" +
@@ -8406,11 +8405,12 @@ const file_registry_registrypb_command_proto_rawDesc = "" +
 	"\x04vkey\x18\x03 \x01(\tR\x04vkey\x12\x1c\n" +
 	"\tsignature\x18\x04 \x01(\tR\tsignature\"\n" +
 	"\n" +
-	"\bNoteKeys\"m\n" +
+	"\bNoteKeys\"\x94\x01\n" +
 	"\n" +
 	"Invitation\x129\n" +
 	"\x06invite\x18\x01 \x01(\v2!.dengbei.registry.v1.InviteMemberR\x06invite\x12$\n" +
-	"\x0eused_by_serial\x18\x02 \x01(\x04R\fusedBySerial\"\x9f\x01\n" +
+	"\x0eused_by_serial\x18\x02 \x01(\x04R\fusedBySerial\x12%\n" +
+	"\x0emade_at_millis\x18\xb7\x02 \x01(\x03R\fmadeAtMillis\"\x9f\x01\n" +
 	"\fCorrectItems\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x129\n" +
 	"\bmanifest\x18\x02 \x01(\v2\x1d.dengbei.registry.v1.ManifestR\bmanifest\x126\n" +

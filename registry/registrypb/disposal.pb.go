@@ -386,11 +386,10 @@ type DecideAppraisal struct {
 	Authority     string                 `protobuf:"bytes,1,opt,name=authority,proto3" json:"authority,omitempty"`
 	Id            []byte                 `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"` // of the appraisal
 	Stop          bool                   `protobuf:"varint,3,opt,name=stop,proto3" json:"stop,omitempty"`
-	Officer       []byte                 `protobuf:"bytes,4,opt,name=officer,proto3" json:"officer,omitempty"`                                     // digest of the officer's account as if it had prepared: equal digests are one account
-	DecidedBy     []byte                 `protobuf:"bytes,5,opt,name=decided_by,json=decidedBy,proto3" json:"decided_by,omitempty"`                // digest of the hidden field
-	Sealed        []byte                 `protobuf:"bytes,6,opt,name=sealed,proto3" json:"sealed,omitempty"`                                       // age: hidden seed and values: who decided, and why it was stopped
-	Signature     string                 `protobuf:"bytes,7,opt,name=signature,proto3" json:"signature,omitempty"`                                 // base64 of the authority's signature over the appraisal statement; none to stop it
-	RegistryAhead bool                   `protobuf:"varint,310,opt,name=registry_ahead,json=registryAhead,proto3" json:"registry_ahead,omitempty"` // of an approval: the registry's time stands still, so the wait counts from the command's own
+	Officer       []byte                 `protobuf:"bytes,4,opt,name=officer,proto3" json:"officer,omitempty"`                      // digest of the officer's account as if it had prepared: equal digests are one account
+	DecidedBy     []byte                 `protobuf:"bytes,5,opt,name=decided_by,json=decidedBy,proto3" json:"decided_by,omitempty"` // digest of the hidden field
+	Sealed        []byte                 `protobuf:"bytes,6,opt,name=sealed,proto3" json:"sealed,omitempty"`                        // age: hidden seed and values: who decided, and why it was stopped
+	Signature     string                 `protobuf:"bytes,7,opt,name=signature,proto3" json:"signature,omitempty"`                  // base64 of the authority's signature over the appraisal statement; none to stop it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -472,13 +471,6 @@ func (x *DecideAppraisal) GetSignature() string {
 		return x.Signature
 	}
 	return ""
-}
-
-func (x *DecideAppraisal) GetRegistryAhead() bool {
-	if x != nil {
-		return x.RegistryAhead
-	}
-	return false
 }
 
 // HoldRecord (暂缓销毁) keeps a record from being destroyed, wherever on the way it is.
@@ -1084,7 +1076,6 @@ type Disposal struct {
 	Stopped          *DecideAppraisal       `protobuf:"bytes,4,opt,name=stopped,proto3" json:"stopped,omitempty"`
 	StoppedAtMillis  int64                  `protobuf:"varint,5,opt,name=stopped_at_millis,json=stoppedAtMillis,proto3" json:"stopped_at_millis,omitempty"`
 	Releases         []*Release             `protobuf:"bytes,6,rep,name=releases,proto3" json:"releases,omitempty"`
-	WaitsFromMillis  int64                  `protobuf:"varint,310,opt,name=waits_from_millis,json=waitsFromMillis,proto3" json:"waits_from_millis,omitempty"` // the leader's clock at an approval with registry_ahead
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1159,13 +1150,6 @@ func (x *Disposal) GetReleases() []*Release {
 		return x.Releases
 	}
 	return nil
-}
-
-func (x *Disposal) GetWaitsFromMillis() int64 {
-	if x != nil {
-		return x.WaitsFromMillis
-	}
-	return 0
 }
 
 // Release is one order as the state keeps it.
@@ -1331,7 +1315,7 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\bordinals\x18\x01 \x03(\rR\bordinals\x12\x1c\n" +
 	"\tappraisal\x18\x02 \x01(\fR\tappraisal\x12*\n" +
 	"\x11keep_until_millis\x18\x03 \x01(\x03R\x0fkeepUntilMillis\x12.\n" +
-	"\x13destroyed_at_millis\x18\x04 \x01(\x03R\x11destroyedAtMillis\"\xea\x01\n" +
+	"\x13destroyed_at_millis\x18\x04 \x01(\x03R\x11destroyedAtMillis\"\xc2\x01\n" +
 	"\x0fDecideAppraisal\x12\x1c\n" +
 	"\tauthority\x18\x01 \x01(\tR\tauthority\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\fR\x02id\x12\x12\n" +
@@ -1340,8 +1324,7 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\n" +
 	"decided_by\x18\x05 \x01(\fR\tdecidedBy\x12\x16\n" +
 	"\x06sealed\x18\x06 \x01(\fR\x06sealed\x12\x1c\n" +
-	"\tsignature\x18\a \x01(\tR\tsignature\x12&\n" +
-	"\x0eregistry_ahead\x18\xb6\x02 \x01(\bR\rregistryAhead\"\xe7\x01\n" +
+	"\tsignature\x18\a \x01(\tR\tsignature\"\xe7\x01\n" +
 	"\n" +
 	"HoldRecord\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x16\n" +
@@ -1399,15 +1382,14 @@ const file_registry_registrypb_disposal_proto_rawDesc = "" +
 	"\tagreed_by\x18\x06 \x01(\tR\bagreedBy\x12#\n" +
 	"\rissuer_serial\x18\a \x01(\x04R\fissuerSerial\x12)\n" +
 	"\x10issuer_signature\x18\b \x01(\fR\x0fissuerSignature\x12\x18\n" +
-	"\arepeats\x18\t \x01(\x04R\arepeats\"\x8b\x03\n" +
+	"\arepeats\x18\t \x01(\x04R\arepeats\"\xde\x02\n" +
 	"\bDisposal\x12<\n" +
 	"\tappraisal\x18\x01 \x01(\v2\x1e.dengbei.registry.v1.AppraisalR\tappraisal\x12@\n" +
 	"\bapproval\x18\x02 \x01(\v2$.dengbei.registry.v1.DecideAppraisalR\bapproval\x12,\n" +
 	"\x12approved_at_millis\x18\x03 \x01(\x03R\x10approvedAtMillis\x12>\n" +
 	"\astopped\x18\x04 \x01(\v2$.dengbei.registry.v1.DecideAppraisalR\astopped\x12*\n" +
 	"\x11stopped_at_millis\x18\x05 \x01(\x03R\x0fstoppedAtMillis\x128\n" +
-	"\breleases\x18\x06 \x03(\v2\x1c.dengbei.registry.v1.ReleaseR\breleases\x12+\n" +
-	"\x11waits_from_millis\x18\xb6\x02 \x01(\x03R\x0fwaitsFromMillis\"\xb4\x03\n" +
+	"\breleases\x18\x06 \x03(\v2\x1c.dengbei.registry.v1.ReleaseR\breleases\"\xb4\x03\n" +
 	"\aRelease\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x1c\n" +
 	"\tauthority\x18\x02 \x01(\tR\tauthority\x12\x1e\n" +

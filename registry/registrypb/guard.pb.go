@@ -104,7 +104,6 @@ type GuardStep struct {
 	Signature     string                 `protobuf:"bytes,9,opt,name=signature,proto3" json:"signature,omitempty"`                               // of the authority of by, over the guard statement
 	AtMillis      int64                  `protobuf:"varint,10,opt,name=at_millis,json=atMillis,proto3" json:"at_millis,omitempty"`               // assigned by Apply
 	NotesBreakIn  bool                   `protobuf:"varint,11,opt,name=notes_break_in,json=notesBreakIn,proto3" json:"notes_break_in,omitempty"` // REVERT: the guard keeps a BreakIn. Level 7
-	CentreSerial  uint64                 `protobuf:"varint,310,opt,name=centre_serial,json=centreSerial,proto3" json:"centre_serial,omitempty"`  // AGREE: the enrolment of centre, if the registry's time has stood still since its revocation. Level 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -214,13 +213,6 @@ func (x *GuardStep) GetNotesBreakIn() bool {
 		return x.NotesBreakIn
 	}
 	return false
-}
-
-func (x *GuardStep) GetCentreSerial() uint64 {
-	if x != nil {
-		return x.CentreSerial
-	}
-	return 0
 }
 
 // Guard is what came of the steps about one centre.
@@ -575,7 +567,7 @@ var File_registry_registrypb_guard_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_guard_proto_rawDesc = "" +
 	"\n" +
-	"\x1fregistry/registrypb/guard.proto\x12\x13dengbei.registry.v1\"\xe7\x03\n" +
+	"\x1fregistry/registrypb/guard.proto\x12\x13dengbei.registry.v1\"\xc1\x03\n" +
 	"\tGuardStep\x127\n" +
 	"\x04kind\x18\x01 \x01(\x0e2#.dengbei.registry.v1.GuardStep.KindR\x04kind\x12\x16\n" +
 	"\x06centre\x18\x02 \x01(\tR\x06centre\x12\x0e\n" +
@@ -588,8 +580,7 @@ const file_registry_registrypb_guard_proto_rawDesc = "" +
 	"\tsignature\x18\t \x01(\tR\tsignature\x12\x1b\n" +
 	"\tat_millis\x18\n" +
 	" \x01(\x03R\batMillis\x12$\n" +
-	"\x0enotes_break_in\x18\v \x01(\bR\fnotesBreakIn\x12$\n" +
-	"\rcentre_serial\x18\xb6\x02 \x01(\x04R\fcentreSerial\"w\n" +
+	"\x0enotes_break_in\x18\v \x01(\bR\fnotesBreakIn\"w\n" +
 	"\x04Kind\x12\x14\n" +
 	"\x10KIND_UNSPECIFIED\x10\x00\x12\x06\n" +
 	"\x02ON\x10\x01\x12\a\n" +

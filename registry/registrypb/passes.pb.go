@@ -155,15 +155,16 @@ func (x *Pass) GetManifestSequence() uint64 {
 
 // Tally counts the passes of one kind: of a record, or in one year of a repository up to one manifest.
 type Tally struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Kind          string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	Centre        string                 `protobuf:"bytes,2,opt,name=centre,proto3" json:"centre,omitempty"` // of the last pass
-	FirstMillis   int64                  `protobuf:"varint,3,opt,name=first_millis,json=firstMillis,proto3" json:"first_millis,omitempty"`
-	LastMillis    int64                  `protobuf:"varint,4,opt,name=last_millis,json=lastMillis,proto3" json:"last_millis,omitempty"`
-	Count         uint64                 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
-	Days          []byte                 `protobuf:"bytes,6,opt,name=days,proto3" json:"days,omitempty"` // of a repository: bit n%8 of byte n/8 is set if it passed n days after the first, in UTC+8
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state              protoimpl.MessageState `protogen:"open.v1"`
+	Kind               string                 `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	Centre             string                 `protobuf:"bytes,2,opt,name=centre,proto3" json:"centre,omitempty"` // of the last pass
+	FirstMillis        int64                  `protobuf:"varint,3,opt,name=first_millis,json=firstMillis,proto3" json:"first_millis,omitempty"`
+	LastMillis         int64                  `protobuf:"varint,4,opt,name=last_millis,json=lastMillis,proto3" json:"last_millis,omitempty"`
+	Count              uint64                 `protobuf:"varint,5,opt,name=count,proto3" json:"count,omitempty"`
+	Days               []byte                 `protobuf:"bytes,6,opt,name=days,proto3" json:"days,omitempty"`                                                            // of a repository: bit n%8 of byte n/8 is set if it passed n days after the first, in UTC+8
+	RegisteredAtMillis int64                  `protobuf:"varint,311,opt,name=registered_at_millis,json=registeredAtMillis,proto3" json:"registered_at_millis,omitempty"` // of the last pass, once the state has Clocks
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Tally) Reset() {
@@ -238,6 +239,13 @@ func (x *Tally) GetDays() []byte {
 	return nil
 }
 
+func (x *Tally) GetRegisteredAtMillis() int64 {
+	if x != nil {
+		return x.RegisteredAtMillis
+	}
+	return 0
+}
+
 var File_registry_registrypb_passes_proto protoreflect.FileDescriptor
 
 const file_registry_registrypb_passes_proto_rawDesc = "" +
@@ -253,7 +261,7 @@ const file_registry_registrypb_passes_proto_rawDesc = "" +
 	"\n" +
 	"repository\x18\x04 \x01(\tR\n" +
 	"repository\x12+\n" +
-	"\x11manifest_sequence\x18\x05 \x01(\x04R\x10manifestSequence\"\xa1\x01\n" +
+	"\x11manifest_sequence\x18\x05 \x01(\x04R\x10manifestSequence\"\xd4\x01\n" +
 	"\x05Tally\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x16\n" +
 	"\x06centre\x18\x02 \x01(\tR\x06centre\x12!\n" +
@@ -261,7 +269,8 @@ const file_registry_registrypb_passes_proto_rawDesc = "" +
 	"\vlast_millis\x18\x04 \x01(\x03R\n" +
 	"lastMillis\x12\x14\n" +
 	"\x05count\x18\x05 \x01(\x04R\x05count\x12\x12\n" +
-	"\x04days\x18\x06 \x01(\fR\x04daysB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
+	"\x04days\x18\x06 \x01(\fR\x04days\x121\n" +
+	"\x14registered_at_millis\x18\xb7\x02 \x01(\x03R\x12registeredAtMillisB\x1dZ\x1bdengbei/registry/registrypbb\x06proto3"
 
 var (
 	file_registry_registrypb_passes_proto_rawDescOnce sync.Once

@@ -378,7 +378,6 @@ type PrepareProtection struct {
 	By               string                 `protobuf:"bytes,6,opt,name=by,proto3" json:"by,omitempty"`                                                        // code of the centre with the CA
 	Signature        string                 `protobuf:"bytes,7,opt,name=signature,proto3" json:"signature,omitempty"`                                          // base64 of its authority's signature over the protection statement
 	PreparedAtMillis int64                  `protobuf:"varint,8,opt,name=prepared_at_millis,json=preparedAtMillis,proto3" json:"prepared_at_millis,omitempty"` // assigned by Apply
-	ClockEndMillis   int64                  `protobuf:"varint,310,opt,name=clock_end_millis,json=clockEndMillis,proto3" json:"clock_end_millis,omitempty"`     // its end by the leader's clock, if the registry's time is far from that. Level 9
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -469,13 +468,6 @@ func (x *PrepareProtection) GetPreparedAtMillis() int64 {
 	return 0
 }
 
-func (x *PrepareProtection) GetClockEndMillis() int64 {
-	if x != nil {
-		return x.ClockEndMillis
-	}
-	return 0
-}
-
 // DecideProtection is the decision of another officer: the rules hold from now on.
 type DecideProtection struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -552,7 +544,6 @@ type NoteSilence struct {
 	Code          string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
 	Serial        uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"`
 	Heard         bool                   `protobuf:"varint,3,opt,name=heard,proto3" json:"heard,omitempty"`
-	RegistryAhead bool                   `protobuf:"varint,310,opt,name=registry_ahead,json=registryAhead,proto3" json:"registry_ahead,omitempty"` // the registry's time stands still, so the silence counts by the commands' own. Level 9
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -608,23 +599,15 @@ func (x *NoteSilence) GetHeard() bool {
 	return false
 }
 
-func (x *NoteSilence) GetRegistryAhead() bool {
-	if x != nil {
-		return x.RegistryAhead
-	}
-	return false
-}
-
 // Silence is since when a member is not heard of, if it is silent.
 type Silence struct {
-	state            protoimpl.MessageState `protogen:"open.v1"`
-	Code             string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
-	Serial           uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"`
-	SinceMillis      int64                  `protobuf:"varint,3,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"`                    // 0 = it is heard of
-	GivenUpAtMillis  int64                  `protobuf:"varint,4,opt,name=given_up_at_millis,json=givenUpAtMillis,proto3" json:"given_up_at_millis,omitempty"`    // 0 = it still counts
-	ClockSinceMillis int64                  `protobuf:"varint,310,opt,name=clock_since_millis,json=clockSinceMillis,proto3" json:"clock_since_millis,omitempty"` // the leader's clock at the first note with registry_ahead
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Code            string                 `protobuf:"bytes,1,opt,name=code,proto3" json:"code,omitempty"`
+	Serial          uint64                 `protobuf:"varint,2,opt,name=serial,proto3" json:"serial,omitempty"`
+	SinceMillis     int64                  `protobuf:"varint,3,opt,name=since_millis,json=sinceMillis,proto3" json:"since_millis,omitempty"`                 // 0 = it is heard of
+	GivenUpAtMillis int64                  `protobuf:"varint,4,opt,name=given_up_at_millis,json=givenUpAtMillis,proto3" json:"given_up_at_millis,omitempty"` // 0 = it still counts
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
 }
 
 func (x *Silence) Reset() {
@@ -681,13 +664,6 @@ func (x *Silence) GetSinceMillis() int64 {
 func (x *Silence) GetGivenUpAtMillis() int64 {
 	if x != nil {
 		return x.GivenUpAtMillis
-	}
-	return 0
-}
-
-func (x *Silence) GetClockSinceMillis() int64 {
-	if x != nil {
-		return x.ClockSinceMillis
 	}
 	return 0
 }
@@ -918,7 +894,7 @@ const file_registry_registrypb_placement_proto_rawDesc = "" +
 	"decided_by\x18\x05 \x01(\tR\tdecidedBy\x12\x16\n" +
 	"\x06reason\x18\x06 \x01(\tR\x06reason\x12!\n" +
 	"\fsince_millis\x18\a \x01(\x03R\vsinceMillisB\x17\n" +
-	"\x15_countersign_disposal\"\xc9\x02\n" +
+	"\x15_countersign_disposal\"\x9e\x02\n" +
 	"\x11PrepareProtection\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12?\n" +
 	"\n" +
@@ -929,24 +905,21 @@ const file_registry_registrypb_placement_proto_rawDesc = "" +
 	"\x11expires_at_millis\x18\x05 \x01(\x03R\x0fexpiresAtMillis\x12\x0e\n" +
 	"\x02by\x18\x06 \x01(\tR\x02by\x12\x1c\n" +
 	"\tsignature\x18\a \x01(\tR\tsignature\x12,\n" +
-	"\x12prepared_at_millis\x18\b \x01(\x03R\x10preparedAtMillis\x12)\n" +
-	"\x10clock_end_millis\x18\xb6\x02 \x01(\x03R\x0eclockEndMillis\"j\n" +
+	"\x12prepared_at_millis\x18\b \x01(\x03R\x10preparedAtMillis\"j\n" +
 	"\x10DecideProtection\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x18\n" +
 	"\aofficer\x18\x02 \x01(\tR\aofficer\x12\x0e\n" +
 	"\x02by\x18\x03 \x01(\tR\x02by\x12\x1c\n" +
-	"\tsignature\x18\x04 \x01(\tR\tsignature\"w\n" +
+	"\tsignature\x18\x04 \x01(\tR\tsignature\"O\n" +
 	"\vNoteSilence\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12\x14\n" +
-	"\x05heard\x18\x03 \x01(\bR\x05heard\x12&\n" +
-	"\x0eregistry_ahead\x18\xb6\x02 \x01(\bR\rregistryAhead\"\xb4\x01\n" +
+	"\x05heard\x18\x03 \x01(\bR\x05heard\"\x85\x01\n" +
 	"\aSilence\x12\x12\n" +
 	"\x04code\x18\x01 \x01(\tR\x04code\x12\x16\n" +
 	"\x06serial\x18\x02 \x01(\x04R\x06serial\x12!\n" +
 	"\fsince_millis\x18\x03 \x01(\x03R\vsinceMillis\x12+\n" +
-	"\x12given_up_at_millis\x18\x04 \x01(\x03R\x0fgivenUpAtMillis\x12-\n" +
-	"\x12clock_since_millis\x18\xb6\x02 \x01(\x03R\x10clockSinceMillis\"\xb7\x01\n" +
+	"\x12given_up_at_millis\x18\x04 \x01(\x03R\x0fgivenUpAtMillis\"\xb7\x01\n" +
 	"\x05Doubt\x12\x1e\n" +
 	"\n" +
 	"repository\x18\x01 \x01(\tR\n" +
