@@ -42,7 +42,7 @@ func TestPartnerThatIsBeingReplacedStillCounts(t *testing.T) {
 	})
 	submit := founder.newUnit()
 	classified := submit("classified")
-	partner.awaitCopy(classified)
+	founder.awaitCopy(classified)
 	show := founder.approvePurge(classified)
 	waitsFor := func(text string) {
 		t.Helper()
