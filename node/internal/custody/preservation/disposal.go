@@ -389,7 +389,6 @@ func (s DisposalsServer) Approve(ctx context.Context, req *nodepb.DecideDisposal
 	if c.Signature, err = s.keys.SignNow(s.ledger.State(), func(origin string) []byte { return registry.AppraisalStatement(origin, a) }); err != nil {
 		return nil, err
 	}
-	c.RegistryAhead = s.ledger.RegistryAhead()
 	approval := &registrypb.Command{Kind: &registrypb.Command_DecideAppraisal{DecideAppraisal: c}}
 	extended := extendedBy(a)
 	if err := s.readTermsLater(ctx, extended...); err != nil {

@@ -105,10 +105,6 @@ func (l *Ledger) Propose(ctx context.Context, commands ...*registrypb.Command) (
 
 // propose is [Ledger.Propose] ahead of the restrictions that wait.
 func (l *Ledger) propose(ctx context.Context, commands ...*registrypb.Command) ([]*nodepb.Outcome, error) {
-	for _, c := range commands {
-		l.leaveOutOptional(c)
-	}
-
 	var all []*nodepb.Outcome
 	var last uint64
 	for len(commands) > 0 {

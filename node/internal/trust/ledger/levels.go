@@ -19,13 +19,6 @@ func (l *Ledger) awaitsUpgrade(c *registrypb.Command) bool {
 	return errors.Is(l.State().AdmitLevel(c), registry.ErrLevel)
 }
 
-// leaveOutOptional takes from a command that would wait for an upgrade the unsigned fields without which it is still right.
-func (l *Ledger) leaveOutOptional(c *registrypb.Command) {
-	if approval := c.GetDecideAppraisal(); approval.GetRegistryAhead() && l.awaitsUpgrade(c) {
-		approval.RegistryAhead = false // the disposal then waits for the registry's date
-	}
-}
-
 // Waits reports whether a command was not registered only for want of a quorum, or of some centre's upgrade.
 func Waits(err error) bool { return Unavailable(err) || errors.Is(err, registry.ErrLevel) }
 
