@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"testing"
 
+	"google.golang.org/grpc"
+
 	"dengbei/node/nodepb"
 )
 
