@@ -372,10 +372,7 @@ func (n *Node) open(onClose func(func() error)) (err error) {
 
 // migrate comes after open, which locks the directory. Commands on a stopped node leave the format alone: they read nothing that a step
 // changes, and a step that fails must not keep an officer from being rescued.
-func (n *Node) migrate() error {
-	network, _ := n.fsm.State().Network() // without one the level is 0, and all steps run
-	return migration.Run(n.cfg, network.GetLevel(), n.log, n.incidents)
-}
+func (n *Node) migrate() error { return migration.Run(n.cfg, n.log, n.incidents) }
 
 // registeredMember returns this centre as the registry knows it, nil if it does not.
 func (n *Node) registeredMember() *registrypb.Member {

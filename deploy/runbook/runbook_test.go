@@ -147,12 +147,10 @@ func (l *life) wantRecord() {
 }
 
 func (l *life) upgrade() {
-	l.county.follow("Upgrade and downgrade 1", "")
+	l.county.follow("Upgrade 1", "")
 	l.wantRecord()
-	l.county.downgrade()
-	l.wantRecord()
-	for _, m := range []*machine{l.province, l.hangzhou, l.county, l.ningbo} {
-		m.follow("Upgrade and downgrade 1", "")
+	for _, m := range []*machine{l.province, l.hangzhou, l.ningbo} {
+		m.follow("Upgrade 1", "")
 	}
 	l.county.run(dengbei("supervision add assessment 330102/minzheng --text 评估"))
 	l.county.run(dengbei("policy auto-approve --name routine"))

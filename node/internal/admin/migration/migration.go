@@ -35,24 +35,16 @@ func steps() [datadir.NewestFormat]step {
 	}
 }
 
-// settledLevel is the level of the log from which no release before 0.6 starts. Those releases ignore the format number, and write
-// what the steps undo. So the number proves nothing below that level: the centre may have gone back meanwhile.
-const settledLevel = 8
-
 // Run takes the steps that the data directory lacks. The caller holds the directory's lock, has not opened the stores that they change,
-// and must not start after an error. logLevel is the format level that the centre's registry has reached.
-func Run(cfg config.Config, logLevel uint32, log *slog.Logger, incidents *incident.Reporter) error {
+// and must not start after an error.
+func Run(cfg config.Config, log *slog.Logger, incidents *incident.Reporter) error {
 	stored, unread := datadir.LoadFormat(cfg)
 	damaged := errors.Is(unread, durable.ErrDamaged)
 	if unread != nil && !damaged {
 		return unread
 	}
 
-	from := stored
-	if logLevel < settledLevel {
-		from = 0
-	}
-	reached, err := takeSteps(cfg, from, log)
+	reached, err := takeSteps(cfg, stored, log)
 	if err != nil {
 		return err
 	}

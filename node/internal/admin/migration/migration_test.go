@@ -80,9 +80,9 @@ func (d *directory) files() map[string]string {
 	return all
 }
 
-func (d *directory) start(logLevel uint32) error {
+func (d *directory) start() error {
 	log := slog.New(slog.DiscardHandler)
-	return Run(d.cfg, logLevel, log, incident.NewReporter(log, &d.alarms))
+	return Run(d.cfg, log, incident.NewReporter(log, &d.alarms))
 }
 
 func (d *directory) wantFormat(want uint) {
@@ -160,7 +160,7 @@ func TestDirectoriesOfEachRelease(t *testing.T) {
 				d.writeIndex(tt.index)
 			}
 			before := d.files()
-			d.must(d.start(settledLevel))
+			d.must(d.start())
 			d.wantFormat(datadir.NewestFormat)
 
 			after := d.files()
@@ -171,7 +171,7 @@ func TestDirectoriesOfEachRelease(t *testing.T) {
 			}
 
 			d.must(os.Remove(datadir.Format.Path(d.cfg))) // the power failed before it was written
-			d.must(d.start(settledLevel))
+			d.must(d.start())
 			if !maps.Equal(d.files(), after) || len(d.alarms.Incidents()) > 0 {
 				t.Errorf("repeating the steps has changed a file, or raised %v", d.alarms.Incidents())
 			}
@@ -181,7 +181,7 @@ func TestDirectoriesOfEachRelease(t *testing.T) {
 
 func TestASetupOfRelease02LosesOnlyItsShares(t *testing.T) {
 	d := newDirectory(t, map[string]string{"setup.json": setupOf02})
-	d.must(d.start(0))
+	d.must(d.start())
 	got := d.files()["setup.json"]
 	if want := `{"archive":"馆","officers":[{"account":"a","link":"L"},{"account":"b"}],` + "\n"; !strings.HasPrefix(got, want) {
 		t.Errorf("setup.json is %s; want %s", got, want)
@@ -191,7 +191,7 @@ func TestASetupOfRelease02LosesOnlyItsShares(t *testing.T) {
 func TestOnlyUndatedVolumesAreDated(t *testing.T) {
 	d := newDirectory(t, map[string]string{"volumes.json": strings.Replace(volumesOf05, `["1"]`, `["1","2"]`, 1)})
 	began := time.Now()
-	d.must(d.start(0))
+	d.must(d.start())
 
 	type volume struct {
 		ID, Name     string
@@ -215,25 +215,25 @@ func TestOnlyUndatedVolumesAreDated(t *testing.T) {
 func TestAFailedStepLosesNothing(t *testing.T) {
 	d := newDirectory(t, map[string]string{"text/330000-2026-5/cd/in the way": ""}) // of the second file
 	d.writeIndex(indexOf04)
-	if said := fmt.Sprint(d.start(0)); !strings.Contains(said, "无法升级") || !strings.Contains(said, "cannot be brought to data format 3") {
+	if said := fmt.Sprint(d.start()); !strings.Contains(said, "无法升级") || !strings.Contains(said, "cannot be brought to data format 3") {
 		t.Errorf("the start says %s; want a refusal in both languages", said)
 	}
 	d.wantFormat(0)
 
 	d.must(os.RemoveAll(d.cfg.Path("text/330000-2026-5/cd")))
-	d.must(d.start(0))
+	d.must(d.start())
 	d.wantPagesMoved()
 }
 
 func TestAStepStaysDueForADamagedFile(t *testing.T) {
 	d := newDirectory(t, map[string]string{"volumes.json": "{"})
 	d.writeIndex(indexOf04)
-	d.must(d.start(settledLevel))
+	d.must(d.start())
 	d.wantFormat(1)
 	d.wantPagesMoved()
 
 	d.write("volumes.json", volumesOf04) // from a copy
-	d.must(d.start(settledLevel))
+	d.must(d.start())
 	d.wantFormat(datadir.NewestFormat)
 	if !strings.Contains(d.files()["volumes.json"], "abandoned") {
 		t.Error("the file that was put back was not migrated")
@@ -244,21 +244,19 @@ func TestADamagedIndexStopsNoStart(t *testing.T) {
 	d := newDirectory(t, nil)
 	d.writeIndex(indexOf04)
 	d.write("items/index.db", strings.Replace(d.files()["items/index.db"], "水闸", "水库", 1))
-	d.must(d.start(0))
+	d.must(d.start())
 	if _, err := os.Stat(datadir.RecognisedText.Path(d.cfg)); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("text was copied from a damaged page: %v", err)
 	}
 }
 
-func TestStepsRunAgainWhileAnEarlierReleaseMayHaveRun(t *testing.T) {
-	for level, again := range map[uint32]bool{6: true, 7: true, 8: false, 9: false} {
-		d := newDirectory(t, nil)
-		d.must(d.start(level))
-		d.write("volumes.json", volumesOf04)
-		d.must(d.start(level))
-		if got := d.files()["volumes.json"] != volumesOf04; got != again {
-			t.Errorf("at level %d the steps ran again: %t", level, got)
-		}
+func TestStepsRunOnce(t *testing.T) {
+	d := newDirectory(t, nil)
+	d.must(d.start())
+	d.write("volumes.json", volumesOf04)
+	d.must(d.start())
+	if got := d.files()["volumes.json"]; got != volumesOf04 {
+		t.Errorf("a second start has rewritten the file: %s", got)
 	}
 }
 
@@ -271,7 +269,7 @@ func TestADamagedNumberIsWrittenAgain(t *testing.T) {
 	d.write("format.json", string(flipped))
 
 	d.must(datadir.CheckFormat(d.cfg))
-	d.must(d.start(settledLevel))
+	d.must(d.start())
 	alarms := d.alarms.Incidents()
 	if files := d.files(); files["format.json"] != sound || files["volumes.json"] == volumesOf04 {
 		t.Errorf("the files are %q; want the steps taken and the number back", files)
